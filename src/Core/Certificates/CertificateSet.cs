@@ -37,7 +37,7 @@ internal sealed class CertificateSet
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            throw new IOException($"{string.Join(", ", paths)}: not a certificate and its key ({e.Message})", e);
+            throw new IOException($"{string.Join(", ", paths)}: not a valid certificate and its key ({e.Message})", e);
         }
     }
 

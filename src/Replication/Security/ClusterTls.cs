@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Security.Cryptography;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Options;
 
@@ -49,7 +50,11 @@ public sealed record ClusterTls(
         }
         catch (IOException e)
         {
-            throw new StartException($"{e.Message.TrimEnd('.')}; './kv certs create' creates certificates", e);
+            // 'certs create' refuses to replace a certificate, even one that has expired.
+            var advice = e.InnerException is CryptographicException
+                ? $"'./kv certs renew {node}' creates a new one"
+                : "'./kv certs create' creates certificates";
+            throw new StartException($"{e.Message.TrimEnd('.')}; {advice}", e);
         }
     }
 }

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using OrleansKv.Replication.Options;
 
 namespace OrleansKv.Replication.Cluster;
@@ -47,6 +49,22 @@ public sealed class ExposureTests : IDisposable
     [InlineData("""{ "clustre": "prod" }""", "clustre")]
     public void With_TLS_a_node_needs_its_certificate(string tls, string reason) =>
         Assert.Contains(reason, Assert.Throws<StartException>(() => Start(Local, $", \"tls\": {tls}")).Message);
+
+    /// <remarks>docs/troubleshooting.md, An expired certificate.</remarks>
+    [Fact]
+    public void An_expired_certificate_is_to_be_renewed_because_it_cannot_be_created_again()
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var expired = new CertificateRequest("CN=A", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddDays(1));
+        var certs = Directory.CreateDirectory(_folder["certs"]).FullName;
+        File.WriteAllText(Path.Combine(certs, "ca.crt"), expired.ExportCertificatePem());
+        File.WriteAllText(Path.Combine(certs, "A.crt"), expired.ExportCertificatePem());
+        File.WriteAllText(Path.Combine(certs, "A.key"), key.ExportPkcs8PrivateKeyPem());
+        var refusal = Assert.Throws<StartException>(() => Start(Local, """, "tls": { "cluster": "prod" }"""));
+        Assert.Contains("valid until 1970-01-0", refusal.Message);
+        Assert.Contains("'./kv certs renew A'", refusal.Message);
+    }
 
     private void Start(string node, string more, params string[] arguments)
     {
