@@ -10,5 +10,5 @@ storage:
   class: "" # that of the cluster
 resources: {} # those of the manifest
 
-# Options of the nodes (docs/operations.md), such as ORLEANSKV_LOG__FORMAT: json
+# Options of the nodes (docs/configuration.md), such as ORLEANSKV_LOG__FORMAT: json
 options: {}

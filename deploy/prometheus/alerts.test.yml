@@ -52,7 +52,7 @@ tests:
           - exp_labels: {severity: warning, job: orleanskv, instance: "b:3000"}
             exp_annotations:
               summary: "The metrics of b:3000 cannot be read"
-              description: "If the node is down, start it again; its log says why it stopped. If it runs, GET /_/health/ready says whether it reaches a majority: without one it cannot check the token of Prometheus."
+              description: "If the node is down, start it again; its log says why it stopped. If it runs, GET /_/health/ready says whether it reaches a majority: without one it cannot check the token of Prometheus. See docs/troubleshooting.md, A node is down."
       - {eval_time: 4m, alertname: OrleansKvNoMajority}
     promql_expr_test:
       - expr: ALERTS{alertname="OrleansKvPeerUnreachable", alertstate="firing"}

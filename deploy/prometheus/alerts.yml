@@ -8,7 +8,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The metrics of {{ $labels.instance }} cannot be read"
-          description: "If the node is down, start it again; its log says why it stopped. If it runs, GET /_/health/ready says whether it reaches a majority: without one it cannot check the token of Prometheus."
+          description: "If the node is down, start it again; its log says why it stopped. If it runs, GET /_/health/ready says whether it reaches a majority: without one it cannot check the token of Prometheus. See docs/troubleshooting.md, A node is down."
 
       - alert: OrleansKvNoMajority
         expr: (max by (job) (orleanskv_node_ready) or max by (job) (up{job="orleanskv"})) == 0
@@ -16,7 +16,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No node serves reads and writes"
-          description: "Fewer than a majority of the nodes with a vote reach each other. Start the missing nodes, or repair the network between them."
+          description: "Fewer than a majority of the nodes with a vote reach each other. Start the missing nodes, or repair the network between them. See docs/troubleshooting.md, No majority."
 
       - alert: OrleansKvNotReady
         expr: orleanskv_node_ready == 0
@@ -24,7 +24,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is up, but does not serve"
-          description: "GET /_/health/ready of the node says why."
+          description: "'kv doctor' says why. See docs/troubleshooting.md."
 
       - alert: OrleansKvNoVote
         # A node without a vote does not know who has one.
@@ -33,7 +33,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.orleanskv_node }} has no vote"
-          description: "Another failure stops the cluster. Replace the disk: docs/operations.md, Replacing a disk."
+          description: "Another failure stops the cluster. See docs/troubleshooting.md, A node without a vote."
 
       - alert: OrleansKvPeerUnreachable
         expr: sum by (job, instance, orleanskv_node) (orleanskv_peer_state{orleanskv_state=~"suspected|unreachable"}) > 0
@@ -41,7 +41,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not reach {{ $labels.orleanskv_node }}"
-          description: "If no other node reaches it, it hangs or is down; otherwise check the network between the two."
+          description: "If no other node reaches it, it hangs or is down; otherwise check the network between the two. See docs/troubleshooting.md, No majority."
 
       - alert: OrleansKvReplicaBehind
         expr: orleanskv_peer_lag > 10000
@@ -57,7 +57,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.orleanskv_node }} is off"
-          description: "Keys expire by the clocks of a majority: a second wrong clock does harm. Check NTP on the node."
+          description: "Keys expire by the clocks of a majority: a second wrong clock does harm. Check NTP on the node. See docs/troubleshooting.md, Clocks."
 
       - alert: OrleansKvDiskNearlyFull
         expr: orleanskv_disk_free_bytes / orleanskv_disk_size_bytes < 0.1
@@ -65,7 +65,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} has less than 10% left"
-          description: "Below its reserve the node refuses values. Free or add space: docs/operations.md, Full disks."
+          description: "Below its reserve the node refuses values. Free or add space: docs/troubleshooting.md, Full disks."
 
       - alert: OrleansKvDiskFull
         expr: orleanskv_disk_full == 1
@@ -73,7 +73,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} refuses values: its disk is nearly full, or its quota is used up"
-          description: "Deletes still work. Delete keys, or free disk space: docs/operations.md, Full disks."
+          description: "Deletes still work. Delete keys, or free disk space: docs/troubleshooting.md, Full disks."
 
       - alert: OrleansKvSlowCommits
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(orleanskv_commit_duration_seconds_bucket[5m]))) > 0.1
@@ -81,7 +81,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "One in a hundred commits of {{ $labels.instance }} takes longer than 100 ms"
-          description: "The disk is slow or shared: docs/operations.md, Slow disks."
+          description: "The disk is slow or shared: docs/troubleshooting.md, Slow disks."
 
       - alert: OrleansKvUnknownOutcomes
         # The series begins with the first unknown outcome, which increase() does not count.
@@ -96,7 +96,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "Run './kv certs renew' and copy the files to the node: docs/operations.md, Certificates."
+          description: "Run './kv certs renew' and copy the files to the node, which does not start with an expired certificate: docs/operations.md, Certificates."
 
       - alert: OrleansKvScrubFailed
         expr: orleanskv_scrub_failed == 1 or orleanskv_verification_failed == 1
@@ -111,4 +111,4 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} keys differed between the replicas"
-          description: "A disk altered data. docs/operations.md, Comparing the replicas."
+          description: "Faulty memory or a bug altered an entry. See docs/operations.md, Comparing the replicas."

@@ -36,7 +36,7 @@ public sealed record Change(
     public long Ttl { get; init; }
 
     /// <summary>
-    /// Of a repeat: milliseconds since its first attempt was sent, by the steady clock of the client. 0: this is the
+    /// Of a repeat: milliseconds since its first attempt was sent, by the monotonic clock of the client. 0: this is the
     /// first attempt, or the client does not say.
     /// </summary>
     public long Age { get; init; }

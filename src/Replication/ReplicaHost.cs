@@ -15,7 +15,7 @@ namespace OrleansKv.Replication;
 
 /// <summary>
 /// One node's replica with everything around it: the store, the links to the peers, the formation of the cluster,
-/// late delivery.
+/// catch-up.
 /// </summary>
 public sealed class ReplicaHost : ITermSource, IAsyncDisposable
 {

@@ -4,7 +4,7 @@ using OrleansKv.Replication.Storage;
 namespace OrleansKv.Silo;
 
 /// <summary>How a node ends by itself, for the service manager that restarts it.</summary>
-/// <remarks>docs/operations.md, Exit codes.</remarks>
+/// <remarks>docs/troubleshooting.md, Exit codes.</remarks>
 internal static class ExitCodes
 {
     /// <summary>The reason may pass, such as a full disk or a port in use: start the node again.</summary>

@@ -27,7 +27,7 @@ public sealed class SlowClientTests : ApiTest
     }
 
     /// <summary>Otherwise a few clients that read a little every 19 seconds could keep all others out.</summary>
-    /// <remarks>docs/decisions/0043-admission-by-measured-time.md</remarks>
+    /// <remarks>docs/http.md, Limits.</remarks>
     [Theory]
     [InlineData(40, 1)] // a second answer takes more than half of the memory
     [InlineData(1024, 8)] // a ninth one takes more than half of the places for listings

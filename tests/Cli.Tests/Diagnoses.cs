@@ -6,7 +6,7 @@ using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests;
 
-/// <summary>docs/cli.md, What is wrong.</summary>
+/// <summary>docs/troubleshooting.md.</summary>
 public class Diagnoses
 {
     private static readonly Dictionary<string, string> NoLogs = [];

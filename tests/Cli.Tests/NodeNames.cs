@@ -4,7 +4,7 @@ using OrleansKv.Cli.Tests.Support;
 namespace OrleansKv.Cli.Tests;
 
 /// <summary>Nodes are called by their letters or by their hosts.</summary>
-/// <remarks>docs/decisions/0084-host-names-are-the-long-names-of-nodes.md.</remarks>
+/// <remarks>docs/cli.md, Clusters elsewhere.</remarks>
 public class NodeNames
 {
     private static readonly Server[] Known =

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Faults;
 
 /// <summary>Three real nodes; the clock of B is two hours off.</summary>
-/// <remarks>docs/operations.md, Clocks.</remarks>
+/// <remarks>docs/troubleshooting.md, Clocks.</remarks>
 public sealed class ClockTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int Minutes = 1800;

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Faults;
 
 /// <summary>'kv doctor' over real nodes with a faulty disk or clock. Process.Tests has the other findings.</summary>
-/// <remarks>docs/cli.md, What is wrong.</remarks>
+/// <remarks>docs/troubleshooting.md.</remarks>
 public sealed class DiagnosisTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int MiB = 1 << 20;

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Faults;
 
 /// <summary>Three real nodes, each on a small disk of its own that other files fill up to its reserve.</summary>
-/// <remarks>docs/operations.md, Full disks.</remarks>
+/// <remarks>docs/troubleshooting.md, Full disks.</remarks>
 public sealed class FullDiskTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int MiB = 1 << 20;

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace OrleansKv.Processes;
 
-/// <remarks>docs/operations.md, Addresses.</remarks>
+/// <remarks>docs/configuration.md, Addresses.</remarks>
 public sealed class AddressTests(ITestOutputHelper output)
 {
     [IPv6Fact]

@@ -5,7 +5,7 @@ namespace OrleansKv.Processes;
 /// <summary>
 /// What the documentation promises of a new clone, in a folder with an unusual name and for a user without packages.
 /// </summary>
-/// <remarks>README.md, Start; docs/cli.md, Without a clone. PublishTests has the quick part.</remarks>
+/// <remarks>README.md; docs/cli.md, Without a clone. PublishTests has the quick part.</remarks>
 public sealed class CloneTests : IDisposable
 {
     private readonly string _folder = Path.Combine(Reaper.Folder, Guid.NewGuid().ToString("N"));

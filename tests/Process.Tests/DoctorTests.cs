@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>'kv doctor' over real nodes, one fault after another. Faults.Tests has those of disks and clocks.</summary>
-/// <remarks>docs/cli.md, What is wrong.</remarks>
+/// <remarks>docs/troubleshooting.md.</remarks>
 public sealed class DoctorTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]

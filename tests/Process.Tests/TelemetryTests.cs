@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 
 namespace OrleansKv.Processes;
 
-/// <remarks>docs/metrics.md; docs/operations.md, Logs.</remarks>
+/// <remarks>docs/metrics.md; docs/configuration.md, Logging.</remarks>
 public sealed class TelemetryTests(ITestOutputHelper output) : ClusterTest(output)
 {
     /// <summary>A client with this header has sampled its trace.</summary>

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>Nodes of the last released program and of this one serve together, under load.</summary>
-/// <remarks>docs/operations.md, Upgrades; docs/protocol.md, R59.</remarks>
+/// <remarks>docs/operations.md, Upgrading; docs/protocol.md, R59.</remarks>
 [Collection(WholeMachineCollection.Name)]
 public sealed class UpgradeTests(ITestOutputHelper output)
 {

@@ -11,7 +11,7 @@ public sealed class VerificationTests(ITestOutputHelper output) : ClusterTest(ou
 {
     private const int PerCommit = 2000;
 
-    /// <summary>Set KV_VERIFY_KEYS to 1000000 for the figures of docs/decisions/0042.</summary>
+    /// <summary>Set KV_VERIFY_KEYS to 1000000 for the figure in docs/performance.md.</summary>
     private static readonly int Keys =
         int.TryParse(Environment.GetEnvironmentVariable("KV_VERIFY_KEYS"), out var keys) ? keys : 20_000;
 

@@ -22,10 +22,10 @@ public partial class LogMessages
 
     /// <summary>Those of the client library are for the programs that use it.</summary>
     [Fact]
-    public void Operations_explains_every_warning_and_error_of_a_node()
+    public void Troubleshooting_explains_every_warning_and_error_of_a_node()
     {
-        var page = File.ReadAllText(Path.Combine(Sources.Root, "docs", "operations.md"));
-        var section = page.Split("\n## ").Single(part => part.StartsWith("Logs\n", StringComparison.Ordinal));
+        var page = File.ReadAllText(Path.Combine(Sources.Root, "docs", "troubleshooting.md"));
+        var section = page.Split("\n## ").Single(part => part.StartsWith("Log messages\n", StringComparison.Ordinal));
         var lines = Row().Matches(section)
             .SelectMany(row => row.Groups[1].Value.Split(", "), (row, id) => (Id: int.Parse(id), row.Groups[2].Value))
             .ToLookup(row => row.Id, row => row.Value);

@@ -49,7 +49,7 @@ internal sealed class NodeLauncher(string dll, Home home)
 
     /// <summary>
     /// Of the native memory allocator of Linux, which otherwise has up to eight for each core, with holes in each.
-    /// Docs: decision 0031.
+    /// Two save about 30 MB at the same speed.
     /// </summary>
     private static void LimitHeaps(ProcessStartInfo start) => start.Environment.TryAdd("MALLOC_ARENA_MAX", "2");
 

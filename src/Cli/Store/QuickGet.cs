@@ -11,7 +11,7 @@ namespace OrleansKv.Cli.Store;
 /// <summary>
 /// 'get KEY' at a local node, for scripts that call it often: what other commands need, the parser of command lines and
 /// the HTTP client with its retries, takes several times as long to load as everything else together
-/// (docs/decisions/0063). One blocking request, and only the usual answers; whatever else happens, the ordinary command
+/// (docs/decisions.md). One blocking request, and only the usual answers; whatever else happens, the ordinary command
 /// runs instead, because reading a key once more is harmless.
 /// </summary>
 internal static class QuickGet

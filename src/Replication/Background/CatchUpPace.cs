@@ -1,7 +1,7 @@
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Bounds what late delivery and the filling of a new disk take from clients: so many records per second, from all
+/// Bounds what catch-up and the filling of a new disk take from clients: so many records per second, from all
 /// peers together. Records that this node has already cost a sixteenth.
 /// </summary>
 /// <param name="recordsPerSecond">0: no bound.</param>

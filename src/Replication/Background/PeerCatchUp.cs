@@ -5,7 +5,7 @@ using OrleansKv.Replication.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Catch-up (late delivery) from one peer: fetches what the peer has stored since the last pull, and passes newer
+/// Catch-up from one peer: fetches what the peer has stored since the last pull, and passes newer
 /// entries through the ordinary accept rule (rules R31 to R33).
 /// </summary>
 /// <param name="status">The last status of the peer; null before its first pong.</param>

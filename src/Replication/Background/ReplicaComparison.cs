@@ -116,7 +116,7 @@ internal sealed class ReplicaComparison(
         }
     }
 
-    /// <summary>Looks at the open keys again, with pauses for late delivery, until all are settled.</summary>
+    /// <summary>Looks at the open keys again, with pauses for catch-up, until all are settled.</summary>
     private async Task SettleAsync(CancellationToken cancellation)
     {
         for (var end = group.Now + Patience; _open.Count > 0 && group.Now < end;)

@@ -3,12 +3,12 @@ using OrleansKv.Replication.Consensus;
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>
-/// The clock of a peer, as measured by pings against the steady clock of this process. So a jump of this node's own
+/// The clock of a peer, as measured by pings against the monotonic clock of this process. So a jump of this node's own
 /// time of day changes nothing that is known of the others (rule R46).
 /// </summary>
 /// <remarks>
 /// A ping was sent at s, and its answer with the time t arrived at r: the clock is between t - r and t - s ahead of the
-/// steady one. Two measurements hold together, unless the clock of the peer has jumped: then the last one does.
+/// monotonic one. Two measurements hold together, unless the clock of the peer has jumped: then the last one does.
 /// </remarks>
 internal sealed class PeerClock(TimeProvider time)
 {
@@ -51,10 +51,10 @@ internal sealed class PeerClock(TimeProvider time)
 
     private static bool HasShifted(long before, long now) => Math.Abs(now - before) > MaxShift;
 
-    /// <param name="Steady">The steady clock when the ping was sent.</param>
+    /// <param name="Steady">The monotonic clock when the ping was sent.</param>
     /// <param name="OwnLead">By how much this node's time of day was ahead of it.</param>
     public readonly record struct Sent(long Steady, long OwnLead);
 
-    /// <summary>The clock of the peer is at least and at most this far ahead of the steady one.</summary>
+    /// <summary>The clock of the peer is at least and at most this far ahead of the monotonic one.</summary>
     private sealed record Measurement(long Least, long Most, long OwnLead);
 }

@@ -296,7 +296,7 @@ internal sealed class Watermarks
 
     /// <param name="end">The end of the feed.</param>
     /// <param name="peers">The progress of catch-up, taken before the feed was read.</param>
-    /// <param name="now">Milliseconds on a steady clock.</param>
+    /// <param name="now">Milliseconds on a monotonic clock.</param>
     public void Add(long end, VersionVector peers, long now)
     {
         if (now < _next && _watermarks.Count > 0) _watermarks.RemoveAt(_watermarks.Count - 1);

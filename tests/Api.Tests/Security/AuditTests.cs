@@ -3,7 +3,7 @@ using OrleansKv.Api.Tests.Support;
 namespace OrleansKv.Api.Tests.Security;
 
 /// <summary>The log says who changed the cluster itself.</summary>
-/// <remarks>docs/operations.md, event 200.</remarks>
+/// <remarks>docs/troubleshooting.md, Log messages: event 200.</remarks>
 public sealed class AuditTests : SecuredTest
 {
     [Fact]

@@ -1,6 +1,6 @@
 namespace OrleansKv.Api.Tests.Support;
 
-/// <summary>A steady clock that only the test moves; timers run in real time.</summary>
+/// <summary>A monotonic clock that only the test moves; timers run in real time.</summary>
 public sealed class SteppedTime : TimeProvider
 {
     private long _milliseconds;

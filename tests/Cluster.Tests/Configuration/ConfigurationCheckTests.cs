@@ -9,7 +9,7 @@ using OrleansKv.Silo;
 namespace OrleansKv.Cluster.Tests.Configuration;
 
 /// <summary>--check, which 'kv config check' runs, and the exit codes of a node.</summary>
-/// <remarks>docs/operations.md, Checking the options, Exit codes.</remarks>
+/// <remarks>docs/configuration.md, Checking the options; docs/troubleshooting.md, Exit codes.</remarks>
 public sealed class ConfigurationCheckTests : IDisposable
 {
     private const string Nodes = "\"nodes\": [\"kv1\", \"kv2\", \"kv3\"]";

@@ -9,7 +9,7 @@ using OrleansKv.Silo;
 
 namespace OrleansKv.Cluster.Tests.Logs;
 
-/// <remarks>docs/operations.md, Logs.</remarks>
+/// <remarks>docs/configuration.md, Logging.</remarks>
 public sealed class LogFormatTests
 {
     private static readonly DateTimeOffset Noon = new(2026, 5, 4, 12, 0, 0, TimeSpan.FromHours(2));

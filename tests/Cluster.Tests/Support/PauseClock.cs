@@ -1,7 +1,7 @@
 namespace OrleansKv.Cluster.Tests.Support;
 
 /// <summary>
-/// The steady clock of a node that was paused. After a pause it stands still, so that the node has only just resumed
+/// The monotonic clock of a node that was paused. After a pause it stands still, so that the node has only just resumed
 /// for as long as a test needs. Timers run in real time.
 /// </summary>
 internal sealed class PauseClock : TimeProvider

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Faults.Network;
 
 /// <summary>Three hosts that are configured by their names only, with their membership in the store itself.</summary>
-/// <remarks>docs/operations.md, Addresses.</remarks>
+/// <remarks>docs/configuration.md, Addresses.</remarks>
 public sealed class NameTests(ITestOutputHelper output)
 {
     [NetworkFact]

@@ -7,7 +7,7 @@ using OrleansKv.Replication.Hosts;
 
 namespace OrleansKv.Replication.Cluster;
 
-/// <remarks>docs/operations.md, The cluster file.</remarks>
+/// <remarks>docs/configuration.md, The cluster file.</remarks>
 public sealed class ListenAddressTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using OrleansKv.Replication.Cluster;
 namespace OrleansKv.Replication.Options;
 
 /// <summary>A node that is not named is the one whose address is that of its machine.</summary>
-/// <remarks>docs/operations.md, Options.</remarks>
+/// <remarks>docs/configuration.md, Options.</remarks>
 public sealed class MachineTests
 {
     [Theory]

@@ -2,7 +2,7 @@ using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Replication.Options;
 
-/// <summary>The table in docs/operations.md, Options, is that of the program.</summary>
+/// <summary>The table in docs/configuration.md, Options, is that of the program.</summary>
 public sealed class OptionTableTests
 {
     [Fact]
@@ -11,7 +11,7 @@ public sealed class OptionTableTests
         var expected = new OptionTable().All.Where(option => option.Kind != OptionKind.Section).Select(option =>
             $"| {(option.IsInFile ? Code(option.Name) : "")} | {Code(option.Flag)} | {Code(option.Variable)}"
             + $" | {option.Allowed} | {option.Default} | ");
-        var rows = File.ReadLines(Path.Combine(Repository.Root, "docs", "operations.md"))
+        var rows = File.ReadLines(Path.Combine(Repository.Root, "docs", "configuration.md"))
             .SkipWhile(line => line != "## Options").Skip(1)
             .TakeWhile(line => !line.StartsWith("## ", StringComparison.Ordinal))
             .Where(line => line.Contains("`ORLEANSKV_", StringComparison.Ordinal) && line.StartsWith('|'));

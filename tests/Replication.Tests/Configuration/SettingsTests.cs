@@ -5,7 +5,7 @@ using OrleansKv.Replication.Options;
 namespace OrleansKv.Replication.Options;
 
 /// <summary>The command line overrides the environment, which overrides the cluster file.</summary>
-/// <remarks>docs/operations.md, Options.</remarks>
+/// <remarks>docs/configuration.md, Options.</remarks>
 public sealed class SettingsTests : IDisposable
 {
     private static readonly (string, string) Nodes = ("ORLEANSKV_NODES", "kv1, kv2,kv3");

@@ -62,7 +62,7 @@ public sealed class PeerClockTests
     {
         var ping = _clock.Start();
         var answered = Now;
-        _time.Jump(Hour); // the steady clock stood still
+        _time.Jump(Hour); // the monotonic clock stood still
         _clock.Measure(ping, answered);
         Assert.Equal(ClockReading.Unknown, _clock.Read(true));
     }

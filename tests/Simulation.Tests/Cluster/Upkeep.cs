@@ -55,7 +55,7 @@ internal sealed class Upkeep(World world, Life life)
             life.Call(node.Id, new Request.Erase(key, ClearEpochs.Of(key, life.Epoch), accepted), _ => { });
     }
 
-    /// <summary>Late delivery: the ordinary accept rule decides what a record is still worth.</summary>
+    /// <summary>Catch-up: the ordinary accept rule decides what a record is still worth.</summary>
     private void Deliver(Key key, Register row)
     {
         if (row.Entry is not { } entry) return;

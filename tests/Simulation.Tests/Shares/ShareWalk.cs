@@ -4,7 +4,7 @@ namespace OrleansKv.Simulation.Shares;
 
 /// <summary>
 /// A random walk through what three replicas can do to two keys that are created, deleted and erased, with and without
-/// share terms (rules R56 to R58). The rules are the product's; messages, late delivery, erasing, clears and crashes
+/// share terms (rules R56 to R58). The rules are the product's; messages, catch-up, erasing, clears and crashes
 /// happen one at a time and in any order, which whole hosts reach only rarely.
 /// </summary>
 internal sealed class ShareWalk

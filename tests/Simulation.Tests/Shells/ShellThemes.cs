@@ -173,8 +173,8 @@ internal static class ShellThemes
     };
 
     /// <summary>
-    /// One busy key that soon forgets the ids of its changes, repeats that arrive late, and clocks that are hours off. A
-    /// clear would end the memory of every key.
+    /// One busy key that soon forgets the ids of its changes, repeats that arrive late, and clocks that are hours off.
+    /// A clear would end the memory of every key.
     /// </summary>
     internal static ShellPlan Repeats(ShellPlan plan) => plan with
     {

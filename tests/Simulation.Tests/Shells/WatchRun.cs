@@ -59,7 +59,7 @@ internal static class WatchRun
         Timing = plan.Timing with { CatchUp = 30, Grace = 10_000 },
     };
 
-    /// <summary>Watches begin while accepts have reached one replica, and late delivery takes long.</summary>
+    /// <summary>Watches begin while accepts have reached one replica, and catch-up takes long.</summary>
     private static ShellPlan NewWatches(ShellPlan plan) => plan with
     {
         NewWatch = 0.7,
