@@ -4,16 +4,18 @@ using Microsoft.Extensions.Options;
 namespace OrleansKv.Api;
 
 /// <summary>Decides which names are valid keys.</summary>
-internal sealed class KeyNames(IOptions<ApiOptions> options)
+internal sealed record KeyNames
 {
-    private readonly int _maxBytes = options.Value.MaxKeyBytes;
+    public KeyNames(IOptions<ApiOptions> options) => MaxBytes = options.Value.MaxKeyBytes;
+
+    public int MaxBytes { get; init; }
 
     public Parsed<Key> Parse(string name)
     {
         if (!Key.TryCreate(name, out var key, out var error))
             return error == KeyError.Reserved ? Problems.Reserved(name) : Problems.NotAKey(error);
-        return _maxBytes < Limits.KeyBytes && Encoding.UTF8.GetByteCount(name) > _maxBytes
-            ? Problems.KeyTooLong(_maxBytes)
+        return MaxBytes < Limits.KeyBytes && Encoding.UTF8.GetByteCount(name) > MaxBytes
+            ? Problems.KeyTooLong(MaxBytes)
             : key;
     }
 }

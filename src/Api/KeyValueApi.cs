@@ -51,6 +51,7 @@ public static class KeyValueApi
         services.AddSingleton<ListEndpoint>();
         services.AddSingleton<BatchEndpoint>();
         services.AddSingleton<BackupEndpoint>();
+        services.AddSingleton<ApplicationEndpoint>();
         services.AddSingleton<DocsEndpoint>();
         services.AddSingleton<WatchMemory>();
         services.AddSingleton<StatusRelay>();

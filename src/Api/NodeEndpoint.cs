@@ -25,6 +25,7 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
         GET    /_/keys           list; ?prefix= &limit= &cursor= &values=true
         GET    /_/backup         entries as records; POST /_/restore takes them
         GET    /_/watch          follow changes; ?prefix= &values=false &snapshot=true
+        GET    /_/apps           the applications; /_/apps/{name}/ has the above for the keys of one
         GET    /_/cluster        the nodes and what each knows of the others
         POST   /_/cluster        ?replace=<node>: fill the new disk of a node, and give it its vote
         POST   /_/verify         compare all replicas; ?rate=<MiB/s>

@@ -29,7 +29,9 @@ internal static class Problems
     public static Problem Forbidden(Grant grant, Need need) => new(
         StatusCodes.Status403Forbidden, "forbidden", "The token does not allow this",
         $"This needs the role '{need.Role.ToString().ToLowerInvariant()}'"
-        + (need.Keys is { } keys ? $" for '{keys}'" : "") + $"; this token allows: {grant}. Nothing was carried out.")
+        + (need.Keys is { } keys ? $" for '{keys}'" : "")
+        + (need.Application is { } name ? $" in the application {name}" : "")
+        + $"; this token allows: {grant}. Nothing was carried out.")
     { Challenge = Bearer + ", error=\"insufficient_scope\"" };
 
     public static Problem TokensUnknown() => new(
@@ -79,6 +81,10 @@ internal static class Problems
     public static Problem Reserved(string name) => new(
         StatusCodes.Status404NotFound, "reserved", "There is no such endpoint",
         $"'{Quoted.Short(name)}' does not exist: the prefix '_/' is reserved and cannot begin a key. " + Endpoints);
+
+    public static Problem NoApplication(string name) => new(
+        StatusCodes.Status404NotFound, "reserved", "There is no such endpoint",
+        $"'{Quoted.Short(name)}' does not exist: write /_/apps/{{name}}/{{key}}. {Applications.NameRule}");
 
     public static Problem NotAllowed(string method, string allow) => new(
         StatusCodes.Status405MethodNotAllowed, "method-not-allowed", "The method is not allowed here",

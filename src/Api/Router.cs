@@ -12,7 +12,8 @@ namespace OrleansKv.Api;
 internal sealed class Router(
     KeyEndpoint keys, ListEndpoint listing, WatchEndpoint watch, NodeEndpoint node, WriteEndpoint writes,
     BatchEndpoint batches, BackupEndpoint backups, DocsEndpoint docs, ConsoleEndpoint console, Admission admission,
-    AllowedHosts hosts, Gate gate, TokenEndpoint tokens, MetricsEndpoint metrics)
+    AllowedHosts hosts, Gate gate, TokenEndpoint tokens, MetricsEndpoint metrics,
+    ApplicationEndpoint applications)
 {
     private const string ReadOnly = "GET, HEAD";
     private const string Clear = "clear";
@@ -34,7 +35,19 @@ internal sealed class Router(
             case not Decoding.Done:
                 return new(Problems.BadRequest("The path is not percent-encoded UTF-8."));
         }
-        return GuardAsync(context, name, target.Query);
+        if (!Applications.Contain(name)) return GuardAsync(context, name, target.Query);
+        return Applications.TrySplit(name, out var application, out var rest)
+            ? GuardAsync(context, application, rest, target.Query)
+            : new(Problems.NoApplication(name));
+    }
+
+    private async ValueTask<Problem?> GuardAsync(HttpContext context, string application, string name, QueryText query)
+    {
+        if (await gate.RefuseAsync(context, name, query, application) is { } refusal) return refusal;
+        if (name == "_/watch") return await applications.AnswerAsync(context, application, name, query);
+        var admitted = admission.Enter(context);
+        if (admitted.Problem is { } problem) return problem;
+        using (admitted.Value) return await applications.AnswerAsync(context, application, name, query);
     }
 
     private async ValueTask<Problem?> GuardAsync(HttpContext context, string name, QueryText query) =>
@@ -69,6 +82,7 @@ internal sealed class Router(
             "_/backup" when isRead => backups.PageAsync(context, query),
             "_/restore" when method == "POST" => backups.RestoreAsync(context),
             "_/restore" => new(Problems.NotAllowed(method, "POST")),
+            ApplicationEndpoint.All => isRead ? applications.ListAsync(context) : NotRead(method),
             "_/key" => keys.AnswerNamedAsync(context, query),
             "" when isRead => node.GreetAsync(context),
             "_/keys" when isRead => listing.AnswerAsync(context, query),

@@ -9,7 +9,7 @@ namespace OrleansKv.Client;
 internal sealed class HttpSettings
 {
     public static readonly string[] Names =
-        [nameof(Nodes), nameof(Retry), nameof(WatchSilence), nameof(CaFile), nameof(Token)];
+        [nameof(Nodes), nameof(Retry), nameof(WatchSilence), nameof(CaFile), nameof(Token), nameof(Application)];
 
     public IList<string> Nodes { get; } = [];
 
@@ -21,6 +21,8 @@ internal sealed class HttpSettings
 
     public string? Token { get; set; }
 
+    public string? Application { get; set; }
+
     /// <exception cref="InvalidOperationException">A name is unknown, or a value has the wrong type.</exception>
     public static void Apply(IConfiguration section, OrleansKvHttpOptions options)
     {
@@ -31,6 +33,7 @@ internal sealed class HttpSettings
         foreach (var node in settings.Nodes) options.Nodes.Add(node);
         (options.Retry, options.WatchSilence) = (settings.Retry, settings.WatchSilence);
         (options.CaFile, options.Token) = (settings.CaFile ?? options.CaFile, settings.Token ?? options.Token);
+        options.Application = settings.Application ?? options.Application;
     }
 
     /// <summary>The section of a named client may be inside that of the client without a name.</summary>

@@ -27,7 +27,9 @@ internal sealed class NodePool : IDisposable
                 Answered = NoteAnswer,
                 Failed = NoteFailure,
             },
-            new(time, options.CreateHandler?.Invoke(), new(options.CaFile, options.Token)));
+            new(
+                time, options.CreateHandler?.Invoke(),
+                new(options.CaFile, options.Token) { Application = options.Application }));
     }
 
     public OrleansKvHttpOptions Options { get; }

@@ -17,6 +17,13 @@ public sealed class OrleansKvHttpOptions
     [NodeAddresses]
     public IList<string> Nodes { get; } = [];
 
+    /// <summary>
+    /// The application whose keys this client uses; null: the ordinary keys. The keys of an application have at most
+    /// 900 bytes, other clients do not see them, and no clear deletes them.
+    /// </summary>
+    [ApplicationName]
+    public string? Application { get; set; }
+
     /// <summary>How long one attempt and one operation may take, and what is retried.</summary>
     [ValidateObjectMembers(typeof(RetryPolicyValidator))]
     public RetryPolicy Retry { get; set; } = new();
@@ -83,6 +90,15 @@ internal sealed class NodeAddressesAttribute : ValidationAttribute
             $"{validationContext.DisplayName} {problem}: name at least one node, each once, as host:port or as a "
             + "URL without a path.");
     }
+}
+
+/// <summary>Null, or the name of an application.</summary>
+internal sealed class ApplicationNameAttribute : ValidationAttribute
+{
+    protected override ValidationResult? IsValid(object? value, ValidationContext validationContext) =>
+        value is string name && !Applications.IsName(name)
+            ? new($"{validationContext.DisplayName} is '{name}'. {Applications.NameRule}")
+            : null;
 }
 
 /// <summary>A token is a header value, and it is sent over TLS only.</summary>

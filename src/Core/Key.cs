@@ -21,6 +21,12 @@ public readonly record struct Key
     /// <summary>Whether the key belongs to the store itself: no clear and no client touches it.</summary>
     internal bool IsSystem => Text.StartsWith(SystemPrefix, StringComparison.Ordinal);
 
+    /// <summary>Whether it is a system key that belongs to an application (rule R61).</summary>
+    internal bool IsOfApplication => Applications.Contain(Text);
+
+    /// <summary>Whether it is one of the few system keys on which the cluster depends (rule R52).</summary>
+    internal bool IsVital => IsSystem && !IsOfApplication;
+
     /// <summary>Checks the text and creates a key from it.</summary>
     /// <param name="error">Why the text is not a key.</param>
     public static bool TryCreate(string? text, out Key key, out KeyError error)

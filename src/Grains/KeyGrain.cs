@@ -37,7 +37,8 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        _key = Key.From(this.GetPrimaryKeyString());
+        var text = this.GetPrimaryKeyString();
+        if (!Applications.IsStoredKey(text) || !Key.TryCreateAny(text, out _key, out _)) _key = Key.From(text);
         _proposer = new(_key, host.Group, host.Replica);
         _operations = new(host.Group, _proposer);
         _place = active.Enter(_key, Leave);
@@ -57,8 +58,11 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
         _place?.Dispose();
     }
 
-    public Task<KeyRead> GetAsync(CancellationToken cancellationToken) =>
-        ReadEntryByProposingAsync(host.Group.Deadline, host.Store.Metrics, cancellationToken);
+    public Task<KeyRead> GetAsync(CancellationToken cancellationToken)
+    {
+        RefuseApplications();
+        return ReadEntryByProposingAsync(host.Group.Deadline, host.Store.Metrics, cancellationToken);
+    }
 
     public Task<KeyRead> ReadAsync(long deadline, int node, Guid cluster) => cluster == host.ClusterId
         ? ReadEntryByProposingAsync(LocalDeadline(deadline, node), null, default)
@@ -67,6 +71,7 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
     public Task<KeyWrite> ChangeAsync(KeyChange change, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(change);
+        RefuseApplications();
         cancellationToken.ThrowIfCancellationRequested();
         if (host.Group.Pauses.HasResumed) return Task.FromResult(KeyWrite.From(NodeStore.Resumed));
         return ProposeAsync(change.ToChange(), host.Group.Deadline, host.Store.Metrics, cancellationToken);
@@ -102,6 +107,12 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
         _place.Holds(_proposer!.HeldBytes);
         metrics?.Changed(change, write, start);
         return KeyWrite.From(write);
+    }
+
+    /// <summary>Only nodes call the grains of applications' keys: no client can name such a key (rule R51).</summary>
+    private void RefuseApplications()
+    {
+        if (_key.IsOfApplication) throw new ArgumentException(KeyError.Reserved.Message());
     }
 
     private Activity? EnterSpan() => NodeTraces.IsOn

@@ -313,12 +313,12 @@ public sealed class Replica : IDisposable
 
     /// <summary>
     /// How full the disk must be for the request to be refused; null: it never is. An entry that this replica has is
-    /// accepted again even on a full disk: a read may need that. System keys are few and small, and the cluster depends
-    /// on them (rule R52).
+    /// accepted again even on a full disk: a read may need that. The store's own keys are few and small, and the
+    /// cluster depends on them (rule R52).
     /// </summary>
     private static DiskRoom? NeedsRoom(Request request, Register? row)
     {
-        if (request is not Request.Accept { Entry: var entry, Key.IsSystem: false }) return null;
+        if (request is not Request.Accept { Entry: var entry, Key.IsVital: false }) return null;
         if (row?.Entry?.Epoch == entry.Epoch && row.Entry.Revision == entry.Revision) return null;
         return entry.IsTombstone ? DiskRoom.Exhausted : DiskRoom.Full;
     }

@@ -145,7 +145,7 @@ public sealed class OpenApiTests : ApiTest
         string[] reads =
         [
             "/", "/_/keys?values=true", "/_/keys?limit=0", "/_/keys?prefix=" + new string('x', 3000),
-            "/_/cluster", "/_/metrics",
+            "/_/cluster", "/_/metrics", "/_/apps",
             "/_/health/live", "/_/health/ready", "/_/openapi.json", "/_/docs", "/_/ui",
         ];
         foreach (var target in reads) await GetAsync(target);
@@ -287,7 +287,7 @@ public sealed class OpenApiTests : ApiTest
             _script.Write = end;
             await node.SendAsync("POST", Restore, Records(), id);
         }
-        foreach (var path in new[] { "/_/keys", "/_/backup" })
+        foreach (var path in new[] { "/_/keys", "/_/backup", "/_/apps" })
         {
             _script.Pages.Enqueue(new([], null, "x"));
             await node.SendAsync("GET", path);
@@ -313,7 +313,7 @@ public sealed class OpenApiTests : ApiTest
     {
         string[] operations =
         [
-            "GET /_/keys", "GET /_/backup", "POST /_/restore", "POST /clear", "POST /_/batch",
+            "GET /_/keys", "GET /_/apps", "GET /_/backup", "POST /_/restore", "POST /clear", "POST /_/batch",
             "GET /k", "HEAD /k", "PUT /k", "DELETE /k", "POST /k",
             "GET /_/key?name=k", "HEAD /_/key?name=k", "PUT /_/key?name=k", "DELETE /_/key?name=k",
             "POST /_/key?name=k",

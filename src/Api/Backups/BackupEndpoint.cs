@@ -45,6 +45,10 @@ internal sealed class BackupEndpoint(IKeyValueStore store, TimeProvider clock, I
         Parsed<List<BackupItem.Entry>> entries;
         using (body.Value) entries = EntriesOf(body.Value!.Bytes);
         if (entries.Problem is { } damaged) return damaged;
+        if (entries.Value!.Any(entry => entry.Key.IsOfApplication))
+            return Problems.BadRequest("Send an application's keys to /_/apps/{name}/_/restore, without the prefix.");
+        if (store is ApplicationStore && !entries.Value!.All(entry => Applications.Fits(entry.Key)))
+            return Problems.KeyTooLong(Applications.KeyBytes);
         var run = new RestoreRun(store, clock, id);
         if (await run.RunAsync(entries.Value!, context.RequestAborted) is { } problem) return problem;
         await run.SendAsync(context);

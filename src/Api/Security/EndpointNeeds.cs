@@ -23,6 +23,8 @@ internal static class EndpointNeeds
             case "_/keys" or "_/backup" or "_/watch" when isRead:
                 var prefix = query.Find("prefix");
                 return prefix.Problem is { } noPrefix ? noPrefix : new Need(Role.Read, prefix.Value ?? "");
+            case ApplicationEndpoint.All when isRead:
+                return new Need(Role.Read, "");
             case "_/key":
                 var key = query.Find("name");
                 return key.Problem is { } noKey ? noKey : OfKey(isRead, key.Value ?? "");

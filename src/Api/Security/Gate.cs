@@ -27,9 +27,12 @@ internal sealed class Gate(TimeProvider time, ILoggerFactory logs, ISystemStore?
     public TokenCache? Tokens { get; } = tokens is null ? null : new(tokens, time);
 
     /// <returns>Why the request is refused; null if it may be carried out.</returns>
-    public async ValueTask<Problem?> RefuseAsync(HttpContext context, string name, QueryText query)
+    /// <param name="application">The one whose path the name follows; null: none.</param>
+    public async ValueTask<Problem?> RefuseAsync(
+        HttpContext context, string name, QueryText query, string? application = null)
     {
         var need = EndpointNeeds.Of(context.Request.Method, name, query);
+        if (need.Problem is null) need = need.Value with { Application = application };
         if (Tokens is null)
         {
             if (need is { Problem: null, Value.Role: Role.Admin }) Audit(context, name, Anonymous);
@@ -41,6 +44,7 @@ internal sealed class Gate(TimeProvider time, ILoggerFactory logs, ISystemStore?
         if (grant.Problem is { } refusal) return refusal;
         if (!grant.Value!.Allows(need.Value)) return Problems.Forbidden(grant.Value, need.Value);
         context.Features.Set(grant.Value);
+        if (application is not null) context.Features.Set(new Within(application));
         if (need.Value.Role == Role.Admin) Audit(context, name, grant.Value);
         if (name == "_/watch") KeepChecking(context, Tokens, need.Value);
         return null;
@@ -51,6 +55,7 @@ internal sealed class Gate(TimeProvider time, ILoggerFactory logs, ISystemStore?
     {
         if (Tokens is null) return null;
         var grant = context.Features.GetRequiredFeature<Grant>();
+        need = need with { Application = context.Features.Get<Within>()?.Application };
         return grant.Allows(need) ? null : Problems.Forbidden(grant, need);
     }
 
@@ -107,6 +112,9 @@ internal sealed class Gate(TimeProvider time, ILoggerFactory logs, ISystemStore?
         if (last != 0 && time.GetElapsedTime(last, now) < RestorePause) return false;
         return Interlocked.CompareExchange(ref _restoreAudited, now, last) == last;
     }
+
+    /// <summary>Marks a request for the keys of an application.</summary>
+    private sealed record Within(string Application);
 }
 
 /// <summary>Ends a watch that its token no longer allows.</summary>

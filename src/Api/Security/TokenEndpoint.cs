@@ -108,7 +108,7 @@ internal sealed class TokenEndpoint(Gate gate, TimeProvider clock, ISystemStore?
             {
                 return Problems.BadRequest(
                     $"The body does not describe a token, at {Quoted.Short(e.Path ?? "$")}: send \"name\", \"hash\", "
-                    + "\"role\" and, if it is limited to some keys, \"prefixes\", each once.");
+                    + "\"role\" and, if it is limited to some keys, \"prefixes\" or \"application\", each once.");
             }
     }
 }
@@ -120,7 +120,8 @@ internal sealed class TokenEndpoint(Gate gate, TimeProvider clock, ISystemStore?
 /// <param name="Hash">SHA-256 of the token, in hexadecimal digits.</param>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record TokenDraft(
-    string? Name = null, string? Hash = null, Role Role = Role.None, IReadOnlyList<string>? Prefixes = null)
+    string? Name = null, string? Hash = null, Role Role = Role.None, IReadOnlyList<string>? Prefixes = null,
+    string? Application = null)
 {
     private const int MaxPrefixes = 100;
     private static readonly SearchValues<char> Digits = SearchValues.Create("0123456789abcdef");
@@ -133,11 +134,22 @@ internal sealed record TokenDraft(
             "The hash of a token is its SHA-256 in 64 hexadecimal digits, in lower case.",
         _ when !Enum.IsDefined(Role) || Role == Role.None => "The role of a token is read, write or admin.",
         { Prefixes: { Count: > 0 }, Role: Role.Admin } => "An admin token cannot be limited to prefixes.",
+        { Application: not null, Role: Role.Admin } => "An admin token cannot be limited to an application.",
+        { Application: { } name } when !Applications.IsName(name) => Applications.NameRule,
         { Prefixes.Count: > MaxPrefixes } => $"A token has at most {MaxPrefixes} prefixes.",
         { Prefixes: { } prefixes } when !prefixes.All(prefix => Key.TryCreate(prefix, out _, out _)) =>
             "Each prefix must be the beginning of a key.",
         _ => null,
     };
 
-    public AccessToken ToToken(DateTimeOffset now) => new(Name!, Hash!, Role, Prefixes ?? [], now);
+    /// <summary>
+    /// An application is stored as a prefix: a node of an older version would ignore a member of its own, and take
+    /// the token for one without limits.
+    /// </summary>
+    public AccessToken ToToken(DateTimeOffset now) => new(
+        Name!, Hash!, Role,
+        Application is { } name
+            ? [.. (Prefixes ?? []).DefaultIfEmpty("").Select(prefix => Applications.PrefixOf(name) + prefix)]
+            : Prefixes ?? [],
+        now);
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Json;
 using OrleansKv.Backups;
 using OrleansKv.Cli.Bulk;
@@ -17,6 +18,7 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
 
     private readonly Pace _pace = new(options.Rate, terminal.Time);
     private BackupTotals _totals;
+    private int _version = 1;
 
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
@@ -31,12 +33,15 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
         await using (var progress = new BulkProgress(terminal, "backup", status.Nodes.Max(node => node.Keys ?? 0)))
         {
             if (terminal.ErrorIsTerminal) progress.Every(null, () => (_totals.Keys, _totals.Keys));
-            await CopyAsync(writer, cancellation);
+            var named = client.Access.Application;
+            await CopyAsync(writer, named, cancellation);
+            var others = named is null ? await new ApplicationKeys(client, servers).NamesAsync(cancellation) : [];
+            foreach (var name in others) await CopyAsync(writer, name, cancellation);
         }
         if (to is null) RefuseToReplace(); // a file that came meanwhile
         var clusterId = Guid.TryParse(status.ClusterId, out var id) ? id : default;
         var header = new BackupHeader(clusterId, started, terminal.Time.GetUtcNow(), _totals, default);
-        Report(writer.Complete(header, options.Replaces));
+        Report(writer.Complete(header with { Version = _version }, options.Replaces));
         return ExitCode.Ok;
     }
 
@@ -53,17 +58,28 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
             ?? throw new CliException(ExitCode.Internal, $"{reply.Server.Name} sent no status.");
     }
 
-    private async Task CopyAsync(BackupWriter writer, CancellationToken cancellation)
+    /// <param name="application">Null: the ordinary keys.</param>
+    private async Task CopyAsync(BackupWriter writer, string? application, CancellationToken cancellation)
     {
         var limit = Math.Clamp((int)(options.Rate / 5), 1, PageKeys);
         for (var cursor = ""; cursor is not null;)
         {
-            var request = new KvRequest(HttpMethod.Get, $"/_/backup?limit={limit}&cursor={cursor}");
+            var request = new KvRequest(HttpMethod.Get, $"/_/backup?limit={limit}&cursor={cursor}")
+            {
+                Application = application,
+            };
             var reply = await client.SendAndCheckAsync(servers, request, cancellation);
             var items = ItemsOf(reply);
             var before = _totals;
-            foreach (var entry in items.OfType<BackupItem.Entry>()) _totals = _totals.With(entry);
-            await writer.WriteAsync(reply.Body[..BackupCodec.EndOf(reply.Body.Span)], cancellation);
+            var records = new ArrayBufferWriter<byte>(reply.Body.Length);
+            foreach (var entry in items.OfType<BackupItem.Entry>())
+            {
+                if (application is not null) _version = BackupHeader.WithApplications;
+                var key = application is null ? entry.Key : Applications.Stored(application, entry.Key);
+                BackupCodec.Write(records, entry with { Key = key });
+                _totals = _totals.With(entry);
+            }
+            await writer.WriteAsync(records.WrittenMemory, cancellation);
             cursor = (items[^1] as BackupItem.More)?.Cursor;
             await _pace.WaitAsync((int)(_totals.Keys - before.Keys), reply.Body.Length, cancellation);
         }

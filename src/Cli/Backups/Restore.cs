@@ -28,9 +28,17 @@ internal sealed class Restore(
     private readonly string _id = "restore " + Convert.ToHexString(reader.Header.Digest.Span[..16]);
     private RestoreProgress? _progress;
     private long _saved;
+    private long _transient;
     private bool _isSaving = !reader.IsPipe;
 
-    private sealed record Part(long Entries, ReadOnlyMemory<byte> Records);
+    /// <summary>How many keys of each application were left out because the cluster has the application.</summary>
+    private readonly SortedDictionary<string, long> _leftAlone = new(StringComparer.Ordinal);
+
+    /// <param name="Entries">How many entries of the file it settles, with those that are left out.</param>
+    private sealed record Part(long Entries, string? Application, ReadOnlyMemory<byte> Records);
+
+    /// <summary>The only application to restore; null: the ordinary keys, and the applications that are new.</summary>
+    private string? Named => client.Access.Application;
 
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
@@ -58,10 +66,20 @@ internal sealed class Restore(
             terminal.Error.WriteLine($"Continuing after key {saved.Done.Entries:N0}.");
             return saved;
         }
-        await target.RefuseKeysAsync(cancellation);
-        var floor = reader.Header.Totals.HighestRevision;
-        if (floor > 0) epoch = await target.RaiseFloorAsync(floor, epoch, cancellation);
-        var begun = new RestoreProgress(digest, clusterId, epoch, default);
+        IReadOnlyList<string>? present = null;
+        if (Named is null)
+        {
+            await target.RefuseKeysAsync(cancellation);
+            if (reader.Header.Version == BackupHeader.WithApplications)
+                present = await new ApplicationKeys(client, servers).NamesAsync(cancellation);
+            var floor = reader.Header.Totals.HighestRevision;
+            if (floor > 0) epoch = await target.RaiseFloorAsync(floor, epoch, cancellation);
+        }
+        else if (!reader.Entries().Any(entry => Applications.NameOf(entry.Key) == Named))
+        {
+            throw CliException.Usage($"'{file}' has no keys of the application {Named}.");
+        }
+        var begun = new RestoreProgress(digest, clusterId, epoch, default) { Present = present };
         Save(begun);
         return begun;
     }
@@ -111,12 +129,19 @@ internal sealed class Restore(
     private IEnumerable<Part> Parts(long skip)
     {
         var (records, totals, entries) = (new ArrayBufferWriter<byte>(), new BackupTotals(), 0L);
+        string? application = null;
         foreach (var entry in reader.Entries())
         {
+            var owner = Applications.NameOf(entry.Key);
+            var isWanted = IsWanted(entry.Key, owner);
             if (skip-- > 0) continue;
-            BackupCodec.Write(records, entry);
+            if (isWanted && owner != application && totals.Keys > 0) yield return End();
+            entries++;
+            if (!isWanted) continue;
+            application = owner;
+            BackupCodec.Write(records, entry with { Key = Applications.Plain(entry.Key) });
             totals = totals.With(entry);
-            if (++entries < PartKeys && records.WrittenCount < PartBytes) continue;
+            if (totals.Keys < PartKeys && records.WrittenCount < PartBytes) continue;
             yield return End();
         }
         if (entries > 0) yield return End();
@@ -124,10 +149,25 @@ internal sealed class Restore(
         Part End()
         {
             BackupCodec.Write(records, new BackupItem.End(totals, 0));
-            var part = new Part(entries, records.WrittenMemory);
+            var part = new Part(entries, application, records.WrittenMemory);
             (records, totals, entries) = (new(), new(), 0);
             return part;
         }
+    }
+
+    /// <summary>A restore never changes an application that the cluster has, unless it is named.</summary>
+    private bool IsWanted(Key key, string? application)
+    {
+        if (Named is not null && application != Named) return false;
+        if (application is null) return true;
+        if (Applications.IsTransient(Applications.Plain(key)))
+        {
+            _transient++;
+            return false;
+        }
+        if (_progress!.Present?.Contains(application) != true) return true;
+        _leftAlone[application] = _leftAlone.GetValueOrDefault(application) + 1;
+        return false;
     }
 
     private async Task<RestoreCounts> SendAsync(Part part, int number, CancellationToken cancellation)
@@ -137,6 +177,7 @@ internal sealed class Restore(
             Body = part.Records,
             ContentType = Value.Binary,
             IdempotencyKey = _id,
+            Application = part.Application,
         };
         var order = servers.StartingAt(servers.Servers[number % servers.Servers.Count]);
         var reply = await client.SendAndCheckAsync(order, request, cancellation);
@@ -172,6 +213,10 @@ internal sealed class Restore(
 
     private void Report(RestoreCounts done)
     {
+        foreach (var (name, keys) in _leftAlone)
+            terminal.Error.WriteLine(
+                $"The cluster already has the application {name}, so its {keys:N0} keys were left out: "
+                + $"'kv restore {file} --application {name}' creates those that are missing.");
         if (json)
         {
             Print.Json(terminal.Out, writer =>
@@ -185,6 +230,9 @@ internal sealed class Restore(
             return;
         }
         terminal.Error.WriteLine($"Restored {done.Restored:N0} of {reader.Header.Totals.Keys:N0} keys.");
+        if (_transient > 0)
+            terminal.Error.WriteLine(
+                $"{_transient:N0} below '{Applications.Transient}' in applications describe silos and were left out.");
         if (done.Expired > 0) terminal.Error.WriteLine($"{done.Expired:N0} had expired and were left out.");
         if (done.Existing > 0)
             terminal.Error.WriteLine($"{done.Existing:N0} had been written meanwhile and were left alone.");

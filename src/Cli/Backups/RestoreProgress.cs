@@ -18,6 +18,9 @@ internal readonly record struct RestoreCounts(long Entries, long Restored, long 
 /// <param name="ClearEpoch">It is valid until the cluster is cleared after the restore began.</param>
 internal sealed record RestoreProgress(string Digest, string ClusterId, long ClearEpoch, RestoreCounts Done)
 {
+    /// <summary>The applications that had keys in the cluster when the restore began, and are left alone.</summary>
+    public IReadOnlyList<string>? Present { get; init; }
+
     public static string PathFor(string file) => file + ".kv-restore";
 
     /// <returns>The progress of an earlier run; null if there is none.</returns>

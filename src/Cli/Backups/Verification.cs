@@ -26,7 +26,7 @@ internal static class Verification
         {
             Print.Json(terminal.Out, writer =>
             {
-                writer.WriteNumber("format", BackupHeader.Version);
+                writer.WriteNumber("format", header.Version);
                 writer.WriteString("clusterId", header.ClusterId.ToString("N"));
                 writer.WriteString("started", header.Started.UtcDateTime);
                 writer.WriteString("ended", header.Ended.UtcDateTime);
@@ -37,7 +37,7 @@ internal static class Verification
             return;
         }
         terminal.Out.WriteLine("The file is intact.");
-        terminal.Out.WriteLine($"format            {BackupHeader.Version}");
+        terminal.Out.WriteLine($"format            {header.Version}");
         terminal.Out.WriteLine($"cluster           {header.ClusterId:N}");
         terminal.Out.WriteLine($"started           {Time(header.Started)}");
         terminal.Out.WriteLine($"ended             {Time(header.Ended)}");

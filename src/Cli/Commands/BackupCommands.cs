@@ -34,6 +34,7 @@ internal static class BackupCommands
         const string does = "Write every key with its value, type, expiry and revision to one compressed file.";
         var command = new Command("backup", does) { file, rate, force };
         options.AddTo(command);
+        command.Options.Add(ClientOptions.NewApplication());
         command.SetAction(async (parsed, cancellation) =>
         {
             using var connection = options.Connect(parsed, terminal, RetryPolicy.Patient);
@@ -59,6 +60,7 @@ internal static class BackupCommands
         const string does = "Restore a backup into an empty cluster; an interrupted restore resumes where it stopped.";
         var command = new Command("restore", does) { file, dryRun };
         options.AddTo(command);
+        command.Options.Add(ClientOptions.NewApplication());
         command.SetAction(async (parsed, cancellation) =>
         {
             var (name, json) = (parsed.GetRequiredValue(file), ClientOptions.Json(parsed));

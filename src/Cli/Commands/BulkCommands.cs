@@ -20,6 +20,7 @@ internal static class BulkCommands
         const string does = "Store every line of a file; an interrupted import resumes where it stopped.";
         var command = new Command("import", does) { file };
         options.AddTo(command);
+        command.Options.Add(ClientOptions.NewApplication());
         command.SetAction(async (parsed, cancellation) =>
         {
             using var connection = options.Connect(parsed, terminal, RetryPolicy.Patient);
@@ -51,6 +52,7 @@ internal static class BulkCommands
         var command = new Command(
             "export", "Write every key and value as JSON lines, in key order.") { file, prefix };
         options.AddTo(command);
+        command.Options.Add(ClientOptions.NewApplication());
         command.SetAction(async (parsed, cancellation) =>
         {
             using var connection = options.Connect(parsed, terminal);

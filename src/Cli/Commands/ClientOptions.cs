@@ -11,6 +11,7 @@ internal sealed class ClientOptions
 {
     private const string ContextName = "--context";
     private const string ServerName = "--server";
+    private const string ApplicationName = "--application";
 
     /// <summary>Of all commands.</summary>
     public static readonly Option<bool> JsonOption =
@@ -54,6 +55,25 @@ internal sealed class ClientOptions
         HelpName = "name",
         CompletionSources = { _ => ContextCommands.Names(Environment.GetEnvironmentVariable) },
     };
+
+    /// <summary>For the commands about keys.</summary>
+    public static Option<string?> NewApplication()
+    {
+        var option = new Option<string?>(ApplicationName)
+        {
+            Description = "Use the keys of this application.",
+            HelpName = "name",
+        };
+        option.Validators.Add(result =>
+        {
+            if (result.Tokens is [{ Value: var name }] && !Applications.IsName(name))
+                result.AddError($"{ApplicationName} is '{name}'. {Applications.NameRule}");
+        });
+        return option;
+    }
+
+    /// <returns>The value of --application; null: it was not given.</returns>
+    public static string? ApplicationIn(ParseResult parsed) => ValueIn<string?>(parsed, ApplicationName);
 
     /// <returns>The value of --context; null: it was not given.</returns>
     public static string? ContextIn(ParseResult parsed) => ValueIn<string?>(parsed, ContextName);
@@ -104,7 +124,7 @@ internal sealed class ClientOptions
             ValueIn<string?>(parsed, _token.Name)));
         var client = new StoreClient(
             policy(ValueIn<double?>(parsed, _timeout.Name)), terminal.Time, terminal.Random, new(terminal.Error),
-            target.Home.Access);
+            target.Home.Access with { Application = ApplicationIn(parsed) });
         return new(target.Home, target.Servers, client);
     }
 

@@ -15,6 +15,7 @@ internal static class CommandTree
         var client = new ClientOptions();
         var root = new RootCommand(About + ExitCode.Help);
         client.AddTo(root);
+        root.Options.Add(ClientOptions.NewApplication());
         root.SetAction(async (parsed, cancellation) =>
         {
             using var connection = client.Connect(parsed, terminal);

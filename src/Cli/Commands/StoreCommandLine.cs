@@ -113,6 +113,7 @@ internal static class StoreCommandLine
             if (!parsed.GetValue(yes) && !terminal.Interactive)
                 throw CliException.Usage("This deletes every key: without a terminal, confirm it with --yes.");
             var where = ClientOptions.ContextOf(parsed, terminal) is { } context ? $" in '{context}'" : "";
+            if (ClientOptions.ApplicationIn(parsed) is { } name) where = $" of the application {name}{where}";
             if (!parsed.GetValue(yes) && !await terminal.ConfirmAsync($"Delete every key{where}?", cancellation))
                 throw CliException.Usage("Nothing was deleted.");
             return new StoreCommand.Clear();
@@ -212,6 +213,7 @@ internal static class StoreCommandLine
     {
         var options = new ClientOptions();
         options.AddTo(command);
+        command.Options.Add(ClientOptions.NewApplication());
         command.SetAction(async (parsed, cancellation) =>
         {
             var wanted = await word(parsed, cancellation);

@@ -35,7 +35,12 @@ internal static class TokenCommands
         {
             Description = "Only keys that begin with this; may be repeated. Without it, all keys.",
         };
-        var command = new Command("create", "Create a token and show it once.") { name, role, prefix, Out };
+        var application = ClientOptions.NewApplication();
+        application.Description = "Only keys of this application.";
+        var command = new Command("create", "Create a token and show it once.")
+        {
+            name, role, prefix, application, Out,
+        };
         return With(command, terminal, (parsed, connection, json, cancellation) => CreateAsync(
             terminal, connection, parsed.GetRequiredValue(name), parsed.GetRequiredValue(role),
             parsed.GetValue(prefix) ?? [], parsed.GetValue(Out), json, cancellation));
@@ -83,7 +88,8 @@ internal static class TokenCommands
         var token = NewToken.Make();
         if (file is not null) token.Save(file); // first, so that a token that exists is never lost
         using var body = new MemoryStream();
-        using (var writer = new Utf8JsonWriter(body)) Describe(writer, name, role, prefixes, token);
+        using (var writer = new Utf8JsonWriter(body))
+            Describe(writer, name, role, prefixes, connection.Client.Access.Application, token);
         var request = new KvRequest(HttpMethod.Post, Target)
         {
             Body = body.ToArray(),
@@ -110,12 +116,14 @@ internal static class TokenCommands
             : $"The token '{name}' is in {file}.");
     }
 
-    private static void Describe(Utf8JsonWriter writer, string name, string role, string[] prefixes, NewToken token)
+    private static void Describe(
+        Utf8JsonWriter writer, string name, string role, string[] prefixes, string? application, NewToken token)
     {
         writer.WriteStartObject();
         writer.WriteString("name", name);
         writer.WriteString("hash", token.Hash);
         writer.WriteString("role", role);
+        if (application is not null) writer.WriteString("application", application);
         writer.WriteStartArray("prefixes");
         foreach (var prefix in prefixes) writer.WriteStringValue(prefix);
         writer.WriteEndArray();

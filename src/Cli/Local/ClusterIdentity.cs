@@ -3,8 +3,8 @@ using OrleansKv.Cli.Http;
 namespace OrleansKv.Cli.Local;
 
 /// <summary>
-/// Which cluster answers: an interrupted import or restore is resumed only in the same one, and only if it was not
-/// cleared since.
+/// Which cluster answers: an interrupted import or restore is resumed only in the same one, with the same
+/// application, and only if it was not cleared since.
 /// </summary>
 /// <param name="ClearEpoch">The newest that any of the servers knows.</param>
 internal sealed record ClusterIdentity(string Id, long ClearEpoch)
@@ -19,8 +19,9 @@ internal sealed record ClusterIdentity(string Id, long ClearEpoch)
         var statuses = new List<ClusterStatus>();
         foreach (var server in servers.Servers)
             if (await nodes.StatusAsync(server, cancellation) is { ClusterId: not null } status) statuses.Add(status);
+        var within = client.Access.Application is { } name ? $"/{name}" : "";
         return statuses.Count > 0
-            ? new(statuses[0].ClusterId!, statuses.Max(status => status.ClearEpoch))
+            ? new(statuses[0].ClusterId + within, statuses.Max(status => status.ClearEpoch))
             : throw new CliException(ExitCode.Unavailable, "No server knows its cluster yet: wait until one is ready.");
     }
 }

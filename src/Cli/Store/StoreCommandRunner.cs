@@ -34,6 +34,8 @@ internal sealed class StoreCommandRunner(StoreClient client, Terminal terminal, 
         StoreCommand.Set set => new SingleKeyOperations(_context).SetAsync(set, servers, cancellation),
         StoreCommand.Get get => new SingleKeyOperations(_context).GetAsync(get, servers, cancellation),
         StoreCommand.Delete delete => new SingleKeyOperations(_context).DeleteAsync(delete, servers, cancellation),
+        StoreCommand.Clear when client.Access.Application is not null =>
+            new ApplicationKeys(client, servers).DeleteAllAsync(_context, cancellation),
         StoreCommand.Clear => new SingleKeyOperations(_context).ClearAsync(servers, cancellation),
         StoreCommand.Increment increment =>
             new SingleKeyOperations(_context).IncrementAsync(increment, servers, cancellation),

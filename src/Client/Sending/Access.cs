@@ -14,6 +14,9 @@ internal sealed record Access(string? CaFile = null, string? Token = null, X509C
 {
     public static readonly Access None = new();
 
+    /// <summary>The application whose keys the requests mean; null: the ordinary keys.</summary>
+    public string? Application { get; init; }
+
     /// <exception cref="IOException">The file cannot be read, or has no certificate.</exception>
     public SslClientAuthenticationOptions TlsOptions()
     {

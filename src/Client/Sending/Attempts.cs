@@ -136,7 +136,7 @@ internal sealed class Attempts : IDisposable
 
     private HttpRequestMessage ToMessage(Server server, KvRequest request)
     {
-        var message = request.ToMessage(server);
+        var message = request.Within(_access.Application).ToMessage(server);
         _access.Authorize(message);
         return message;
     }

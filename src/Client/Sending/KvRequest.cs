@@ -13,6 +13,9 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
     public string? IfNoneMatch { get; init; }
     public string? LastEventId { get; init; }
 
+    /// <summary>The application whose keys it means; null: that of the client, if it has one.</summary>
+    public string? Application { get; init; }
+
     /// <summary>Seconds until the key expires.</summary>
     public double? Ttl { get; init; }
 
@@ -51,6 +54,17 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
         ConditionKind.Revision => this with { IfMatch = $"\"{condition.Revision}\"" },
         _ => this,
     };
+
+    /// <summary>The same request for the keys of an application, unless it is about the cluster itself.</summary>
+    /// <param name="application">Null: none.</param>
+    public KvRequest Within(string? application) =>
+        (Application ?? application) is { } name && !IsAboutCluster
+            ? this with { PathAndQuery = $"/{Applications.Prefix}{name}{PathAndQuery}" }
+            : this;
+
+    /// <summary>What is not named here stays within the application, where an unknown path is refused.</summary>
+    private bool IsAboutCluster => PathAndQuery.Split('?')[0] is "/" or "/_/apps" or "/_/cluster" or "/_/tokens"
+        or "/_/verify" or "/_/metrics" or "/_/health/live" or "/_/health/ready";
 
     public HttpRequestMessage ToMessage(Server server)
     {

@@ -94,6 +94,7 @@ internal static class NodeSigns
             "/_/batch" => HasResults(reply.Body, request.Operations),
             "/_/keys" => Has(body, ("keys", JsonTokenType.StartArray), ("cursor", JsonTokenType.None)),
             "/_/cluster" => Has(body, ("node", text), ("nodes", JsonTokenType.StartArray)),
+            "/_/apps" => Has(body, ("applications", JsonTokenType.StartArray)),
             "/_/tokens" => Has(body, ("tokens", JsonTokenType.StartArray)),
             "/_/health/ready" => Has(body, ("status", text)) && body.IndexOf("\"ready\""u8) > 0,
             "/_/backup" => IsBackup(body),

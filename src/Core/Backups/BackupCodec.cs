@@ -154,8 +154,10 @@ internal static class BackupCodec
         var rest = content[17..];
         var key = Take(ref rest, Limits.KeyBytes);
         var type = Take(ref rest, Limits.ContentTypeBytes);
-        if (!Key.TryCreate(key, out var valid, out _) || rest.Length > Limits.ValueBytes || revision == 0
-            || expiresAt > LastTime)
+        var isKey = Applications.IsStoredKey(key)
+            ? Key.TryCreateAny(key, out var valid, out _)
+            : Key.TryCreate(key, out valid, out _);
+        if (!isKey || rest.Length > Limits.ValueBytes || revision == 0 || expiresAt > LastTime)
             throw new FormatException("a record holds something that is not an entry");
         return new(valid, new(rest.ToArray(), type), revision, expiresAt);
     }

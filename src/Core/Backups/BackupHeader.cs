@@ -10,12 +10,15 @@ internal sealed record BackupHeader(
 {
     public const int Bytes = 96;
 
-    public const int Version = 1;
+    /// <summary>The format of a file with keys of applications, which a program that knows none must refuse.</summary>
+    public const int WithApplications = 2;
 
     private const int Checksum = Bytes - sizeof(uint);
 
     /// <summary>The line end is damaged by a transfer as text, which is the usual accident.</summary>
     private static ReadOnlySpan<byte> Magic => "OKVBAK\r\n"u8;
+
+    public int Version { get; init; } = 1;
 
     public byte[] ToBytes()
     {
@@ -37,13 +40,17 @@ internal sealed record BackupHeader(
     {
         if (bytes.Length < Magic.Length || !bytes.StartsWith(Magic)) throw new FormatException("it is not a backup");
         if (bytes.Length < Bytes) throw new FormatException("it is cut off");
-        if (BinaryPrimitives.ReadInt32LittleEndian(bytes[8..]) is not Version and var version)
-            throw new FormatException($"it has format {version}, and this program knows format {Version}");
+        var version = BinaryPrimitives.ReadInt32LittleEndian(bytes[8..]);
+        if (version is not (1 or WithApplications))
+            throw new FormatException($"it has format {version}, and this program knows format {WithApplications}");
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[Checksum..]) != Crc32C.Of(bytes[..Checksum]))
             throw new FormatException("the checksum of its header is wrong");
         return new(
             new(bytes.Slice(12, 16)), TimeAt(bytes, 28), TimeAt(bytes, 36),
-            new(NumberAt(bytes, 44), NumberAt(bytes, 52)), bytes.Slice(60, SHA256.HashSizeInBytes).ToArray());
+            new(NumberAt(bytes, 44), NumberAt(bytes, 52)), bytes.Slice(60, SHA256.HashSizeInBytes).ToArray())
+        {
+            Version = version,
+        };
     }
 
     private static long NumberAt(ReadOnlySpan<byte> bytes, int offset) =>

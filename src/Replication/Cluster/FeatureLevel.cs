@@ -14,6 +14,9 @@ public static class FeatureLevel
     /// </summary>
     public const int Times = 2;
 
+    /// <summary>Applications have keys of their own (rule R61).</summary>
+    public const int Applications = 2;
+
     /// <summary>The highest level that this program knows.</summary>
     public const int Latest = Times;
 }

@@ -51,7 +51,7 @@ public sealed class KeyProposer : IProposer, IDisposable
             var refused = new WriteResult.NotApplied($"{_group.Self} is starting, or its disk has no vote.");
             return Task.FromResult(new Proposed(refused, null));
         }
-        if (change is { IsDelete: false } && !_key.IsSystem && _group.NoRoom is { } full)
+        if (change is { IsDelete: false } && !_key.IsVital && _group.NoRoom is { } full)
             return Task.FromResult(new Proposed(full, null));
         return _group.ReachesMajority
             ? SubmitAsync(change, deadline)

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Peers;
 
@@ -25,6 +26,11 @@ public sealed class NodeStore : IKeyValueStore
     /// <summary>The same for one that a client has sent to it.</summary>
     public static readonly WriteResult.NotApplied Resumed =
         new("This node has just resumed after a pause, and the request may have waited since before it.");
+
+    /// <summary>Older programs would leave such keys out of backups, and store them on a full disk.</summary>
+    private static readonly WriteResult NoApplications = new WriteResult.NotApplied(
+        "The keys of applications need feature level 2, which begins once all nodes are up and run a program that "
+        + "knows it.");
 
     private static readonly ReadResult Failed = new ReadResult.Unavailable("The disk of this node cannot be read.");
 
@@ -85,6 +91,7 @@ public sealed class NodeStore : IKeyValueStore
         WriteResult? result = null;
         try
         {
+            if (key.IsOfApplication && _group.Level() < FeatureLevel.Applications) return result = NoApplications;
             return result = _group.Pauses.HasResumed
                 ? Resumed
                 : await ChangeAsync(key, _group.Dated(change), _group.Deadline).WaitAsync(cancellationToken);

@@ -72,8 +72,8 @@ public sealed class StoreSalvage : IDisposable
     }
 
     /// <summary>
-    /// The values of this replica in its clear epoch, in byte order of the keys, without those of system keys. Some may
-    /// never have been chosen.
+    /// The values of this replica in its clear epoch, in byte order of the keys, with those of applications and
+    /// without the store's own. Some may never have been chosen.
     /// </summary>
     public IEnumerable<KeyValuePair<Key, Entry>> Entries()
     {
@@ -84,9 +84,9 @@ public sealed class StoreSalvage : IDisposable
         _unreadable.Clear();
         foreach (var key in Keys())
         {
-            if (Read(key) is not { } entry || key.IsSystem) continue;
+            if (Read(key) is not { } entry || key.IsVital) continue;
             HighestRevision = Math.Max(HighestRevision, entry.Revision);
-            if (entry.Epoch == epoch && !entry.IsTombstone) yield return new(key, entry);
+            if (entry.Epoch == ClearEpochs.Of(key, epoch) && !entry.IsTombstone) yield return new(key, entry);
         }
         _failed += Math.Max(0, Count - _rows);
     }

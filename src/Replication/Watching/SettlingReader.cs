@@ -25,7 +25,7 @@ internal sealed class SettlingReader(QuorumOperations store, Replica replica, Re
         {
             foreach (var pause in Pauses)
             {
-                if (await store.TryReadEntryAsync(key) is { } read && IsSettled(read.Entry, held))
+                if (await store.TryReadEntryAsync(key) is { } read && IsSettled(key, read.Entry, held))
                     return read.Entry;
                 await PauseAsync(pause, cancellation);
             }
@@ -39,8 +39,8 @@ internal sealed class SettlingReader(QuorumOperations store, Replica replica, Re
     /// A held entry with a higher revision than the chosen one may still be chosen, and then no watcher would see it,
     /// since its change number has passed. One at or below the revision of the chosen entry is settled.
     /// </summary>
-    private bool IsSettled(Entry? chosen, Entry? held) =>
-        held is null || held.Epoch < group.Terms.Epoch || chosen?.Revision >= held.Revision;
+    private bool IsSettled(Key key, Entry? chosen, Entry? held) =>
+        held is null || held.Epoch < ClearEpochs.Of(key, group.Terms.Epoch) || chosen?.Revision >= held.Revision;
 
     private Task PauseAsync(int milliseconds, CancellationToken cancellation) =>
         Task.Delay(TimeSpan.FromMilliseconds(milliseconds), group.Time, cancellation);

@@ -190,12 +190,16 @@ internal sealed class Watcher
         return true;
     }
 
-    /// <summary>System keys are hidden (rule R51).</summary>
-    private bool IsWanted(Key key) => !key.IsSystem && key.Text.StartsWith(_prefix, StringComparison.Ordinal);
+    /// <summary>No clear concerns the keys of an application (rule R61).</summary>
+    private bool IsOfApplication => Applications.Contain(_prefix);
+
+    /// <summary>System keys are hidden (rule R51), except from the application that they belong to.</summary>
+    private bool IsWanted(Key key) =>
+        (IsOfApplication || !key.IsSystem) && key.Text.StartsWith(_prefix, StringComparison.Ordinal);
 
     /// <summary>Whether the entry must be delivered. An entry from before the delivered clear must not.</summary>
     private bool IsNews(Key key, Entry entry) =>
-        entry.Epoch >= _token.Epoch && _delivered.TryAdd(key, entry.Revision);
+        entry.Epoch >= ClearEpochs.Of(key, _token.Epoch) && _delivered.TryAdd(key, entry.Revision);
 
     /// <summary>Everything up to this change number has been delivered.</summary>
     private void Advance(long change)
@@ -209,7 +213,7 @@ internal sealed class Watcher
     /// <returns>The clear to deliver before an entry of this clear epoch; null when it was delivered.</returns>
     private async ValueTask<WatchEvent?> ClearBeforeAsync(long epoch, CancellationToken cancellation)
     {
-        if (epoch <= _token.Epoch) return null;
+        if (epoch <= _token.Epoch || IsOfApplication) return null;
         while (!await _context.IsInstalledAsync(epoch)) await PauseAsync(cancellation);
         _token = _token with { Epoch = epoch };
         return NewEvent(WatchKind.Clear, epoch);

@@ -44,9 +44,10 @@ internal static class FolderRecovery
         using var writer = new BackupWriter(file);
         var (started, reported) = (TimeProvider.System.GetUtcNow(), TimeProvider.System.GetTimestamp());
         var report = new RecoveryReport(0, store.Count, Loss: store.Loss);
-        var part = new ArrayBufferWriter<byte>();
+        var (part, version) = (new ArrayBufferWriter<byte>(), 1);
         foreach (var (key, entry) in store.Entries())
         {
+            if (key.IsOfApplication) version = BackupHeader.WithApplications;
             BackupCodec.Write(part, new BackupItem.Entry(key, entry.Value!, entry.Revision, entry.ExpiresAt));
             report = report with { Keys = report.Keys + 1 };
             if (part.WrittenCount < PartBytes) continue;
@@ -62,7 +63,7 @@ internal static class FolderRecovery
         var header = new BackupHeader(id, started, TimeProvider.System.GetUtcNow(), totals, default);
         Print(report with
         {
-            Bytes = writer.Complete(header, replace: false),
+            Bytes = writer.Complete(header with { Version = version }, replace: false),
             Unreadable = store.Unreadable,
             UnreadableKeys = store.UnreadableKeys,
         });

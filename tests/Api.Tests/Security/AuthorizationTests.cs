@@ -24,6 +24,7 @@ public sealed class AuthorizationTests : SecuredTest
         ["POST /_/batch"] = (1, "/_/batch"),
         ["POST /clear"] = (3, "/clear"),
         ["GET /_/keys"] = (1, "/_/keys"),
+        ["GET /_/apps"] = (1, "/_/apps"),
         ["GET /_/backup"] = (1, "/_/backup"),
         ["POST /_/restore"] = (3, "/_/restore"),
         ["GET /_/watch"] = (1, "/_/watch?values=maybe"),

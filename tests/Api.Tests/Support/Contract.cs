@@ -77,6 +77,8 @@ public static class Contract
     private static JsonElement? Find(string method, string target)
     {
         var path = target.Split('?')[0];
+        if (path.Length > 0 && Applications.TrySplit(path[1..], out _, out var within) && within != "_/tokens")
+            path = "/" + within;
         var isKey = !Root.GetProperty("paths").TryGetProperty(path, out var found)
             || !found.TryGetProperty(method.ToLowerInvariant(), out _);
         if (path is "/" && !isKey && method != "GET") isKey = true;

@@ -51,6 +51,7 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
         {
             var keys = _entries.Keys
                 .Where(key => key.Text.StartsWith(query.Prefix, StringComparison.Ordinal))
+                .Where(key => !IsSystem(key.Text) || IsSystem(query.Prefix))
                 .Where(key => query.After is null || Order(key.Text, query.After) > 0)
                 .Order(Comparer<Key>.Create((a, b) => Order(a.Text, b.Text)))
                 .Select(key => (key, Entry: Read(key, Consistency.Linearizable)))
@@ -74,11 +75,14 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
     private Entry Current(Key key)
     {
         if (!_entries.TryGetValue(key, out var entry)) return Entry.Unwritten(_epoch, _floor);
-        if (entry.Epoch != _epoch) return Entry.Unwritten(_epoch, Math.Max(entry.Revision, _floor));
+        if (entry.Epoch != _epoch && !IsSystem(key.Text))
+            return Entry.Unwritten(_epoch, Math.Max(entry.Revision, _floor));
         return entry.IsOverdue(clock.GetUtcNow().ToUnixTimeMilliseconds())
             ? entry with { Value = null, ExpiresAt = 0, Revision = entry.Revision + 1 }
             : entry;
     }
+
+    private static bool IsSystem(string text) => text.StartsWith("_/", StringComparison.Ordinal);
 
     private static int Order(string a, string b) =>
         Encoding.UTF8.GetBytes(a).AsSpan().SequenceCompareTo(Encoding.UTF8.GetBytes(b));

@@ -2,6 +2,9 @@
 
 import { authorization, signIn } from './session.js';
 
+/** The application whose keys the page shows; null: the ordinary keys. */
+export const application = new URLSearchParams(location.search).get('application') || null;
+
 /** Why a request failed. `detail` is a sentence for the user; `status` is 0 if no answer came. */
 export class RequestError extends Error {
   constructor(status, type, detail) {
@@ -16,6 +19,7 @@ export class RequestError extends Error {
  * @throws {RequestError}
  */
 export async function send(method, path, { body, headers = {}, signal, seconds = 15 } = {}) {
+  if (application && /^\/_\/(keys?|watch)\?/.test(path)) path = `/_/apps/${encodeURIComponent(application)}${path}`;
   for (;;) {
     const sent = authorization();
     const response = await answer(method, path, { body, headers: { ...headers, ...sent }, signal, seconds });

@@ -1,5 +1,6 @@
 // Shows the view that the address names: #/, #/keys/<key> or #/watch/<prefix>.
 
+import { offerApplications } from './applications.js';
 import { showCluster } from './cluster.js';
 import { el, setText } from './dom.js';
 import { showKeys } from './keys.js';
@@ -49,7 +50,7 @@ function showNodes({ nodes, self }) {
     ...nodes.map(node => node.name === self
       ? el('b', { title: `This page comes from node ${self}` }, node.name)
       : el('a', {
-        href: `//${node.http}/_/ui${location.hash}`, title: `Open the console of node ${node.name}`,
+        href: `//${node.http}/_/ui${location.search}${location.hash}`, title: `Open the console of node ${node.name}`,
         'data-node': node.name, class: node.state === 'down' ? 'gone' : null,
       }, node.name)),
     isSignedIn() ? el('button', { class: 'quiet', onclick: signOut }, 'Sign out') : '');
@@ -80,4 +81,10 @@ addEventListener('hashchange', () => {
 route();
 onStatus(showNodes, new AbortController().signal);
 onStatus(showNotice, new AbortController().signal);
+const offered = new AbortController();
+onStatus(({ error, self }) => {
+  if (error || !self) return;
+  offered.abort();
+  offerApplications(document.querySelector('.views'));
+}, offered.signal);
 follow();

@@ -1,0 +1,44 @@
+using System.Text.Json;
+using OrleansKv.Cli.Http;
+
+namespace OrleansKv.Cli.Store;
+
+/// <summary>What concerns applications as a whole: which ones exist, and deleting one.</summary>
+internal sealed class ApplicationKeys(StoreClient client, ServerChoice servers)
+{
+    /// <summary>The applications that have keys. A cluster with nodes that do not know any has none.</summary>
+    public async Task<IReadOnlyList<string>> NamesAsync(CancellationToken cancellation)
+    {
+        var reply = await client.SendAsync(servers, new(HttpMethod.Get, "/_/apps"), cancellation);
+        if (reply.Status == 404) return [];
+        if (!reply.Succeeded) throw StoreClient.FailureOf(reply);
+        using var answer = JsonDocument.Parse(reply.Body);
+        return [.. answer.RootElement.GetProperty("applications").EnumerateArray().Select(name => name.GetString()!)];
+    }
+
+    /// <summary>Deletes the keys of the client's application page by page; it can be repeated.</summary>
+    public async Task DeleteAllAsync(CommandContext context, CancellationToken cancellation)
+    {
+        var deleted = 0L;
+        await foreach (var page in client.PagesAsync(servers, "", values: false, cancellation))
+        {
+            if (page.Count == 0) continue;
+            var request = BatchRequest.Request(
+                [.. page.Select(entry => new BatchOperation.Delete(entry.GetProperty("key").GetString()!))]);
+            var reply = await client.SendAndCheckAsync(servers, request, cancellation);
+            using var answer = BatchResults.Parse(reply.Body);
+            foreach (var result in BatchResults.ResultsIn(answer))
+            {
+                var status = result.GetProperty("status").GetInt32();
+                if (status < 300) deleted++;
+                else if (status != 404) throw Failed(status, ValueEncoding.Text(result, "detail"));
+            }
+        }
+        context.Out.WriteLine(
+            context.Json ? $"{{\"cleared\":true,\"deleted\":{deleted}}}" : $"deleted {deleted:N0} keys");
+    }
+
+    private static CliException Failed(int status, string? detail) => new(
+        status is >= 500 or 429 ? ExitCode.Unavailable : StoreClient.ExitCodeOf(status, null),
+        $"Not all keys were deleted: {detail} Run the command again.");
+}

@@ -1,0 +1,74 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
+
+namespace OrleansKv;
+
+/// <summary>
+/// The key range of applications (rule R61): the key "k" of the application "shop" is stored as "_/apps/shop/k".
+/// </summary>
+internal static class Applications
+{
+    public const string Prefix = Key.SystemPrefix + "apps/";
+
+    /// <summary>The longest key of an application. With the prefix and the longest name it is still a key.</summary>
+    public const int KeyBytes = 900;
+
+    /// <summary>What the keys begin with that <see cref="IsTransient"/> means.</summary>
+    public const string Transient = "cluster/";
+
+    public const string NameRule =
+        "The name of an application has 1 to 63 ASCII letters, digits, hyphens, underscores and dots, and begins with "
+        + "a letter or a digit.";
+
+    public const string NoClear =
+        "The keys of an application cannot be cleared in one step: list and delete them, or run "
+        + "'kv clear --application NAME'.";
+
+    private const int LongestName = 63;
+
+    public static bool IsName([NotNullWhen(true)] string? text) =>
+        text is { Length: > 0 and <= LongestName } && char.IsAsciiLetterOrDigit(text[0])
+        && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
+
+    public static string PrefixOf(string name) => $"{Prefix}{name}/";
+
+    /// <summary>Whether a stored key, or a prefix of stored keys, is in the range.</summary>
+    public static bool Contain(string text) => text.StartsWith(Prefix, StringComparison.Ordinal);
+
+    /// <summary>Splits "_/apps/shop/k" into "shop" and "k". The rest may be empty.</summary>
+    public static bool TrySplit(string text, [NotNullWhen(true)] out string? name, out string rest)
+    {
+        var slash = Contain(text) ? text.IndexOf('/', Prefix.Length) : -1;
+        (name, rest) = slash < 0 ? (null, text) : (text[Prefix.Length..slash], text[(slash + 1)..]);
+        if (IsName(name)) return true;
+        (name, rest) = (null, text);
+        return false;
+    }
+
+    /// <returns>Null for a key of no application.</returns>
+    public static string? NameOf(Key stored) => TrySplit(stored.Text, out var name, out _) ? name : null;
+
+    public static bool Fits(Key key) => Encoding.UTF8.GetByteCount(key.Text) <= KeyBytes;
+
+    /// <summary>The stored key of an application's key.</summary>
+    /// <exception cref="ArgumentException">The key is longer than <see cref="KeyBytes"/>.</exception>
+    public static Key Stored(string name, Key key) =>
+        Fits(key) && Key.TryCreateAny(PrefixOf(name) + key.Text, out var stored, out _)
+            ? stored
+            : throw new ArgumentException($"A key of an application has at most {KeyBytes} bytes.", nameof(key));
+
+    /// <summary>The key as its application knows it; any other key is returned as it is.</summary>
+    public static Key Plain(Key stored) =>
+        TrySplit(stored.Text, out _, out var rest) && Key.TryCreateAny(rest, out var key, out _) ? key : stored;
+
+    /// <summary>
+    /// Whether the key describes running processes, such as the membership of silos. A restore leaves it out: the new
+    /// silos would wait for the old ones, or join them.
+    /// </summary>
+    /// <param name="key">As its application knows it.</param>
+    public static bool IsTransient(Key key) => key.Text.StartsWith(Transient, StringComparison.Ordinal);
+
+    /// <summary>Whether the text is what an application can have stored.</summary>
+    public static bool IsStoredKey(string text) =>
+        TrySplit(text, out _, out var rest) && Key.TryCreate(rest, out var key, out _) && Fits(key);
+}

@@ -1,0 +1,75 @@
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Hosts;
+using OrleansKv.Replication.Storage;
+using OrleansKv.Replication.Support;
+using OrleansKv.Replication.Watching;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <remarks>docs/protocol.md, R61.</remarks>
+public sealed class ApplicationKeysTests : IAsyncLifetime
+{
+    private TestCluster _cluster = null!;
+
+    public async Task InitializeAsync() => _cluster = await TestCluster.FormedAsync("A", "B", "C");
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task They_are_watched_by_their_application_alone_and_no_clear_concerns_them()
+    {
+        await RaisedAsync();
+        await using var own = await Follower.StartAsync(_cluster["B"], "_/apps/shop/");
+        await using var ordinary = await Follower.StartAsync(_cluster["B"]);
+        await SetAsync("shop", "a");
+        await own.SeesAsync("_/apps/shop/a=v");
+        Assert.IsType<WriteResult.Committed>(await _cluster["A"].Store.ClearAsync(0, default).AsTask().Soon());
+        await SetAsync("bank", "b");
+        await SetAsync("shop", "c");
+        await _cluster.SetAsync("A", "last", "v");
+        await own.SeesAsync("_/apps/shop/c=v");
+        await ordinary.SeesAsync("last=v");
+        Assert.Equal(["Ready", "_/apps/shop/a=v", "_/apps/shop/c=v"], own.Delivered);
+        Assert.Equal(["Ready", "clear 2", "last=v"], ordinary.Delivered);
+
+        var opened = Assert.IsType<WatchOpening.Opened>(await Of("shop", "C").WatchAsync(new("", null, true), default));
+        var snapshot = opened.Events.TakeWhile(e => e.Kind != WatchKind.Synced).Where(e => e.Kind == WatchKind.Put);
+        Assert.Equal(["a", "c"], await snapshot.Select(e => e.Key!.Value.Text).ToListAsync().AsTask().Soon());
+        var page = await Of("shop", "C").ListAsync(new("", null, 1), default);
+        Assert.Equal(("a", "a"), (page.Keys[0].Key.Text, page.Cursor));
+        Assert.Equal(["bank", "shop"], await ApplicationStore.NamesAsync(_cluster["B"].Store, default));
+    }
+
+    [Fact]
+    public async Task They_wait_for_the_feature_level()
+    {
+        await using var alone = new TestCluster("A", "B", "C");
+        await alone.StartAsync("A");
+        var result = await Of(alone["A"], "shop").ChangeAsync(
+            Key.From("k"), Change.Set(alone["A"].Ids.Next(), Bench.Text("v")), default);
+        Assert.Contains("feature level 2", Assert.IsType<WriteResult.NotApplied>(result).Reason);
+    }
+
+    [Fact]
+    public async Task A_full_disk_refuses_them_and_lets_them_be_deleted()
+    {
+        await RaisedAsync();
+        await SetAsync("shop", "k");
+        foreach (var disk in _cluster.Disks.Values) disk.Room = DiskRoom.Full;
+        var (key, ids) = (Key.From("k"), _cluster["A"].Ids);
+        Assert.IsNotType<WriteResult.Committed>(
+            await Of("shop", "A").ChangeAsync(key, Change.Set(ids.Next(), Bench.Text("w")), default));
+        Assert.IsType<WriteResult.Committed>(
+            await Of("shop", "A").ChangeAsync(key, Change.Delete(ids.Next()), default));
+    }
+
+    private static ApplicationStore Of(ReplicaHost host, string name) => new(name, host.Store, host.Watches);
+
+    private ApplicationStore Of(string name, string at) => Of(_cluster[at], name);
+
+    private Task RaisedAsync() => Poll.UntilAsync(
+        "the level is raised", () => _cluster.Disks.Values.All(disk => disk.Level >= FeatureLevel.Applications));
+
+    private async Task SetAsync(string name, string key) => Assert.IsType<WriteResult.Committed>(await Of(name, "A")
+        .ChangeAsync(Key.From(key), Change.Set(_cluster["A"].Ids.Next(), Bench.Text("v")), default).AsTask().Soon());
+}
