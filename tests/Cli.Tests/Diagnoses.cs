@@ -44,6 +44,9 @@ public class Diagnoses
                 ClusterId = null,
             },
             "A has not met all.", "A new cluster is formed as soon as", true);
+        Check(
+            a => a with { Ready = false, Problem = "A has no vote: kv node replace A", ClusterId = null },
+            "A has no vote", null, true);
         Check(a => a with { Problem = "the clock of B is 3 s ahead" }, "The clock of B is 3 s ahead.", null);
         Check(
             Peer(b => b with { State = "unreachable" }), "A cannot reach B, which does answer", "peer port of B", true);
@@ -72,6 +75,11 @@ public class Diagnoses
         var hangs = Silent("no answer within 2 s");
         Assert.Equal("C does not answer at http://c: no answer within 2 s.", hangs.Problem);
         Assert.Contains("overloaded or suspended, or a firewall", hangs.Advice, StringComparison.Ordinal);
+        var expired = Silent("The remote certificate is invalid because of errors in the chain: NotTimeValid");
+        Assert.Contains("kv certs renew", expired.Advice, StringComparison.Ordinal);
+        var alone = Silent("No majority of the nodes answers; the request was not carried out.");
+        Assert.EndsWith("was not carried out.", alone.Problem, StringComparison.Ordinal);
+        Assert.Contains("Start the other nodes", alone.Advice, StringComparison.Ordinal);
         var elsewhere = Silent(FailoverNotices.Down);
         Assert.Equal("C is down: nothing listens at http://c.", elsewhere.Problem);
         Assert.StartsWith("Start it on its machine", elsewhere.Advice, StringComparison.Ordinal);

@@ -1,3 +1,4 @@
+using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
 using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Local;
@@ -80,14 +81,23 @@ internal sealed partial class Examination(
                 "Stop the program that has its address, or correct the address in the cluster file.", true);
         if (node.NoAnswer != FailoverNotices.Down)
             return new(
-                $"{node.Node} does not answer at {node.Url}: {node.NoAnswer}.",
-                "If its machine is up, the node may be overloaded or suspended, or a firewall drops the packets.",
-                true);
+                $"{node.Node} does not answer at {node.Url}: {node.NoAnswer?.TrimEnd('.')}.",
+                AdviceForSilence(node.NoAnswer ?? ""), true);
         var down = $"{node.Node} is down: nothing listens at {node.Url}.";
         return logs.TryGetValue(node.Node, out var end)
             ? new(down, $"Start it with 'kv server start {node.Node}'. Its log ends with: {end}", true)
             : new(down, "Start it on its machine, for example with 'systemctl start orleanskv'; its log says why it"
                 + " ended.", true);
+    }
+
+    private static string AdviceForSilence(string reason)
+    {
+        if (reason.Contains(nameof(X509ChainStatusFlags.NotTimeValid), StringComparison.Ordinal))
+            return "Its certificate has expired, or a clock is wrong. Run 'kv certs renew', copy the files to the node,"
+                + " and start it if it has stopped.";
+        return reason.StartsWith("No majority", StringComparison.Ordinal)
+            ? "It runs, but cannot check the token without a majority. Start the other nodes, or repair the network."
+            : "If its machine is up, the node may be overloaded or suspended, or a firewall drops the packets.";
     }
 
     private IEnumerable<Finding> DifferentClusters()
@@ -180,6 +190,8 @@ internal sealed partial class Examination(
             "The other nodes serve in the meantime. Look for errors of the disk with 'dmesg'; a broken disk is replaced"
             + " with 'kv node replace'.",
         { Ready: true } or { Fill: not null } => null,
+        // An emptied disk belongs to no cluster either, but its problem says what to do.
+        { Problem: { } problem } when problem.Contains("kv node replace", StringComparison.Ordinal) => null,
         { ClusterId: null } =>
             "A new cluster is formed as soon as all its nodes run and reach each other's peer ports, by default 3100."
             + " Their logs say which nodes they are waiting for.",
