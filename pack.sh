@@ -25,7 +25,9 @@ if [[ -n $built ]]; then
   exit
 fi
 
-for project in Core Client Grains.Abstractions Client.Orleans; do dotnet pack "$root/src/$project" "${pack[@]}"; done
+for project in Core Client Grains.Abstractions Client.Orleans AspNetCore DistributedLock; do
+  dotnet pack "$root/src/$project" "${pack[@]}"
+done
 
 # A folder of its own for what is built here: the programs in bin/ are for this machine.
 work=$root/obj/tool

@@ -13,6 +13,7 @@ internal sealed class GrainWatch(
 {
     private static readonly TimeSpan ConnectionPause = TimeSpan.FromMilliseconds(100);
 
+    private readonly WatchConnection _connection = new(options);
     private string? _token = options.ResumeAfter;
     private bool _snapshot = options.Snapshot;
 
@@ -21,11 +22,14 @@ internal sealed class GrainWatch(
     {
         IStoreGrain? store;
         while ((store = attempts.FindStore()) is null)
+        {
+            if (_connection.Note("the Orleans client has not connected yet") is { } lost) yield return lost;
             await Task.Delay(ConnectionPause, time, cancellation).ConfigureAwait(false);
+        }
         while (true)
         {
-            var events = store
-                .WatchAsync(prefix, _token, _snapshot, options.Values, cancellation)
+            var events = StoreWatch
+                .StepsAsync(store, prefix, _token, _snapshot, options.Values, cancellation)
                 .GetAsyncEnumerator(cancellation);
             await using (events.ConfigureAwait(false))
                 while (await NextAsync(events).ConfigureAwait(false) is { } found)
@@ -35,12 +39,14 @@ internal sealed class GrainWatch(
     }
 
     /// <returns>Null if the watch cannot resume from its position.</returns>
-    private async Task<StoreEvent?> NextAsync(IAsyncEnumerator<KeyEvent> events)
+    private async Task<StoreEvent?> NextAsync(IAsyncEnumerator<(KeyEvent? Event, string? Failure)> steps)
     {
         try
         {
             // It ends only with an exception.
-            await events.MoveNextAsync().ConfigureAwait(false);
+            while (await steps.MoveNextAsync().ConfigureAwait(false) && steps.Current.Event is null)
+                if (_connection.Note(steps.Current.Failure) is { } change)
+                    return change;
         }
         catch (InvalidOperationException e)
         {
@@ -48,8 +54,8 @@ internal sealed class GrainWatch(
             (_token, _snapshot) = (null, true);
             return null;
         }
-        _token = events.Current.Token;
-        return Form(events.Current);
+        _token = steps.Current.Event!.Token;
+        return Form(steps.Current.Event);
     }
 
     private static StoreEvent Form(KeyEvent e) => e.Kind switch

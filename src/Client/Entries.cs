@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace OrleansKv.Client;
 
 /// <summary>A key in a list.</summary>
@@ -6,6 +8,20 @@ namespace OrleansKv.Client;
 /// <param name="Value">Null if the list was requested without values.</param>
 /// <param name="ExpiresAt">Time of expiry, on the clock of the nodes; null: never.</param>
 public sealed record KeyEntry(string Key, long Revision, Value? Value, DateTimeOffset? ExpiresAt);
+
+/// <summary>A key in a typed list.</summary>
+/// <param name="Key">The key.</param>
+/// <param name="Revision">Its revision, for a compare and set.</param>
+/// <param name="Value">The default of the type if there is an error.</param>
+/// <param name="ExpiresAt">Time of expiry, on the clock of the nodes; null: never.</param>
+/// <param name="Error">Why the stored value is not JSON of the type; null if it is.</param>
+public sealed record KeyEntry<T>(string Key, long Revision, T? Value, DateTimeOffset? ExpiresAt, string? Error)
+{
+    /// <summary>Whether the stored value is JSON of the type.</summary>
+    [MemberNotNullWhen(true, nameof(Value))]
+    [MemberNotNullWhen(false, nameof(Error))]
+    public bool IsReadable => Error is null;
+}
 
 /// <summary>A value with the revision that a compare and set needs.</summary>
 /// <param name="Value">The value.</param>

@@ -29,7 +29,7 @@ internal sealed class NodePool : IDisposable
             },
             new(
                 time, options.CreateHandler?.Invoke(),
-                new(options.CaFile, options.Token) { Application = options.Application }));
+                options.Access ?? new(options.CaFile, options.Token) { Application = options.Application }));
     }
 
     public OrleansKvHttpOptions Options { get; }

@@ -121,7 +121,7 @@ internal static class OptionChecks
     }
 
     /// <summary>Without the "(Parameter 'x')" that the framework adds.</summary>
-    private static string Plain(ArgumentException e) => e.ParamName is { } name
+    public static string Plain(ArgumentException e) => e.ParamName is { } name
         ? e.Message.Replace($" (Parameter '{name}')", "", StringComparison.Ordinal)
         : e.Message;
 

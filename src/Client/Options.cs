@@ -66,4 +66,9 @@ public sealed record WatchOptions
 
     /// <summary>The token of the last event that an earlier watch of the same prefix received.</summary>
     public string? ResumeAfter { get; init; }
+
+    /// <summary>
+    /// Whether to emit <see cref="StoreEvent.Disconnected"/> and <see cref="StoreEvent.Reconnected"/>. Default false.
+    /// </summary>
+    public bool ReportConnection { get; init; }
 }

@@ -65,6 +65,9 @@ public sealed class OrleansKvHttpOptions
     /// </summary>
     public Func<HttpMessageHandler>? CreateHandler { get; set; }
 
+    /// <summary>In place of the CA file and the token: the command line may also have a certificate.</summary>
+    internal Access? Access { get; init; }
+
     // Without reflection, these options resolve no type, and the first typed call says so.
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "Fails with a message, as it says.")]
     [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "Fails with a message, as it says.")]

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace OrleansKv.Client;
@@ -89,6 +90,21 @@ public static class PlainCalls
         ArgumentNullException.ThrowIfNull(client);
         return (await client.TryTouchAsync(key, timeToLive, options, cancellationToken).ConfigureAwait(false))
             .FoundOrThrow(key);
+    }
+
+    /// <summary>Sets when the key expires, only if it is at this revision.</summary>
+    /// <param name="timeToLive">Counted from now; null: the key never expires.</param>
+    /// <returns>The new revision, for the next compare and set.</returns>
+    /// <exception cref="ConditionFailedException">The key is at another revision, or absent.</exception>
+    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static async Task<long> TouchAsync(
+        this IKeyValueClient client, string key, TimeSpan? timeToLive, long ifRevision,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        return (await client.TryTouchAsync(key, timeToLive, WriteOptions.IfRevision(ifRevision), cancellationToken)
+            .ConfigureAwait(false)).OrThrow(key).Revision;
     }
 
     /// <summary>Deletes every key, atomically.</summary>

@@ -37,4 +37,23 @@ public abstract record StoreEvent(string? Token)
 
     /// <summary>The end of a snapshot: changes follow.</summary>
     public sealed record Synced(string? Token) : StoreEvent(Token);
+
+    /// <summary>In a typed watch, in place of <see cref="Put"/>: a value of the type was stored or touched.</summary>
+    public sealed record Put<T>(string Key, T Value, long Revision, DateTimeOffset? ExpiresAt, string? Token)
+        : StoreEvent(Token);
+
+    /// <summary>In a typed watch: the key now has a value that is not JSON of the type.</summary>
+    /// <param name="Value">The value as it is stored.</param>
+    /// <param name="Error">Why it could not be read.</param>
+    public sealed record Unreadable(string Key, Value Value, long Revision, string Error, string? Token)
+        : StoreEvent(Token);
+
+    /// <summary>
+    /// Only with <see cref="WatchOptions.ReportConnection"/>: no node serves the watch, so what you know may be stale.
+    /// The client keeps trying.
+    /// </summary>
+    public sealed record Disconnected(string Reason, string? Token) : StoreEvent(Token);
+
+    /// <summary>After <see cref="Disconnected"/>: a node serves the watch, and what was missed follows.</summary>
+    public sealed record Reconnected(string? Token) : StoreEvent(Token);
 }

@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Text;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
@@ -16,8 +16,6 @@ namespace OrleansKv.Client;
 /// </remarks>
 public static class TypedCalls
 {
-    private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
-
     /// <summary>Reads the value of a key, linearizably.</summary>
     /// <returns>
     /// The value; the default of the type if there is no such key. If that default is also a possible value, such
@@ -59,6 +57,7 @@ public static class TypedCalls
     /// <returns>The revision.</returns>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
     /// <exception cref="JsonException">The value cannot be written as JSON.</exception>
+    [OverloadResolutionPriority(1)] // new() means options
     public static Task<long> SetAsync<T>(
         this IKeyValueClient client, string key, T value, WriteOptions? options = null,
         CancellationToken cancellationToken = default) =>
@@ -87,6 +86,25 @@ public static class TypedCalls
             .ConfigureAwait(false)).OrThrow(key).Revision;
     }
 
+    /// <summary>Stores the value as JSON, and returns the outcome instead of throwing for it.</summary>
+    /// <exception cref="JsonException">The value cannot be written as JSON.</exception>
+    [OverloadResolutionPriority(1)] // new() means options
+    public static Task<WriteResult> TrySetAsync<T>(
+        this IKeyValueClient client, string key, T value, WriteOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        TrySetAsync(client, key, value, InfoOf<T>(client), options, cancellationToken);
+
+    /// <inheritdoc cref="TrySetAsync{T}(IKeyValueClient, string, T, WriteOptions?, CancellationToken)"/>
+    /// <param name="type">How the value is written; in place of the client's own options.</param>
+    public static Task<WriteResult> TrySetAsync<T>(
+        this IKeyValueClient client, string key, T value, JsonTypeInfo<T> type, WriteOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentNullException.ThrowIfNull(type);
+        return client.TrySetAsync(key, Encode(key, value, type), options, cancellationToken);
+    }
+
     internal static async Task<Entry<T>?> FindAsync<T>(
         IKeyValueClient client, string key, JsonTypeInfo<T> type, ReadOptions? options,
         CancellationToken cancellationToken)
@@ -101,34 +119,13 @@ public static class TypedCalls
 
     internal static Value Encode<T>(string key, T value, JsonTypeInfo<T> type)
     {
-        if (value is string text) CheckUnicode(text, nameof(value));
-        byte[] json;
         try
         {
-            json = JsonSerializer.SerializeToUtf8Bytes(value, type);
+            return Value.FromJson(value, type);
         }
         catch (JsonException e)
         {
             throw Named($"The value for {key} cannot be written as JSON", e);
-        }
-        return json.Length <= Limits.ValueBytes
-            ? new(json, Value.Json)
-            : throw new ArgumentException(
-                $"The value is longer than {Limits.ValueBytes} bytes as JSON.", nameof(value));
-    }
-
-    /// <summary>The serializer would store U+FFFD in place of an unpaired surrogate.</summary>
-    private static void CheckUnicode(string text, string paramName)
-    {
-        try
-        {
-            Strict.GetByteCount(text);
-        }
-        catch (EncoderFallbackException e)
-        {
-            throw new ArgumentException(
-                $"The value is not valid Unicode: at index {e.Index} is an unpaired surrogate.",
-                paramName, e);
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
@@ -21,6 +22,7 @@ public static class UpdateCalls
     /// <exception cref="ConditionFailedException">A hundred rounds were lost to other changes.</exception>
     /// <exception cref="OutcomeUnknownException">It may have been stored, or may still be.</exception>
     /// <exception cref="JsonException">The current value is not JSON of this type.</exception>
+    [OverloadResolutionPriority(1)] // new() means options
     public static Task<Entry<T>> UpdateAsync<T>(
         this IKeyValueClient client, string key, Func<T?, T> update, WriteOptions? options = null,
         CancellationToken cancellationToken = default) =>

@@ -1,4 +1,8 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 
 namespace OrleansKv;
 
@@ -21,6 +25,8 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
 
     /// <summary>The media type of text, as <see cref="FromText"/> sets it.</summary>
     public const string PlainText = "text/plain; charset=utf-8";
+
+    private const string NeedsReflection = "Uses reflection: pass a JsonTypeInfo instead.";
 
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
@@ -62,12 +68,50 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
         }
     }
 
+    /// <summary>
+    /// The value serialized as JSON, as the typed calls of a client store it. A string becomes a JSON string.
+    /// </summary>
+    /// <param name="options">The Json options of the client; null: the web defaults, which a client has too.</param>
+    /// <exception cref="ArgumentException">The JSON is too long, or the value is not valid Unicode.</exception>
+    /// <exception cref="JsonException">The value cannot be written as JSON.</exception>
+    [RequiresUnreferencedCode(NeedsReflection)]
+    [RequiresDynamicCode(NeedsReflection)]
+    [OverloadResolutionPriority(1)] // new() means options
+    public static Value FromJson<T>(T value, JsonSerializerOptions? options = null) =>
+        OfJson(value, JsonSerializer.SerializeToUtf8Bytes(value, options ?? JsonSerializerOptions.Web));
+
+    /// <inheritdoc cref="FromJson{T}(T, JsonSerializerOptions?)"/>
+    /// <param name="type">How the value is written.</param>
+    public static Value FromJson<T>(T value, JsonTypeInfo<T> type)
+    {
+        ArgumentNullException.ThrowIfNull(type);
+        return OfJson(value, JsonSerializer.SerializeToUtf8Bytes(value, type));
+    }
+
     /// <summary>Whether both have equal bytes and the same media type.</summary>
     public bool Equals(Value? other) =>
         other is not null && ContentType == other.ContentType && Bytes.Span.SequenceEqual(other.Bytes.Span);
 
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(ContentType, Bytes.Length);
+
+    private static Value OfJson<T>(T value, byte[] json)
+    {
+        try
+        {
+            // The serializer has written U+FFFD in place of an unpaired surrogate.
+            if (value is string text) Strict.GetByteCount(text);
+        }
+        catch (EncoderFallbackException e)
+        {
+            throw new ArgumentException(
+                $"The value is not valid Unicode: at index {e.Index} is an unpaired surrogate.", nameof(value), e);
+        }
+        return json.Length <= Limits.ValueBytes
+            ? new(json, Json)
+            : throw new ArgumentException(
+                $"The value is longer than {Limits.ValueBytes} bytes as JSON.", nameof(value));
+    }
 
     private static string? ProblemOf(string mediaType)
     {

@@ -23,11 +23,12 @@ public static class StoreWatch
         bool withValues = true, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(store);
-        return PagesAsync(
-            store, Key.CheckPrefix(prefix), token, snapshot, withValues, cancellationToken);
+        return StepsAsync(store, Key.CheckPrefix(prefix), token, snapshot, withValues, cancellationToken)
+            .Where(step => step.Event is not null).Select(step => step.Event!);
     }
 
-    private static async IAsyncEnumerable<KeyEvent> PagesAsync(
+    /// <summary>For each call to the store: a step without an event that says if it failed, then its events.</summary>
+    internal static async IAsyncEnumerable<(KeyEvent? Event, string? Failure)> StepsAsync(
         IStoreGrain store, string prefix, string? token, bool snapshot, bool withValues,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -43,6 +44,8 @@ public static class StoreWatch
             };
             var page = await TryAskAsync(store, ask, cancellationToken);
             if (page?.Gone is { } gone) throw new InvalidOperationException(gone);
+            // A node that has a majority sends at least a new token.
+            yield return (null, page is { Events: [_, ..] } ? null : page?.Unavailable ?? "no silo could serve it");
             if (page is null or { Unavailable: not null })
             {
 #pragma warning disable RS0030 // an extension of a grain reference has no services to take a clock from
@@ -55,7 +58,7 @@ public static class StoreWatch
             foreach (var e in page.Events)
             {
                 token = e.Token;
-                if (e.Kind != WatchKind.Idle) yield return e;
+                if (e.Kind != WatchKind.Idle) yield return (e, null);
             }
         }
     }

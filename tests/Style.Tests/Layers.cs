@@ -14,6 +14,8 @@ public partial class Layers
         ["Cli"] = ["Core", "Client"],
         ["Grains.Abstractions"] = ["Core"],
         ["Client.Orleans"] = ["Core", "Client", "Grains.Abstractions"],
+        ["AspNetCore"] = ["Client"],
+        ["DistributedLock"] = ["Client"],
         ["Grains"] = ["Core", "Replication", "Grains.Abstractions"],
         ["Silo"] = ["Core", "Replication", "Api", "Grains.Abstractions", "Grains"],
         ["Tool"] = ["Cli", "Silo"],

@@ -7,6 +7,8 @@ internal sealed class HttpWatch(NodePool pool, string prefix, WatchOptions optio
 {
     private const string Name = "watch";
 
+    private readonly WatchConnection _connection = new(options);
+
     /// <exception cref="RequestRefusedException">No key can begin with the prefix.</exception>
     public async IAsyncEnumerable<StoreEvent> RunAsync(
         [EnumeratorCancellation] CancellationToken cancellation)
@@ -33,11 +35,28 @@ internal sealed class HttpWatch(NodePool pool, string prefix, WatchOptions optio
             case WatchStep.Lost(var server, var reason, var wasOpen):
                 if (wasOpen) pool.Logger.WatchBroke(prefix, server.Name, reason);
                 pool.NoteFailure(Name, server, reason);
-                return null;
+                return _connection.Note(failure: $"{server.Name}: {reason}");
+            case WatchStep.Opened:
+                return _connection.Note(failure: null);
             case WatchStep.Rejected(var reply):
                 throw ProblemText.Refusal(reply);
             default:
                 return null;
         }
+    }
+}
+
+/// <summary>Whether a node serves a watch, on either transport.</summary>
+internal sealed class WatchConnection(WatchOptions options)
+{
+    private bool _isLost;
+
+    /// <param name="failure">Null: a node has answered.</param>
+    /// <returns>Null if nothing has changed, or the caller did not ask for these events.</returns>
+    public StoreEvent? Note(string? failure)
+    {
+        if (!options.ReportConnection || _isLost == (failure is not null)) return null;
+        _isLost = failure is not null;
+        return failure is null ? new StoreEvent.Reconnected(null) : new StoreEvent.Disconnected(failure, null);
     }
 }

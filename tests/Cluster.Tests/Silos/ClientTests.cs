@@ -50,6 +50,22 @@ public sealed class ClientTests(SiloCluster cluster) : SiloTest(cluster), IAsync
     }
 
     [Fact]
+    public async Task A_lock_is_handed_to_its_waiter_and_lost_with_its_key()
+    {
+        var name = Cluster.NewKey();
+        var first = await Client.AcquireLockAsync(name, new() { Value = "first" });
+        Assert.Null(await Client.TryAcquireLockAsync(name));
+        var waiting = Client.AcquireLockAsync(name, null, _limit.Token);
+        await Poll.UntilAsync("it waits", async () => await Client.ListAsync($"locks/{name}/waiter-").AnyAsync());
+        Assert.Equal(new("first", first.Token), await Client.WatchLeaderAsync(name).FirstAsync(_limit.Token));
+        await first.DisposeAsync();
+        await using var second = await waiting;
+        Assert.True(second.Token > first.Token);
+        await Client.DeleteAsync($"locks/{name}/holder");
+        await Poll.UntilAsync("it is lost", () => second.Lost.IsCancellationRequested);
+    }
+
+    [Fact]
     public async Task Concurrent_updates_lose_none()
     {
         var key = Cluster.NewKey();

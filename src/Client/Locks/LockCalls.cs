@@ -1,0 +1,146 @@
+using System.Runtime.CompilerServices;
+
+namespace OrleansKv.Client;
+
+/// <summary>Locks and elections, on any client. The leader of an election holds the lock of that name.</summary>
+/// <remarks>
+/// A name is any text of 1 to 512 bytes of UTF-8; its keys begin with "locks/NAME/". Locks are not reentrant. An
+/// invalid name or option is an <see cref="ArgumentException"/>, and a request that a node rejects is a
+/// <see cref="RequestRefusedException"/>.
+/// </remarks>
+public static class LockCalls
+{
+    /// <summary>The pause of candidates and observers while the store is unavailable.</summary>
+    private static readonly TimeSpan OutagePause = TimeSpan.FromSeconds(1);
+
+    /// <summary>An observer reads this often even without an event: the node of its watch may hang.</summary>
+    private static readonly TimeSpan ObserverPeriod = TimeSpan.FromSeconds(5);
+
+    /// <summary>Waits for the lock, in order of arrival. Once it is waiting, it outlasts outages.</summary>
+    /// <returns>The lease, which is renewed until it is disposed.</returns>
+    /// <exception cref="StoreUnavailableException">No node answered the first request.</exception>
+    public static async Task<LockLease> AcquireLockAsync(
+        this IKeyValueClient client, string name, LockOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        (await client.TryAcquireLockAsync(name, Timeout.InfiniteTimeSpan, options, cancellationToken)
+            .ConfigureAwait(false))!;
+
+    /// <summary>Takes the lock if it is free and has no waiters.</summary>
+    /// <returns>The lease, which is renewed until it is disposed; null if the lock is held or has waiters.</returns>
+    /// <exception cref="KeyValueException">The store did not answer: the caller does not hold the lock.</exception>
+    [OverloadResolutionPriority(1)] // new() means options
+    public static Task<LockLease?> TryAcquireLockAsync(
+        this IKeyValueClient client, string name, LockOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        client.TryAcquireLockAsync(name, TimeSpan.Zero, options, cancellationToken);
+
+    /// <summary>Waits for the lock for a limited time, in order of arrival.</summary>
+    /// <param name="wait">0 or more, or <see cref="Timeout.InfiniteTimeSpan"/>. The first attempt always ends.</param>
+    /// <returns>The lease, which is renewed until it is disposed; null if the time ran out.</returns>
+    /// <exception cref="StoreUnavailableException">No node answered the first request.</exception>
+    public static Task<LockLease?> TryAcquireLockAsync(
+        this IKeyValueClient client, string name, TimeSpan wait, LockOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        if (wait < TimeSpan.Zero && wait != Timeout.InfiniteTimeSpan)
+            throw new ArgumentOutOfRangeException(
+                nameof(wait), wait, "The wait must be 0 or more, or Timeout.InfiniteTimeSpan.");
+        return new LockWaiter(client, new(name), LockOptions.Checked(options)).AcquireAsync(wait, cancellationToken);
+    }
+
+    /// <summary>
+    /// Waits to become the leader, then runs the work. If the leadership is lost, it cancels the work, waits for it to
+    /// end, and runs it again after the next win. It outlasts outages of the store.
+    /// </summary>
+    /// <param name="work">Gets the lease, and a token that is canceled with the lease or with this call.</param>
+    /// <returns>Completes, after resigning, when the work ends while it still leads, or when it throws.</returns>
+    public static async Task RunWhileLeaderAsync(
+        this IKeyValueClient client, string name, Func<LockLease, CancellationToken, Task> work,
+        LockOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        options = LockOptions.Checked(options);
+        while (true)
+        {
+            var lease = await CampaignAsync(client, name, options, cancellationToken).ConfigureAwait(false);
+            await using var resigning = lease.ConfigureAwait(false);
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost, cancellationToken);
+            try
+            {
+                await work(lease, stop.Token).ConfigureAwait(false);
+                if (!lease.Lost.IsCancellationRequested) return;
+            }
+            catch (OperationCanceledException) when (
+                lease.Lost.IsCancellationRequested || cancellationToken.IsCancellationRequested)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+            }
+        }
+    }
+
+    /// <summary>Reads the leader of an election, or the holder of a lock, linearizably.</summary>
+    /// <returns>Null if there is none.</returns>
+    /// <exception cref="StoreUnavailableException">No majority answered in time.</exception>
+    public static async Task<LockHolder?> GetLeaderAsync(
+        this IKeyValueClient client, string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        var read = await client.TryGetAsync(new LockKeys(name).Holder, null, cancellationToken).ConfigureAwait(false);
+        return read.OrThrow() is { } found ? LockRecord.Read(found.Value).HolderAt(found.Revision) : null;
+    }
+
+    /// <summary>
+    /// Yields the current leader and then each change, until canceled; null while there is none. A short term or
+    /// vacancy may be skipped, the last state never. It yields nothing while the store is unavailable.
+    /// </summary>
+    public static IAsyncEnumerable<LockHolder?> WatchLeaderAsync(
+        this IKeyValueClient client, string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        return LeadersAsync(client, new(name), new LockOptions().TimeProvider, cancellationToken);
+    }
+
+    private static async Task<LockLease> CampaignAsync(
+        IKeyValueClient client, string name, LockOptions options, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            try
+            {
+                return await client.AcquireLockAsync(name, options, cancellation).ConfigureAwait(false);
+            }
+            catch (KeyValueException e) when (e is StoreUnavailableException or InsufficientStorageException)
+            {
+                await Task.Delay(OutagePause, options.TimeProvider, cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private static async IAsyncEnumerable<LockHolder?> LeadersAsync(
+        IKeyValueClient client, LockKeys keys, TimeProvider time,
+        [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        LockHolder? last = null;
+        using var signal = new KeySignal(
+            client, keys.Holder, put => LockRecord.Read(put.Value!).HolderAt(put.Revision) != last);
+        for (var isKnown = false; ;)
+        {
+            var read = await client.TryGetAsync(keys.Holder, null, cancellation).ConfigureAwait(false);
+            var leader = read is ReadResult.Found found ? LockRecord.Read(found.Value).HolderAt(found.Revision) : null;
+            var isAnswered = read is not ReadResult.Unavailable;
+            if (isAnswered && (!isKnown || leader != last))
+            {
+                (last, isKnown) = (leader, true);
+                yield return leader;
+            }
+            await signal.WaitAsync(isAnswered ? ObserverPeriod : OutagePause, time, cancellation).ConfigureAwait(false);
+            cancellation.ThrowIfCancellationRequested();
+        }
+    }
+}
+
+/// <summary>The holder of a lock, or the leader of an election.</summary>
+/// <param name="Value">Its <see cref="LockOptions.Value"/>.</param>
+/// <param name="Token">The <see cref="LockLease.Token"/> of its lease.</param>
+public sealed record LockHolder(string Value, long Token);

@@ -1,0 +1,98 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+
+namespace OrleansKv.Client;
+
+/// <summary>
+/// The keys of one lock (docs/locks.md). The last segment of a key says what it is, so a name may contain slashes.
+/// Clients of all versions must agree on these keys and on <see cref="LockRecord"/>.
+/// </summary>
+internal sealed class LockKeys
+{
+    public const string Prefix = "locks/";
+
+    /// <summary>Half of a key: the rest is for the segments around it.</summary>
+    private const int NameBytes = 512;
+
+    private const int TicketDigits = 19;
+
+    /// <exception cref="ArgumentException">The text is not the name of a lock.</exception>
+    public LockKeys(string name)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        if (!IsName(name))
+            throw new ArgumentException(
+                $"The name of a lock must be valid Unicode of 1 to {NameBytes} bytes in UTF-8.", nameof(name));
+        Name = name;
+    }
+
+    public string Name { get; }
+
+    /// <summary>Exists while the lock is held. It alone decides who holds it.</summary>
+    public string Holder => $"{Prefix}{Name}/holder";
+
+    /// <summary>Each waiter writes it once, and the revision is its ticket.</summary>
+    public string Ticket => $"{Prefix}{Name}/ticket";
+
+    /// <summary>The prefix of the waiters' places, which sort by ticket.</summary>
+    public string Queue => $"{Prefix}{Name}/waiter-";
+
+    public static bool IsName(string name) =>
+        Encoding.UTF8.GetByteCount(name) is > 0 and <= NameBytes && Key.TryCreate(Prefix + name, out _, out _);
+
+    /// <returns>The lock that a key below <see cref="Prefix"/> would belong to; null if it has no valid name.</returns>
+    public static LockKeys? Around(string key) =>
+        key.LastIndexOf('/') is var end && end > Prefix.Length && IsName(key[Prefix.Length..end])
+            ? new(key[Prefix.Length..end])
+            : null;
+
+    public string Place(long ticket) => Queue + ticket.ToString($"D{TicketDigits}", CultureInfo.InvariantCulture);
+
+    /// <summary>False for the keys of a lock whose name begins like a place.</summary>
+    public bool IsPlace(string key) =>
+        key.Length == Queue.Length + TicketDigits && key.StartsWith(Queue, StringComparison.Ordinal)
+        && !key.AsSpan(Queue.Length).ContainsAnyExceptInRange('0', '9');
+}
+
+/// <summary>The value of the holder's key, as JSON.</summary>
+/// <param name="Id">Unique for one call that acquires; null in a value that no client wrote.</param>
+/// <param name="Token">Null until the first renewal: until then the revision of the key is the token.</param>
+internal sealed record LockRecord(string Value, string? Id, long? Token)
+{
+    /// <summary>Any value holds the lock: one that is not a record is shown as text.</summary>
+    public static LockRecord Read(Value stored)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(stored.Bytes);
+            var root = json.RootElement;
+            if (root.TryGetProperty("value", out var value) && root.TryGetProperty("id", out var id))
+                return new(
+                    value.GetString() ?? "", id.GetString(),
+                    root.TryGetProperty("token", out var token) ? token.GetInt64() : null);
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException)
+        {
+            // Not JSON, or members of other types.
+        }
+        return new(Encoding.UTF8.GetString(stored.Bytes.Span), null, null);
+    }
+
+    public LockHolder HolderAt(long revision) => new(Value, Token ?? revision);
+
+    public Value ToValue()
+    {
+        var buffer = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(buffer))
+        {
+            json.WriteStartObject();
+            json.WriteString("value", Value);
+            json.WriteString("id", Id);
+            if (Token is { } token) json.WriteNumber("token", token);
+            json.WriteEndObject();
+        }
+        return new(buffer.WrittenMemory, OrleansKv.Value.Json);
+    }
+}

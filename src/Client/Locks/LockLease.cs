@@ -1,0 +1,154 @@
+namespace OrleansKv.Client;
+
+/// <summary>A lock that this process holds. It is renewed in the background until it is disposed or lost.</summary>
+public sealed class LockLease : IAsyncDisposable
+{
+    /// <summary>
+    /// Leases of one process that watch their key. A node serves 1,000 watches, and they are not only for locks; the
+    /// other leases notice a deletion at their next renewal.
+    /// </summary>
+    private const int MostWatching = 100;
+
+    /// <summary>Most locks are released sooner, and are spared the watch.</summary>
+    private static readonly TimeSpan WatchAfter = TimeSpan.FromMilliseconds(250);
+
+    private static readonly TimeSpan LongestPeriod = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LeastPatience = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan TimerResolution = TimeSpan.FromMilliseconds(1);
+    private static int _watching;
+
+    private readonly IKeyValueClient _client;
+    private readonly LockKeys _keys;
+    private readonly LockClaim _claim;
+    private readonly LockOptions _options;
+    private readonly Task _leavingQueue;
+    private readonly ITimer _timer;
+
+    // Neither is disposed: they have no timer, and Lost stays readable.
+    private readonly CancellationTokenSource _lost = new();
+
+    /// <summary>Ends the renewals; a slow callback of <see cref="Lost"/> cannot delay that.</summary>
+    private readonly CancellationTokenSource _ended = new();
+    private int _isDisposed;
+
+    /// <param name="leavingQueue">Removes the caller's place among the waiters.</param>
+    internal LockLease(IKeyValueClient client, LockKeys keys, LockClaim claim, LockOptions options, Task leavingQueue)
+    {
+        (_client, _keys, _claim, _options, _leavingQueue) = (client, keys, claim, options, leavingQueue);
+        _timer = Time.CreateTimer(_ => CheckDeadline(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        CheckDeadline();
+        _ = KeepAsync();
+    }
+
+    /// <summary>The name of the lock.</summary>
+    public string Name => _keys.Name;
+
+    /// <summary>
+    /// The fencing token: higher than that of every earlier holder of this lock, also across clears. Send it with every
+    /// write to another system, and reject lower ones there.
+    /// </summary>
+    public long Token => _claim.Token;
+
+    /// <summary>
+    /// Canceled before the store can let the lock expire, before it is released, and as soon as its key is found
+    /// deleted. Reading this property checks the clock, so it is right immediately after a pause of the process; a copy
+    /// of the token follows when its timer has run.
+    /// </summary>
+    public CancellationToken Lost
+    {
+        get
+        {
+            if (_claim.Left <= TimeSpan.Zero) _ = _lost.CancelAsync();
+            return _lost.Token;
+        }
+    }
+
+    /// <summary>The timestamp at which the lease is lost unless it is renewed.</summary>
+    internal long Deadline => _claim.Deadline;
+
+    /// <summary>Called after each renewal.</summary>
+    internal Action? Renewed { get; set; }
+
+    /// <summary>The lease was lost because its key was deleted or replaced, not because its time ran out.</summary>
+    internal bool WasRemoved { get; private set; }
+
+    private TimeProvider Time => _options.TimeProvider;
+
+    private TimeSpan Period => TimeSpan.FromTicks(Math.Min(_options.Validity.Ticks / 3, LongestPeriod.Ticks));
+
+    private TimeSpan UntilRenewal => _claim.Left - (_options.Validity - Period);
+
+    /// <summary>
+    /// Cancels <see cref="Lost"/> and releases the lock. It never throws, and never removes the lock of another holder.
+    /// If the store does not answer for 5 s, the lock is left to expire.
+    /// </summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (Interlocked.Exchange(ref _isDisposed, 1) == 1) return;
+        End();
+        await _claim.ReleaseAsync().ConfigureAwait(false);
+        await _leavingQueue.ConfigureAwait(false);
+    }
+
+    /// <summary>Runs on a timer of its own, so a request that hangs does not delay it.</summary>
+    private void CheckDeadline()
+    {
+        var left = _claim.Left;
+        if (left <= TimeSpan.Zero) End();
+        else if (!_ended.IsCancellationRequested)
+            _timer.Change(left > TimerResolution ? left : TimerResolution, Timeout.InfiniteTimeSpan);
+    }
+
+    private void End()
+    {
+        try
+        {
+            _ended.Cancel();
+            _timer.Dispose();
+            _lost.Cancel();
+        }
+        catch (AggregateException)
+        {
+            // A callback of the caller threw. On the thread of a timer that would end the process.
+        }
+    }
+
+    private async Task KeepAsync()
+    {
+        await KeySignal.PauseAsync(WatchAfter < UntilRenewal ? WatchAfter : UntilRenewal, Time, _ended.Token)
+            .ConfigureAwait(false);
+        if (_ended.IsCancellationRequested) return;
+        var watches = Interlocked.Increment(ref _watching) <= MostWatching;
+        if (!watches) Interlocked.Decrement(ref _watching);
+        using var signal = watches ? new KeySignal(_client, _keys.Holder, put => !_claim.IsRenewal(put.Value!)) : null;
+        for (var wait = UntilRenewal; ;)
+        {
+            await (signal?.WaitAsync(wait, Time, _ended.Token) ?? KeySignal.PauseAsync(wait, Time, _ended.Token))
+                .ConfigureAwait(false);
+            if (_ended.IsCancellationRequested || _lost.IsCancellationRequested || _claim.Left <= TimeSpan.Zero) break;
+            wait = await TryRenewAsync().ConfigureAwait(false) ? UntilRenewal : LockClaim.Pause;
+        }
+        if (watches) Interlocked.Decrement(ref _watching);
+    }
+
+    private async Task<bool> TryRenewAsync()
+    {
+        // Half of what is left: if this node hangs, there is time for another one.
+        var patience = Math.Clamp(_claim.Left.Ticks / 2, LeastPatience.Ticks, LockClaim.Patience.Ticks);
+        try
+        {
+            if (await _claim.RenewAsync(TimeSpan.FromTicks(patience), _ended.Token).ConfigureAwait(false))
+            {
+                Renewed?.Invoke();
+                return true;
+            }
+            WasRemoved = _claim.Left > TimeSpan.Zero;
+            End();
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // Whatever the cause, the deadline decides.
+        }
+        return false;
+    }
+}

@@ -1,0 +1,188 @@
+namespace OrleansKv.Client;
+
+/// <summary>
+/// One call that acquires a lock. Each waiter has a place in a queue and watches only the place before its own; the
+/// first one watches the lock. The queue gives the order, and nothing else: whatever happens to it, the holder's key
+/// admits one holder.
+/// </summary>
+internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOptions options) : IDisposable
+{
+    /// <summary>A waiter that crashed blocks those behind it for no longer than this.</summary>
+    private static readonly TimeSpan LongestPlace = TimeSpan.FromSeconds(10);
+
+    /// <summary>Only the revision of the ticket key matters, and that outlives the key.</summary>
+    private static readonly TimeSpan TicketLife = TimeSpan.FromSeconds(1);
+
+    /// <summary>After a clear: time for the holder to stop, and for the waiters to restore their places.</summary>
+    private static readonly TimeSpan ClearPause = TimeSpan.FromSeconds(1);
+
+    /// <summary>Timers do not reach much further; a longer wait has no limit.</summary>
+    private static readonly TimeSpan LongestWait = TimeSpan.FromDays(49);
+
+    private readonly LockClaim _claim = new(client, keys.Holder, options);
+    private readonly TimeProvider _time = options.TimeProvider;
+    private readonly TimeSpan _placeLife = options.TimeToLive < LongestPlace ? options.TimeToLive : LongestPlace;
+
+    /// <summary>The last write. It is never canceled: it could otherwise take effect after the cleanup.</summary>
+    private Task _writing = Task.CompletedTask;
+    private string? _place;
+    private long? _placedAt;
+
+    /// <summary>The place before this one, or the holder's key if there is none; null: not known.</summary>
+    private string? _ahead;
+    private KeySignal? _signal;
+    private KeySignal.News _news;
+
+    private TimeSpan UntilRenewal => _placedAt is { } at ? (_placeLife / 3) - _time.GetElapsedTime(at) : TimeSpan.Zero;
+
+    /// <returns>Null if the time ran out.</returns>
+    public async Task<LockLease?> AcquireAsync(TimeSpan wait, CancellationToken cancellation)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        LockLease? lease = null;
+        try
+        {
+            var start = _time.GetTimestamp();
+            if (await TryFirstAsync(mayWait: wait != TimeSpan.Zero, cancellation).ConfigureAwait(false)
+                || await WaitAsync(start, wait, cancellation).ConfigureAwait(false))
+                lease = new(client, keys, _claim, options, LeaveQueueAsync());
+            return lease;
+        }
+        finally
+        {
+            Dispose();
+            if (lease is null)
+                await KeySignal.EndOfAsync(GiveUpAsync(), LockClaim.Patience, _time, CancellationToken.None)
+                    .ConfigureAwait(false);
+        }
+    }
+
+    public void Dispose() => _signal?.Dispose();
+
+    /// <summary>Does not overtake waiters, although the lock is free for a moment at each hand-over.</summary>
+    private async Task<bool> TryFirstAsync(bool mayWait, CancellationToken cancellation)
+    {
+        if (await FindAheadAsync(cancellation).ConfigureAwait(false) != keys.Holder) return false;
+        try
+        {
+            return await WriteAsync(_claim.TryAcquireAsync(), cancellation).ConfigureAwait(false);
+        }
+        catch (KeyValueException e) when (mayWait && LockClaim.IsOutage(e))
+        {
+            return false;
+        }
+    }
+
+    private async Task<bool> WaitAsync(long start, TimeSpan wait, CancellationToken cancellation)
+    {
+        var isEndless = wait == Timeout.InfiniteTimeSpan || wait > LongestWait;
+        var left = isEndless ? Timeout.InfiniteTimeSpan : wait - _time.GetElapsedTime(start);
+        if (!isEndless && left <= TimeSpan.Zero) return false;
+        using var timeout = new CancellationTokenSource(left, _time);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        while (!stop.IsCancellationRequested)
+        {
+            try
+            {
+                if (await TakeTurnAsync(stop.Token).ConfigureAwait(false)) return true;
+            }
+            catch (KeyValueException e) when (LockClaim.IsOutage(e))
+            {
+                await KeySignal.PauseAsync(LockClaim.Pause, _time, stop.Token).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (stop.IsCancellationRequested)
+            {
+                break;
+            }
+        }
+        cancellation.ThrowIfCancellationRequested();
+        return false;
+    }
+
+    /// <summary>Looks once, and waits until there is a reason to look again.</summary>
+    private async Task<bool> TakeTurnAsync(CancellationToken stop)
+    {
+        if (UntilRenewal <= TimeSpan.Zero || _news == KeySignal.News.None || _news.HasFlag(KeySignal.News.Cleared))
+            await KeepPlaceAsync(stop).ConfigureAwait(false);
+        if (_ahead is null || (_ahead != keys.Holder && await HasLeftAsync(_ahead, stop).ConfigureAwait(false)))
+            _ahead = await FindAheadAsync(stop).ConfigureAwait(false);
+        stop.ThrowIfCancellationRequested();
+        if (_ahead == keys.Holder && await WriteAsync(_claim.TryAcquireAsync(), stop).ConfigureAwait(false))
+            return true;
+        if (_signal?.Key != _ahead)
+        {
+            _signal?.Dispose();
+            _signal = new(client, _ahead);
+        }
+        _news = await _signal.WaitAsync(UntilRenewal, _time, stop).ConfigureAwait(false);
+        return false;
+    }
+
+    /// <summary>A place that expired or was cleared is created again with its ticket, so the order survives.</summary>
+    private async Task KeepPlaceAsync(CancellationToken stop)
+    {
+        _place ??= keys.Place((await SetAsync(keys.Ticket, TicketLife, stop).ConfigureAwait(false)).Revision);
+        var sent = _time.GetTimestamp();
+        var placed = await SetAsync(_place, _placeLife, stop).ConfigureAwait(false);
+        var hadVanished = placed.Created && _placedAt is not null;
+        _placedAt = sent;
+        if (!hadVanished) return;
+        _ahead = null;
+        await KeySignal.PauseAsync(ClearPause, _time, stop).ConfigureAwait(false);
+    }
+
+    private async Task<WriteResult.Committed> SetAsync(string key, TimeSpan life, CancellationToken stop)
+    {
+        var change = new WriteOptions { TimeToLive = life, Deadline = LockClaim.Patience };
+        var writing = client.TrySetAsync(key, Value.FromText(options.Value), change, CancellationToken.None);
+        return (await WriteAsync(writing, stop).ConfigureAwait(false)).OrThrow(key);
+    }
+
+    private Task<T> WriteAsync<T>(Task<T> writing, CancellationToken stop)
+    {
+        _writing = writing;
+        return writing.WaitAsync(stop);
+    }
+
+    private async Task<bool> HasLeftAsync(string place, CancellationToken stop) =>
+        _news.HasFlag(KeySignal.News.Removed)
+        || (await client.TryGetAsync(place, new() { Deadline = LockClaim.Patience }, stop).ConfigureAwait(false))
+            .OrThrow() is null;
+
+    /// <returns>The last place before this waiter's; the holder's key if there is none.</returns>
+    private async Task<string> FindAheadAsync(CancellationToken stop)
+    {
+        var ahead = keys.Holder;
+        await foreach (var entry in client.ListAsync(keys.Queue, values: false, stop).ConfigureAwait(false))
+        {
+            if (!keys.IsPlace(entry.Key)) continue;
+            if (_place is not null && string.CompareOrdinal(entry.Key, _place) >= 0) break;
+            ahead = entry.Key;
+        }
+        return ahead;
+    }
+
+    private async Task GiveUpAsync()
+    {
+        await _writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_claim.ReleaseAsync(), LeaveQueueAsync()).ConfigureAwait(false);
+    }
+
+    /// <summary>Never throws: the place expires in any case.</summary>
+    private async Task LeaveQueueAsync()
+    {
+        if (_place is null) return;
+        try
+        {
+            var change = new WriteOptions { Deadline = LockClaim.Patience };
+            // The second request goes to another node.
+            if (await client.TryDeleteAsync(_place, change).ConfigureAwait(false)
+                is WriteResult.Unknown or WriteResult.NotApplied)
+                await client.TryDeleteAsync(_place, change).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The client is disposed, or its token revoked.
+        }
+    }
+}

@@ -1,0 +1,79 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+
+namespace OrleansKv.Client;
+
+/// <summary>
+/// Lists and watches of .NET types. Anyone may store anything under a prefix, so a value that is not JSON of the type
+/// is reported, not thrown. JSON's null is such a value, unless the type is a nullable value type.
+/// </summary>
+public static class TypedStreams
+{
+    /// <summary>Lists the keys with a prefix in byte order, with their values.</summary>
+    /// <exception cref="StoreUnavailableException">No node answered a page in time.</exception>
+    public static IAsyncEnumerable<KeyEntry<T>> ListAsync<T>(
+        this IKeyValueClient client, string prefix = "", CancellationToken cancellationToken = default) =>
+        ListAsync(client, prefix, TypedCalls.InfoOf<T>(client), cancellationToken);
+
+    /// <inheritdoc cref="ListAsync{T}(IKeyValueClient, string, CancellationToken)"/>
+    /// <param name="type">How the values are read; in place of the client's own options.</param>
+    public static IAsyncEnumerable<KeyEntry<T>> ListAsync<T>(
+        this IKeyValueClient client, string prefix, JsonTypeInfo<T> type, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentNullException.ThrowIfNull(type);
+        return client.ListAsync(prefix, values: true, cancellationToken).Select(entry =>
+        {
+            var (value, error) = Decode(entry.Value!, type);
+            return new KeyEntry<T>(entry.Key, entry.Revision, value, entry.ExpiresAt, error);
+        });
+    }
+
+    /// <summary>
+    /// As <see cref="IKeyValueClient.WatchAsync"/>, with a <see cref="StoreEvent.Put{T}"/> or a
+    /// <see cref="StoreEvent.Unreadable"/> in place of each put.
+    /// </summary>
+    /// <exception cref="ArgumentException">The options ask for no values.</exception>
+    [OverloadResolutionPriority(1)] // new() means options
+    public static IAsyncEnumerable<StoreEvent> WatchAsync<T>(
+        this IKeyValueClient client, string prefix = "", WatchOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        WatchAsync(client, prefix, TypedCalls.InfoOf<T>(client), options, cancellationToken);
+
+    /// <inheritdoc cref="WatchAsync{T}(IKeyValueClient, string, WatchOptions?, CancellationToken)"/>
+    /// <param name="type">How the values are read; in place of the client's own options.</param>
+    public static IAsyncEnumerable<StoreEvent> WatchAsync<T>(
+        this IKeyValueClient client, string prefix, JsonTypeInfo<T> type, WatchOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentNullException.ThrowIfNull(type);
+        if (options is { Values: false })
+            throw new ArgumentException("A typed watch needs the values: omit Values = false.", nameof(options));
+        return client.WatchAsync(prefix, options, cancellationToken)
+            .Select(e => e is StoreEvent.Put put ? Typed(put, type) : e);
+    }
+
+    private static StoreEvent Typed<T>(StoreEvent.Put put, JsonTypeInfo<T> type) => Decode(put.Value!, type) switch
+    {
+        (var value, null) => new StoreEvent.Put<T>(put.Key, value!, put.Revision, put.ExpiresAt, put.Token),
+        (_, var error) => new StoreEvent.Unreadable(put.Key, put.Value!, put.Revision, error, put.Token),
+    };
+
+    private static (T? Value, string? Error) Decode<T>(Value stored, JsonTypeInfo<T> type)
+    {
+        string reason;
+        try
+        {
+            var value = JsonSerializer.Deserialize(stored.Bytes.Span, type);
+            if (value is not null || typeof(T).IsValueType) return (value, null);
+            reason = "it is null.";
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            reason = e.Message; // also from a constructor or a converter that rejects the value
+        }
+        return (default, $"The value ({stored.ContentType}) is not JSON of the type {typeof(T).Name}: {reason}");
+    }
+}

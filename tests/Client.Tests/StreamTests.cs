@@ -1,0 +1,116 @@
+using System.Threading.Channels;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Primitives;
+using OrleansKv.Client.Tests.Support;
+
+namespace OrleansKv.Client.Tests;
+
+/// <summary>What is built on lists and watches: their typed forms, the state of the connection, and settings.</summary>
+public sealed class StreamTests : IAsyncLifetime
+{
+    private KvCluster _cluster = null!;
+
+    public async Task InitializeAsync() => _cluster = await KvCluster.StartAsync();
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task A_typed_list_reports_values_of_other_types_and_continues()
+    {
+        var store = _cluster.Client();
+        await store.SetStringAsync("p/1", "text");
+        await store.SetAsync<Price?>("p/2", null);
+        await store.SetAsync("p/3", new { cents = -1 }, new() { TimeToLive = TimeSpan.FromHours(1) });
+        await store.BatchAsync([new BatchOperation.Set("p/4", Value.FromJson(new Price(4)))]);
+        var entries = await store.ListAsync<Price>("p/").ToListAsync();
+        Assert.Equal([false, false, false, true], entries.Select(entry => entry.IsReadable));
+        Assert.Contains("negative", entries[2].Error, StringComparison.Ordinal);
+        Assert.Equal(new(4), entries[3].Value);
+        Assert.Equal("""{"cents":4}""", await store.GetStringAsync("p/4"));
+    }
+
+    [Fact]
+    public async Task A_typed_set_returns_its_outcome_and_a_touch_its_revision()
+    {
+        var store = _cluster.Client();
+        var set = Assert.IsType<WriteResult.Committed>(await store.TrySetAsync("k", new Price(1), new()));
+        Assert.IsType<WriteResult.ConditionFailed>(await store.TrySetAsync("k", new Price(2), WriteOptions.IfAbsent));
+        var touched = await store.TouchAsync("k", TimeSpan.FromHours(1), ifRevision: set.Revision);
+        Assert.Equal(touched, (await store.FindAsync<Price>("k"))!.Revision);
+        await Assert.ThrowsAsync<ConditionFailedException>(() => store.TouchAsync("k", null, set.Revision));
+        Assert.True(await store.TouchAsync("k", null, default));
+    }
+
+    [Fact]
+    public async Task A_typed_watch_reports_values_of_other_types_and_its_connection()
+    {
+        _cluster.A.Fault = new EventScript()
+            .Then(Put("p/1", "[]")).ThenStatus(503).ThenSilence(Put("p/2", """{"cents":2}""")).AnswerAsync;
+        var store = _cluster.Client();
+        Assert.Collection(
+            await store.WatchAsync<Price>("p/", new() { ReportConnection = true }).Take(4).ToListAsync(),
+            e => Assert.Equal("p/1", Assert.IsType<StoreEvent.Unreadable>(e).Key),
+            e => Assert.Contains(_cluster.A.Address, Assert.IsType<StoreEvent.Disconnected>(e).Reason),
+            e => Assert.IsType<StoreEvent.Reconnected>(e),
+            e => Assert.Equal(new(2), Assert.IsType<StoreEvent.Put<Price>>(e).Value));
+        Assert.Throws<ArgumentException>("options", () => store.WatchAsync<Price>("", new() { Values = false }));
+    }
+
+    [Fact]
+    public async Task Settings_follow_the_store_and_never_show_a_part_of_a_snapshot()
+    {
+        var (store, events) = (_cluster.Client(), FeedWatch());
+        await store.SetAsync("config/Shop", new { Name = "tea", Sizes = new[] { 1, 2 } });
+        await store.SetStringAsync("config/Shop/name", "coffee");
+        using var settings = (ConfigurationRoot)new ConfigurationBuilder().AddOrleansKv(store).Build();
+        Assert.Equal(("coffee", "2"), (settings["Shop:Name"], settings["Shop:Sizes:1"]));
+        var seen = Channel.CreateUnbounded<string>();
+        using var listening = ChangeToken.OnChange(settings.GetReloadToken, () =>
+        {
+            seen.Writer.TryWrite($"{settings["A"]},{settings["B"]},{settings["Shop:Name"]}");
+            throw new InvalidOperationException("A listener may throw.");
+        });
+        var (snapshot, synced) = (Put("config/A", "1") + Put("config/B", "true"), Event("synced"));
+        events.TryWrite(
+            snapshot + synced + Event("resync") + snapshot + synced + Put("config/A", "\"x\"")
+            + Event("delete", """{"key":"config/B","revision":2}""") + Event("clear", """{"epoch":1}"""));
+        foreach (var expected in new[] { "1,true,", "x,true,", "x,,", ",," })
+            Assert.Equal(expected, await seen.Reader.ReadAsync().AsTask().Soon());
+    }
+
+    [Fact]
+    public async Task Only_optional_settings_start_without_the_store_and_they_arrive_later()
+    {
+        var store = _cluster.Client(o => o.Retry.Deadline = TimeSpan.FromMilliseconds(100));
+        _cluster.A.Fault = Faults.Answer(503);
+        Assert.Throws<StoreUnavailableException>(new ConfigurationBuilder().AddOrleansKv(store).Build);
+        using var settings = (ConfigurationRoot)new ConfigurationBuilder().AddOrleansKv(store, optional: true).Build();
+        FeedWatch().TryWrite(Put("config/A", "1") + Event("synced"));
+        await Poll.UntilAsync("the setting arrives", () => settings["A"] == "1");
+    }
+
+    private static string Event(string kind, string data = "{}") => $"event: {kind}\nid: t\ndata: {data}\n\n";
+
+    private static string Put(string key, string json) =>
+        Event("put", $$"""{"key":"{{key}}","revision":1,"value":{{json}},"contentType":"application/json"}""");
+
+    private ChannelWriter<string> FeedWatch()
+    {
+        var events = Channel.CreateUnbounded<string>();
+        async Task FeedAsync(HttpContext context)
+        {
+            context.Response.ContentType = "text/event-stream";
+            await context.Response.Body.FlushAsync();
+            await foreach (var text in events.Reader.ReadAllAsync(context.RequestAborted))
+                await context.Response.WriteAsync(text);
+        }
+        _cluster.A.Fault = (context, next) => context.Request.Path == "/_/watch" ? FeedAsync(context) : next();
+        return events.Writer;
+    }
+
+    private sealed record Price(int Cents)
+    {
+        public int Cents { get; } = Cents >= 0 ? Cents : throw new ArgumentException("A price is not negative.");
+    }
+}
