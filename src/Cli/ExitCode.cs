@@ -30,6 +30,9 @@ internal static class ExitCode
     /// <summary>'doctor' found a problem.</summary>
     public const int Unhealthy = 7;
 
+    /// <summary>EX_TEMPFAIL: few commands use it themselves, and 'lock' passes their codes on.</summary>
+    public const int LockLost = 75;
+
     /// <summary>Ctrl-C: the code that shells give for SIGINT.</summary>
     public const int Interrupted = 130;
 
@@ -43,12 +46,13 @@ internal static class ExitCode
           1  wrong usage, or input that was rejected
           2  no such key
           3  the condition was not met (server start: running, but not ready;
-             verify: not complete)
+             verify: not complete; lock, elect: not acquired in time)
           4  no node answered or could serve it: definitely not applied
           5  outcome unknown: it may have taken effect, or may still
           6  an internal error in a node or in this tool
           7  verify: replicas differ, and that could not be repaired;
              doctor: something is wrong
+         75  lock, elect: the lock was lost
          78  config check: a node would not start with these options
         130  interrupted (Ctrl-C)
         141  the output pipe was closed (| head)
@@ -62,6 +66,7 @@ internal static class ExitCode
         ConditionFailed => "condition-failed",
         Unavailable => "unavailable",
         Unknown => "outcome-unknown",
+        LockLost => "lock-lost",
         Interrupted => "interrupted",
         _ => "internal",
     };

@@ -12,6 +12,7 @@ internal sealed class Interrupts : IDisposable
     private readonly Lock _gate = new();
     private readonly List<PosixSignalRegistration> _registrations = [];
     private CancellationTokenSource? _inner;
+    private volatile Func<PosixSignal, bool>? _diverted;
 
     public CancellationToken Token => _outer.Token;
 
@@ -19,8 +20,18 @@ internal sealed class Interrupts : IDisposable
     public void Listen()
     {
         foreach (var signal in new[] { PosixSignal.SIGINT, PosixSignal.SIGTERM })
-            _registrations.Add(PosixSignalRegistration.Create(signal, context => context.Cancel = Raise()));
+            _registrations.Add(PosixSignalRegistration.Create(
+                signal, context => context.Cancel = IsDiverted(context) || Raise()));
         _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGHUP, HangUp));
+    }
+
+    /// <summary>From now on each signal, and also SIGQUIT, goes to the receiver first.</summary>
+    /// <param name="receiver">Returns false if the signal is to have its usual effect.</param>
+    public void Divert(Func<PosixSignal, bool> receiver)
+    {
+        _diverted = receiver;
+        _registrations.Add(
+            PosixSignalRegistration.Create(PosixSignal.SIGQUIT, context => context.Cancel = IsDiverted(context)));
     }
 
     /// <summary>A scope that an interrupt cancels instead of the whole run; dispose it to end it.</summary>
@@ -58,6 +69,8 @@ internal sealed class Interrupts : IDisposable
     private void HangUp(PosixSignalContext context)
     {
         context.Cancel = true;
-        _outer.Cancel();
+        if (!IsDiverted(context)) _outer.Cancel();
     }
+
+    private bool IsDiverted(PosixSignalContext context) => _diverted?.Invoke(context.Signal) == true;
 }

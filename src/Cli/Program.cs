@@ -8,6 +8,7 @@ internal static class Program
     private static Task<int> Main(string[] arguments)
     {
         var terminal = Terminal.OfProcess();
+        if (arguments is [Locks.LockGuard.Argument]) return Locks.LockGuard.RunAsync(terminal);
         return QuickGet.Run(arguments, terminal) is { } code
             ? Task.FromResult(code)
             : RunAsync(arguments, terminal);

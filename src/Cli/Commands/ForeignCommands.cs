@@ -37,6 +37,9 @@ internal static class ForeignCommands
         ["EXPORT"] = "export FILE",
         ["BACKUP"] = "backup FILE",
         ["RESTORE"] = "restore FILE",
+        ["LOCK"] = "lock NAME -- COMMAND",
+        ["ELECT"] = "elect NAME",
+        ["LOCKS"] = "locks",
     };
 
     /// <returns>Null if there is no such command here.</returns>

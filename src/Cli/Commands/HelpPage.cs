@@ -11,6 +11,9 @@ namespace OrleansKv.Cli.Commands;
 /// </summary>
 internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLineAction
 {
+    /// <summary>The name of a last argument that is a program with arguments of its own.</summary>
+    public const string Program = "-- command";
+
     public static void On(RootCommand root)
     {
         foreach (var help in root.Options.OfType<HelpOption>())
@@ -35,6 +38,12 @@ internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLin
         // The value of an option may be called <file> as well, and a described default is not repeated.
         if (line.StartsWith("  -", StringComparison.Ordinal))
             return line.Contains("(default ", StringComparison.Ordinal) ? DefaultAtEnd().Replace(line, "") : line;
+        if (command.Arguments is [.., { Name: Program }] && line.EndsWith(" [options]", StringComparison.Ordinal))
+        {
+            var own = command.Arguments.SkipLast(1)
+                .Select(a => a.Arity.MinimumNumberOfValues > 0 ? $"<{a.Name}>" : $"[{a.Name}]");
+            return $"  kv {command.Name} {string.Join(' ', own)} [options] [{Program}]";
+        }
         var text = new StringBuilder(line);
         foreach (var argument in command.Arguments) Mend(text, argument);
         foreach (var sub in command.Subcommands.Where(s => IsAbout(line, s)))

@@ -1,0 +1,167 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using OrleansKv.Cli.Http;
+using OrleansKv.Cli.Locks;
+
+namespace OrleansKv.Cli.Commands;
+
+/// <summary>lock, elect and locks.</summary>
+internal static class LockCommands
+{
+    public static IEnumerable<Command> All(Terminal terminal) => [Lock(terminal), Elect(terminal), Locks(terminal)];
+
+    private static Command Lock(Terminal terminal)
+    {
+        var value = new Option<string?>("--value")
+        {
+            Description = "What others read about the holder (default machine:process id).",
+            HelpName = "text",
+        };
+        var holding = new Holding("lock");
+        var command = new Command("lock", "Wait for a lock, and run a command while holding it.") { holding.Name };
+        holding.AddTo(command);
+        command.Options.Add(value);
+        return With(command, terminal, (parsed, client, cancellation) =>
+        {
+            var (name, _, words) = holding.Split(parsed, mayHaveValue: false);
+            return new LockRun(terminal, client, name, ClientOptions.Json(parsed))
+                .RunAsync(holding.Options(parsed, parsed.GetValue(value)), holding.Wait(parsed), words, cancellation);
+        });
+    }
+
+    private static Command Elect(Terminal terminal)
+    {
+        var value = new Argument<string?>("value")
+        {
+            Description = "What others read about the leader. Without a value and a command, kv shows the leader.",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var watch = new Option<bool>("--watch") { Description = "Show the leader, and then each change." };
+        var holding = new Holding("election");
+        var command = new Command("elect", "Wait to become the leader, or show who leads.") { holding.Name, value };
+        holding.AddTo(command);
+        command.Options.Add(watch);
+        return With(command, terminal, (parsed, client, cancellation) =>
+        {
+            var (name, given, words) = holding.Split(parsed, mayHaveValue: true);
+            var (isCandidate, json) = (given is not null || words.Length > 0, ClientOptions.Json(parsed));
+            if (isCandidate ? parsed.GetValue(watch) : holding.HasOptions(parsed))
+                throw CliException.Usage(
+                    "--watch is for observers, --ttl and --wait are for candidates, which name a value or a command.");
+            return isCandidate
+                ? new LockRun(terminal, client, name, json)
+                    .RunAsync(holding.Options(parsed, given), holding.Wait(parsed), words, cancellation)
+                : new LockReport(terminal, client, json).LeaderAsync(name, parsed.GetValue(watch), cancellation);
+        });
+    }
+
+    private static Command Locks(Terminal terminal)
+    {
+        var prefix = new Argument<string?>("prefix")
+        {
+            Description = "Only names that begin with this.",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        return With(
+            new("locks", "List the locks and elections, with their holders and waiters.") { prefix }, terminal,
+            (parsed, client, cancellation) => new LockReport(terminal, client, ClientOptions.Json(parsed))
+                .ListAsync(parsed.GetValue(prefix) ?? "", cancellation));
+    }
+
+    /// <summary>Runs the command on the .NET client, whose failures become exit codes.</summary>
+    private static Command With(
+        Command command, Terminal terminal, Func<ParseResult, IKeyValueClient, CancellationToken, Task<int>> run)
+    {
+        var shared = new ClientOptions();
+        shared.AddTo(command);
+        command.Options.Add(ClientOptions.NewApplication());
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            var retry = new RetryPolicy();
+            using var connection = shared.Connect(parsed, terminal, seconds => retry = RetryPolicy.Within(seconds));
+            var options = new OrleansKvHttpOptions { Retry = retry, Access = connection.Client.Access };
+            foreach (var node in connection.Servers.Servers.Select(s => s.Address).Distinct()) options.Nodes.Add(node);
+            using var client = new HttpKeyValueClient(options, null, terminal.Time, terminal.Random);
+            try
+            {
+                return await run(parsed, client, cancellation);
+            }
+            catch (ArgumentException e) when (e.ParamName is "name" or "options" or "prefix")
+            {
+                throw CliException.Usage(OptionChecks.Plain(e));
+            }
+            catch (KeyValueException e)
+            {
+                throw new CliException(
+                    e is RequestRefusedException refused
+                        ? StoreClient.ExitCodeOf(refused.Status, refused.Type)
+                        : ExitCode.Unavailable,
+                    e.Message);
+            }
+        });
+        return command;
+    }
+
+    /// <summary>The arguments and options of a command that acquires a lock.</summary>
+    private sealed class Holding(string what)
+    {
+        private readonly Argument<string[]> _command = new(HelpPage.Program)
+        {
+            Description = "The program and its arguments. Without it, kv holds the lock until it is interrupted.",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+
+        private readonly Option<double?> _ttl = new("--ttl")
+        {
+            Description = "Seconds for which a crashed holder blocks the others "
+                + $"(default {new LockOptions().TimeToLive.TotalSeconds:0}).",
+            HelpName = "seconds",
+        };
+
+        private readonly Option<double?> _wait = new("--wait")
+        {
+            Description = "Give up after so many seconds, with exit code 3; 0 does not wait (default no limit).",
+            HelpName = "seconds",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+
+        public Argument<string> Name { get; } = new("name") { Description = $"The name of the {what}." };
+
+        public void AddTo(Command command)
+        {
+            _ttl.RequireRange(LockOptions.ShortestSeconds, LockOptions.LongestSeconds, "seconds");
+            _wait.RequireRange(0, 1e9, "seconds");
+            command.Arguments.Add(_command);
+            command.Options.Add(_ttl);
+            command.Options.Add(_wait);
+        }
+
+        public bool HasOptions(ParseResult parsed) => (parsed.GetResult(_ttl) ?? parsed.GetResult(_wait)) is not null;
+
+        public TimeSpan Wait(ParseResult parsed) =>
+            parsed.GetValue(_wait) is { } seconds ? TimeSpan.FromSeconds(seconds) : Timeout.InfiniteTimeSpan;
+
+        public LockOptions Options(ParseResult parsed, string? value)
+        {
+            var options = value is null ? new LockOptions() : new() { Value = value };
+            return parsed.GetValue(_ttl) is { } ttl ? options with { TimeToLive = TimeSpan.FromSeconds(ttl) } : options;
+        }
+
+        /// <summary>The parser fills arguments from both sides of "--"; only what follows it is the command.</summary>
+        public (string Name, string? Value, string[] Command) Split(ParseResult parsed, bool mayHaveValue)
+        {
+            var all = parsed.CommandResult.Children.OfType<ArgumentResult>()
+                .SelectMany(argument => argument.Tokens).Select(token => token.Value).ToArray();
+            var following = parsed.Tokens.SkipWhile(token => token.Type != TokenType.DoubleDash).Count() - 1;
+            var own = all[..^Math.Max(0, following)];
+            var usage = $"kv {parsed.CommandResult.Command.Name} NAME{(mayHaveValue ? " [VALUE]" : "")} -- COMMAND";
+            if (own.FirstOrDefault(word => word is ['-', '-', _, ..]) is { } option)
+                throw CliException.Usage($"There is no option {option}; those of the command follow '--': {usage}.");
+            if (own.Length == 0) throw CliException.Usage($"The name of the {what} is missing: {usage}.");
+            if (own.Length > (mayHaveValue ? 2 : 1))
+                throw CliException.Usage($"Put '--' before the command: {usage}.");
+            if (following == 0) throw CliException.Usage($"The command after '--' is missing: {usage}.");
+            return (own[0], own.ElementAtOrDefault(1), all[own.Length..]);
+        }
+    }
+}

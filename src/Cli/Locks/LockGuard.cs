@@ -1,0 +1,97 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Runtime.InteropServices;
+
+namespace OrleansKv.Cli.Locks;
+
+/// <summary>
+/// A second process that ends the command if kv cannot: because it was killed, or is stopped while its lease runs out.
+/// kv writes it a line for each renewal, with the deadline on the steady clock, which processes share.
+/// </summary>
+internal sealed class LockGuard(Process process) : IDisposable
+{
+    /// <summary>The only argument of the guard's process.</summary>
+    public const string Argument = "--guard-lock";
+
+    private readonly Lock _gate = new();
+
+    /// <summary>Returns when the guard reads its input: it would otherwise begin with an outdated deadline.</summary>
+    /// <exception cref="CliException">It did not start.</exception>
+    public static async Task<LockGuard> StartAsync(CancellationToken cancellation)
+    {
+        var process = Process.Start(
+            new ProcessStartInfo(Environment.ProcessPath!, [typeof(LockGuard).Assembly.Location, Argument])
+            {
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+                Environment = { ["DOTNET_EnableDiagnostics"] = "0" }, // a killed runtime leaves its sockets in /tmp
+            })!;
+        if (await process.StandardOutput.ReadLineAsync(cancellation) is not null) return new(process);
+        var reason = await process.StandardError.ReadToEndAsync(cancellation);
+        throw new CliException(ExitCode.Internal, $"The process that guards the command did not start. {reason}");
+    }
+
+    /// <summary>The program of the guard's process.</summary>
+    public static async Task<int> RunAsync(Terminal terminal)
+    {
+        // Out of kv's process group, so that neither Ctrl-C nor Ctrl-Z reaches it.
+        if (!OperatingSystem.IsWindows()) _ = NewSession();
+        terminal.Out.WriteLine();
+        if (await terminal.In.ReadLineAsync() is not { } first) return ExitCode.Ok;
+        var numbers = first.Split(' ').Select(Number).ToArray();
+        var (tree, windDown) = (new ProcessTree((int)numbers[0], terminal.Time), TimeSpan.FromTicks(numbers[1]));
+        var deadline = numbers[2];
+        var reading = Task.Run(async () =>
+        {
+            while (await terminal.In.ReadLineAsync() is { } line) Volatile.Write(ref deadline, Number(line));
+        });
+        // kv has the first quarter of the time to act itself.
+        TimeSpan Left() =>
+            terminal.Time.GetElapsedTime(terminal.Time.GetTimestamp(), Volatile.Read(ref deadline)) + (windDown / 4);
+        while (!reading.IsCompleted && Left() > TimeSpan.Zero)
+            await KeySignal.EndOfAsync(reading, Left(), terminal.Time, CancellationToken.None);
+        if (!reading.IsCompleted) terminal.Error.WriteLine(Argument);
+        await tree.EndAsync(windDown * 3 / 4);
+        return ExitCode.Ok;
+    }
+
+    public void Protect(int command, LockLease lease, TimeSpan windDown)
+    {
+        lock (_gate)
+        {
+            lease.Renewed = () => Send(() => $"{lease.Deadline}");
+            Send(() => $"{command} {windDown.Ticks} {lease.Deadline}");
+        }
+    }
+
+    /// <returns>Whether the guard had begun to end the command.</returns>
+    public async Task<bool> DismissAsync()
+    {
+        process.Kill();
+        return (await process.StandardError.ReadToEndAsync()).Contains(Argument, StringComparison.Ordinal);
+    }
+
+    public void Dispose() => process.Dispose();
+
+    private void Send(Func<string> line)
+    {
+        lock (_gate)
+        {
+            try
+            {
+                process.StandardInput.WriteLine(line());
+            }
+            catch (Exception e) when (e is IOException or InvalidOperationException)
+            {
+                // The guard has ended; kv itself still ends the command.
+            }
+        }
+    }
+
+    private static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
+
+    [DllImport("libc", EntryPoint = "setsid")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int NewSession();
+}

@@ -1,0 +1,81 @@
+using System.Globalization;
+using System.Text.Json;
+using OrleansKv.Cli.Prompt;
+using OrleansKv.Cli.Store;
+
+namespace OrleansKv.Cli.Locks;
+
+/// <summary>Shows who holds locks and leads elections.</summary>
+internal sealed class LockReport(Terminal terminal, IKeyValueClient client, bool json)
+{
+    private const string None = "-";
+
+    /// <param name="holder">Null: there is none.</param>
+    public static void PrintJson(
+        Terminal terminal, string name, LockHolder? holder, Action<Utf8JsonWriter>? more = null) =>
+        Print.Json(terminal.Out, w =>
+        {
+            w.WriteString("name", name);
+            w.WriteString("value", holder?.Value);
+            if (holder is null) w.WriteNull("token");
+            else w.WriteNumber("token", holder.Token);
+            more?.Invoke(w);
+        });
+
+    public async Task<int> LeaderAsync(string name, bool follows, CancellationToken cancellation)
+    {
+        // Also before a watch, which would wait silently for a cluster that cannot be reached.
+        var leader = await client.GetLeaderAsync(name, cancellation);
+        if (follows)
+            await foreach (var next in client.WatchLeaderAsync(name, cancellation)) Show(name, next);
+        else
+            Show(name, leader ?? throw new CliException(ExitCode.NotFound, $"The election '{name}' has no leader."));
+        return ExitCode.Ok;
+    }
+
+    public async Task<int> ListAsync(string prefix, CancellationToken cancellation)
+    {
+        var locks = new SortedDictionary<string, (KeyEntry? Held, int Waiters)>(StringComparer.Ordinal);
+        await foreach (var entry in client.ListAsync(LockKeys.Prefix + prefix, values: true, cancellation))
+        {
+            if (LockKeys.Around(entry.Key) is not { } keys || !keys.Name.StartsWith(prefix, StringComparison.Ordinal))
+                continue;
+            var (held, waiters) = locks.GetValueOrDefault(keys.Name);
+            if (entry.Key == keys.Holder) locks[keys.Name] = (entry, waiters);
+            else if (keys.IsPlace(entry.Key)) locks[keys.Name] = (held, waiters + 1);
+        }
+        List<string[]> rows = [["NAME", "TOKEN", "TTL", "WAITERS", "HOLDER"]];
+        foreach (var (name, (held, waiters)) in locks)
+        {
+            var holder = held is null ? null : LockRecord.Read(held.Value!).HolderAt(held.Revision);
+            if (json) PrintJson(terminal, name, holder, w =>
+            {
+                if (held?.ExpiresAt is { } at) w.WriteString("expiresAt", at.UtcDateTime);
+                w.WriteNumber("waiters", waiters);
+            });
+            else rows.Add([
+                Print.Visible(name), holder is null ? None : $"{holder.Token}", Left(held?.ExpiresAt), $"{waiters}",
+                Print.Visible(holder?.Value ?? None)]);
+        }
+        if (rows.Count > 1) PrintTable(rows);
+        return ExitCode.Ok;
+    }
+
+    private void Show(string name, LockHolder? leader)
+    {
+        if (json) PrintJson(terminal, name, leader);
+        else terminal.Out.WriteLine(leader is null ? "(no leader)" : Print.Visible(leader.Value));
+    }
+
+    private string Left(DateTimeOffset? expires) => expires is { } at
+        ? Math.Max(0, (at - terminal.Time.GetUtcNow()).TotalSeconds).ToString("0.0", CultureInfo.InvariantCulture)
+        : None;
+
+    private void PrintTable(List<string[]> rows)
+    {
+        var widths = rows[0].Select((_, i) => rows.Max(row => Cells.Width(row[i]))).ToArray();
+        foreach (var row in rows)
+            terminal.Out.WriteLine(string.Join(
+                "  ", row.Select((text, i) => text + new string(' ', widths[i] - Cells.Width(text)))).TrimEnd());
+    }
+}

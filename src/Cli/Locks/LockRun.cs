@@ -1,0 +1,103 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Runtime.InteropServices;
+using OrleansKv.Cli.Store;
+
+namespace OrleansKv.Cli.Locks;
+
+/// <summary>Acquires a lock, and holds it for as long as a command runs, or until an interrupt.</summary>
+internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string name, bool json)
+{
+    private readonly Lock _gate = new();
+    private ProcessTree? _tree;
+
+    /// <param name="command">Empty: none.</param>
+    /// <returns>The exit code of the command.</returns>
+    public async Task<int> RunAsync(
+        LockOptions options, TimeSpan wait, string[] command, CancellationToken cancellation)
+    {
+        await using var lease = await AcquireAsync(options, wait, cancellation);
+        if (command.Length > 0) return await RunAsync(lease, options.WindDown, command, cancellation);
+        if (json) LockReport.PrintJson(terminal, name, new(options.Value, lease.Token));
+        else terminal.Out.WriteLine(lease.Token);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost, cancellation);
+        await Task.Delay(Timeout.InfiniteTimeSpan, terminal.Time, ended.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        return lease.Lost.IsCancellationRequested ? throw Lost(lease, "") : ExitCode.Interrupted;
+    }
+
+    private async Task<LockLease> AcquireAsync(LockOptions options, TimeSpan wait, CancellationToken cancellation)
+    {
+        if (terminal.ErrorIsTerminal && !json && wait != TimeSpan.Zero
+            && await client.GetLeaderAsync(name, cancellation) is { } holder)
+            terminal.Error.WriteLine(Print.Visible($"Waiting for '{name}', which is held by {holder.Value}."));
+        if (await client.TryAcquireLockAsync(name, wait, options, cancellation) is { } lease) return lease;
+        // If the store is the reason, this read says so.
+        throw new CliException(
+            ExitCode.ConditionFailed,
+            await client.GetLeaderAsync(name, cancellation) is { } other
+                ? $"The lock '{name}' is held by {other.Value}."
+                : $"The lock '{name}' was held or had waiters.");
+    }
+
+    private async Task<int> RunAsync(
+        LockLease lease, TimeSpan windDown, string[] command, CancellationToken cancellation)
+    {
+        using var guard = await LockGuard.StartAsync(cancellation);
+        terminal.Interrupts.Divert(Forward);
+        using var process = Start(lease, command, cancellation);
+        guard.Protect(process.Id, lease, windDown);
+        await process.WaitForExitAsync(lease.Lost)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        var isLost = lease.Lost.IsCancellationRequested;
+        var ending = isLost ? _tree!.EndAsync(windDown) : _tree!.EndSignaledAsync(windDown);
+        // After a loss the guard would only repeat the signal.
+        if (!isLost) await ending;
+        isLost |= await guard.DismissAsync();
+        await ending;
+        return isLost ? throw Lost(lease, " The command was ended.") : process.ExitCode;
+    }
+
+    private Process Start(LockLease lease, string[] command, CancellationToken cancellation)
+    {
+        // env searches the PATH as a shell does, and has its exit codes 126 and 127; .NET would prefer a file in the
+        // current folder.
+        var start = OperatingSystem.IsWindows()
+            ? new ProcessStartInfo(command[0], command[1..])
+            : new ProcessStartInfo("/usr/bin/env", ["--", .. command]);
+        start.Environment["KV_LOCK_NAME"] = name;
+        start.Environment["KV_LOCK_TOKEN"] = lease.Token.ToString(CultureInfo.InvariantCulture);
+        ProcessTree.PrepareSignals();
+        lock (_gate)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            if (lease.Lost.IsCancellationRequested) throw Lost(lease, " The command was not started.");
+            try
+            {
+                var process = Process.Start(start)!;
+                _tree = new(process.Id, terminal.Time);
+                return process;
+            }
+            catch (System.ComponentModel.Win32Exception e)
+            {
+                throw CliException.Usage(e.Message);
+            }
+        }
+    }
+
+    /// <summary>The command decides what a signal means, and the lock is held until it has ended.</summary>
+    /// <returns>False if there is no command yet.</returns>
+    private bool Forward(PosixSignal signal)
+    {
+        lock (_gate)
+        {
+            _tree?.Forward(signal);
+            return _tree is not null;
+        }
+    }
+
+    private CliException Lost(LockLease lease, string consequence) => new(
+        ExitCode.LockLost,
+        $"The lock '{name}' was lost: "
+        + (lease.WasRemoved ? "its key was deleted or replaced." : "it was not renewed in time.") + consequence);
+}
