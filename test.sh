@@ -22,9 +22,9 @@ TEXT
 fail() { echo "$*" >&2; exit 1; }
 
 projects=(Core.Tests Simulation.Tests Replication.Tests Api.Tests Client.Tests Cli.Tests Style.Tests Faults.Tests
-  Process.Tests Cluster.Tests)
+  Process.Tests Cluster.Tests Orleans.Tests)
 # The product runs in the process of the test; the simulation would take hours with every line counted.
-covered=(Core.Tests Replication.Tests Api.Tests Client.Tests Cli.Tests Cluster.Tests)
+covered=(Core.Tests Replication.Tests Api.Tests Client.Tests Cli.Tests Cluster.Tests Orleans.Tests)
 limit=2700 filter='' attacks='' coverage='' in_turn=''
 while (($#)); do
   case $1 in
@@ -176,7 +176,7 @@ run() {
 rm -f "$logs"/*.count
 # Three lanes, which take about the same time.
 nodes=(Faults.Tests Process.Tests)
-rest=(Core.Tests Api.Tests Style.Tests Replication.Tests Client.Tests Cli.Tests Cluster.Tests)
+rest=(Core.Tests Api.Tests Style.Tests Replication.Tests Client.Tests Cli.Tests Cluster.Tests Orleans.Tests)
 # These do not depend on real time and leave the processor to the others.
 patient=' Simulation.Tests Core.Tests Api.Tests Style.Tests '
 lane() {

@@ -16,6 +16,7 @@ public partial class Layers
         ["Client.Orleans"] = ["Core", "Client", "Grains.Abstractions"],
         ["AspNetCore"] = ["Client"],
         ["DistributedLock"] = ["Client"],
+        ["Orleans"] = ["Core", "Client"],
         ["Grains"] = ["Core", "Replication", "Grains.Abstractions"],
         ["Silo"] = ["Core", "Replication", "Api", "Grains.Abstractions", "Grains"],
         ["Tool"] = ["Cli", "Silo"],

@@ -2,7 +2,7 @@ namespace OrleansKv.Style.Tests;
 
 public class Unused
 {
-    private static readonly string[] Published = ["Core", "Client", "Client.Orleans", "Grains.Abstractions"];
+    private static readonly string[] Published = ["Core", "Client", "Client.Orleans", "Grains.Abstractions", "Orleans"];
 
     private static readonly string[] Programs = ["Replication", "Api", "Grains", "Silo", "Cli"];
 

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text;
 using Orleans.Runtime;
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Silo.Membership;
@@ -104,6 +105,41 @@ public sealed class QuorumTableTests(ThreeReplicas replicas) : TableTests, IClas
         Assert.Empty((await At(2).ReadAllAsync()).Members);
         var left = await replicas.Nodes[0].Host.SystemKeys.ListAsync($"membership/{_cluster}", CancellationToken.None);
         Assert.Empty(left!);
+    }
+
+    [Fact]
+    public async Task Cleanup_raises_the_version_and_removes_the_heartbeat_of_an_address_that_is_not_used_again()
+    {
+        var (dead, live) = (Entry(1), Entry(2));
+        dead.Status = SiloStatus.Dead;
+        foreach (var entry in new[] { dead, live })
+        {
+            await InsertAsync(OpenAsync, entry);
+            await At(0).UpdateIAmAliveAsync(entry);
+        }
+        await At(1).CleanupDefunctSiloEntriesAsync(DateTimeOffset.MaxValue);
+        Assert.Equal(3, (await At(2).ReadAllAsync()).Version.Version);
+        var left = await replicas.Nodes[0].Host.SystemKeys.ListAsync($"membership/{_cluster}/", CancellationToken.None);
+        Assert.EndsWith($"/{live.SiloAddress.Endpoint}", Assert.Single(left!).Name, StringComparison.Ordinal);
+    }
+
+    /// <summary>Nodes of the last release read and write the same keys during an upgrade.</summary>
+    [Fact]
+    public async Task Rows_and_heartbeats_are_stored_as_released()
+    {
+        var entry = Entry(1);
+        entry.RoleName = "node";
+        await InsertAsync(OpenAsync, entry);
+        await At(0).UpdateIAmAliveAsync(entry);
+        var keys = await replicas.Nodes[0].Host.SystemKeys.ListAsync($"membership/{_cluster}", CancellationToken.None);
+        Assert.Equal(
+            [
+                "{'Version':1,'Silos':[{'Address':'127.0.0.1:2001@7','ETag':'1','Status':3,'Name':'S1','Host':'host',"
+                + "'ProxyPort':1001,'StartTime':'2025-01-02T03:04:05Z','IAmAliveTime':'2025-01-02T03:04:06Z',"
+                + "'Suspects':[]}]}",
+                "{'Generation':7,'At':'2025-01-02T03:04:06Z'}",
+            ],
+            keys!.Select(key => Encoding.UTF8.GetString(key.Value.Bytes.Span).Replace('"', '\'')));
     }
 
     private protected override Task<Func<Task<Table>>> NewTableAsync() => Task.FromResult<Func<Task<Table>>>(OpenAsync);

@@ -1,9 +1,11 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using Orleans;
 using Orleans.Runtime;
 
-namespace OrleansKv.Silo.Membership;
+namespace OrleansKv.Providers.Membership;
 
-/// <summary>The value of the system key with the membership table, as JSON.</summary>
+/// <summary>The value of the key with the membership table, as JSON.</summary>
 /// <param name="Version">Orleans' version of the table: every change of a row increases it, heartbeats do not.</param>
 internal sealed record MembershipContent(int Version, IReadOnlyList<SiloRow> Silos)
 {
@@ -16,14 +18,12 @@ internal sealed record MembershipContent(int Version, IReadOnlyList<SiloRow> Sil
     }
 
     /// <summary>Inserts or replaces a row.</summary>
-    public MembershipContent With(MembershipEntry entry, int version)
-    {
-        var row = SiloRow.Of(entry, version);
-        return new(version, [.. Silos.Where(other => other.Address != row.Address), row]);
-    }
+    public MembershipContent With(SiloRow row, int version) =>
+        new(version, [.. Silos.Where(other => other.Address != row.Address), row]);
 
+    /// <summary>Raises the version, because the ETag of the table changes and Orleans expects both to.</summary>
     public MembershipContent Without(IReadOnlySet<SiloAddress> silos) =>
-        this with { Silos = [.. Silos.Where(row => !silos.Contains(SiloAddress.FromParsableString(row.Address)))] };
+        new(Version + 1, [.. Silos.Where(row => !silos.Contains(SiloAddress.FromParsableString(row.Address)))]);
 }
 
 /// <summary>One silo.</summary>
@@ -32,6 +32,9 @@ internal sealed record SiloRow(
     string Address, string ETag, SiloStatus Status, string Name, string Host, int ProxyPort, DateTime StartTime,
     DateTime IAmAliveTime, IReadOnlyList<SuspectVote> Suspects)
 {
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public SiloRole? Role { get; init; }
+
     public static SiloRow Of(MembershipEntry entry, int version) => new(
         entry.SiloAddress.ToParsableString(), $"{version}", entry.Status, entry.SiloName, entry.HostName,
         entry.ProxyPort, entry.StartTime, entry.IAmAliveTime,
@@ -44,6 +47,9 @@ internal sealed record SiloRow(
         SiloName = Name,
         HostName = Host,
         ProxyPort = ProxyPort,
+        RoleName = Role?.Name,
+        UpdateZone = Role?.UpdateZone ?? 0,
+        FaultZone = Role?.FaultZone ?? 0,
         StartTime = StartTime,
         IAmAliveTime = IAmAliveTime,
         SuspectTimes = [.. Suspects.Select(vote => Tuple.Create(SiloAddress.FromParsableString(vote.By), vote.At))],
@@ -52,3 +58,17 @@ internal sealed record SiloRow(
 
 /// <summary>A silo considers another one dead.</summary>
 internal sealed record SuspectVote(string By, DateTime At);
+
+/// <summary>Where a silo is deployed. Orleans only shows it.</summary>
+internal sealed record SiloRole(string? Name, int UpdateZone, int FaultZone);
+
+/// <summary>The last heartbeat at an address.</summary>
+internal sealed record SiloHeartbeat(int Generation, DateTime At);
+
+/// <summary>Records as values. The names of their properties are stored, and must never change.</summary>
+internal static class JsonRows
+{
+    public static Value Encode<T>(T row) => new(JsonSerializer.SerializeToUtf8Bytes(row), Value.Json);
+
+    public static T Decode<T>(Value value) => JsonSerializer.Deserialize<T>(value.Bytes.Span)!;
+}

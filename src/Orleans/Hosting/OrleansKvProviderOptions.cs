@@ -1,0 +1,59 @@
+using Orleans.Storage;
+using OrleansKv.Client;
+
+namespace Orleans.Configuration;
+
+/// <summary>
+/// How a provider reaches the store: by <see cref="GetClient"/> if that is set, else by <see cref="Http"/> if that has
+/// nodes, else with the options that the program gave to AddOrleansKvHttp.
+/// </summary>
+/// <remarks>
+/// The provider keeps its data in the key range of one application, which is named after the service id.
+/// </remarks>
+public abstract class OrleansKvProviderOptions
+{
+    private protected OrleansKvProviderOptions()
+    {
+    }
+
+    /// <summary>Nodes of the store, preferably all, as "host:port" or a URL. The list of <see cref="Http"/>.</summary>
+    public IList<string> Nodes => Http.Nodes;
+
+    /// <summary>The options of the provider's own client: nodes, TLS, token and retries.</summary>
+    public OrleansKvHttpOptions Http { get; internal set; } = new();
+
+    /// <summary>
+    /// Supplies the client, given the program's services and the name of the application. The client must use the key
+    /// range of that application. Called when the provider first needs it; the provider does not dispose it.
+    /// </summary>
+    public Func<IServiceProvider, string, IKeyValueClient>? GetClient { get; set; }
+}
+
+/// <summary>Options of the membership table, and of the gateway list of Orleans clients.</summary>
+public sealed class OrleansKvClusteringOptions : OrleansKvProviderOptions;
+
+/// <summary>Options of the reminder table.</summary>
+public sealed class OrleansKvReminderOptions : OrleansKvProviderOptions;
+
+/// <summary>Options of a grain directory, under the name of the directory.</summary>
+public sealed class OrleansKvDirectoryOptions : OrleansKvProviderOptions;
+
+/// <summary>Options of a grain storage provider, under the name of the provider.</summary>
+public sealed class OrleansKvStorageOptions : OrleansKvProviderOptions, IStorageProviderSerializerOptions
+{
+    /// <summary>Default: the serializer registered under the provider's name, else the silo's.</summary>
+    public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
+
+    /// <summary>
+    /// A state is deleted this long after its last write; 1 ms to 100 years. Null, the default: never. A grain that is
+    /// still active then gets an InconsistentStateException from its next write.
+    /// </summary>
+    public TimeSpan? TimeToLive { get; set; }
+}
+
+/// <summary>Options of a transactional state storage provider, under the name of the provider.</summary>
+public sealed class OrleansKvTransactionalStateOptions : OrleansKvProviderOptions, IStorageProviderSerializerOptions
+{
+    /// <inheritdoc cref="OrleansKvStorageOptions.GrainStorageSerializer"/>
+    public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
+}

@@ -1,0 +1,151 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.GrainDirectory;
+using Orleans.Messaging;
+using Orleans.Providers;
+using Orleans.Runtime.Hosting;
+using Orleans.Serialization.Serializers;
+using Orleans.Storage;
+using Orleans.Transactions.Abstractions;
+using OrleansKv;
+using OrleansKv.Providers;
+using OrleansKv.Providers.Membership;
+
+namespace Orleans.Hosting;
+
+/// <summary>Registers the providers that keep the data of an Orleans application in OrleansKv.</summary>
+/// <remarks>
+/// Without options, a provider connects like the client of AddOrleansKvHttp. Invalid options, a missing service id or
+/// cluster id, and a store that does not answer fail the start of the host.
+/// </remarks>
+public static class OrleansKvProviders
+{
+    private const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
+
+    /// <summary>Keeps the membership table of the cluster in the store.</summary>
+    public static ISiloBuilder UseOrleansKvClustering(
+        this ISiloBuilder silo, Action<OrleansKvClusteringOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(silo);
+        var store = silo.Services.AddStore("clustering", Options.DefaultName, configure);
+        silo.Services.AddSingleton<IMembershipTable>(s => Create<ApplicationMembershipTable>(s, store(s)));
+        silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, SiloLeases>(
+            s => Create<SiloLeases>(s, store(s))));
+        return silo;
+    }
+
+    /// <summary>Finds the gateways of the cluster in its membership table.</summary>
+    public static IClientBuilder UseOrleansKvClustering(
+        this IClientBuilder client, Action<OrleansKvClusteringOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        var store = client.Services.AddStore("clustering", Options.DefaultName, configure);
+        client.Services.AddSingleton<IGatewayListProvider>(
+            s => Create<MembershipGateways>(s, Create<ApplicationMembershipTable>(s, store(s))));
+        return client;
+    }
+
+    /// <summary>Adds the grain storage that is used where a grain names none.</summary>
+    public static ISiloBuilder AddOrleansKvGrainStorageAsDefault(
+        this ISiloBuilder silo, Action<OrleansKvStorageOptions>? configure = null) =>
+        silo.AddOrleansKvGrainStorage(Default, configure);
+
+    /// <summary>Adds a grain storage provider.</summary>
+    /// <param name="name">As grains name it in [PersistentState]. It is not part of the keys.</param>
+    public static ISiloBuilder AddOrleansKvGrainStorage(
+        this ISiloBuilder silo, string name, Action<OrleansKvStorageOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(silo);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        var store = silo.Services.AddStore($"grain storage '{name}'", name, configure);
+        silo.Services.AddDefaultSerializer<OrleansKvStorageOptions>();
+        silo.Services.AddOptions<OrleansKvStorageOptions>(name).Validate(
+            o => o.TimeToLive is not { } time || (time >= TimeSpan.FromMilliseconds(1) && time <= Limits.TimeToLive),
+            $"TimeToLive of the OrleansKv grain storage '{name}' must be from 1 ms to 100 years, or null for never.");
+        silo.Services.AddGrainStorage(name, (s, _) =>
+        {
+            var options = s.GetOptionsByName<OrleansKvStorageOptions>(name);
+            return new KeyValueGrainStorage(
+                store(s), options.GrainStorageSerializer, s.GetRequiredService<IActivatorProvider>(),
+                options.TimeToLive);
+        });
+        return silo;
+    }
+
+    /// <summary>Adds the transactional state storage that is used where a grain names none.</summary>
+    /// <inheritdoc cref="AddOrleansKvTransactionalStateStorage"/>
+    public static ISiloBuilder AddOrleansKvTransactionalStateStorageAsDefault(
+        this ISiloBuilder silo, Action<OrleansKvTransactionalStateOptions>? configure = null) =>
+        silo.AddOrleansKvTransactionalStateStorage(Default, configure);
+
+    /// <summary>Adds a storage provider for [TransactionalState].</summary>
+    /// <remarks>The silo also needs UseTransactions.</remarks>
+    public static ISiloBuilder AddOrleansKvTransactionalStateStorage(
+        this ISiloBuilder silo, string name, Action<OrleansKvTransactionalStateOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(silo);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        var store = silo.Services.AddStore($"transactional state storage '{name}'", name, configure);
+        silo.Services.AddDefaultSerializer<OrleansKvTransactionalStateOptions>();
+        silo.Services.AddKeyedSingleton<ITransactionalStateStorageFactory>(name, (s, _) =>
+        {
+            var serializer = s.GetOptionsByName<OrleansKvTransactionalStateOptions>(name).GrainStorageSerializer;
+            var activators = s.GetRequiredService<IActivatorProvider>();
+            return new TransactionalStates(new(store(s), serializer, activators, timeToLive: null));
+        });
+        if (name == Default)
+            silo.Services.TryAddSingleton(s => s.GetRequiredKeyedService<ITransactionalStateStorageFactory>(name));
+        return silo;
+    }
+
+    /// <summary>Adds the reminder service, with its table in the store.</summary>
+    public static ISiloBuilder UseOrleansKvReminderService(
+        this ISiloBuilder silo, Action<OrleansKvReminderOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(silo);
+        var store = silo.Services.AddStore("reminder service", Options.DefaultName, configure);
+        silo.AddReminders().Services.AddSingleton<IReminderTable>(s => new KeyValueReminderTable(store(s)));
+        return silo;
+    }
+
+    /// <summary>Keeps the locations of all grains in the store, unless their class names another directory.</summary>
+    public static ISiloBuilder UseOrleansKvGrainDirectoryAsDefault(
+        this ISiloBuilder silo, Action<OrleansKvDirectoryOptions>? configure = null) =>
+        silo.AddOrleansKvGrainDirectory(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY, configure);
+
+    /// <summary>Adds a grain directory.</summary>
+    /// <param name="name">As grain classes name it in [GrainDirectory].</param>
+    public static ISiloBuilder AddOrleansKvGrainDirectory(
+        this ISiloBuilder silo, string name, Action<OrleansKvDirectoryOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(silo);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        var store = silo.Services.AddStore($"grain directory '{name}'", name, configure);
+        return silo.AddGrainDirectory(name, (s, _) => Create<KeyValueGrainDirectory>(s, store(s)));
+    }
+
+    /// <summary>The container owns the store, and a silo checks at its start that the store answers.</summary>
+    /// <param name="provider">For messages; unique among the providers of a program.</param>
+    private static Func<IServiceProvider, ProviderStore> AddStore<TOptions>(
+        this IServiceCollection services, string provider, string name, Action<TOptions>? configure)
+        where TOptions : OrleansKvProviderOptions, new()
+    {
+        services.AddOptions<TOptions>(name).Configure(configure ?? (_ => { }));
+        services.TryAddKeyedSingleton(
+            provider, (s, _) => new ProviderStore(provider, s.GetOptionsByName<TOptions>(name), s));
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(Get);
+        return Get;
+
+        ProviderStore Get(IServiceProvider s) => s.GetRequiredKeyedService<ProviderStore>(provider);
+    }
+
+    private static void AddDefaultSerializer<TOptions>(this IServiceCollection services)
+        where TOptions : class, IStorageProviderSerializerOptions =>
+        services.TryAddEnumerable(ServiceDescriptor.Transient<
+            IPostConfigureOptions<TOptions>, DefaultStorageProviderSerializerOptionsConfigurator<TOptions>>());
+
+    private static T Create<T>(IServiceProvider services, params object[] arguments) =>
+        ActivatorUtilities.CreateInstance<T>(services, arguments);
+}

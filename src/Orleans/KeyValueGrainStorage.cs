@@ -1,0 +1,114 @@
+using System.Text.Json;
+using System.Text.Unicode;
+using Orleans.Serialization.Serializers;
+using Orleans.Storage;
+using OrleansKv.Client;
+
+namespace OrleansKv.Providers;
+
+/// <summary>One key for each state of a grain. The ETag is the revision, and every change is conditional.</summary>
+/// <remarks>
+/// Revisions of a key never repeat, not even after it was deleted, so an old ETag never becomes valid again. Orleans
+/// deactivates a grain whose call ends with an <see cref="InconsistentStateException"/>.
+/// </remarks>
+internal sealed class KeyValueGrainStorage(
+    ProviderStore store, IGrainStorageSerializer serializer, IActivatorProvider activators, TimeSpan? timeToLive)
+    : IGrainStorage
+{
+    public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+        ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
+
+    public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+        WriteStateAsync(stateName, grainId, grainState, CancellationToken.None);
+
+    public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+        ClearStateAsync(stateName, grainId, grainState, CancellationToken.None);
+
+    public async Task ReadStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
+    {
+        if (await store.GetAsync(ProviderKeys.State(grainId, stateName), cancellationToken) is not { } found)
+        {
+            Reset(grainState);
+            return;
+        }
+        grainState.State = serializer.Deserialize<T>(new BinaryData(found.Value.Bytes)) ?? Create<T>();
+        (grainState.ETag, grainState.RecordExists) = (ProviderKeys.ETag(found.Revision), true);
+    }
+
+    public async Task WriteStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
+    {
+        var row = new Row(stateName, grainId, grainState.ETag);
+        var bytes = serializer.Serialize(grainState.State).ToMemory();
+        if (bytes.Length > Limits.ValueBytes)
+            throw new OrleansException(
+                $"The {row} has {bytes.Length} bytes, and the limit is {Limits.ValueBytes}. Nothing was written. "
+                + "Split it into several states or grains, or use a more compact serializer.");
+        var value = new Value(bytes, IsJson(bytes.Span) ? Value.Json : Value.Binary);
+        var options = new WriteOptions { Condition = row.Condition, TimeToLive = timeToLive };
+        var revision = row.Check(await store.TryChangeAsync(row.Key, value, options, cancellationToken));
+        (grainState.ETag, grainState.RecordExists) = (ProviderKeys.ETag(revision), true);
+    }
+
+    public async Task ClearStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
+    {
+        var row = new Row(stateName, grainId, grainState.ETag);
+        var options = new WriteOptions { Condition = row.Condition };
+        if (options.Condition != Condition.Absent)
+            row.Check(await store.TryChangeAsync(row.Key, null, options, cancellationToken));
+        else if (await store.GetAsync(row.Key, cancellationToken) is { } found)
+            throw row.Conflict(found.Revision);
+        Reset(grainState);
+    }
+
+    /// <summary>
+    /// Only an object or an array without space around it, which every interface of the store returns byte for byte.
+    /// </summary>
+    private static bool IsJson(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes is not ([(byte)'{', .., (byte)'}'] or [(byte)'[', .., (byte)']']) || !Utf8.IsValid(bytes))
+            return false;
+        try
+        {
+            var reader = new Utf8JsonReader(bytes);
+            return reader.Read() && reader.TrySkip() && reader.BytesConsumed == bytes.Length;
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
+
+    private void Reset<T>(IGrainState<T> state) =>
+        (state.State, state.ETag, state.RecordExists) = (Create<T>(), null, false);
+
+    private T Create<T>() => activators.GetActivator<T>().Create();
+
+    /// <summary>A state as its grain last read or wrote it.</summary>
+    private readonly record struct Row(string Name, GrainId Grain, string? ETag)
+    {
+        public string Key => ProviderKeys.State(Grain, Name);
+
+        public Condition Condition => string.IsNullOrEmpty(ETag)
+            ? Condition.Absent
+            : Condition.At(ProviderKeys.Revision(ETag) ?? throw new InconsistentStateException(
+                $"The ETag '{ETag}' of the {this} is not from this store. Read the state again.", null, ETag));
+
+        /// <returns>The revision of a committed change.</returns>
+        public long Check(WriteResult result) => result switch
+        {
+            WriteResult.ConditionFailed failed => throw Conflict(failed.Revision),
+            WriteResult.Unknown unknown => throw new InconsistentStateException(
+                $"The {this} may or may not have been changed. Read it again. {unknown.Reason}", null, ETag),
+            _ => ((WriteResult.Committed)result).Revision,
+        };
+
+        public InconsistentStateException Conflict(long? stored) => stored is { } revision
+            ? new($"The {this} was changed by another writer. Read it again.", ProviderKeys.ETag(revision), ETag)
+            : new($"The {this} was deleted or has expired. Read it again.", null, ETag);
+
+        public override string ToString() => $"state '{Name}' of grain {Grain}";
+    }
+}

@@ -1,0 +1,90 @@
+using OrleansKv.Client;
+using OrleansKv.Providers.Membership;
+
+namespace OrleansKv.Providers;
+
+/// <summary>One key for each reminder, in the order of the hashes of their grains. The ETag is the revision.</summary>
+internal sealed class KeyValueReminderTable(ProviderStore store) : IReminderTable
+{
+    public Task StartAsync(CancellationToken cancellationToken = default) =>
+        store.GetAsync(ProviderKeys.Probe, cancellationToken);
+
+    public Task<ReminderTableData> ReadRows(GrainId grainId) => ReadRows(grainId, CancellationToken.None);
+
+    public Task<ReminderTableData> ReadRows(uint begin, uint end) => ReadRows(begin, end, CancellationToken.None);
+
+    public Task<ReminderEntry?> ReadRow(GrainId grainId, string reminderName) =>
+        ReadRow(grainId, reminderName, CancellationToken.None);
+
+    public Task<string?> UpsertRow(ReminderEntry entry) => UpsertRow(entry, CancellationToken.None);
+
+    public Task<bool> RemoveRow(GrainId grainId, string reminderName, string eTag) =>
+        RemoveRow(grainId, reminderName, eTag, CancellationToken.None);
+
+    public Task TestOnlyClearTable() => TestOnlyClearTable(CancellationToken.None);
+
+    public async Task<ReminderTableData> ReadRows(GrainId grainId, CancellationToken cancellationToken) => new(
+        await store.ListAsync(ProviderKeys.RemindersOf(grainId), cancellationToken).Select(Show)
+            .ToListAsync(cancellationToken));
+
+    /// <summary>The range is (begin, end]. It wraps around unless begin is below end.</summary>
+    public async Task<ReminderTableData> ReadRows(uint begin, uint end, CancellationToken cancellationToken)
+    {
+        var entries = begin < end
+            ? Between(begin, end, cancellationToken)
+            : Between(begin, null, cancellationToken).Concat(Between(null, end, cancellationToken));
+        return new(await entries.Select(Show).ToListAsync(cancellationToken));
+    }
+
+    public async Task<ReminderEntry?> ReadRow(
+        GrainId grainId, string reminderName, CancellationToken cancellationToken) =>
+        await store.GetAsync(ProviderKeys.Reminder(grainId, reminderName), cancellationToken) is { } found
+            ? Show(found.Value, found.Revision)
+            : null;
+
+    public async Task<string?> UpsertRow(ReminderEntry entry, CancellationToken cancellationToken)
+    {
+        var (grain, start) = (entry.GrainId, entry.StartAt);
+        var row = new Row(
+            ProviderKeys.Escape(grain.Type.AsSpan()), ProviderKeys.Escape(grain.Key.AsSpan()), entry.ReminderName,
+            start.Kind == DateTimeKind.Local ? start.ToUniversalTime() : new(start.Ticks, DateTimeKind.Utc),
+            entry.Period);
+        var key = ProviderKeys.Reminder(grain, entry.ReminderName);
+        return ProviderKeys.ETag((await store.SetAsync(key, JsonRows.Encode(row), null, cancellationToken))!.Value);
+    }
+
+    public async Task<bool> RemoveRow(
+        GrainId grainId, string reminderName, string eTag, CancellationToken cancellationToken) =>
+        ProviderKeys.Revision(eTag) is { } revision
+        && await store.DeleteAsync(ProviderKeys.Reminder(grainId, reminderName), revision, cancellationToken);
+
+    public Task TestOnlyClearTable(CancellationToken cancellationToken) => Parallel.ForEachAsync(
+        store.ListAsync(ProviderKeys.Reminders, cancellationToken), cancellationToken,
+        async (entry, cancellation) => await store.DeleteAsync(entry.Key, null, cancellation));
+
+    private static ReminderEntry Show(KeyEntry entry) => Show(entry.Value!, entry.Revision);
+
+    private static ReminderEntry Show(Value value, long revision)
+    {
+        var row = JsonRows.Decode<Row>(value);
+        return new()
+        {
+            GrainId = new(new GrainType(ProviderKeys.Unescape(row.Type)), new(ProviderKeys.Unescape(row.Key))),
+            ReminderName = row.Name,
+            StartAt = row.StartAt,
+            Period = row.Period,
+            ETag = ProviderKeys.ETag(revision),
+        };
+    }
+
+    /// <summary>In a key, '/' follows the hash. '0' is the next character, so it ends the keys of that hash.</summary>
+    private static string? After(uint? hash) => hash is { } known ? ProviderKeys.RemindersAt(known) + '0' : null;
+
+    private IAsyncEnumerable<KeyEntry> Between(uint? after, uint? last, CancellationToken cancellation) =>
+        store.ListAsync(ProviderKeys.Reminders, cancellation).Where(entry =>
+            string.CompareOrdinal(entry.Key, After(after)) >= 0
+            && (last is null || string.CompareOrdinal(entry.Key, After(last)) < 0));
+
+    /// <summary>With the whole id of the grain, which the key may have shortened.</summary>
+    private sealed record Row(string Type, string Key, string Name, DateTime StartAt, TimeSpan Period);
+}

@@ -1,0 +1,153 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using OrleansKv.Client;
+
+namespace OrleansKv.Providers.Membership;
+
+/// <summary>
+/// Lets a silo join without waiting for silos that have crashed. Orleans admits it only when all active silos answer
+/// it, and if none is left to evict the others, that takes 90 s by default.
+/// </summary>
+/// <remarks>
+/// Every silo renews a key that expires. A starting silo declares another one dead if its key has expired and its
+/// address accepts no connection. Neither is enough alone: a silo that pauses, or cannot reach the store, loses its
+/// lease, and a firewall can hide a whole cluster from a new silo. No clocks of silos are compared.
+/// </remarks>
+internal sealed class SiloLeases(
+    ProviderStore store, IMembershipTable table, ILocalSiloDetails self, IOptions<ClusterMembershipOptions> options,
+    ILogger<SiloLeases> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+{
+    private static readonly TimeSpan Renewal = TimeSpan.FromSeconds(1);
+
+    /// <summary>Survives one lost renewal, and still lets a silo start within five seconds of a crash.</summary>
+    private static readonly WriteOptions Lease = new() { TimeToLive = 3 * Renewal, Deadline = 3 * Renewal };
+
+    /// <summary>After an outage of the store all leases have expired: live silos get this long to renew.</summary>
+    private static readonly TimeSpan Grace = 1.5 * Renewal;
+
+    /// <summary>For a connection, whose first packet is sent again after a second.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    /// <summary>Between two looks at the leases.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
+#pragma warning disable RS0030 // leases expire on the store's clock, whichever clock the application has
+    private static readonly TimeProvider Time = TimeProvider.System;
+#pragma warning restore RS0030
+
+    private readonly string _leases = $"{ProviderKeys.Cluster(store.ClusterId)}leases/";
+    private readonly CancellationTokenSource _stop = new();
+    private Task _renewing = Task.CompletedTask;
+
+    /// <summary>After the silo has bound its port, and before it reads the table.</summary>
+    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
+        nameof(SiloLeases), ServiceLifecycleStage.RuntimeStorageServices, StartAsync, _ => StopAsync());
+
+    public async Task StartAsync(CancellationToken cancellation)
+    {
+        // The program may have replaced the table after it called UseOrleansKvClustering.
+        if (table is not ApplicationMembershipTable) return;
+        await RenewAsync(cancellation);
+        _renewing = Task.Run(KeepAsync, CancellationToken.None);
+        if (options.Value.LivenessEnabled) await RemoveCrashedAsync(cancellation);
+    }
+
+    /// <summary>The lease is left to expire: a silo that stops does not wait for the store.</summary>
+    public async Task StopAsync()
+    {
+        await _stop.CancelAsync();
+        await _renewing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public void Dispose() => _stop.Cancel();
+
+    private static async Task<bool> AcceptsAsync(IPEndPoint address, CancellationToken cancellation)
+    {
+        using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            await socket.ConnectAsync(address, cancellation).AsTask().WaitAsync(Patience, Time, cancellation);
+            return true;
+        }
+        catch (Exception e) when (e is SocketException or TimeoutException)
+        {
+            return false;
+        }
+    }
+
+    private string KeyOf(SiloAddress silo) => _leases + silo.ToParsableString();
+
+    private Task<long?> RenewAsync(CancellationToken cancellation) =>
+        store.SetAsync(KeyOf(self.SiloAddress), Value.FromText(self.Name), Lease, cancellation);
+
+    private async Task KeepAsync()
+    {
+        using var timer = new PeriodicTimer(Renewal, Time);
+        while (await timer.WaitForNextTickAsync(_stop.Token))
+            try
+            {
+                await RenewAsync(_stop.Token);
+            }
+            catch (OrleansException e)
+            {
+                logger.LeaseNotRenewed(e.Message);
+            }
+    }
+
+    private async Task RemoveCrashedAsync(CancellationToken cancellation)
+    {
+        var silos = (await table.ReadAllAsync(cancellation)).Members.Select(member => member.Item1)
+            .Where(silo => silo.Status != SiloStatus.Dead).Select(silo => silo.SiloAddress)
+            .ToLookup(silo => silo.Endpoint.Equals(self.SiloAddress.Endpoint));
+        // This process holds their port. Orleans would do the same later, but other starting silos wait for it.
+        await DeclareDeadAsync([.. silos[true].Where(self.SiloAddress.IsSuccessorOf)], cancellation);
+        var expired = await FindExpiredAsync([.. silos[false]], cancellation);
+        var crashed = await Task.WhenAll(expired.Select(async silo =>
+            !await AcceptsAsync(silo.Endpoint, cancellation)
+            && await store.GetAsync(KeyOf(silo), cancellation) is null));
+        foreach (var silo in await DeclareDeadAsync([.. expired.Where((_, i) => crashed[i])], cancellation))
+            logger.DeclaredDead(silo);
+    }
+
+    /// <summary>Waits until each silo has renewed its lease, has lost it, or is dead in the table.</summary>
+    private async Task<List<SiloAddress>> FindExpiredAsync(List<SiloAddress> silos, CancellationToken cancellation)
+    {
+        if (silos.Count == 0) return silos;
+        var (first, start) = (await ReadLeasesAsync(cancellation), Time.GetTimestamp());
+        while (true)
+        {
+            await Task.Delay(Pause, Time, cancellation);
+            var waited = Time.GetElapsedTime(start);
+            var (leases, members) = (await ReadLeasesAsync(cancellation), await table.ReadAllAsync(cancellation));
+            silos.RemoveAll(silo => members.TryGet(silo)?.Item1.Status is null or SiloStatus.Dead
+                || leases.GetValueOrDefault(KeyOf(silo)) > first.GetValueOrDefault(KeyOf(silo)));
+            var expired = silos.FindAll(silo => !leases.ContainsKey(KeyOf(silo)));
+            // A lease outlasts its time to live only if the clocks of the store were set back.
+            if (silos.Count == 0 || (expired.Count == silos.Count && waited >= Grace) || waited >= 2 * Lease.TimeToLive)
+                return expired;
+        }
+    }
+
+    /// <returns>The revision of each key.</returns>
+    private ValueTask<Dictionary<string, long>> ReadLeasesAsync(CancellationToken cancellation) =>
+        store.ListAsync(_leases, cancellation)
+            .ToDictionaryAsync(lease => lease.Key, lease => lease.Revision, null, cancellation);
+
+    /// <returns>Those that no other silo had declared dead.</returns>
+    private async Task<List<SiloAddress>> DeclareDeadAsync(List<SiloAddress> silos, CancellationToken cancellation)
+    {
+        var declared = new List<SiloAddress>();
+        foreach (var silo in silos)
+            while (await table.ReadRowAsync(silo, cancellation) is { Members: [var (row, etag)] } read
+                && row.Status != SiloStatus.Dead)
+            {
+                row.Status = SiloStatus.Dead;
+                row.AddSuspector(self.SiloAddress, Time.GetUtcNow().UtcDateTime);
+                if (await table.UpdateRowAsync(row, etag, read.Version.Next(), cancellation)) declared.Add(silo);
+            }
+        return declared;
+    }
+}

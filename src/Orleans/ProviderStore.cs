@@ -1,0 +1,150 @@
+using System.Runtime.CompilerServices;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using OrleansKv.Client;
+
+namespace OrleansKv.Providers;
+
+/// <summary>One provider's access to the keys of its application.</summary>
+/// <remarks>
+/// Every failure is an <see cref="OrleansException"/> without an inner exception: it travels to the caller of a grain,
+/// and Orleans cannot serialize the exceptions of the client.
+/// </remarks>
+internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+{
+    private readonly string _provider;
+    private readonly ClusterOptions _ids;
+    private readonly Lazy<IKeyValueClient> _client;
+
+    /// <summary>Null if the program supplies the client.</summary>
+    private readonly HttpKeyValueClient? _own;
+
+    /// <param name="provider">For messages, such as "grain storage 'Default'".</param>
+    /// <exception cref="OrleansConfigurationException">The options are not valid.</exception>
+    public ProviderStore(string provider, OrleansKvProviderOptions options, IServiceProvider services)
+    {
+        (_provider, _ids) = ($"OrleansKv {provider}", services.GetRequiredService<IOptions<ClusterOptions>>().Value);
+        var isShared = options.GetClient is null;
+        var application = ProviderKeys.Application(Named(_ids.ServiceId, nameof(_ids.ServiceId), isShared));
+        if (options.GetClient is { } get) _client = new(() => get(services, application));
+        else _client = new(_own = Connect(options.Http, application, services));
+    }
+
+    /// <exception cref="OrleansConfigurationException">The program has not set it.</exception>
+    public string ClusterId => Named(_ids.ClusterId, nameof(_ids.ClusterId), isShared: _own is not null);
+
+    /// <returns>A copy of the options that the program gave to the client of that name; null if it gave none.</returns>
+    public static OrleansKvHttpOptions? OptionsOfClient(IServiceProvider services, string name) =>
+        services.GetServices<IConfigureOptions<OrleansKvHttpOptions>>()
+            .Any(step => step is ConfigureNamedOptions<OrleansKvHttpOptions> named && named.Name == name)
+            ? services.GetRequiredService<IOptionsFactory<OrleansKvHttpOptions>>().Create(name)
+            : null;
+
+    /// <summary>A wrong address or token fails the start of the silo instead of the first call of a grain.</summary>
+    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
+        _provider, ServiceLifecycleStage.RuntimeServices, cancellation => GetAsync(ProviderKeys.Probe, cancellation));
+
+    /// <returns>Null if there is no such key.</returns>
+    public async Task<ReadResult.Found?> GetAsync(string key, CancellationToken cancellation)
+    {
+        try
+        {
+            return (await _client.Value.TryGetAsync(key, null, cancellation).ConfigureAwait(false)).OrThrow();
+        }
+        catch (KeyValueException e)
+        {
+            throw Failed("read", key, e);
+        }
+    }
+
+    /// <summary>Sets a key, or deletes it if the value is null. The client repeats it under one id.</summary>
+    /// <returns>Committed, ConditionFailed or Unknown.</returns>
+    /// <exception cref="OrleansException">The change was definitely not applied.</exception>
+    public async Task<WriteResult> TryChangeAsync(
+        string key, Value? value, WriteOptions? options, CancellationToken cancellation)
+    {
+        try
+        {
+            var result = await (value is null
+                ? _client.Value.TryDeleteAsync(key, options, cancellation)
+                : _client.Value.TrySetAsync(key, value, options, cancellation)).ConfigureAwait(false);
+            return result is WriteResult.ConditionFailed or WriteResult.Unknown ? result : result.OrThrow(key);
+        }
+        catch (KeyValueException e)
+        {
+            throw Failed("change", key, e);
+        }
+    }
+
+    /// <returns>The new revision; null if the condition failed.</returns>
+    /// <exception cref="OrleansException">The change was not applied, or its outcome is unknown.</exception>
+    public async Task<long?> SetAsync(string key, Value value, WriteOptions? options, CancellationToken cancellation) =>
+        Known(key, await TryChangeAsync(key, value, options, cancellation).ConfigureAwait(false))?.Revision;
+
+    /// <param name="revision">Null: whatever the key holds.</param>
+    /// <returns>False if the key has another revision, or does not exist.</returns>
+    /// <exception cref="OrleansException">The change was not applied, or its outcome is unknown.</exception>
+    public async Task<bool> DeleteAsync(string key, long? revision, CancellationToken cancellation)
+    {
+        var options = revision is { } known ? WriteOptions.IfRevision(known) : null;
+        return Known(key, await TryChangeAsync(key, null, options, cancellation).ConfigureAwait(false)) is not null;
+    }
+
+    /// <summary>The keys with their values, fetched page by page.</summary>
+    public async IAsyncEnumerable<KeyEntry> ListAsync(
+        string prefix, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await using var entries = _client.Value.ListAsync(prefix, true, cancellation).GetAsyncEnumerator(cancellation);
+        while (await NextAsync().ConfigureAwait(false)) yield return entries.Current;
+
+        async ValueTask<bool> NextAsync()
+        {
+            try
+            {
+                return await entries.MoveNextAsync().ConfigureAwait(false);
+            }
+            catch (KeyValueException e)
+            {
+                throw Failed("list", prefix, e);
+            }
+        }
+    }
+
+    public void Dispose() => _own?.Dispose();
+
+    private HttpKeyValueClient Connect(OrleansKvHttpOptions given, string application, IServiceProvider services)
+    {
+        if ((given.Application ?? application) != application)
+            throw new OrleansConfigurationException(
+                $"{_provider} uses the application '{application}', after its service id: remove Http.Application.");
+        var http = given.Nodes.Count > 0 ? given : OptionsOfClient(services, Options.DefaultName)
+            ?? throw new OrleansConfigurationException(
+                $"{_provider} has no nodes: add them to Nodes in its options, or call services.AddOrleansKvHttp.");
+        http.Application = application;
+        try
+        {
+            return new(http, services.GetService<ILogger<HttpKeyValueClient>>());
+        }
+        catch (ArgumentException e)
+        {
+            throw new OrleansConfigurationException($"The options of {_provider} are not valid. {e.Message}", e);
+        }
+    }
+
+    /// <param name="isShared">Other applications may use the store, and Orleans gives all the same default.</param>
+    private string Named(string? id, string option, bool isShared) =>
+        string.IsNullOrWhiteSpace(id) || (isShared && id == ClusterOptions.DefaultServiceId)
+            ? throw new OrleansConfigurationException(
+                $"{_provider} needs a {option} other than '{id}', to keep this application apart from others in the "
+                + $"store: set ClusterOptions.{option}, or Orleans:{option} in the configuration.")
+            : id;
+
+    private WriteResult.Committed? Known(string key, WriteResult result) => result is WriteResult.Unknown unknown
+        ? throw Failed("change", key, new OutcomeUnknownException(unknown.Reason))
+        : result as WriteResult.Committed;
+
+    private OrleansException Failed(string verb, string key, KeyValueException reason) =>
+        new($"{_provider} failed to {verb} '{key}'. {reason.Message}");
+}

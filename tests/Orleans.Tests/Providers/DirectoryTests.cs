@@ -1,0 +1,102 @@
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace OrleansKv.Providers.Tests;
+
+/// <summary>What Orleans demands of a grain directory.</summary>
+public sealed class DirectoryTests(StoreCluster cluster) : ProviderTest(cluster)
+{
+    private KeyValueGrainDirectory Subject => field ??= Open(Store());
+
+    [Fact]
+    public async Task A_grain_is_found_only_while_it_is_registered_and_only_in_its_cluster()
+    {
+        var address = Address(1);
+        Assert.Null(await Subject.Lookup(Grain()));
+        Assert.Equal(address, await Subject.Register(address));
+        var found = await Subject.Lookup(Grain());
+        Assert.Equal((address, address.MembershipVersion), (found, found!.MembershipVersion));
+        Assert.Null(await Open(Store("green")).Lookup(Grain()));
+        await Subject.Unregister(address);
+        await Subject.Unregister(address);
+        Assert.Null(await Subject.Lookup(Grain()));
+    }
+
+    [Fact]
+    public async Task Another_activation_or_silo_neither_replaces_nor_removes_an_entry()
+    {
+        var address = (await Subject.Register(Address(1)))!;
+        foreach (var other in new[] { Address(1), Address(2, activation: address.ActivationId) })
+        {
+            Assert.Equal(address, await Subject.Register(other));
+            Assert.Equal(address, await Subject.Register(other, other));
+            await Subject.Unregister(other);
+        }
+        Assert.Equal(address, await Subject.Lookup(Grain()));
+    }
+
+    [Fact]
+    public async Task Of_silos_that_register_or_replace_at_the_same_time_all_learn_the_one_winner()
+    {
+        var previous = Address(9);
+        for (var round = 0; round < 2; round++)
+        {
+            var addresses = Enumerable.Range(0, 6).Select(silo => Address(silo)).ToArray();
+            var results = await Task.WhenAll(addresses.Select(address => Open(Store()).Register(address, previous)));
+            previous = Assert.Single(results.Distinct())!;
+            Assert.Contains(previous, addresses);
+            Assert.Equal(previous, await Subject.Lookup(Grain()));
+        }
+    }
+
+    [Fact]
+    public async Task The_entries_of_dead_silos_are_removed_but_not_one_that_was_replaced_meanwhile()
+    {
+        var addresses = Enumerable.Range(0, 6).Select(i => Address(i % 3, $"{i}")).ToArray();
+        foreach (var address in addresses) await Subject.Register(address);
+        var moved = Address(2, "0");
+        Cluster.Fault = async (context, next) =>
+        {
+            if (context.Request.Method == "DELETE") await Subject.Register(moved, addresses[0]);
+            await next();
+        };
+        await Subject.UnregisterSilos([Silo(0), Silo(1), Silo(2, generation: 6)]);
+        Assert.Equal<IEnumerable<GrainAddress?>>(
+            [moved, null, addresses[2], null, null, addresses[5]],
+            await Task.WhenAll(addresses.Select(address => Subject.Lookup(address.GrainId))));
+        Assert.Equal(3, (await KeysAsync()).Count);
+    }
+
+    [Fact]
+    public async Task While_one_silo_sweeps_the_others_do_not_read_the_directory()
+    {
+        var listings = 0;
+        Cluster.Fault = async (context, next) =>
+        {
+            if (StoreCluster.IsListing(context) && ++listings == 1) await Open(Store()).UnregisterSilos([Silo(1)]);
+            await next();
+        };
+        await Subject.UnregisterSilos([Silo(1)]);
+        Assert.Equal(1, listings);
+    }
+
+    /// <summary>After an exception, Orleans would stop telling the directory of dead silos.</summary>
+    [Fact]
+    public async Task A_sweep_that_fails_does_not_throw_but_a_lookup_does()
+    {
+        var directory = Open(Store(deadline: TimeSpan.FromMilliseconds(100)));
+        Cluster.Fault = StoreCluster.RefuseAsync;
+        await directory.UnregisterSilos([Silo(1)]);
+        await Assert.ThrowsAsync<OrleansException>(() => directory.Lookup(Grain()));
+    }
+
+    private static KeyValueGrainDirectory Open(ProviderStore store) =>
+        new(store, NullLogger<KeyValueGrainDirectory>.Instance);
+
+    private static GrainAddress Address(int silo, string key = "one", ActivationId? activation = null) => new()
+    {
+        GrainId = Grain(key),
+        SiloAddress = Silo(silo),
+        ActivationId = activation ?? ActivationId.NewId(),
+        MembershipVersion = new(51),
+    };
+}

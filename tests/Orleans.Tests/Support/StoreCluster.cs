@@ -1,0 +1,115 @@
+using System.Collections.Concurrent;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using OrleansKv.Api;
+using OrleansKv.Replication;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Options;
+using OrleansKv.Replication.Storage;
+
+// Silos and replicas share one machine, and tests put faults into the one store: one test at a time.
+[assembly: CollectionBehavior(DisableTestParallelization = true)]
+
+namespace OrleansKv.Providers.Tests.Support;
+
+/// <summary>A store that runs elsewhere: three replicas on disks, each behind the HTTP API.</summary>
+public sealed class StoreCluster : IAsyncLifetime
+{
+    public const string Name = "store";
+
+    private readonly TempFolder _folder = new();
+    private readonly List<(ReplicaHost Host, WebApplication Api)> _nodes = [];
+
+    public IEnumerable<string> Addresses => _nodes.Select(node => new Uri(node.Api.Urls.First()).Authority);
+
+    /// <summary>What has arrived at any node, oldest first.</summary>
+    public ConcurrentQueue<Request> Requests { get; } = new();
+
+    /// <summary>Replaces the API of all nodes, and may call it. Null: no fault.</summary>
+    public Func<HttpContext, Func<Task>, Task>? Fault { get; set; }
+
+    public static bool IsListing(HttpContext context) =>
+        context.Request.Path.Value!.EndsWith("/_/keys", StringComparison.Ordinal);
+
+    /// <summary>The change takes effect, but no answer is sent.</summary>
+    public static async Task LoseAnswerAsync(HttpContext context, Func<Task> next)
+    {
+        context.Response.Body = new MemoryStream();
+        await next();
+        context.Abort();
+    }
+
+    /// <summary>As a node without a majority: nothing was applied.</summary>
+    public static Task RefuseAsync(HttpContext context, Func<Task> next)
+    {
+        (context.Response.StatusCode, context.Response.ContentType) = (503, "application/problem+json");
+        return context.Response.WriteAsync("""{"type":"urn:orleanskv:not-applied","detail":"no majority"}""");
+    }
+
+    public async Task InitializeAsync()
+    {
+        var addresses = Enumerable.Range(1, 3).ToDictionary(number => new NodeId((byte)number), _ => new NodeAddress(
+            FreePorts.NextAddress(), FreePorts.NextAddress(), FreePorts.NextAddress(), FreePorts.NextAddress()));
+        foreach (var id in addresses.Keys)
+        {
+            var folder = _folder[id.ToString()];
+            var host = new ReplicaHost(
+                new(id, folder, addresses, new()), RocksStore.Open(folder, id), NullLoggerFactory.Instance,
+                TimeProvider.System, e => Environment.FailFast("A replica failed.", e));
+            await host.StartAsync();
+            _nodes.Add((host, await ServeAsync(host)));
+        }
+        await Poll.UntilAsync(
+            "the replicas form a cluster that accepts applications",
+            () => _nodes.All(node => node.Host.IsReady && node.Host.Status.FeatureLevel >= FeatureLevel.Applications));
+    }
+
+    public async Task ClearAsync() => (await _nodes[0].Host.Store.ClearAsync(0, CancellationToken.None)).OrThrow("*");
+
+    public async Task DisposeAsync()
+    {
+        foreach (var node in _nodes) await node.Api.DisposeAsync();
+        await Task.WhenAll(_nodes.Select(node => node.Host.DisposeAsync().AsTask()));
+        _folder.Dispose();
+    }
+
+    private async Task<WebApplication> ServeAsync(ReplicaHost host)
+    {
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        builder.Logging.ClearProviders();
+        builder.Services.AddSingleton<IKeyValueStore>(host.Store).AddSingleton<IWatchable>(host.Watches)
+            .AddSingleton<IClusterView>(new View(host)).AddSingleton<IClusterControl>(new View(host))
+            .AddSingleton(host.Ids).AddKeyValueApi(new());
+        var app = builder.Build();
+        app.Use(next => context =>
+        {
+            var (request, headers) = (context.Request, context.Request.Headers);
+            Requests.Enqueue(new(
+                request.Method, Uri.UnescapeDataString(request.Path + request.QueryString),
+                $"{headers["Idempotency-Key"]}", headers.IfMatch.Count + headers.IfNoneMatch.Count > 0));
+            return Fault is { } fault ? fault(context, () => next(context)) : next(context);
+        });
+        app.MapKeyValueApi();
+        await app.StartAsync();
+        return app;
+    }
+
+    public sealed record Request(string Method, string Target, string Id, bool IsConditional);
+
+    private sealed class View(ReplicaHost host) : IClusterView, IClusterControl
+    {
+        public ClusterStatus Status => host.Status;
+
+        public Task<string?> ReplaceDiskAsync(NodeId node) => host.ReplaceAsync(node);
+
+        public string? Verify(long bytesPerSecond) => host.Verify(bytesPerSecond);
+    }
+}
+
+[CollectionDefinition(StoreCluster.Name)]
+public sealed class StoreCollection : ICollectionFixture<StoreCluster>;
