@@ -21,6 +21,10 @@ public static class OrleansKvServices
     /// Connects an Orleans client to the nodes and adds the store as <see cref="IKeyValueClient"/>. Invalid options
     /// fail the start of the host. While no node answers, the start waits, at most for the host's StartupTimeout.
     /// </summary>
+    /// <remarks>
+    /// In a silo, or in a client of another cluster, call it after UseOrleans or UseOrleansClient: the store then has
+    /// an Orleans client of its own, and IGrainFactory remains that of the program.
+    /// </remarks>
     /// <param name="services">The program's services.</param>
     /// <param name="cluster">Says how to find the nodes: by UseGateways, or by UseAdoNetClustering.</param>
     /// <param name="configure">Sets the options of the store's client; null: the defaults.</param>
@@ -30,7 +34,19 @@ public static class OrleansKvServices
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(cluster);
-        services.AddOrleansClient(client =>
+        if (SharedOrleansCheck.HasOrleans(services) && !SharedOrleansCheck.IsOfStore(services)
+            && new ServiceCollection().AddOrleansClient(Connect) is var own && SharedOrleansCheck.HasOrleans(own))
+        {
+            services.TryAddSingleton(s => new OwnOrleansClient(own, s));
+            services.AddHostedService(s => s.GetRequiredService<OwnOrleansClient>());
+        }
+        else
+        {
+            SharedOrleansCheck.AddForOwnClient(services.AddOrleansClient(Connect));
+        }
+        return services.AddClient(configure);
+
+        void Connect(IClientBuilder client)
         {
             client.Configure<ClusterOptions>(o => o.ClusterId = o.ServiceId = ClusterName.Default);
             // A call that was lost with its gateway ends after this time; by default, after 30 s.
@@ -40,8 +56,7 @@ public static class OrleansKvServices
             // Without it, a host that starts while no node answers fails.
             client.UseConnectionRetryFilter(WaitToReconnectAsync);
             cluster(client);
-        });
-        return services.AddOrleansKv(configure);
+        }
     }
 
     /// <summary>As the other overload, with options from a configuration.</summary>
@@ -74,7 +89,8 @@ public static class OrleansKvServices
     }
 
     /// <summary>
-    /// Adds the store as <see cref="IKeyValueClient"/> to a process that already has an Orleans client.
+    /// Adds the store as <see cref="IKeyValueClient"/> to a process that already has an Orleans client of the
+    /// store. If its Orleans belongs to another cluster, the start of the host fails.
     /// </summary>
     /// <param name="services">The program's services.</param>
     /// <param name="configure">Sets the options of the store's client; null: the defaults.</param>
@@ -82,16 +98,9 @@ public static class OrleansKvServices
         this IServiceCollection services, Action<OrleansKvOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
-        services.AddOptions<OrleansKvOptions>().Configure(configure ?? (_ => { })).ValidateOnStart();
-        services.AddValidator<OrleansKvOptions, OrleansKvOptionsValidator>();
-        services.TryAddSingleton<IKeyValueClient>(s => new GrainKeyValueClient(
-            s.GetRequiredService<IGrainFactory>(),
-            s.GetRequiredService<IOptions<OrleansKvOptions>>().Value,
-            s.GetRequiredService<ILogger<GrainKeyValueClient>>(),
-#pragma warning disable RS0030 // the default for a caller without a clock of its own
-            s.GetService<TimeProvider>() ?? TimeProvider.System));
-#pragma warning restore RS0030
-        return services;
+        if (!services.Any(service => service.ServiceType == typeof(OwnOrleansClient)))
+            SharedOrleansCheck.AddForGivenClient(services);
+        return services.AddClient(configure);
     }
 
     /// <summary>As the other overload, with options from a configuration.</summary>
@@ -104,6 +113,20 @@ public static class OrleansKvServices
     {
         ArgumentNullException.ThrowIfNull(section);
         return services.AddOrleansKv(o => RetrySettings.Apply(section, o));
+    }
+
+    private static IServiceCollection AddClient(this IServiceCollection services, Action<OrleansKvOptions>? configure)
+    {
+        services.AddOptions<OrleansKvOptions>().Configure(configure ?? (_ => { })).ValidateOnStart();
+        services.AddValidator<OrleansKvOptions, OrleansKvOptionsValidator>();
+        services.TryAddSingleton<IKeyValueClient>(s => new GrainKeyValueClient(
+            s.GetService<OwnOrleansClient>()?.Grains ?? s.GetRequiredService<IGrainFactory>(),
+            s.GetRequiredService<IOptions<OrleansKvOptions>>().Value,
+            s.GetRequiredService<ILogger<GrainKeyValueClient>>(),
+#pragma warning disable RS0030 // the default for a caller without a clock of its own
+            s.GetService<TimeProvider>() ?? TimeProvider.System));
+#pragma warning restore RS0030
+        return services;
     }
 
     private static async Task<bool> WaitToReconnectAsync(Exception failure, CancellationToken cancellation)

@@ -1,0 +1,118 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Messaging;
+using OrleansKv.Grains;
+
+namespace OrleansKv.Client;
+
+/// <summary>
+/// The store's Orleans client in a container of its own, for a program that is a silo or a client of another cluster:
+/// Orleans allows one of them in a container.
+/// </summary>
+/// <remarks>It starts before the program's services and stops after them, so that grains can always use it.</remarks>
+internal sealed class OwnOrleansClient : IHostedLifecycleService, IDisposable, IAsyncDisposable
+{
+    private readonly ServiceProvider _services;
+
+    /// <param name="own">The services of the Orleans client.</param>
+    public OwnOrleansClient(IEnumerable<ServiceDescriptor> own, IServiceProvider program)
+    {
+        IServiceCollection services = new ServiceCollection();
+        foreach (var service in own) services.Add(service);
+        if (program.GetService<ILoggerFactory>() is { } logs) services.AddSingleton(logs);
+        if (program.GetService<IConfiguration>() is { } configuration) services.AddSingleton(configuration);
+        _services = services.BuildServiceProvider();
+    }
+
+    public IGrainFactory Grains => _services.GetRequiredService<IGrainFactory>();
+
+    public async Task StartingAsync(CancellationToken cancellationToken)
+    {
+        foreach (var service in _services.GetServices<IHostedService>())
+            await service.StartAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    public async Task StoppedAsync(CancellationToken cancellationToken)
+    {
+        foreach (var service in _services.GetServices<IHostedService>().Reverse())
+            await service.StopAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public void Dispose() => _services.Dispose();
+
+    public ValueTask DisposeAsync() => _services.DisposeAsync();
+}
+
+/// <summary>
+/// Fails the start of a program in which the store's client and the program's own Orleans have become one. Constructed
+/// as the first hosted service, before either shows a less helpful error.
+/// </summary>
+internal sealed class SharedOrleansCheck : IHostedService
+{
+    private const string Order =
+        "Call AddOrleansKv after UseOrleans or UseOrleansClient: only then does the store get an Orleans client of its "
+        + "own.";
+
+    private const string Foreign =
+        "The Orleans of this program is not a client of the store: name the store's nodes, as in "
+        + "AddOrleansKv(cluster => cluster.UseGateways(...)), or use AddOrleansKvHttp.";
+
+    /// <summary>Whether the program is a silo, or an Orleans client that knows its cluster.</summary>
+    public static bool HasOrleans(IServiceCollection services) => services.Any(service =>
+        service.ServiceType == typeof(ILocalSiloDetails) || service.ServiceType == typeof(IGatewayListProvider));
+
+    /// <summary>Whether the Orleans client of the program is one that AddOrleansKv has made.</summary>
+    public static bool IsOfStore(IServiceCollection services) =>
+        services.Any(service => service.ServiceType == typeof(SharedOrleansCheck));
+
+    /// <summary>For the store's Orleans client, which was just added to the program's services.</summary>
+    public static void AddForOwnClient(IServiceCollection services)
+    {
+        if (IsOfStore(services)) return;
+        // With this marker, a later UseOrleans would throw and advise removing a call that the program does not have.
+        foreach (var marker in services.Where(IsMarker).ToList()) services.Remove(marker);
+        var gateways = Gateways(services);
+        services.AddSingleton(new SharedOrleansCheck());
+        Add(services, Order, program => services.Any(IsMarker) && (IsForeign(program) || HasOtherGateways(program)));
+
+        bool HasOtherGateways(IServiceProvider program) => gateways is not null && (Gateways(services) == gateways
+            ? program.GetService<IConfiguration>()?.GetSection("Orleans:Clustering").Exists() == true
+            : Gateways(services)?.ImplementationInstance is not GatewayAddresses);
+    }
+
+    /// <summary>For an Orleans client that the program has made itself.</summary>
+    public static void AddForGivenClient(IServiceCollection services) => Add(services, Foreign, IsForeign);
+
+    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    private static void Add(IServiceCollection services, string message, Func<IServiceProvider, bool> isWrong) =>
+        services.Insert(0, ServiceDescriptor.Singleton<IHostedService, SharedOrleansCheck>(
+            program => isWrong(program) ? throw new InvalidOperationException(message) : new()));
+
+    private static bool IsForeign(IServiceProvider program)
+    {
+        var known = program.GetRequiredService<IServiceProviderIsService>();
+        return known.IsService(typeof(ILocalSiloDetails)) || (known.IsService(typeof(IGatewayListProvider))
+            && program.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId != ClusterName.Default);
+    }
+
+    /// <summary>Orleans leaves it in the services when a silo or a client is added.</summary>
+    private static bool IsMarker(ServiceDescriptor service) => service.ServiceType.Name == "OrleansBuilderMarker";
+
+    private static ServiceDescriptor? Gateways(IServiceCollection services) =>
+        services.LastOrDefault(service => service.ServiceType == typeof(IGatewayListProvider));
+}
