@@ -64,8 +64,9 @@ public sealed class SlowClientTests : ApiTest
         using var first = await SlowClient.SendAsync(node, request);
         using var second = await SlowClient.SendAsync(node, request);
         await IsCutOffSoonAsync(node, time);
-        // An answer, because the change was certainly not applied.
-        Assert.Equal("HTTP/1.1 503 Se", await second.BeginningOfAnswerAsync());
+        // An answer, because the change was certainly not applied. The node may have read either body last.
+        var answer = await Task.WhenAny(first.BeginningOfAnswerAsync(), second.BeginningOfAnswerAsync());
+        Assert.Equal("HTTP/1.1 503 Se", await answer);
     }
 
     private static async Task IsCutOffSoonAsync(Node node, RecordedTime time)

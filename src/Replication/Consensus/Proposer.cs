@@ -120,6 +120,9 @@ public sealed class Proposer(
     public void Resume(Ballot last, Entry chosen, long configuration) =>
         (_ballot, _chosen, _epoch, _configuration) = (last, chosen, chosen.Epoch, configuration);
 
+    /// <summary>A replica has promised this ballot: above the held term, the next round is a prepare (R11).</summary>
+    public void Observe(Ballot promised) => Learn(new Reply.Rejected(promised));
+
     public void Receive(NodeId from, long round, Reply reply, long now)
     {
         Learn(reply); // also from a reply that comes after its round was decided

@@ -20,11 +20,11 @@ internal sealed class FirstTerm(Key key, ReplicaGroup group, Replica own)
     /// </summary>
     /// <returns>
     /// The row of this node's replica, or a claim if it has none and the key belongs to this node's share. Both are
-    /// null if the first round is a prepare.
+    /// null if the first round is a prepare. For later operations, the row shows whether the term is still held.
     /// </returns>
     public (Register? Row, ShareClaim? Claim) Look()
     {
-        if (_isTaken) return default;
+        if (_isTaken) return (own.TryReadRow(key, out var current) ? current : null, null);
         var claim = group.Share?.TryClaim(key, group.Terms); // before the row is read (rule R57)
         if (claim is null && group.Parked.IsEmpty) return default;
         if (!own.TryReadRow(key, out var row)) return default; // not absent: a claim stays in doubt
@@ -34,13 +34,18 @@ internal sealed class FirstTerm(Key key, ReplicaGroup group, Replica own)
         return (row, null);
     }
 
-    /// <summary>Has the proposer take the term that was found, before its first operation.</summary>
+    /// <summary>
+    /// Has the proposer take the term that was found, before its first operation. Later it learns whether another node
+    /// has taken the key over meanwhile: an accept under the old term would be refused, and after many changes by the
+    /// other node its outcome could be unknown (rule R16).
+    /// </summary>
     public void Give((Register? Row, ShareClaim? Claim) found, Proposer proposer)
     {
         var (row, claim) = found;
         if (_isTaken)
         {
             claim?.Release();
+            if (row is not null && proposer.IsIdle) proposer.Observe(row.Promised);
             return;
         }
         _isTaken = true;

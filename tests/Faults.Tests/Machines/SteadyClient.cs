@@ -61,7 +61,7 @@ internal sealed class SteadyClient : IAsyncDisposable
     {
         _stopping = true;
         await _running;
-        Assert.Empty(_errors);
+        Assert.True(_errors.IsEmpty, string.Join('\n', _errors));
     }
 
     public async ValueTask DisposeAsync()

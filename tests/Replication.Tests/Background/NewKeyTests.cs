@@ -21,6 +21,7 @@ public sealed class NewKeyTests : IDisposable
     public async Task A_new_key_begins_without_a_prepare()
     {
         Assert.IsType<WriteResult.Committed>(await _three.SetAsync(Mine));
+        await Poll.UntilAsync("the own replica has stored it", () => _three.Row(0, Mine) is not null);
         Assert.True(_three.Row(0, Mine)!.Accepted.IsOfNewKey);
     }
 

@@ -1,0 +1,27 @@
+using OrleansKv.Replication.Background;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>A key moves to another node and back, as it does during a rolling restart.</summary>
+public sealed class StaleTermTests : IDisposable
+{
+    private static readonly Key Moved = Key.From("moved");
+
+    private readonly ThreeReplicas _three = new();
+
+    public void Dispose() => _three.Dispose();
+
+    [Fact]
+    public async Task A_node_that_gets_a_busy_key_back_knows_the_outcome_although_a_replica_is_slow()
+    {
+        Assert.IsType<WriteResult.Committed>(await _three.SetAsync(Moved));
+        using var other = new KeyProposer(Moved, _three.Group);
+        _three.Delay(2);
+        for (var i = 0; i < 2 * Limits.AppliedChanges; i++)
+        {
+            var change = Change.Set(_three.Group.Ids.Next(), Support.Bench.Text("other"));
+            Assert.IsType<WriteResult.Committed>((await other.ProposeAsync(change, _three.Group.Deadline)).Result);
+        }
+        Assert.IsType<WriteResult.Committed>(await _three.SetAsync(Moved));
+    }
+}
