@@ -57,7 +57,8 @@ internal sealed class ApplicationEndpoint(
             "_/keys" or "_/watch" or "_/backup" => new(Problems.NotAllowed(method, "GET, HEAD")),
             "_/batch" when method == "POST" => own.Batches.AnswerAsync(context),
             "_/restore" when method == "POST" => own.Backups.RestoreAsync(context),
-            "_/batch" or "_/restore" => new(Problems.NotAllowed(method, "POST")),
+            "_/take" when method == "POST" => own.Takes.AnswerAsync(context, query),
+            "_/batch" or "_/restore" or "_/take" => new(Problems.NotAllowed(method, "POST")),
             ['_', '/', ..] => new(Problems.Reserved(name)),
             _ => own.Keys.AnswerAsync(context, name, query),
         };
@@ -68,11 +69,13 @@ internal sealed class ApplicationEndpoint(
         var shorter = names with { MaxBytes = Math.Min(names.MaxBytes, Applications.KeyBytes) };
         return new(
             new(shorter, New<ReadEndpoint>(own), New<WriteEndpoint>(own)), New<ListEndpoint>(own),
-            New<WatchEndpoint>(own), New<BatchEndpoint>(own, shorter), New<BackupEndpoint>(own));
+            New<WatchEndpoint>(own), New<BatchEndpoint>(own, shorter), New<BackupEndpoint>(own),
+            New<TakeEndpoint>(own));
 
         T New<T>(params object[] given) => ActivatorUtilities.CreateInstance<T>(services, given);
     }
 
     private sealed record Endpoints(
-        KeyEndpoint Keys, ListEndpoint Listing, WatchEndpoint Watch, BatchEndpoint Batches, BackupEndpoint Backups);
+        KeyEndpoint Keys, ListEndpoint Listing, WatchEndpoint Watch, BatchEndpoint Batches, BackupEndpoint Backups,
+        TakeEndpoint Takes);
 }

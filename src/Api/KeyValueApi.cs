@@ -49,6 +49,7 @@ public static class KeyValueApi
         services.AddSingleton<ChangeFactory>();
         services.AddSingleton<WriteEndpoint>();
         services.AddSingleton<ListEndpoint>();
+        services.AddSingleton<TakeEndpoint>();
         services.AddSingleton<BatchEndpoint>();
         services.AddSingleton<BackupEndpoint>();
         services.AddSingleton<ApplicationEndpoint>();

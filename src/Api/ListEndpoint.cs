@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 
 namespace OrleansKv.Api;
@@ -13,7 +14,7 @@ internal sealed class ListEndpoint(IKeyValueStore store)
         if (collected.Problem is { } notCollected) return notCollected;
         var page = collected.Value!;
         context.Response.Headers.CacheControl = "no-cache";
-        await SendAsync(context, page, request.Value!.WithValues);
+        await SendAsync(context, page, request.Value!);
         return null;
     }
 
@@ -24,14 +25,17 @@ internal sealed class ListEndpoint(IKeyValueStore store)
     public static async ValueTask<Parsed<ListResult>> CollectAsync(
         HttpContext context, IKeyValueStore store, ListRequest request, bool isRaw = false)
     {
-        if (!Reservation.TryList(context)) return Problems.Overloaded();
+        var query = request.Query;
+        // One key takes what a read takes, and a count holds no value: many workers may ask for them at a time.
+        var isSmall = query.Limit == 1 || query.Mode == ListMode.Count;
+        if (!isSmall && !Reservation.TryList(context)) return Problems.Overloaded();
         var keys = new List<ListedKey>();
-        var (after, bytes) = (request.After, 0L);
+        var (after, bytes) = (query.After, 0L);
         while (true)
         {
-            var step = request.Limit - keys.Count;
+            var step = query.Limit - keys.Count;
             if (request.WithValues) step = Math.Min(step, ApiLimits.ValuesStep);
-            var part = await store.ListAsync(new(request.Prefix, after, step), context.RequestAborted);
+            var part = await store.ListAsync(query with { After = after, Limit = step }, context.RequestAborted);
             if (part.Error is not null && keys.Count > 0) return new ListResult(keys, after);
             if (part.Error is { } error) return ResultMap.Unavailable(error);
             if (!request.WithValues) return part;
@@ -40,7 +44,7 @@ internal sealed class ListEndpoint(IKeyValueStore store)
             keys.AddRange(part.Keys);
             bytes += BytesOf(part.Keys);
             after = part.Cursor;
-            if (after is null || keys.Count >= request.Limit || bytes >= Limits.PageBytes)
+            if (after is null || keys.Count >= query.Limit || bytes >= Limits.PageBytes)
                 return new ListResult(keys, after);
         }
     }
@@ -48,29 +52,36 @@ internal sealed class ListEndpoint(IKeyValueStore store)
     private static long BytesOf(IReadOnlyList<ListedKey> keys) =>
         keys.Sum(listed => (long)listed.Entry.Value.Bytes.Length);
 
-    private static ValueTask SendAsync(HttpContext context, ListResult page, bool withValues)
+    private static ValueTask SendAsync(HttpContext context, ListResult page, ListRequest request)
     {
         var body = JsonBody.Rent();
         var json = body.Writer;
         json.WriteStartObject();
         json.WriteStartArray("keys"u8);
-        foreach (var (key, entry) in page.Keys)
+        foreach (var listed in page.Keys)
         {
             json.WriteStartObject();
-            json.WriteString("key"u8, key.Text);
-            json.WriteNumber("revision"u8, entry.Revision);
-            if (withValues)
-            {
-                ValueJson.Write(json, entry.Value);
-                json.WriteString("contentType"u8, entry.Value.ContentType);
-                if (entry.ExpiresAt is { } expires) ResultJson.WriteExpiry(json, expires);
-            }
+            Write(json, listed, request.WithValues);
             json.WriteEndObject();
         }
         json.WriteEndArray();
+        // It also shows the client that the node has understood more than the prefix.
+        if (!request.Query.IsPlain) json.WriteNumber("count"u8, page.Count);
         json.WriteString("cursor"u8, page.Cursor is { } cursor ? Cursor.Of(cursor) : null);
         json.WriteBoolean("complete"u8, page.Cursor is null);
         json.WriteEndObject();
         return body.SendAsync(context);
+    }
+
+    /// <summary>Writes the members of an entry.</summary>
+    public static void Write(Utf8JsonWriter json, ListedKey listed, bool withValue)
+    {
+        var (key, entry) = listed;
+        json.WriteString("key"u8, key.Text);
+        json.WriteNumber("revision"u8, entry.Revision);
+        if (!withValue) return;
+        ValueJson.Write(json, entry.Value);
+        json.WriteString("contentType"u8, entry.Value.ContentType);
+        if (entry.ExpiresAt is { } expires) ResultJson.WriteExpiry(json, expires);
     }
 }

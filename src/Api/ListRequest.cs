@@ -3,21 +3,57 @@ using System.Globalization;
 namespace OrleansKv.Api;
 
 /// <summary>The query of GET /_/keys.</summary>
-internal sealed record ListRequest(string Prefix, string? After, int Limit, bool WithValues)
+internal sealed record ListRequest(ListQuery Query, bool WithValues)
 {
     public static Parsed<ListRequest> Parse(QueryText query)
     {
-        var prefix = query.Find("prefix");
-        if (prefix.Problem is { } noPrefix) return noPrefix;
-        if (prefix.Value?.Length > 0 && !Key.TryCreate(prefix.Value, out _, out var error))
-            return Problems.NotAPrefix(error);
+        var range = RangeOf(query);
+        if (range.Problem is { } noRange) return noRange;
         var after = AfterOf(query.Find("cursor"));
         if (after.Problem is { } noCursor) return noCursor;
         var limit = LimitOf(query.Find("limit"));
         if (limit.Problem is { } noLimit) return noLimit;
-        var values = query.Flag("values");
-        if (values.Problem is { } noValues) return noValues;
-        return new ListRequest(prefix.Value ?? "", after.Value, limit.Value, values.Value);
+        var (values, count, next) = (query.Flag("values"), query.Flag("count"), query.Flag("next"));
+        if ((values.Problem ?? count.Problem ?? next.Problem) is { } noSwitch) return noSwitch;
+        if (count.Value && (values.Value || next.Value || query.Has("limit")))
+            return Problems.BadRequest("A count has no keys: send it without 'values', 'next' and 'limit'.");
+        if (next.Value && query.Has("limit") && limit.Value != 1)
+            return Problems.BadRequest("'next' returns one key: send it without 'limit'.");
+        var wanted = range.Value! with
+        {
+            After = after.Value,
+            Limit = next.Value ? 1 : limit.Value,
+            Mode = count.Value ? ListMode.Count : next.Value ? ListMode.Next : ListMode.Keys,
+        };
+        return new ListRequest(wanted, values.Value);
+    }
+
+    /// <returns>The request for the first key of the range.</returns>
+    public static Parsed<ListQuery> RangeOf(QueryText query)
+    {
+        var (prefix, from, to) = (query.Find("prefix"), BoundOf(query, "from"), BoundOf(query, "to"));
+        var reverse = query.Flag("reverse");
+        if ((prefix.Problem ?? from.Problem ?? to.Problem ?? reverse.Problem) is { } problem) return problem;
+        if (prefix.Value?.Length > 0 && !Key.TryCreate(prefix.Value, out _, out var error))
+            return Problems.NotAPrefix(error);
+        var range = new ListQuery(prefix.Value ?? "", null, 1)
+        {
+            From = from.Value,
+            To = to.Value,
+            Descending = reverse.Value,
+        };
+        return range.Problem is { } contradiction ? Problems.BadRequest(contradiction) : range;
+    }
+
+    /// <summary>An empty one is none: that is what a form or a script sends for a field that is not set.</summary>
+    private static Parsed<string?> BoundOf(QueryText query, string name)
+    {
+        var bound = query.Find(name);
+        if (bound.Problem is not null) return bound;
+        if (string.IsNullOrEmpty(bound.Value)) return (string?)null;
+        return Key.TryCreate(bound.Value, out _, out var error)
+            ? bound
+            : Problems.BadRequest($"The query parameter '{name}' must be a key. {error.Message()}");
     }
 
     private static Parsed<string?> AfterOf(Parsed<string?> cursor)

@@ -22,7 +22,8 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
         POST   /{key}?op=        increment (&by=) or touch (&ttl=)
         POST   /_/batch          many operations in one request
         POST   /clear            delete everything
-        GET    /_/keys           list; ?prefix= &limit= &cursor= &values=true
+        GET    /_/keys           list; ?prefix= &limit= &cursor= &values=true &from= &to= &reverse=true &count=true
+        POST   /_/take           ?prefix=: delete the first key, and return it with its value
         GET    /_/backup         entries as records; POST /_/restore takes them
         GET    /_/watch          follow changes; ?prefix= &values=false &snapshot=true
         GET    /_/apps           the applications; /_/apps/{name}/ has the above for the keys of one

@@ -23,6 +23,9 @@ internal sealed record Problem(int Status, string Name, string Title, string Det
     /// </summary>
     public bool IsPassing { get; init; }
 
+    /// <summary>Writes further members.</summary>
+    public Action<System.Text.Json.Utf8JsonWriter>? Extension { get; init; }
+
     public ValueTask WriteAsync(HttpContext context)
     {
         var response = context.Response;
@@ -38,6 +41,7 @@ internal sealed record Problem(int Status, string Name, string Title, string Det
         json.WriteString("title"u8, Title);
         json.WriteNumber("status"u8, Status);
         json.WriteString("detail"u8, Detail);
+        Extension?.Invoke(json);
         json.WriteEndObject();
         return body.SendAsync(context, MediaType);
     }

@@ -21,10 +21,10 @@ internal readonly struct QueryText(ReadOnlyMemory<char> text)
     }
 
     /// <summary>Whether there is no parameter, or none with another name.</summary>
-    public bool HasOnly(string name)
+    public bool HasOnly(params ReadOnlySpan<string> names)
     {
         foreach (var pair in new QueryStringEnumerable(text))
-            if (!pair.DecodeName().Span.SequenceEqual(name)) return false;
+            if (!names.Contains(pair.DecodeName().ToString())) return false;
         return true;
     }
 

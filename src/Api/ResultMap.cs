@@ -45,6 +45,14 @@ internal static class ResultMap
         _ => throw new InvalidOperationException($"{result} has no meaning over HTTP."),
     };
 
+    /// <param name="entry">Writes the entry, which may exist nowhere else.</param>
+    public static Problem MayBeTaken(Action<System.Text.Json.Utf8JsonWriter> entry) =>
+        ProblemOf(new WriteResult.Unknown(""))! with
+        {
+            Detail = "The entry in this answer may have been deleted. If it was not, another worker will get it too.",
+            Extension = entry,
+        };
+
     public static int StatusOf(WriteResult.Committed committed) =>
         committed.Created ? StatusCodes.Status201Created : StatusCodes.Status200OK;
 

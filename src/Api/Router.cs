@@ -12,7 +12,7 @@ namespace OrleansKv.Api;
 internal sealed class Router(
     KeyEndpoint keys, ListEndpoint listing, WatchEndpoint watch, NodeEndpoint node, WriteEndpoint writes,
     BatchEndpoint batches, BackupEndpoint backups, DocsEndpoint docs, ConsoleEndpoint console, Admission admission,
-    AllowedHosts hosts, Gate gate, TokenEndpoint tokens, MetricsEndpoint metrics,
+    AllowedHosts hosts, Gate gate, TokenEndpoint tokens, MetricsEndpoint metrics, TakeEndpoint takes,
     ApplicationEndpoint applications)
 {
     private const string ReadOnly = "GET, HEAD";
@@ -79,6 +79,7 @@ internal sealed class Router(
                 writes.ClearAsync(context, query),
             "_/batch" when method == "POST" => batches.AnswerAsync(context),
             "_/batch" => new(Problems.NotAllowed(method, "POST")),
+            "_/take" => method == "POST" ? takes.AnswerAsync(context, query) : new(Problems.NotAllowed(method, "POST")),
             "_/backup" when isRead => backups.PageAsync(context, query),
             "_/restore" when method == "POST" => backups.RestoreAsync(context),
             "_/restore" => new(Problems.NotAllowed(method, "POST")),

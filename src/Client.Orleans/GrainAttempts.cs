@@ -69,10 +69,11 @@ internal sealed class GrainAttempts(IGrainFactory grains, TimeProvider time)
             (store, stop) => store.ClearEpochAsync(epoch, stop), Classify, patience, cancellation);
 
     public Task<Attempt<KeyPage>> ListAsync(
-        string prefix, string? after, int limit, bool withValues, TimeSpan patience,
-        CancellationToken cancellation) =>
+        ListQuery query, bool withValues, TimeSpan patience, CancellationToken cancellation) =>
         TryAsync<KeyPage, KeyPage>(
-            (store, stop) => store.ListAsync(prefix, after, limit, withValues, stop),
+            (store, stop) => query.IsPlain // older nodes have only this call
+                ? store.ListAsync(query.Prefix, query.After, query.Limit, withValues, stop)
+                : store.ListRangeAsync(query, withValues, stop),
             page => page.Error is { } error
                 ? new Attempt<KeyPage>.Busy(error, null)
                 : new Attempt<KeyPage>.Answered(page, true),

@@ -130,7 +130,18 @@ internal sealed class GrainKeyValueClient : IKeyValueClient
 
     public IAsyncEnumerable<KeyEntry> ListAsync(
         string prefix = "", bool values = false, CancellationToken cancellationToken = default) =>
-        PagesAsync(Key.CheckPrefix(prefix), values, cancellationToken);
+        RangeCalls.EntriesAsync(this, new(Key.CheckPrefix(prefix), null, 1), values, long.MaxValue, cancellationToken);
+
+    public async Task<EntryPage> ListPageAsync(
+        ListQuery query, bool values = false, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        query = query.Checked() with { Limit = values ? Math.Min(query.Limit, KeysWithValues) : query.Limit };
+        var page = Answer(await RunAsync<KeyPage>(
+            new("list", Repetition.Read), (p, c) => _store.ListAsync(query, values, p, c), cancellationToken)
+                .ConfigureAwait(false));
+        return new([.. page.Keys.Zip(page.Entries, EntryOf)], page.Cursor, Math.Max(page.Count, page.Keys.Count));
+    }
 
     public IAsyncEnumerable<StoreEvent> WatchAsync(
         string prefix = "", WatchOptions? options = null, CancellationToken cancellationToken = default) =>
@@ -140,23 +151,6 @@ internal sealed class GrainKeyValueClient : IKeyValueClient
     public async Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
         Answer(await RunAsync<ClusterStatus>(
             new("status", Repetition.Read), _store.StatusAsync, cancellationToken).ConfigureAwait(false));
-
-    private async IAsyncEnumerable<KeyEntry> PagesAsync(
-        string prefix, bool values, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        var (limit, after) = (values ? KeysWithValues : Limits.PageKeys, (string?)null);
-        do
-        {
-            var cursor = after;
-            var page = Answer(await RunAsync<KeyPage>(
-                new("list", Repetition.Read),
-                (p, c) => _store.ListAsync(prefix, cursor, limit, values, p, c), cancellationToken)
-                    .ConfigureAwait(false));
-            for (var i = 0; i < page.Keys.Count; i++) yield return EntryOf(page.Keys[i], page.Entries[i]);
-            after = page.Cursor;
-        }
-        while (after is not null);
-    }
 
     private async Task<WriteResult> ChangeAsync(
         string name, Key key, WriteOptions options, KeyChange change, CancellationToken cancellationToken)

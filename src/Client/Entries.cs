@@ -23,6 +23,12 @@ public sealed record KeyEntry<T>(string Key, long Revision, T? Value, DateTimeOf
     public bool IsReadable => Error is null;
 }
 
+/// <summary>One page of a list.</summary>
+/// <param name="Entries">There may be fewer than the limit although more follow.</param>
+/// <param name="Cursor">The <see cref="ListQuery.After"/> of the next page; null if this is the last one.</param>
+/// <param name="Count">The number of keys that it covers, also if the query was only for their number.</param>
+public sealed record EntryPage(IReadOnlyList<KeyEntry> Entries, string? Cursor, long Count);
+
 /// <summary>A value with the revision that a compare and set needs.</summary>
 /// <param name="Value">The value.</param>
 /// <param name="Revision">The revision of the key when it was read or stored.</param>

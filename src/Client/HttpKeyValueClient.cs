@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -122,7 +121,17 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IDisposable
     /// <inheritdoc/>
     public IAsyncEnumerable<KeyEntry> ListAsync(
         string prefix = "", bool values = false, CancellationToken cancellationToken = default) =>
-        PagesAsync(Key.CheckPrefix(prefix), values, cancellationToken);
+        RangeCalls.EntriesAsync(this, new(Key.CheckPrefix(prefix), null, 1), values, long.MaxValue, cancellationToken);
+
+    /// <inheritdoc/>
+    public async Task<EntryPage> ListPageAsync(
+        ListQuery query, bool values = false, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        var request = KeyListing.Page(query.Checked(), values);
+        return KeyListing.Read(
+            query, ReplyMap.Body(await SendAsync("list", request, null, cancellationToken).ConfigureAwait(false)));
+    }
 
     /// <inheritdoc/>
     public IAsyncEnumerable<StoreEvent> WatchAsync(
@@ -139,18 +148,6 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IDisposable
 
     /// <summary>Closes the connections; operations in progress fail.</summary>
     public void Dispose() => _pool.Dispose();
-
-    private async IAsyncEnumerable<KeyEntry> PagesAsync(
-        string prefix, bool values, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        var pages = KeyListing.PagesAsync(
-            prefix, values,
-            async (request, stop) => ReplyMap.Body(await SendAsync("list", request, null, stop).ConfigureAwait(false)),
-            cancellationToken);
-        await foreach (var page in pages.ConfigureAwait(false))
-            foreach (var entry in page)
-                yield return KeyListing.Entry(entry);
-    }
 
     private Task<Ending<KvReply>> SendAsync(
         string name, KvRequest request, TimeSpan? deadline, CancellationToken cancellationToken) =>

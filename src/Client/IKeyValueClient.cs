@@ -76,6 +76,15 @@ public interface IKeyValueClient
     IAsyncEnumerable<KeyEntry> ListAsync(
         string prefix = "", bool values = false, CancellationToken cancellationToken = default);
 
+    /// <summary>One page of a range. The methods of <see cref="RangeCalls"/> fetch the pages for you.</summary>
+    /// <param name="values">Whether the entries include their values.</param>
+    /// <exception cref="ArgumentException">The query is not valid.</exception>
+    /// <exception cref="NotSupportedException">The node runs an older program, which knows only prefixes.</exception>
+    /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
+    Task<EntryPage> ListPageAsync(
+        ListQuery query, bool values = false, CancellationToken cancellationToken = default) =>
+        RangeCalls.FilterAsync(this, query, values, cancellationToken);
+
     /// <summary>
     /// Streams the changes of keys with a prefix from now on, until canceled. If its node is lost, the watch resumes
     /// at another one after the last event. Events of one key arrive in the order of revisions and at least once;

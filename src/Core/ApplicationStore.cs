@@ -62,6 +62,8 @@ internal sealed class ApplicationStore(string name, IKeyValueStore store, IWatch
     {
         Prefix = Bound(query.Prefix),
         After = query.After is { } after ? Bound(after) : null,
+        From = query.From is { } from ? Bound(from) : null,
+        To = query.To is { } to ? Bound(to) : null,
     };
 
     /// <summary>

@@ -1,16 +1,109 @@
 namespace OrleansKv;
 
+/// <summary>Some keys, and the order in which they are listed. Keys compare by their UTF-8 bytes.</summary>
+public sealed record KeyRange
+{
+    /// <summary>Only keys with this prefix; empty: all keys.</summary>
+    public string Prefix { get; init; } = "";
+
+    /// <summary>Only this key and higher ones; null: no lower bound. It need not exist.</summary>
+    public string? From { get; init; }
+
+    /// <summary>Only keys below this one; null: no upper bound. It need not exist.</summary>
+    public string? To { get; init; }
+
+    /// <summary>The highest key comes first. The bounds keep their meaning.</summary>
+    public bool Descending { get; init; }
+}
+
 /// <summary>A request for one page of keys.</summary>
 /// <param name="Prefix">Only keys with this prefix; empty: all keys.</param>
-/// <param name="After">The last key of the previous page; null for the first page.</param>
+/// <param name="After">The cursor of the previous page; null for the first page.</param>
 /// <param name="Limit">The most keys in the page, 1 to <see cref="Limits.PageKeys"/>.</param>
-public sealed record ListQuery(string Prefix, string? After, int Limit);
+public sealed record ListQuery(string Prefix, string? After, int Limit)
+{
+    /// <inheritdoc cref="KeyRange.From"/>
+    public string? From { get; init; }
+
+    /// <inheritdoc cref="KeyRange.To"/>
+    public string? To { get; init; }
+
+    /// <inheritdoc cref="KeyRange.Descending"/>
+    public bool Descending { get; init; }
+
+    /// <summary>What the page consists of.</summary>
+    public ListMode Mode { get; init; }
+
+    /// <summary>Whether a node that knows only prefixes can answer it.</summary>
+    internal bool IsPlain => From is null && To is null && !Descending && Mode == ListMode.Keys;
+
+    /// <summary>The request for the first page of a range.</summary>
+    public static ListQuery Of(KeyRange range, int limit) =>
+        new(range.Prefix, null, limit) { From = range.From, To = range.To, Descending = range.Descending };
+
+    /// <summary>Whether the key is in the range, and beyond the previous page.</summary>
+    public bool Includes(string key) => key.StartsWith(Prefix, StringComparison.Ordinal)
+        && (From is null || KeyOrder.Instance.Compare(key, From) >= 0)
+        && (To is null || KeyOrder.Instance.Compare(key, To) < 0)
+        && (After is null || KeyOrder.Instance.Compare(key, After) * (Descending ? -1 : 1) > 0);
+
+    /// <exception cref="ArgumentException">A client must not ask this; the message says why.</exception>
+    internal ListQuery Checked()
+    {
+        Key.CheckPrefix(Prefix);
+        if (From is not null) Key.CheckPrefix(From, "from");
+        if (To is not null) Key.CheckPrefix(To, "to");
+        if (After is not null) Key.From(After, "after");
+        if (Problem is { } problem) throw new ArgumentException(problem);
+        return this;
+    }
+
+    /// <summary>Why members that are valid by themselves do not make a request; null if they do.</summary>
+    internal string? Problem => this switch
+    {
+        { Limit: < 1 or > Limits.PageKeys } => $"A page has 1 to {Limits.PageKeys} keys.",
+        { Mode: < ListMode.Keys or > ListMode.Next } => $"{Mode} is not a mode of listing.",
+        { To: "" } => "No key is below an empty 'to': omit it for a range without an upper bound.",
+        { From: not null, To: not null } when KeyOrder.Instance.Compare(From, To) > 0 =>
+            "'from' is above 'to'. 'from' is the lower bound, also when keys are listed backward: swap them.",
+        _ => null,
+    };
+}
+
+/// <summary>What a page consists of. The numbers are sent between processes.</summary>
+public enum ListMode
+{
+    /// <summary>The keys with their entries, each read linearizably.</summary>
+    Keys = 0,
+
+    /// <summary>
+    /// Only <see cref="ListResult.Count"/>: no value is read, and the limit does not apply. A key that is created or
+    /// deleted meanwhile, or has just expired, may or may not be counted.
+    /// </summary>
+    Count = 1,
+
+    /// <summary>
+    /// One key for a worker of a queue: the first that no other caller was given within the last second, or the first
+    /// of all if there is no such key. It is not reserved: it belongs to the caller that deletes it at its revision.
+    /// </summary>
+    Next = 2,
+}
 
 /// <summary>A key of a page with its entry.</summary>
 public sealed record ListedKey(Key Key, ReadResult.Found Entry);
 
 /// <summary>One page of keys.</summary>
-/// <param name="Keys">In the order of their UTF-8 bytes.</param>
+/// <param name="Keys">In the order of their UTF-8 bytes, or in the reverse order if that was requested.</param>
 /// <param name="Cursor">Where the next page starts; null if this is the last page.</param>
 /// <param name="Error">Set when no majority answered in time; the page is then empty.</param>
-public sealed record ListResult(IReadOnlyList<ListedKey> Keys, string? Cursor, string? Error = null);
+public sealed record ListResult(IReadOnlyList<ListedKey> Keys, string? Cursor, string? Error = null)
+{
+    private readonly long? _count;
+
+    /// <summary>The number of keys that the page covers, also if <see cref="ListMode.Count"/> left them out.</summary>
+    public long Count
+    {
+        get => _count ?? Keys.Count;
+        init => _count = value;
+    }
+}

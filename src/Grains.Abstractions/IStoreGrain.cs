@@ -72,6 +72,11 @@ public interface IStoreGrain : IGrainWithIntegerKey
         string prefix, string? after, int limit, bool withValues,
         CancellationToken cancellationToken = default);
 
+    /// <summary>One page of a range, or what the mode of the query asks for.</summary>
+    [AlwaysInterleave]
+    [Alias("ListRange")]
+    Task<KeyPage> ListRangeAsync(ListQuery query, bool withValues, CancellationToken cancellationToken = default);
+
     /// <summary>The status of the cluster as known to this node.</summary>
     [AlwaysInterleave]
     [Alias("Status")]

@@ -16,6 +16,9 @@ public sealed class KeyPage
     /// <summary>Set when no majority answered in time; the page is then empty.</summary>
     [Id(3)] public string? Error { get; init; }
 
+    /// <inheritdoc cref="ListResult.Count"/>
+    [Id(4)] public long Count { get; init; }
+
     /// <summary>Converts a page into the form that is sent.</summary>
     public static KeyPage From(ListResult result, bool withValues) => new()
     {
@@ -23,8 +26,31 @@ public sealed class KeyPage
         Entries = [.. result.Keys.Select(k => Entry(k.Entry, withValues))],
         Cursor = result.Cursor,
         Error = result.Error,
+        Count = result.Count,
     };
 
     private static KeyRead Entry(ReadResult.Found found, bool withValue) =>
         withValue ? KeyRead.From(found) : new() { Revision = found.Revision, ExpiresAt = found.ExpiresAt };
+}
+
+[GenerateSerializer, Immutable, Alias("OrleansKv.ListQuery")]
+internal readonly record struct ListQuerySurrogate(
+    [property: Id(0)] string Prefix, [property: Id(1)] string? After, [property: Id(2)] int Limit,
+    [property: Id(3)] string? From, [property: Id(4)] string? To, [property: Id(5)] bool Descending,
+    [property: Id(6)] int Mode);
+
+[RegisterConverter]
+internal sealed class ListQueryConverter : IConverter<ListQuery, ListQuerySurrogate>
+{
+    public ListQuery ConvertFromSurrogate(in ListQuerySurrogate surrogate) =>
+        new(surrogate.Prefix, surrogate.After, surrogate.Limit)
+        {
+            From = surrogate.From,
+            To = surrogate.To,
+            Descending = surrogate.Descending,
+            Mode = (ListMode)surrogate.Mode,
+        };
+
+    public ListQuerySurrogate ConvertToSurrogate(in ListQuery value) =>
+        new(value.Prefix, value.After, value.Limit, value.From, value.To, value.Descending, (int)value.Mode);
 }

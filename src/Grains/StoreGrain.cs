@@ -57,15 +57,14 @@ internal sealed class StoreGrain(ReplicaHost host, WatchPages watches, IClusterV
         return watches.NextAsync(watch, cancellationToken);
     }
 
-    public async Task<KeyPage> ListAsync(
-        string prefix, string? after, int limit, bool withValues, CancellationToken cancellationToken)
+    public Task<KeyPage> ListAsync(
+        string prefix, string? after, int limit, bool withValues, CancellationToken cancellationToken) =>
+        ListRangeAsync(new(prefix, after, limit), withValues, cancellationToken);
+
+    public async Task<KeyPage> ListRangeAsync(ListQuery query, bool withValues, CancellationToken cancellationToken)
     {
-        Key.CheckPrefix(prefix);
-        if (limit is < 1 or > Limits.PageKeys)
-            throw new ArgumentException($"A page has 1 to {Limits.PageKeys} keys.", nameof(limit));
-        if (after is not null) Key.From(after, nameof(after));
-        var query = new ListQuery(prefix, after, limit);
-        return KeyPage.From(await host.Store.ListAsync(query, cancellationToken), withValues);
+        ArgumentNullException.ThrowIfNull(query);
+        return KeyPage.From(await host.Store.ListAsync(query.Checked(), cancellationToken), withValues);
     }
 
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken) =>

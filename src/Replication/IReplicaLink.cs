@@ -16,6 +16,9 @@ public interface IReplicaLink
     /// </summary>
     bool HasRoom => true;
 
+    /// <summary>Whether the program of the node answers the requests of <see cref="Listing.QuorumScan"/>.</summary>
+    bool TakesRanges => true;
+
     /// <summary>The clock of the node; null if it is the clock of this process.</summary>
     ClockReading? Clock => null;
 
@@ -29,16 +32,20 @@ public interface IReplicaLink
 /// <summary>Single requests to one replica, for background work.</summary>
 internal static class ReplicaLinkExtensions
 {
-    private static readonly Reply TooLate = new Reply.Unreachable("The replica did not answer in time.");
+    private static readonly PeerReply TooLate = new PeerReply.Unreachable("The replica did not answer in time.");
 
     /// <returns>The reply; Unreachable when none arrives within the timeout of a round.</returns>
-    public static async Task<Reply> AskAsync(this IReplicaLink link, Request request, ReplicaGroup group)
+    public static async Task<Reply> AskAsync(this IReplicaLink link, Request request, ReplicaGroup group) =>
+        Content(await link.AskAsync(group.Ask(request), group));
+
+    /// <inheritdoc cref="AskAsync(IReplicaLink, Request, ReplicaGroup)"/>
+    public static async Task<PeerReply> AskAsync(this IReplicaLink link, PeerRequest request, ReplicaGroup group)
     {
-        var done = new TaskCompletionSource<Reply>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var done = new TaskCompletionSource<PeerReply>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var limit = group.Time.CreateTimer(
             _ => done.TrySetResult(TooLate), null, TimeSpan.FromMilliseconds(group.Timing.Round),
             Timeout.InfiniteTimeSpan);
-        link.Send(group.Ask(request), reply => done.TrySetResult(Content(reply)));
+        link.Send(request, reply => done.TrySetResult(reply));
         return await done.Task;
     }
 

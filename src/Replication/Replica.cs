@@ -1,6 +1,7 @@
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Consensus;
 using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Listing;
 using OrleansKv.Replication.Storage;
 
 namespace OrleansKv.Replication;
@@ -60,6 +61,9 @@ public sealed class Replica : IDisposable
     }
 
     public IAcceptorStore Store => _store;
+
+    /// <summary>What scans of this replica skip.</summary>
+    internal DeletedRuns Runs { get; } = new();
 
     /// <summary>Called after every commit on the thread of the writer; null while there are no watchers.</summary>
     internal Action? Committed
@@ -272,12 +276,15 @@ public sealed class Replica : IDisposable
         }
         if (state != _store.State) batch.State = state;
         if (!batch.IsEmpty) _accompanying?.Invoke(batch);
+        var sweep = Sweep.Plan(_store, batch);
         if (!batch.IsEmpty) Commit(batch);
         foreach (var (work, reply) in _replies) work.Reply(reply);
+        Runs.Committed(batch);
         AnnounceExpiries(batch);
         _metrics?.Answered(_replies.Count);
         _replies.Clear();
         _queue.Release(bytes);
+        if (sweep is not null) Commit(sweep);
         _committed?.Invoke();
 
         Reply Apply(ReplicaWork work, Request request)
@@ -290,6 +297,8 @@ public sealed class Replica : IDisposable
             var step = Acceptor.On(state, row, request);
             state = step.State;
             if (key is { } changed && !IsUnchanged(row, step.Row)) batch.Rows[changed] = step.Row;
+            if (request is Request.Accept m && step.Row.HasValueIn(m.Epoch) && !row.HasValueIn(m.Epoch))
+                Runs.Storing(m.Key);
             // Another node has raised the level: from now on no older program may read this disk.
             if (_store.Level < FeatureLevel.Times && step.Row?.Entry is { HasTimes: true })
                 batch.Level = FeatureLevel.Times;

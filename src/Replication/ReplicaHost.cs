@@ -5,6 +5,7 @@ using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Consensus;
 using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Listing;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Options;
 using OrleansKv.Replication.Peers;
@@ -93,7 +94,7 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
         _learner = new(_links, Replica, Group, _membership, pace);
         _levels = new(_links, Replica, Group, _membership, log);
         Watches = new(Replica, Store, Group, () => _membership.Voting, log);
-        _expirer = new(Replica, Store.Quorum, Group, log);
+        _expirer = new(Replica, Store, Group, log);
         if (disk is RocksStore store && options.ScrubBytes is > 0 and var rate)
             _scrubber = new(store, Group, rate, log, Replica.Fail);
         _verifier = new(
@@ -215,7 +216,8 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
             _catchUp.RunAsync(_stop.Token), _sharePreparer.RunAsync(_stop.Token), _eraser.RunAsync(_stop.Token),
             _expirer.RunAsync(_stop.Token), _learner.RunAsync(_stop.Token), Watches.RunAsync(_stop.Token),
             _levels.RunAsync(_stop.Token), WatchReadinessAsync(), KeepSeenAsync(), WatchPausesAsync(),
-            _scrubber?.RunAsync(_stop.Token) ?? Task.CompletedTask, _verifier.RunAsync());
+            _scrubber?.RunAsync(_stop.Token) ?? Task.CompletedTask, _verifier.RunAsync(),
+            new RunFinder(Replica, Group).RunAsync(_stop.Token));
         _membership.Start();
     }
 

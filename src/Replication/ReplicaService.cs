@@ -1,5 +1,6 @@
 using OrleansKv.Replication.Consensus;
 using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Listing;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Storage;
 
@@ -22,6 +23,12 @@ internal static class ReplicaService
             case PeerRequest.Scan m:
                 reply(Page(replica, m, store => new PeerReply.Scan(Scan(store, m))));
                 break;
+            case PeerRequest.Rows m:
+                reply(Page(replica, m, store => Rows(store, replica.Runs, m)));
+                break;
+            case PeerRequest.Ballots m:
+                reply(Page(replica, m, store => ReplicaScan.Ballots(store, m.Keys)));
+                break;
             case PeerRequest.Digest m:
                 reply(Page(
                     replica, m, store => new PeerReply.Digest(store.State.Epoch, store.Digest(m.After, m.UpTo))));
@@ -32,6 +39,17 @@ internal static class ReplicaService
             default:
                 throw new InvalidOperationException($"{request.GetType().Name} is not a request to a replica.");
         }
+    }
+
+    /// <summary>After a start no run of deleted keys is known: listings show where to look for them.</summary>
+    private static PeerReply.Rows Rows(IAcceptorStore store, DeletedRuns runs, PeerRequest.Rows m)
+    {
+        var page = ReplicaScan.Rows(store, runs, m);
+        var deleted = 0;
+        foreach (var row in page.Keys)
+            if ((deleted = row.HasValue ? 0 : deleted + 1) == runs.ShortestRun)
+                runs.Hint(row.Key);
+        return page;
     }
 
     /// <summary>System keys are hidden from a scan, unless it asks for nothing else (rule R51).</summary>

@@ -86,8 +86,8 @@ public class Backups
             return true;
         };
         var terminal = cluster.Terminal();
-        Assert.Equal(6, await terminal.RunAsync("backup", cluster.PathOf("backup")));
-        Assert.Contains("damaged answer", terminal.Error.ToString(), StringComparison.Ordinal);
+        Assert.Equal(4, await terminal.RunAsync("backup", cluster.PathOf("backup"), "--timeout", "1"));
+        Assert.Contains("not from an OrleansKv node", terminal.Error.ToString(), StringComparison.Ordinal);
         Assert.False(File.Exists(cluster.PathOf("backup")));
     }
 

@@ -88,7 +88,7 @@ public class Prompts
         Assert.Equal(new StoreCommand.Touch("k", null), Store("PERSIST k"));
         Assert.Equal(new StoreCommand.TimeToLive("k"), Store("TTL k"));
         Assert.Equal(new StoreCommand.Watch("p"), Store("WATCH p"));
-        Assert.Equal(new StoreCommand.Keys("", null), Store("KEYS"));
+        Assert.Equal(new StoreCommand.Keys(new(), null), Store("KEYS"));
         Assert.Equal(new StoreCommand.Get("k", false, "a file"), Store("GET k > \"a file\""));
         Assert.Equal(new StoreCommand.Get("k", false, "f"), Store("GET k >f"));
         Assert.Equal(["a", "b"], Assert.IsType<StoreCommand.GetMany>(Store("MGET a b")).Names);

@@ -135,6 +135,6 @@ public sealed partial class LogTests(ITestOutputHelper output) : ClusterTest(out
     /// <summary>Dated, and one of the node's own lines for a change of its, a link's or its silo's state.</summary>
     [GeneratedRegex(
         @"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z (info|warn): OrleansKv\."
-        + @"\w+(\.\w+)?\[(1|1[0-3]|3[34]|10[0-5]|11[2-4])\] ")]
+        + @"\w+(\.\w+)?\[(1|1[0-3]|3[34]|42|10[0-5]|11[2-4])\] ")]
     private static partial Regex StateChange();
 }

@@ -71,6 +71,16 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
             seed => new ShellRun(ShellPlan.FromSeed(seed, "repeats")),
             seed => ShellRun.Check(ShellPlan.FromSeed(seed, "repeats"))).Run(usually: 25, inLongRuns: 500);
 
+    /// <summary>Although scans skip deleted keys, and clears sweep the stores (rules R63 to R65).</summary>
+    [Theory]
+    [InlineData("lists")]
+    [InlineData("cleared-lists")]
+    public void Whole_hosts_list_every_key_as_a_read_would_show_it(string theme) =>
+        new Search(
+            $"whole hosts with {theme}",
+            seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: 20, inLongRuns: 600);
+
     [Fact]
     public void Whole_hosts_keep_system_keys_through_clears_and_replacements() =>
         new Search(

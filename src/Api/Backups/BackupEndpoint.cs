@@ -16,7 +16,9 @@ internal sealed class BackupEndpoint(IKeyValueStore store, TimeProvider clock, I
     {
         var request = ListRequest.Parse(query);
         if (request.Problem is { } problem) return problem;
-        var wanted = request.Value! with { WithValues = true };
+        if (request.Value!.Query.Mode != ListMode.Keys)
+            return Problems.BadRequest("A backup takes neither 'count' nor 'next': use GET /_/keys.");
+        var wanted = request.Value with { WithValues = true };
         var collected = await ListEndpoint.CollectAsync(context, store, wanted, isRaw: true);
         if (collected.Problem is { } notCollected) return notCollected;
         var page = collected.Value!;

@@ -21,8 +21,9 @@ internal static class EndpointNeeds
             case "clear" when method == "POST" && !query.Has(PostRequest.Op):
                 return new Need(Role.Admin);
             case "_/keys" or "_/backup" or "_/watch" when isRead:
+            case "_/take" when method == "POST":
                 var prefix = query.Find("prefix");
-                return prefix.Problem is { } noPrefix ? noPrefix : new Need(Role.Read, prefix.Value ?? "");
+                return prefix.Problem is { } noPrefix ? noPrefix : OfKey(isRead, prefix.Value ?? "");
             case ApplicationEndpoint.All when isRead:
                 return new Need(Role.Read, "");
             case "_/key":

@@ -17,8 +17,8 @@ internal sealed class RestoreTarget(Terminal terminal, StoreClient client, Serve
     /// <exception cref="CliException">The cluster has keys.</exception>
     public async Task RefuseKeysAsync(CancellationToken cancellation)
     {
-        await foreach (var page in client.PagesAsync(servers, "", values: false, cancellation))
-            if (page is [var first, ..])
+        await foreach (var page in client.PagesAsync(servers, new("", null, 1), values: false, cancellation))
+            if (KeyListing.EntriesOf(page).ToArray() is [var first, ..])
                 throw new CliException(
                     ExitCode.ConditionFailed,
                     "A backup can be restored only into an empty cluster, and this one has keys, such as "

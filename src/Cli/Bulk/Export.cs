@@ -12,6 +12,8 @@ namespace OrleansKv.Cli.Bulk;
 internal sealed class Export(
     Terminal terminal, StoreClient client, ServerChoice servers, string file, bool json)
 {
+    private const int PageKeys = 200;
+
     /// <summary>Then standard output is the export itself.</summary>
     private readonly bool _isOutput = Devices.IsStandardOutput(file);
     private long _entries;
@@ -42,12 +44,12 @@ internal sealed class Export(
         if (!_isOutput)
             progress.Every(null, () => (Interlocked.Read(ref _entries), Interlocked.Read(ref _bytes)));
         var lines = new ArrayBufferWriter<byte>();
-        await foreach (var page in client.PagesAsync(servers, prefix, values: true, cancellation))
+        await foreach (var page in client.PagesAsync(servers, new(prefix, null, PageKeys), values: true, cancellation))
         {
-            foreach (var entry in page) BulkWriter.Write(lines, entry);
+            foreach (var entry in KeyListing.EntriesOf(page)) BulkWriter.Write(lines, entry);
             await stream.WriteAsync(lines.WrittenMemory, cancellation);
             Interlocked.Add(ref _bytes, lines.WrittenCount);
-            Interlocked.Add(ref _entries, page.Count);
+            Interlocked.Add(ref _entries, KeyListing.CountOf(page));
             lines.ResetWrittenCount();
         }
     }

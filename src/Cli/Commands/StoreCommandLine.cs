@@ -36,6 +36,20 @@ internal static class StoreCommandLine
         HelpName = "type",
     };
 
+    private static readonly Option<string?> From = new("--from")
+    {
+        Description = "Only this key and higher ones.",
+        HelpName = "key",
+    };
+
+    private static readonly Option<string?> To = new("--to")
+    {
+        Description = "Only keys below this one.",
+        HelpName = "key",
+    };
+
+    private static readonly Option<bool> Reverse = new("--reverse") { Description = "Begin with the highest key." };
+
     public static IEnumerable<Command> All(Terminal terminal)
     {
         yield return Set(terminal);
@@ -43,6 +57,7 @@ internal static class StoreCommandLine
         yield return Upd(terminal);
         yield return Del(terminal);
         yield return Keys(terminal);
+        yield return Take(terminal);
         yield return Clear(terminal);
         yield return Count("incr", "Add to a number; an absent key counts as 0.", by => by, terminal);
         yield return Count("decr", "Subtract from a number.", by => -by, terminal);
@@ -98,11 +113,34 @@ internal static class StoreCommandLine
             HelpName = "count",
         };
         limit.RequireRange(1, int.MaxValue, "keys");
+        var count = new Option<bool>("--count") { Description = "Show only the number of keys." };
         return Make(
-            terminal, new("keys", "List keys in order.") { prefix, limit },
-            (parsed, _) => Task.FromResult<StoreCommand>(
-                new StoreCommand.Keys(Prefix.Of(parsed.GetValue(prefix) ?? ""), parsed.GetValue(limit))));
+            terminal, new("keys", "List keys in order.") { prefix, limit, From, To, Reverse, count }, (parsed, _) =>
+            {
+                var (range, most) = (RangeOf(parsed, prefix), parsed.GetValue(limit));
+                if (!parsed.GetValue(count)) return Task.FromResult<StoreCommand>(new StoreCommand.Keys(range, most));
+                return most is null
+                    ? Task.FromResult<StoreCommand>(new StoreCommand.Count(range))
+                    : throw CliException.Usage("Use --count or --limit, not both.");
+            });
     }
+
+    private static Command Take(Terminal terminal)
+    {
+        var prefix = new Argument<string>("prefix") { Description = "What the keys of the queue begin with." };
+        return Make(
+            terminal, new("take", "Delete the first key with a prefix, and show it.") { prefix, From, To, Reverse },
+            (parsed, _) => Task.FromResult<StoreCommand>(new StoreCommand.Take(RangeOf(parsed, prefix))));
+    }
+
+    /// <summary>The node checks the bounds.</summary>
+    private static KeyRange RangeOf(ParseResult parsed, Argument<string> prefix) => new()
+    {
+        Prefix = Prefix.Of(parsed.GetValue(prefix) ?? ""),
+        From = parsed.GetValue(From) is { Length: > 0 } from ? from : null,
+        To = parsed.GetValue(To) is { Length: > 0 } to ? to : null,
+        Descending = parsed.GetValue(Reverse),
+    };
 
     private static Command Clear(Terminal terminal)
     {

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using OrleansKv.Client.Retrying;
 
@@ -47,13 +48,21 @@ internal sealed class StoreClient : IDisposable
         return reply.Succeeded ? reply : throw FailureOf(reply);
     }
 
-    /// <returns>The objects of each page, valid until the next page is requested.</returns>
+    /// <returns>Each page, valid until the next page is requested.</returns>
     /// <exception cref="CliException">A page could not be read.</exception>
-    public IAsyncEnumerable<IReadOnlyList<JsonElement>> PagesAsync(
-        ServerChoice choice, string prefix, bool values, CancellationToken cancellation) =>
-        KeyListing.PagesAsync(
-            prefix, values,
-            async (request, stop) => (await SendAndCheckAsync(choice, request, stop)).Body, cancellation);
+    public async IAsyncEnumerable<JsonElement> PagesAsync(
+        ServerChoice choice, ListQuery query, bool values, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        do
+        {
+            var reply = await SendAndCheckAsync(choice, KeyListing.Page(query, values), cancellation);
+            using var page = JsonDocument.Parse(reply.Body, ValueEncoding.Deep);
+            if (!KeyListing.Answers(query, page.RootElement)) throw CliException.Usage(KeyListing.NoRanges);
+            yield return page.RootElement;
+            query = query with { After = KeyListing.CursorOf(page.RootElement) };
+        }
+        while (query.After is not null);
+    }
 
     public static CliException FailureOf(KvReply reply) =>
         new(ExitCodeOf(reply.Status, ProblemText.TypeOf(reply.Body)), ProblemText.Describe(reply))

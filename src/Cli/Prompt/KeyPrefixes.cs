@@ -17,7 +17,7 @@ internal sealed class KeyPrefixes(TimeProvider time, Access access) : IDisposabl
     public async Task<Candidates> FindAsync(
         string prefix, ServerChoice servers, CancellationToken cancellation)
     {
-        var request = KeyListing.Page(prefix, MaxKeys);
+        var request = KeyListing.Page(new(prefix, null, MaxKeys));
         foreach (var server in servers.Servers)
         {
             var attempt = await _attempts.TryAsync(server, request, Patience, cancellation);

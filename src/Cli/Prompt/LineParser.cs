@@ -45,7 +45,7 @@ internal sealed class LineParser(Func<string, Content> readFile)
         ("PERSIST", [var key]) => new StoreCommand.Touch(key.Text, null),
         ("MGET", { Length: > 0 }) => new StoreCommand.GetMany([.. rest.Select(t => t.Text)]),
         ("MSET", { Length: > 0 } pairs) when pairs.Length % 2 == 0 => SetMany(pairs),
-        ("KEYS", { Length: < 2 }) => new StoreCommand.Keys(PrefixOf(rest), null),
+        ("KEYS", { Length: < 2 }) => new StoreCommand.Keys(new() { Prefix = PrefixOf(rest) }, null),
         ("WATCH", { Length: < 2 }) => new StoreCommand.Watch(PrefixOf(rest)),
         ("CLEAR", []) => new StoreCommand.Clear(),
         _ => null,

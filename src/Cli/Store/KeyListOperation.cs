@@ -1,8 +1,9 @@
+using System.Text.Json;
 using OrleansKv.Cli.Http;
 
 namespace OrleansKv.Cli.Store;
 
-/// <summary>KEYS: all keys, up to a limit, or one screen at a time.</summary>
+/// <summary>Commands on a range: its keys up to a limit or one screen at a time, their number, the first.</summary>
 internal sealed class KeyListOperation(CommandContext context, bool pages)
 {
     private const string More = "-- more: space or Enter; q quits --";
@@ -10,10 +11,11 @@ internal sealed class KeyListOperation(CommandContext context, bool pages)
     public async Task RunAsync(StoreCommand.Keys command, ServerChoice servers, CancellationToken cancellation)
     {
         var printed = 0;
-        var pages = context.Client.PagesAsync(servers, command.Prefix, values: false, cancellation);
-        await foreach (var page in pages)
+        // One more than the limit shows whether there are more.
+        var query = ListQuery.Of(command.Range, (int)Math.Min(command.Limit + 1L ?? Limits.PageKeys, Limits.PageKeys));
+        await foreach (var page in context.Client.PagesAsync(servers, query, values: false, cancellation))
         {
-            foreach (var key in page)
+            foreach (var key in KeyListing.EntriesOf(page))
             {
                 if (printed == command.Limit) ReportMore(command.Limit.Value);
                 if (printed == command.Limit || (IsFull(printed) && !await WantsMoreAsync(cancellation))) return;
@@ -21,7 +23,61 @@ internal sealed class KeyListOperation(CommandContext context, bool pages)
                 printed++;
             }
         }
-        if (printed == 0 && Prefix.Advice(command.Prefix) is { } advice) context.Terminal.Error.WriteLine(advice);
+        if (printed == 0 && Prefix.Advice(query.Prefix) is { } advice) context.Terminal.Error.WriteLine(advice);
+    }
+
+    public async Task CountAsync(StoreCommand.Count command, ServerChoice servers, CancellationToken cancellation)
+    {
+        var query = ListQuery.Of(command.Range, Limits.PageKeys) with { Mode = ListMode.Count };
+        var count = 0L;
+        await foreach (var page in context.Client.PagesAsync(servers, query, values: false, cancellation))
+            count += KeyListing.CountOf(page);
+        if (context.Json) Print.Json(context.Out, json => json.WriteNumber("count", count));
+        else context.Out.WriteLine(count);
+    }
+
+    /// <summary>In two steps, so that the entry is known before it is deleted, and the delete can be repeated.</summary>
+    public async Task TakeAsync(StoreCommand.Take command, ServerChoice servers, CancellationToken cancellation)
+    {
+        var query = ListQuery.Of(command.Range, 1) with { Mode = ListMode.Next };
+        for (var isContended = true; isContended;)
+        {
+            isContended = false;
+            await foreach (var page in context.Client.PagesAsync(servers, query, values: true, cancellation))
+            {
+                if (KeyListing.EntriesOf(page).ToArray() is not [var entry]) continue;
+                if (await TryTakeAsync(entry, servers, cancellation)) return;
+                isContended = true;
+                break;
+            }
+        }
+        throw new CliException(ExitCode.NotFound, "There is no key to take.");
+    }
+
+    /// <returns>False if another worker was first.</returns>
+    private async Task<bool> TryTakeAsync(JsonElement entry, ServerChoice servers, CancellationToken cancellation)
+    {
+        var (key, revision, value, _) = KeyListing.Entry(entry);
+        try
+        {
+            var delete = KeyRequests.Delete(Key.From(key), WriteOptions.IfRevision(revision));
+            var reply = await context.Client.SendAsync(servers, delete, cancellation);
+            if (reply.Status is 404 or 412) return false;
+            if (!reply.Succeeded) throw StoreClient.FailureOf(reply);
+        }
+        catch (CliException e) when (e.Code == ExitCode.Unknown)
+        {
+            Show(); // it may exist nowhere else
+            throw;
+        }
+        Show();
+        return true;
+
+        void Show()
+        {
+            Print.Key(context.Terminal, entry, context.Json);
+            if (!context.Json) SingleKeyOperations.PrintValue(context.Terminal, value!.Bytes, value.ContentType);
+        }
     }
 
     private bool IsFull(int printed) =>

@@ -25,8 +25,7 @@ internal sealed class SingleKeyOperations(CommandContext context)
         if (get.File is { } file) await SaveAsync(get.Key, reply, file, cancellation);
         else if (get.Raw) await WriteRawAsync(reply.Body, cancellation);
         else if (!bytes) context.Out.WriteLine(Print.OneLine(Encoding.UTF8.GetString(reply.Body.Span)));
-        else if (Utf8.IsValid(reply.Body.Span)) PrintText(context.Terminal, Encoding.UTF8.GetString(reply.Body.Span));
-        else PrintBinary(reply);
+        else PrintValue(context.Terminal, reply.Body, reply.ContentType);
     }
 
     public async Task DeleteAsync(
@@ -100,12 +99,16 @@ internal sealed class SingleKeyOperations(CommandContext context)
     public static void PrintText(Terminal terminal, string text) =>
         terminal.Out.WriteLine(terminal.OutputIsTerminal ? Print.Visible(text, lines: true) : text);
 
-    private void PrintBinary(KvReply reply)
+    public static void PrintValue(Terminal terminal, ReadOnlyMemory<byte> bytes, string? type)
     {
-        context.Out.WriteLine(Convert.ToBase64String(reply.Body.Span));
-        var type = reply.ContentType ?? Value.Binary;
-        context.Terminal.Error.WriteLine(
-            $"({reply.Body.Length} bytes of {type} as base64; "
+        if (Utf8.IsValid(bytes.Span))
+        {
+            PrintText(terminal, Encoding.UTF8.GetString(bytes.Span));
+            return;
+        }
+        terminal.Out.WriteLine(Convert.ToBase64String(bytes.Span));
+        terminal.Error.WriteLine(
+            $"({bytes.Length} bytes of {type ?? Value.Binary} as base64; "
             + "'GET key > file' or --raw writes them unchanged)");
     }
 }

@@ -31,7 +31,11 @@ internal abstract record StoreCommand
     public sealed record SetMany(IReadOnlyList<KeyValuePair<string, Content>> Pairs) : StoreCommand;
 
     /// <param name="Limit">Most keys to list; null for all.</param>
-    public sealed record Keys(string Prefix, int? Limit) : StoreCommand;
+    public sealed record Keys(KeyRange Range, int? Limit) : StoreCommand;
+
+    public sealed record Count(KeyRange Range) : StoreCommand;
+
+    public sealed record Take(KeyRange Range) : StoreCommand;
 
     /// <param name="Values">False to omit the values.</param>
     /// <param name="Snapshot">Begin with everything that exists.</param>

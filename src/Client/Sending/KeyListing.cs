@@ -1,39 +1,55 @@
-using System.Runtime.CompilerServices;
+using System.Buffers.Text;
+using System.Text;
 using System.Text.Json;
 
 namespace OrleansKv.Client;
 
-/// <summary>GET /_/keys, page by page.</summary>
+/// <summary>The requests and answers of GET /_/keys.</summary>
 internal static class KeyListing
 {
-    /// <summary>A page with values is also bounded in bytes; fewer keys keep a page of small values fast.</summary>
-    private const int KeysWithValues = 200;
+    public const string NoRanges =
+        "The node runs an older program, which lists keys by prefix only: upgrade it to use bounds, reverse order, "
+        + "count and take.";
 
-    /// <param name="send">Returns the body of a successful answer.</param>
-    /// <returns>The objects of each page, valid until the next page is requested.</returns>
-    public static async IAsyncEnumerable<IReadOnlyList<JsonElement>> PagesAsync(
-        string prefix, bool values, Func<KvRequest, CancellationToken, Task<ReadOnlyMemory<byte>>> send,
-        [EnumeratorCancellation] CancellationToken cancellationToken = default)
-    {
-        var (limit, cursor) = (values ? KeysWithValues : Limits.PageKeys, (string?)null);
-        do
+    public static KvRequest Page(ListQuery query, bool values = false) => new(
+        HttpMethod.Get,
+        $"/_/keys?prefix={Uri.EscapeDataString(query.Prefix)}"
+        + query.Mode switch
         {
-            var request = Page(prefix, limit, values, cursor);
-            var body = await send(request, cancellationToken).ConfigureAwait(false);
-            using var document = JsonDocument.Parse(body, ValueEncoding.Deep);
-            yield return [.. document.RootElement.GetProperty("keys"u8).EnumerateArray()];
-            cursor = ValueEncoding.Text(document.RootElement, "cursor");
+            ListMode.Count => "&count=true",
+            ListMode.Next => "&next=true",
+            _ => $"&limit={query.Limit}",
         }
-        while (cursor is not null);
+        + (query.From is null ? "" : $"&from={Uri.EscapeDataString(query.From)}")
+        + (query.To is null ? "" : $"&to={Uri.EscapeDataString(query.To)}")
+        + (query.Descending ? "&reverse=true" : "")
+        + (values && query.Mode != ListMode.Count ? "&values=true" : "")
+        + (query.After is null ? "" : $"&cursor={Base64Url.EncodeToString(Encoding.UTF8.GetBytes(query.After))}"));
+
+    /// <exception cref="NotSupportedException">The node has ignored a part of the query.</exception>
+    public static EntryPage Read(ListQuery query, ReadOnlyMemory<byte> body)
+    {
+        using var document = JsonDocument.Parse(body, ValueEncoding.Deep);
+        var page = document.RootElement;
+        if (!Answers(query, page)) throw new NotSupportedException(NoRanges);
+        return new([.. EntriesOf(page).Select(Entry)], CursorOf(page), CountOf(page));
     }
 
-    public static KvRequest Page(string prefix, int limit, bool values = false, string? cursor = null) => new(
-        HttpMethod.Get,
-        $"/_/keys?prefix={Uri.EscapeDataString(prefix)}&limit={limit}"
-        + (values ? "&values=true" : "")
-        + (cursor is null ? "" : $"&cursor={Uri.EscapeDataString(cursor)}"));
+    public static JsonElement.ArrayEnumerator EntriesOf(JsonElement page) =>
+        page.GetProperty("keys"u8).EnumerateArray();
+
+    public static long CountOf(JsonElement page) =>
+        page.TryGetProperty("count"u8, out var count) ? count.GetInt64() : page.GetProperty("keys"u8).GetArrayLength();
 
     public static KeyEntry Entry(JsonElement e) => new(
         e.GetProperty("key"u8).GetString()!, e.GetProperty("revision"u8).GetInt64(), ValueEncoding.Read(e),
         ValueEncoding.ExpiryOf(e));
+
+    /// <summary>Older nodes ignore parameters that they do not know, and send no count.</summary>
+    public static bool Answers(ListQuery query, JsonElement page) =>
+        query.IsPlain || page.TryGetProperty("count"u8, out _);
+
+    public static string? CursorOf(JsonElement page) => ValueEncoding.Text(page, "cursor") is { } cursor
+        ? Encoding.UTF8.GetString(Base64Url.DecodeFromChars(cursor))
+        : null;
 }

@@ -17,7 +17,7 @@ internal sealed class Eraser(
     /// <summary>Rows erased at the same time: each needs the answers and the commits of all voters.</summary>
     private const int Parallel = 16;
 
-    /// <summary>The pause between two pages, in milliseconds: erasing is never urgent.</summary>
+    /// <summary>The pause between two pages, in milliseconds. Only cleared rows are urgent: they slow listings.</summary>
     private const int ShortPause = 50;
 
     /// <summary>The pause when no row is old enough, in milliseconds.</summary>
@@ -64,7 +64,7 @@ internal sealed class Eraser(
             {
                 if (_throttle.IsDue(e.Message)) Log.ErasingFailed(log, group.Self, e.Message);
             }
-            await group.PauseAsync(more ? ShortPause : LongPause, cancellation);
+            await group.PauseAsync(!more ? LongPause : _cleared.IsErasing ? 1 : ShortPause, cancellation);
         }
     }
 
@@ -118,14 +118,19 @@ internal sealed class ClearedRowEraser(IAcceptorStore store, ReplicaGroup group)
     /// <summary>All rows of clear epochs before the current one are erased.</summary>
     public bool IsDone => Volatile.Read(ref _done) == group.Terms.Epoch;
 
+    /// <summary>The last page had rows to erase.</summary>
+    public bool IsErasing { get; private set; }
+
     /// <returns>True if there may be more.</returns>
     public async Task<bool> WalkAsync()
     {
-        var epoch = group.Terms.Epoch;
+        var (epoch, rows) = (group.Terms.Epoch, store.Count);
+        IsErasing = false;
         if (epoch != _epoch) (_epoch, _walked) = (epoch, 0);
         if (IsDone) return false;
         var page = store.Changes(_walked, Page);
         var erased = await Task.WhenAll(page.Select(changed => EraseAsync(changed.Key, epoch)));
+        IsErasing = store.Count < rows;
         if (erased.Contains(false)) return false; // the same page again after a pause
         if (page.Count == Page)
         {

@@ -7,12 +7,12 @@ using OrleansKv.Replication.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Deletes expired keys that are not read, in the same way as a read does: through consensus (rule R25). Every node
-/// knows the keys that expire next. For each key the reachable nodes take turns in the order of a rendezvous hash, so
-/// that usually the first one deletes the key and the others find it deleted.
+/// Deletes expired keys that are not read, through consensus (rule R25). Every node knows the keys that expire next.
+/// For each key the reachable nodes take turns in the order of a rendezvous hash: the first one owns the key, and the
+/// others leave it alone for as long as that node is seen to delete keys.
 /// </summary>
 internal sealed class Expirer(
-    Replica replica, QuorumOperations store, ReplicaGroup group, ILogger log, int bound = Expirer.Bound)
+    Replica replica, NodeStore store, ReplicaGroup group, ILogger log, int bound = Expirer.Bound)
 {
     /// <summary>Keys in memory, about 200 bytes each. If more keys expire, the store is walked repeatedly.</summary>
     private const int Bound = 50_000;
@@ -32,14 +32,19 @@ internal sealed class Expirer(
     private const int Turn = 2000;
     private const int Spread = 500;
 
-    /// <summary>Keys that expire at the same time are deleted in chunks of this size.</summary>
-    private const int Parallel = 16;
+    /// <summary>
+    /// Keys that expire together share frames and commits. A change of a client waits for one such chunk at most.
+    /// </summary>
+    private const int Parallel = 256;
 
     private const int Page = 500;
 
     private readonly ExpiryQueue _expiries = new(bound);
     private readonly ConcurrentQueue<(Key Key, long At)> _announced = new();
     private readonly LogThrottle _throttle = new(group.Time);
+
+    /// <summary>For each other node, when a key that it owns was last found to have been deleted.</summary>
+    private readonly Dictionary<NodeId, long> _working = [];
     private bool _isWalked;
 
     /// <summary>The clock of this node alone expires nothing (rule R48).</summary>
@@ -84,13 +89,16 @@ internal sealed class Expirer(
 
     private async Task ExpireDueAsync(CancellationToken cancellation)
     {
-        var due = new List<Key>(Parallel);
+        var deleting = new List<Task>(Parallel);
         while (!cancellation.IsCancellationRequested)
         {
-            due.Clear();
-            while (due.Count < Parallel && _expiries.TryTake(Now, out var key)) due.Add(key);
-            if (due.Count == 0) return;
-            await Task.WhenAll(due.Select(key => ExpireAsync(key, cancellation)));
+            var (now, taken) = (Now, 0);
+            deleting.Clear();
+            for (; deleting.Count < Parallel && _expiries.TryTake(now, out var key); taken++)
+                if (DueEntry(key, now) is { } overdue)
+                    deleting.Add(ExpireAsync(key, overdue));
+            if (taken == 0) return;
+            await Task.WhenAll(deleting).WaitAsync(cancellation);
             TakeAnnounced();
         }
     }
@@ -124,31 +132,37 @@ internal sealed class Expirer(
         _isWalked = !cancellation.IsCancellationRequested;
     }
 
-    private async Task ExpireAsync(Key key, CancellationToken cancellation)
+    /// <returns>The value that this node must delete now; null if it is gone, or was queued for later.</returns>
+    private Entry? DueEntry(Key key, long now)
     {
-        var now = Now;
-        if (replica.ReadLocal(key) is not { IsTombstone: false, ExpiresAt: > 0 and var at }) return;
-        var turn = Math.Max(at, at + (Rank(key) * Turn) + Stagger(key));
-        if (turn > now)
+        var (entry, before) = (replica.ReadLocal(key), NodesBefore(key));
+        if (entry is { IsExpiry: true } && before.Count > 0) _working[before[0]] = now;
+        if (entry is not { IsTombstone: false, ExpiresAt: > 0 and var at }) return null;
+        var turn = at;
+        if (before.Count > 0)
         {
-            Requeue(key, turn);
-            return;
+            var stagger = (int)(Rendezvous.Weight(key, group.Self) % Spread);
+            turn = Math.Max(at, Math.Max(at, _working.GetValueOrDefault(before[0])) + (before.Count * Turn) + stagger);
         }
-        // A read deletes an overdue value, and is harmless if the key has changed meanwhile.
-        var read = await store.ReadAsync(key, group.Deadline).WaitAsync(cancellation);
-        if (read is not ReadResult.Absent) Requeue(key, Now + RetryAfter);
+        if (turn <= now) return entry;
+        Requeue(key, turn);
+        return null;
+    }
+
+    /// <summary>The delete is on the revision, so it is harmless if the key has changed meanwhile.</summary>
+    private async Task ExpireAsync(Key key, Entry overdue)
+    {
+        if (await store.ExpireAsync(key, overdue) is not WriteResult.Committed) Requeue(key, Now + RetryAfter);
     }
 
     /// <summary>Through the queue, since several keys are handled in parallel.</summary>
     private void Requeue(Key key, long at) => _announced.Enqueue((key, at));
 
-    /// <summary>How many reachable nodes come before this one for the key.</summary>
-    private int Rank(Key key)
+    /// <summary>The reachable nodes that come before this one for the key, the first one first.</summary>
+    private List<NodeId> NodesBefore(Key key)
     {
         var own = Rendezvous.Weight(key, group.Self);
-        return group.Links.Count(link =>
-            link.Node != group.Self && link.IsReachable && Rendezvous.Weight(key, link.Node) > own);
+        return [.. group.Links.Where(link => link.IsReachable && Rendezvous.Weight(key, link.Node) > own)
+            .Select(link => link.Node).OrderByDescending(node => Rendezvous.Weight(key, node))];
     }
-
-    private int Stagger(Key key) => Rank(key) == 0 ? 0 : (int)(Rendezvous.Weight(key, group.Self) % Spread);
 }

@@ -17,6 +17,9 @@ public static class FeatureLevel
     /// <summary>Applications have keys of their own (rule R61).</summary>
     public const int Applications = 2;
 
+    /// <summary>Listings ask for ranges (rule R63). They store nothing, so any peer that knows it is asked.</summary>
+    public const int Ranges = 2;
+
     /// <summary>The highest level that this program knows.</summary>
     public const int Latest = Times;
 }

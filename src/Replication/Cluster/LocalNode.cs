@@ -42,6 +42,7 @@ internal sealed class LocalNode(
         else if (request is PeerRequest.Forward forward) Answer(forward, reply);
         else if (request is PeerRequest.Reconfigure reconfigure) _ = AnswerAsync(reconfigure, reply);
         else if (!membership.HasVote) reply(new PeerReply.Unreachable("The disk of this node has no vote."));
+        else if (request is PeerRequest.Next next) machine.Offload(() => _ = AnswerAsync(next, reply));
         else if (request is PeerRequest.AskCopyPoint) reply(copyPoint());
         else if (request is PeerRequest.Protocol { Request: Request.PrepareShare } && !isCaughtUp()) reply(CatchingUp);
         else if (request is PeerRequest.Protocol) ReplicaService.Answer(replica, request, reply);
@@ -52,6 +53,9 @@ internal sealed class LocalNode(
         new PeerReply.Reconfigured(await (request.Disk == Guid.Empty
             ? membership.ReplaceAsync(request.Node)
             : membership.AdmitAsync(request.Node, request.Disk))));
+
+    private async Task AnswerAsync(PeerRequest.Next request, Action<PeerReply> reply) =>
+        reply(new PeerReply.Next(await store().Next.OfferAsync(request.Keys)));
 
     private void Answer(PeerRequest.News announced, Action<PeerReply> reply)
     {

@@ -59,6 +59,10 @@ public sealed class KeyOperations(ReplicaGroup group, IProposer proposer)
         };
     }
 
+    /// <summary>The tombstone keeps the expiry, by which a watcher distinguishes expiry from deletion.</summary>
+    public static Change Expiry(ReplicaGroup group, Entry overdue) =>
+        Change.Delete(group.Ids.Next(), overdue.Revision) with { ExpiresAt = overdue.ExpiresAt };
+
     public static ReadResult Show(Entry? entry, bool confirmed)
     {
         if (entry?.Value is not { } value) return new ReadResult.Absent();
@@ -94,14 +98,8 @@ public sealed class KeyOperations(ReplicaGroup group, IProposer proposer)
             ? entry
             : null;
 
-    /// <summary>
-    /// The tombstone keeps the expiry, by which a watcher distinguishes expiry from deletion.
-    /// </summary>
-    private async Task<WriteResult> ExpireAsync(Key key, Entry overdue, long deadline)
-    {
-        var delete = group.Timed(Change.Delete(group.Ids.Next(), overdue.Revision));
-        return (await proposer.ProposeAsync(key, delete with { ExpiresAt = overdue.ExpiresAt }, deadline)).Result;
-    }
+    private async Task<WriteResult> ExpireAsync(Key key, Entry overdue, long deadline) =>
+        (await proposer.ProposeAsync(key, group.Timed(Expiry(group, overdue)), deadline)).Result;
 }
 
 /// <summary>Proposes for one key, or for any.</summary>

@@ -7,9 +7,11 @@ namespace OrleansKv.Replication.Operations;
 internal static class Majority
 {
     /// <param name="pick">Returns the content of an answer; null if the answer does not count.</param>
+    /// <param name="own">The answer of this node's replica, if the caller has it already.</param>
     /// <returns>The answers of a majority; null if there can be none, or the time is up.</returns>
     public static async Task<IReadOnlyList<T>?> AskAsync<T>(
-        ReplicaGroup group, PeerRequest request, Func<PeerReply, T?> pick, long deadline) where T : class
+        ReplicaGroup group, PeerRequest request, Func<PeerReply, T?> pick, long deadline, T? own = null)
+        where T : class
     {
         var done = new TaskCompletionSource<IReadOnlyList<T>?>(
             TaskCreationOptions.RunContinuationsAsynchronously);
@@ -17,7 +19,9 @@ internal static class Majority
         var wait = TimeSpan.FromMilliseconds(Math.Max(1, deadline - group.Now));
         using var limit = group.Time.CreateTimer(
             _ => done.TrySetResult(null), null, wait, Timeout.InfiniteTimeSpan);
-        foreach (var link in group.Links) link.Send(request, reply => Count(link.Node, pick(reply)));
+        foreach (var link in group.Links)
+            if (own is not null && link.Node == group.Self) Count(link.Node, own);
+            else link.Send(request, reply => Count(link.Node, pick(reply)));
         return await done.Task;
 
         void Count(NodeId from, T? answer)
@@ -30,5 +34,18 @@ internal static class Majority
                 else if (tally.IsLost) done.TrySetResult(null);
             }
         }
+    }
+
+    /// <summary>
+    /// Whether a majority is in this clear epoch or a later one; the request moves replicas there. So a clear is
+    /// complete before anything shows it, even if the node that started it is down.
+    /// </summary>
+    public static async Task<bool> InstallAsync(ReplicaGroup group, long epoch)
+    {
+        var install = group.Ask(new Request.InstallEpoch(epoch));
+        return await AskAsync(group, install, Answer, group.Now + group.Timing.Round) is not null;
+
+        static PeerReply? Answer(PeerReply reply) =>
+            reply is PeerReply.Protocol { Reply: Reply.CurrentEpoch or Reply.StaleEpoch } ? reply : null;
     }
 }

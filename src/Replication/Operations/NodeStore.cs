@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Listing;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Operations;
@@ -46,6 +47,7 @@ public sealed class NodeStore : IKeyValueStore
         (_group, _replica, _links) = (group, replica, links.ToDictionary(link => link.Node));
         Quorum = new(group, replica);
         Lister = new(group, key => ReadAsync(key, _group.Deadline));
+        Next = new(group, replica, Lister, key => ReadAsync(key, _group.Deadline));
     }
 
     /// <summary>Set while this node's silo is active; null otherwise.</summary>
@@ -65,6 +67,8 @@ public sealed class NodeStore : IKeyValueStore
     internal QuorumOperations Quorum { get; }
 
     internal KeyLister Lister { get; }
+
+    internal NextKeys Next { get; }
 
     public async ValueTask<ReadResult> GetAsync(Key key, Consistency consistency, CancellationToken cancellationToken)
     {
@@ -138,13 +142,19 @@ public sealed class NodeStore : IKeyValueStore
         ListResult? result = null;
         try
         {
-            return result = await Lister.RunAsync(query, cancellationToken);
+            return result = await (query.Mode == ListMode.Next
+                ? Next.RunAsync(query, cancellationToken)
+                : Lister.RunAsync(query, cancellationToken));
         }
         finally
         {
             Metrics?.Listed(result, start);
         }
     }
+
+    /// <summary>Deletes an overdue value where the key's term is, if this node owns the key (rule R25).</summary>
+    internal Task<WriteResult> ExpireAsync(Key key, Consensus.Entry overdue) =>
+        OwnAsync(key, KeyOperations.Expiry(_group, overdue), _group.Deadline);
 
     /// <summary>Carries out a forwarded operation, and calls back exactly once.</summary>
     internal async Task AnswerAsync(PeerRequest.Forward request, Action<PeerReply> reply)

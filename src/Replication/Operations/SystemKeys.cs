@@ -1,3 +1,5 @@
+using OrleansKv.Replication.Listing;
+
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>

@@ -15,19 +15,6 @@ internal static class ComparisonCodec
     public static PeerRequest.Digest ReadDigestRequest(ref ByteReader from) =>
         new(ReadBound(ref from), ReadBound(ref from));
 
-    public static void Write(ByteWriter to, PeerRequest.Copies request)
-    {
-        to.Number(request.Keys.Count);
-        foreach (var key in request.Keys) EntryCodec.Write(to, key);
-    }
-
-    public static PeerRequest.Copies ReadCopiesRequest(ref ByteReader from)
-    {
-        var keys = new Key[PeerCodec.Count(from.Number())];
-        for (var i = 0; i < keys.Length; i++) keys[i] = EntryCodec.ReadKey(ref from);
-        return new(keys);
-    }
-
     public static void Write(ByteWriter to, PeerReply.Digest reply)
     {
         to.Number(reply.Epoch);

@@ -53,6 +53,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
         PeerReply.Changes m => m.Keys.Select(changed =>
             Check("change number", changed.Change, Limits.LastChange) ?? ProblemOf(changed.Accepted))
             .FirstOrDefault(problem => problem is not null),
+        PeerReply.Rows m => Epoch(m.Epoch),
         PeerReply.CopyPoint m => Epoch(m.Epoch) ?? Revision(m.Revision),
         _ => null,
     };

@@ -20,6 +20,9 @@ internal static class PeerCodec
         Reconfigure = 10,
         Digest = 20,
         Copies = 21,
+        Rows = 22,
+        Ballots = 23,
+        Next = 24,
         Traced = 30,
     }
 
@@ -49,20 +52,6 @@ internal static class PeerCodec
                 to.Number(m.Since);
                 to.Number(m.Limit);
                 break;
-            case PeerRequest.Scan m:
-                to.Byte((byte)Kind.Scan);
-                to.Text(m.Prefix);
-                to.Text(m.After ?? "");
-                to.Number(m.Limit);
-                break;
-            case PeerRequest.Digest m:
-                to.Byte((byte)Kind.Digest);
-                ComparisonCodec.Write(to, m);
-                break;
-            case PeerRequest.Copies m:
-                to.Byte((byte)Kind.Copies);
-                ComparisonCodec.Write(to, m);
-                break;
             case PeerRequest.AskCopyPoint:
                 to.Byte((byte)Kind.CopyPoint);
                 break;
@@ -76,6 +65,42 @@ internal static class PeerCodec
                 EntryCodec.Write(to, m.Key);
                 to.Number(m.Deadline);
                 if (m.Change is { } change) ChangeCodec.Write(to, change);
+                break;
+            default:
+                WriteOfManyKeys(to, request);
+                break;
+        }
+    }
+
+    private static void WriteOfManyKeys(ByteWriter to, PeerRequest request)
+    {
+        switch (request)
+        {
+            case PeerRequest.Scan m:
+                to.Byte((byte)Kind.Scan);
+                to.Text(m.Prefix);
+                to.Text(m.After ?? "");
+                to.Number(m.Limit);
+                break;
+            case PeerRequest.Digest m:
+                to.Byte((byte)Kind.Digest);
+                ComparisonCodec.Write(to, m);
+                break;
+            case PeerRequest.Copies m:
+                to.Byte((byte)Kind.Copies);
+                ListingCodec.Write(to, m.Keys);
+                break;
+            case PeerRequest.Rows m:
+                to.Byte((byte)Kind.Rows);
+                ListingCodec.Write(to, m);
+                break;
+            case PeerRequest.Ballots m:
+                to.Byte((byte)Kind.Ballots);
+                ListingCodec.Write(to, m.Keys);
+                break;
+            case PeerRequest.Next m:
+                to.Byte((byte)Kind.Next);
+                ListingCodec.Write(to, m.Keys);
                 break;
             default:
                 throw new InvalidOperationException($"{request.GetType().Name} has no format.");
@@ -106,7 +131,16 @@ internal static class PeerCodec
             },
             Kind.Scan => ReadScan(ref from) with { ConfigurationEpoch = configuration },
             Kind.Digest => ComparisonCodec.ReadDigestRequest(ref from) with { ConfigurationEpoch = configuration },
-            Kind.Copies => ComparisonCodec.ReadCopiesRequest(ref from) with { ConfigurationEpoch = configuration },
+            Kind.Copies => new PeerRequest.Copies(ListingCodec.ReadKeys(ref from))
+            {
+                ConfigurationEpoch = configuration,
+            },
+            Kind.Rows => ListingCodec.ReadRowsRequest(ref from) with { ConfigurationEpoch = configuration },
+            Kind.Ballots => new PeerRequest.Ballots(ListingCodec.ReadKeys(ref from))
+            {
+                ConfigurationEpoch = configuration,
+            },
+            Kind.Next => new PeerRequest.Next(ListingCodec.ReadSelection(ref from)),
             Kind.CopyPoint => PeerRequest.AskCopyPoint.Instance,
             Kind.Reconfigure => new PeerRequest.Reconfigure(from.Node(), from.Guid()),
             Kind.News => new PeerRequest.News(from.Node(), ReadStatus(ref from)),
@@ -134,19 +168,6 @@ internal static class PeerCodec
                 to.Number(m.Keys.Count);
                 foreach (var changed in m.Keys) Write(to, changed);
                 break;
-            case PeerReply.Scan m:
-                to.Byte((byte)Kind.Scan);
-                to.Number(m.Keys.Count);
-                foreach (var key in m.Keys) EntryCodec.Write(to, key);
-                break;
-            case PeerReply.Digest m:
-                to.Byte((byte)Kind.Digest);
-                ComparisonCodec.Write(to, m);
-                break;
-            case PeerReply.Copies m:
-                to.Byte((byte)Kind.Copies);
-                ComparisonCodec.Write(to, m);
-                break;
             case PeerReply.Written m:
                 to.Byte((byte)Kind.ForwardedChange);
                 OutcomeCodec.Write(to, m.Result);
@@ -170,6 +191,40 @@ internal static class PeerCodec
                 to.Reason(m.Reason);
                 break;
             default:
+                WriteOfManyKeys(to, reply);
+                break;
+        }
+    }
+
+    private static void WriteOfManyKeys(ByteWriter to, PeerReply reply)
+    {
+        switch (reply)
+        {
+            case PeerReply.Scan m:
+                to.Byte((byte)Kind.Scan);
+                ListingCodec.Write(to, m.Keys);
+                break;
+            case PeerReply.Digest m:
+                to.Byte((byte)Kind.Digest);
+                ComparisonCodec.Write(to, m);
+                break;
+            case PeerReply.Copies m:
+                to.Byte((byte)Kind.Copies);
+                ComparisonCodec.Write(to, m);
+                break;
+            case PeerReply.Rows m:
+                to.Byte((byte)Kind.Rows);
+                ListingCodec.Write(to, m);
+                break;
+            case PeerReply.Ballots m:
+                to.Byte((byte)Kind.Ballots);
+                ListingCodec.Write(to, m);
+                break;
+            case PeerReply.Next m:
+                to.Byte((byte)Kind.Next);
+                ListingCodec.Write(to, m);
+                break;
+            default:
                 throw new InvalidOperationException($"{reply.GetType().Name} has no format.");
         }
     }
@@ -182,7 +237,10 @@ internal static class PeerCodec
             Kind.Protocol => new PeerReply.Protocol(ReplyCodec.Read(ref from)),
             Kind.Ping => new PeerReply.Pong(ReadStatus(ref from)),
             Kind.Changes => ReadChanges(ref from),
-            Kind.Scan => ReadKeys(ref from),
+            Kind.Scan => new PeerReply.Scan(ListingCodec.ReadKeys(ref from)),
+            Kind.Rows => ListingCodec.ReadRows(ref from),
+            Kind.Ballots => ListingCodec.ReadBallots(ref from),
+            Kind.Next => ListingCodec.ReadNext(ref from),
             Kind.Digest => ComparisonCodec.ReadDigest(ref from),
             Kind.Copies => ComparisonCodec.ReadCopies(ref from),
             Kind.ForwardedChange => new PeerReply.Written(OutcomeCodec.ReadWrite(ref from)),
@@ -241,14 +299,6 @@ internal static class PeerCodec
         var keys = new List<ChangedKey>(count);
         for (var i = 0; i < count; i++)
             keys.Add(new(from.Number(), EntryCodec.ReadKey(ref from), EntryCodec.ReadBallot(ref from)));
-        return new(keys);
-    }
-
-    private static PeerReply.Scan ReadKeys(ref ByteReader from)
-    {
-        var count = Count(from.Number());
-        var keys = new List<Key>(count);
-        for (var i = 0; i < count; i++) keys.Add(EntryCodec.ReadKey(ref from));
         return new(keys);
     }
 

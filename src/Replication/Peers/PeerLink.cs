@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Codec;
 using OrleansKv.Replication.Consensus;
 using OrleansKv.Replication.Options;
@@ -78,6 +79,8 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     /// </summary>
     public int Level => IsConnected ? _level : 0;
 
+    public bool TakesRanges => Level >= FeatureLevel.Ranges;
+
     /// <summary>The peer has asked that others own its keys, on the stream that is open now.</summary>
     public bool IsYielding => IsConnected && _isYielding;
 
@@ -145,6 +148,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
         {
             if (_sender is not { } sender || _pending.Count >= Limits.PeerQueue) return false;
             if (IsOfOther(sender, request)) return false;
+            if (request is PeerRequest.Rows or PeerRequest.Ballots or PeerRequest.Next && !TakesRanges) return false;
             if (request.Trace is not null && !_takesTraces) request = request with { Trace = null };
             try
             {
@@ -167,7 +171,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     /// </summary>
     private static bool IsOfOther(FrameSender sender, PeerRequest request) =>
         request is PeerRequest.Protocol or PeerRequest.Scan or PeerRequest.Changes or PeerRequest.Digest
-            or PeerRequest.Copies
+            or PeerRequest.Copies or PeerRequest.Rows or PeerRequest.Ballots
         && request.ConfigurationEpoch != sender.Identity.ConfigurationEpoch;
 
     private async Task ConnectLoopAsync()

@@ -32,8 +32,18 @@ public abstract record PeerRequest
     /// <summary>Asks for the rows stored after a change number.</summary>
     public sealed record Changes(long Since, int Limit) : PeerRequest;
 
-    /// <summary>Asks for the keys of the replica, in byte order.</summary>
+    /// <summary>Asks for the keys of all rows of the replica, in byte order.</summary>
     public sealed record Scan(string Prefix, string? After, int Limit) : PeerRequest;
+
+    /// <summary>Asks for the rows that may have a value (rule R63).</summary>
+    /// <param name="Values">The answer ends after so many that have one.</param>
+    public sealed record Rows(KeySelection Keys, int Values) : PeerRequest;
+
+    /// <summary>Asks for the accepted ballots of these keys (rule R20).</summary>
+    public sealed record Ballots(IReadOnlyList<Key> Keys) : PeerRequest;
+
+    /// <summary>Asks for a key that no other worker of a queue is taking.</summary>
+    public sealed record Next(KeySelection Keys) : PeerRequest;
 
     /// <summary>Asks for a hash of the values in a range of keys, as they are on the disk (rule R53).</summary>
     public sealed record Digest(string? After, string? UpTo) : PeerRequest;
@@ -71,6 +81,17 @@ public abstract record PeerReply
     public sealed record Changes(IReadOnlyList<ChangedKey> Keys) : PeerReply;
 
     public sealed record Scan(IReadOnlyList<Key> Keys) : PeerReply;
+
+    /// <param name="Epoch">The clear epoch of the replica after the scan.</param>
+    /// <param name="End">The bound that the scan has reached; null: the end of the span.</param>
+    public sealed record Rows(long Epoch, IReadOnlyList<ScannedKey> Keys, string? End) : PeerReply;
+
+    /// <param name="Epoch">The clear epoch of the replica; entries of older ones are left out.</param>
+    /// <param name="Held">In the order of the keys of the request.</param>
+    public sealed record Ballots(long Epoch, IReadOnlyList<HeldBallot> Held) : PeerReply;
+
+    /// <param name="Key">Null: none was found.</param>
+    public sealed record Next(Key? Key) : PeerReply;
 
     /// <param name="Epoch">The clear epoch of the replica.</param>
     public sealed record Digest(long Epoch, RangeDigest Range) : PeerReply;
@@ -110,6 +131,20 @@ public abstract record PeerReply
         public bool WasSent { get; init; } = true;
     }
 }
+
+/// <summary>The keys of a listing, and their order.</summary>
+/// <param name="ShowsSystem">System keys are included (rule R51).</param>
+public readonly record struct KeySelection(KeySpan Span, bool Descending, bool ShowsSystem)
+{
+    public static KeySelection Of(ListQuery query) => new(
+        KeySpan.Of(query), query.Descending, query.Prefix.StartsWith(Key.SystemPrefix, StringComparison.Ordinal));
+}
+
+/// <param name="HasValue">At the replica that was scanned; it may not be chosen.</param>
+public readonly record struct ScannedKey(Key Key, bool HasValue);
+
+/// <param name="Accepted">None if the replica has no entry.</param>
+public readonly record struct HeldBallot(Ballot Accepted, bool HasValue);
 
 /// <summary>The status of a node, in every pong.</summary>
 /// <param name="HasVote">The node is a voter, so its answers count for a majority.</param>

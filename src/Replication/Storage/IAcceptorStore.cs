@@ -99,8 +99,17 @@ public interface IAcceptorStore : IDisposable
     /// </remarks>
     IReadOnlyList<ChangedKey> Changes(long since, int limit);
 
-    /// <summary>The keys with a prefix after a key, in byte order; including tombstones and promises.</summary>
-    IReadOnlyList<Key> Scan(string prefix, string? after, int limit);
+    /// <summary>The first or the last keys of a span, in byte order; including tombstones and promises.</summary>
+    IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit);
+
+    /// <summary>Whether a key that a scan has found has a value in its clear epoch. Any thread.</summary>
+    bool HasValue(Key key) => Read(key).HasValueIn(ClearEpochs.Of(key, State.Epoch));
+
+    /// <summary>
+    /// At least the highest ballot and revision of all rows other than system keys, for a <see cref="Sweep"/>. Null:
+    /// not known, or there are too few rows for one. For the thread that commits.
+    /// </summary>
+    Floor? Highest => null;
 
     /// <summary>
     /// Hashes the values of the current clear epoch after a key, up to another one, as they are on the disk: no cache
@@ -111,6 +120,16 @@ public interface IAcceptorStore : IDisposable
 
     /// <summary>What is on the disk for a key, past all caches. Any thread.</summary>
     StoredCopy ReadCopy(Key key);
+}
+
+public static class StoreExtensions
+{
+    /// <summary>The keys with a prefix after a key, in byte order; including tombstones and promises.</summary>
+    public static IReadOnlyList<Key> Scan(this IAcceptorStore store, string prefix, string? after, int limit) =>
+        store.Scan(KeySpan.Of(new(prefix, after, limit)), descending: false, limit);
+
+    public static bool HasValueIn(this Register? row, long epoch) =>
+        row?.Entry is { IsTombstone: false } entry && entry.Epoch == epoch;
 }
 
 /// <summary>The identity of a disk.</summary>
@@ -172,8 +191,14 @@ public sealed class StoreBatch
     /// <summary>Marks this disk as one that must never vote again, and says why. Null: unchanged.</summary>
     public string? Loss { get; set; }
 
+    /// <summary>
+    /// All rows but these are erased (<see cref="Sweep"/>); they keep their change numbers. Such a batch has nothing
+    /// else. Null: no sweep.
+    /// </summary>
+    public IReadOnlyList<Key>? Survivors { get; init; }
+
     public bool IsEmpty => Rows.Count == 0 && State is null && Configuration is null && Progress.Count == 0
-        && Peers.Count == 0 && Loss is null && Level == 0;
+        && Peers.Count == 0 && Loss is null && Level == 0 && Survivors is null;
 
     /// <summary>The change number before the first row of this batch.</summary>
     /// <param name="last">The number assigned last before it.</param>

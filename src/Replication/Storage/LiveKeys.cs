@@ -3,9 +3,9 @@ using OrleansKv.Replication.Consensus;
 namespace OrleansKv.Replication.Storage;
 
 /// <summary>
-/// Counts the keys that have a value, without system keys. The store knows only the number of its rows, which include
-/// deleted keys and promises. So after a start the rows are counted once, in the order of their changes, and every
-/// commit corrects the count.
+/// What is known of all rows without reading them: how many keys have a value, which ones may have none, and the
+/// highest ballot and revision. After a start the rows are read once, in the order of their changes, and every commit
+/// corrects the result.
 /// </summary>
 /// <param name="isComplete">The store is new: there is nothing to count.</param>
 internal sealed class LiveKeys(bool isComplete)
@@ -14,25 +14,52 @@ internal sealed class LiveKeys(bool isComplete)
 
     private readonly Lock _lock = new();
 
+    /// <summary>
+    /// A counting filter of the rows without a value: 4 MiB, of which only pages that were used take memory. With a
+    /// million tombstones it is wrong about a fifth of the other keys, which are then read.
+    /// </summary>
+    private readonly byte[] _valueless = new byte[1 << 22];
+
     /// <summary>The change numbers of rows that were replaced while a page is read.</summary>
     private readonly HashSet<long> _replaced = [];
 
-    /// <summary>The change numbers of rows with a value that were added while a page is read.</summary>
-    private readonly HashSet<long> _added = [];
+    /// <summary>The rows that were added while a page is read.</summary>
+    private readonly List<StoredRow> _added = [];
     private bool _isReading;
     private long _epoch;
     private long _count;
 
+    /// <summary>Rows that have a value of an older clear epoch.</summary>
+    private long _cleared;
+    private Floor _highest;
+
     /// <summary>The rows up to this change number are counted. MaxValue: all are, and new ones are added.</summary>
     private long _counted = isComplete ? long.MaxValue : 0;
 
-    /// <summary>Null: not all rows have been counted yet.</summary>
+    /// <summary>Without system keys. Null: not all rows have been counted yet.</summary>
     public long? Count
     {
         get
         {
-            lock (_lock) return _counted == long.MaxValue ? _count : null;
+            lock (_lock) return IsComplete ? _count : null;
         }
+    }
+
+    /// <inheritdoc cref="IAcceptorStore.Highest"/>
+    public Floor? Highest
+    {
+        get
+        {
+            lock (_lock) return IsComplete ? _highest : null;
+        }
+    }
+
+    private bool IsComplete => _counted == long.MaxValue;
+
+    /// <summary>For a key that has a row. False: it has no value, or that is not known.</summary>
+    public bool IsKnownToHaveValue(Key key)
+    {
+        lock (_lock) return IsComplete && _cleared == 0 && Slot(key) == 0;
     }
 
     /// <summary>Called after the commit was written, and before it is published.</summary>
@@ -41,12 +68,17 @@ internal sealed class LiveKeys(bool isComplete)
         lock (_lock)
         {
             SetEpoch(commit.State.State.Epoch);
+            if (commit.Survivors is { } survivors)
+            {
+                Array.Clear(_valueless);
+                (_count, _cleared) = (0, 0);
+                foreach (var row in survivors) Tally(row, +1);
+            }
             foreach (var row in commit.After)
             {
                 if (commit.Before[row.Key] is { } old) Remove(old);
-                if (!IsLive(row.Key, row.Register)) continue;
-                if (_counted == long.MaxValue) _count++;
-                else if (_isReading) _added.Add(row.Change);
+                if (IsComplete) Tally(row, +1);
+                else if (_isReading) _added.Add(row);
             }
         }
     }
@@ -57,41 +89,49 @@ internal sealed class LiveKeys(bool isComplete)
     {
         lock (_lock)
         {
-            if (_counted == long.MaxValue) return false;
+            if (IsComplete) return false;
             SetEpoch(store.State.Epoch);
             _isReading = true;
         }
         var page = store.Changes(_counted, Page);
-        var registers = page.Select(changed => store.Read(changed.Key)).ToList();
+        var rows = page.Select(changed => new StoredRow(changed.Key, store.Read(changed.Key), changed.Change)).ToList();
         lock (_lock)
         {
-            var live = page.Where((changed, i) => IsLive(changed.Key, registers[i])).Select(changed => changed.Change)
-                .ToHashSet();
-            if (page.Count < Page) live.UnionWith(_added); // some may have come after the page was read
-            live.ExceptWith(_replaced);
-            _count += live.Count;
+            if (page.Count < Page) rows.AddRange(_added); // some may have come after the page was read
+            foreach (var row in rows.DistinctBy(row => row.Change).Where(row => !_replaced.Contains(row.Change)))
+                Tally(row, +1);
             _counted = page.Count < Page ? long.MaxValue : page[^1].Change;
             _isReading = false;
             _replaced.Clear();
             _added.Clear();
-            return _counted != long.MaxValue;
+            return !IsComplete;
         }
     }
 
     private void Remove(StoredRow old)
     {
-        if (old.Change <= _counted) _count -= IsLive(old.Key, old.Register) ? 1 : 0;
+        if (old.Change <= _counted) Tally(old, -1);
         else if (_isReading) _replaced.Add(old.Change);
+    }
+
+    private void Tally(StoredRow stored, int sign)
+    {
+        if (stored is not { Key: var key, Register: { } row }) return;
+        if (!key.IsSystem) _highest = _highest.Including(row);
+        if (row.Entry is not { IsTombstone: false } entry)
+        {
+            ref var slot = ref Slot(key);
+            if (slot < byte.MaxValue) slot = (byte)(slot + sign); // one that has overflowed stays set
+        }
+        else if (entry.Epoch != ClearEpochs.Of(key, _epoch)) _cleared += sign;
+        else if (!key.IsSystem) _count += sign;
     }
 
     /// <summary>After a clear none of the rows before it has a value.</summary>
     private void SetEpoch(long epoch)
     {
-        if (epoch <= _epoch) return;
-        (_epoch, _count) = (epoch, 0);
-        _added.Clear();
+        if (epoch > _epoch) (_epoch, _cleared, _count) = (epoch, _cleared + _count, 0);
     }
 
-    private bool IsLive(Key key, Register? register) =>
-        register?.Entry is { IsTombstone: false } entry && !key.IsSystem && entry.Epoch == _epoch;
+    private ref byte Slot(Key key) => ref _valueless[key.GetHashCode() & (_valueless.Length - 1)];
 }

@@ -59,6 +59,13 @@ public sealed class MemoryStore : IAcceptorStore
     /// <summary>Set by tests and simulation.</summary>
     public DiskRoom Room { get; set; }
 
+    /// <summary>Whether a clear sweeps the store. Set by tests and simulation.</summary>
+    public bool Sweeps { get; set; }
+
+    public Floor? Highest => Known<Floor?>(() => Sweeps
+        ? _rows.Values.Where(row => !row.Key.IsSystem).Aggregate(default(Floor), (a, row) => a.Including(row.Register!))
+        : null);
+
     public long DiskBytes => Known(() => _rows.Values.Sum(row => (long)row.Bytes));
 
     /// <summary>
@@ -116,6 +123,9 @@ public sealed class MemoryStore : IAcceptorStore
             _lastChange = batch.NumberBeforeRows(_lastChange);
             foreach (var progress in batch.Progress) _progress[progress.Peer] = progress;
             foreach (var peer in batch.Peers) _peers[peer.Node] = peer;
+            if (batch.Survivors is { } survivors)
+                foreach (var key in _rows.Keys.Except(survivors).ToList())
+                    _rows.Remove(key);
             foreach (var (key, register) in batch.Rows)
             {
                 _lastChange++;
@@ -135,12 +145,11 @@ public sealed class MemoryStore : IAcceptorStore
         .Select(row => ChangedKey.Of(row.Change, row.Key, row.Register!))
         .ToList());
 
-    public IReadOnlyList<Key> Scan(string prefix, string? after, int limit) => Locked(() => _rows.Keys
-        .Where(key => key.Text.StartsWith(prefix, StringComparison.Ordinal))
-        .Where(key => after is null || KeyOrder.Instance.Compare(key.Text, after) > 0)
-        .OrderBy(key => key.Text, KeyOrder.Instance)
-        .Take(limit)
-        .ToList());
+    public IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit) => Locked(() =>
+    {
+        var keys = _rows.Keys.Where(key => span.Contains(key.Text)).OrderBy(key => key.Text, KeyOrder.Instance);
+        return (descending ? keys.Reverse() : keys).Take(limit).ToList();
+    });
 
     public RangeDigest Digest(string? after, string? upTo) => Locked(() =>
     {
@@ -172,6 +181,7 @@ public sealed class MemoryStore : IAcceptorStore
         _lastChange = _lastChange,
         _erasedUpTo = _erasedUpTo,
         Room = Room,
+        Sweeps = Sweeps,
         _loss = _loss,
     };
 

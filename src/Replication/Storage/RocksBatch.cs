@@ -18,6 +18,10 @@ internal sealed class RocksBatch : SafeHandle
     public void Delete(RocksDatabase.Family family, ReadOnlySpan<byte> key) =>
         rocksdb_writebatch_delete_cf(this, family.Handle, key, (nuint)key.Length);
 
+    /// <summary>One range deletion: neither UTF-8 nor a change number begins with the byte 0xFF.</summary>
+    public void DeleteAll(RocksDatabase.Family family) =>
+        rocksdb_writebatch_delete_range_cf(this, family.Handle, [0], 0, [0xFF], 1);
+
     protected override bool ReleaseHandle()
     {
         rocksdb_writebatch_destroy(handle);

@@ -19,7 +19,6 @@ internal sealed class RocksDatabase : IDisposable
     // They live as long as the process.
     private static readonly nint Synced;
     private static readonly nint WithValues;
-    private static readonly nint WithoutValues;
     private static readonly nint Once;
 
     private readonly string _folder;
@@ -39,8 +38,6 @@ internal sealed class RocksDatabase : IDisposable
         Synced = rocksdb_writeoptions_create();
         rocksdb_writeoptions_set_sync(Synced, 1);
         WithValues = rocksdb_readoptions_create();
-        WithoutValues = rocksdb_readoptions_create();
-        rocksdb_readoptions_set_allow_unprepared_value(WithoutValues, 1);
         Once = rocksdb_readoptions_create();
         rocksdb_readoptions_set_fill_cache(Once, 0);
     }
@@ -110,11 +107,12 @@ internal sealed class RocksDatabase : IDisposable
     /// </summary>
     /// <param name="share">Of those files, 0 to 1.</param>
     /// <param name="spare">Bytes of the disk that may be used until it ends: fewer files are copied if need be.</param>
+    /// <param name="withChanges">The changes are rewritten too.</param>
     /// <returns>
     /// How many files were copied. Null when it was stopped, failed, or needs more space than there is. Other errors
     /// are reported by the next write.
     /// </returns>
-    public int? Compact(double share, long spare)
+    public int? Compact(double share, long spare, bool withChanges = false)
     {
         spare -= Math.Min(Number("rocksdb.live-sst-files-size"), _longestCompaction);
         if (spare < 0) return null;
@@ -131,6 +129,7 @@ internal sealed class RocksDatabase : IDisposable
             rocksdb_compactoptions_set_blob_garbage_collection_age_cutoff(
                 options, Math.Min(1, (copied + 0.5) / Math.Max(1, files.Count))); // between two: it is rounded down
             rocksdb_compact_range_cf_opt(_database, Registers.Handle, options, 0, 0, 0, 0);
+            if (withChanges) rocksdb_compact_range_cf_opt(_database, Changes.Handle, options, 0, 0, 0, 0);
             return _isStopped || old.Overlaps(TableNames()) ? null : copied; // a complete one replaces all tables
         }
         catch (Exception e) when (e is StoreException or IOException or UnauthorizedAccessException)
@@ -269,8 +268,8 @@ internal sealed class RocksDatabase : IDisposable
         /// <summary>The same, for a pass over many rows: what it reads does not displace blocks in memory.</summary>
         public RocksIterator RowsOnce() => new(rocksdb_create_iterator_cf(owner._database, Once, Handle));
 
-        /// <summary>A snapshot of all keys; the values are not read.</summary>
-        public RocksIterator Keys() => new(rocksdb_create_iterator_cf(owner._database, WithoutValues, Handle));
+        /// <summary>A snapshot of the keys of a span; the values are not read.</summary>
+        public RocksIterator Keys(KeySpan span) => RocksIterator.OfKeys(owner._database, Handle, span);
 
         private static unsafe ReadOnlySpan<byte> ValueOf(nint row)
         {

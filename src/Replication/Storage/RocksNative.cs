@@ -92,6 +92,15 @@ internal static partial class RocksNative
     public static partial void rocksdb_readoptions_set_fill_cache(nint options, byte value);
 
     [LibraryImport(Library)]
+    public static partial void rocksdb_readoptions_set_iterate_lower_bound(nint options, nint key, nuint keyBytes);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_readoptions_set_iterate_upper_bound(nint options, nint key, nuint keyBytes);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_readoptions_destroy(nint options);
+
+    [LibraryImport(Library)]
     public static partial nint rocksdb_create_iterator_cf(nint database, nint options, nint family);
 
     [LibraryImport(Library)]
@@ -107,7 +116,13 @@ internal static partial class RocksNative
     public static partial void rocksdb_iter_seek(nint iterator, ReadOnlySpan<byte> key, nuint keyBytes);
 
     [LibraryImport(Library)]
+    public static partial void rocksdb_iter_seek_to_last(nint iterator);
+
+    [LibraryImport(Library)]
     public static partial void rocksdb_iter_next(nint iterator);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_iter_prev(nint iterator);
 
     [LibraryImport(Library)]
     public static unsafe partial byte* rocksdb_iter_key(nint iterator, out nuint bytes);
@@ -146,6 +161,10 @@ internal static partial class RocksNative
     [LibraryImport(Library)]
     public static partial void rocksdb_writebatch_delete_cf(
         RocksBatch batch, nint family, ReadOnlySpan<byte> key, nuint keyBytes);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_writebatch_delete_range_cf(
+        RocksBatch batch, nint family, ReadOnlySpan<byte> from, nuint fromBytes, ReadOnlySpan<byte> to, nuint toBytes);
 
     // Flushing and compacting
 

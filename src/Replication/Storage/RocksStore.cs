@@ -58,6 +58,8 @@ public sealed class RocksStore : IAcceptorStore
 
     public long? Keys => _keys.Count;
 
+    public Floor? Highest => Count >= _options.SweptRows ? _keys.Highest : null;
+
     public long DiskBytes => _folder.DiskBytes;
 
     public DiskRoom Room => _reserve.Room;
@@ -119,7 +121,7 @@ public sealed class RocksStore : IAcceptorStore
         if (batch.IsEmpty) return;
         try
         {
-            var prepared = _writer.Prepare(_committed, batch, batch.Rows.Keys.ToDictionary(key => key, RowForWriter));
+            var prepared = _writer.Prepare(_committed, batch, RowForWriter);
             Begin(prepared);
             var began = _options.Time.GetTimestamp();
             _writer.Write(prepared);
@@ -129,6 +131,7 @@ public sealed class RocksStore : IAcceptorStore
             Publish(prepared);
             _reserve.Wrote(prepared.Bytes);
             _reclaimer.Count(prepared.Bytes, prepared.SupersededBytes);
+            if (batch.Survivors is not null) _reclaimer.Swept();
         }
         catch (Exception e)
         {
@@ -168,23 +171,19 @@ public sealed class RocksStore : IAcceptorStore
         }
     }
 
-    public IReadOnlyList<Key> Scan(string prefix, string? after, int limit)
+    public IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         var keys = new List<Key>();
-        var start = Encoding.UTF8.GetBytes(prefix);
-        byte[] from = after is null || KeyOrder.Instance.Compare(after, prefix) < 0
-            ? start
-            : [.. Encoding.UTF8.GetBytes(after), 0]; // the smallest text above it
+        if (span.IsEmpty || limit == 0) return keys;
         try
         {
             using var use = _database.Use();
-            using var rows = _database.Registers.Keys();
-            for (rows.Seek(from); keys.Count < limit && rows.IsValid; rows.Next())
+            using var rows = _database.Registers.Keys(span);
+            for (rows.Begin(descending); rows.IsValid; rows.Step(descending))
             {
-                var key = rows.Key;
-                if (!key.StartsWith(start)) break;
-                keys.Add(DecodeKey(key));
+                keys.Add(DecodeKey(rows.Key));
+                if (keys.Count >= limit) break; // the next step could pass many erased rows
             }
             _database.Check(rows);
             return keys;
@@ -194,6 +193,9 @@ public sealed class RocksStore : IAcceptorStore
             throw Recorded(e);
         }
     }
+
+    public bool HasValue(Key key) =>
+        _keys.IsKnownToHaveValue(key) || Read(key).HasValueIn(ClearEpochs.Of(key, State.Epoch));
 
     public RangeDigest Digest(string? after, string? upTo)
     {
@@ -360,7 +362,11 @@ public sealed class RocksStore : IAcceptorStore
     {
         foreach (var row in commit.After) _cache.Replace(row.Key, row.Register is null ? null : row);
         _committed = commit.State with { LastChange = _committed.LastChange };
-        _cache.Exclusively(() => _inFlight = CommitInFlight.None());
+        _cache.Exclusively(() =>
+        {
+            if (commit.Survivors is not null) _cache.Clear();
+            _inFlight = CommitInFlight.None();
+        });
         _committed = commit.State;
     }
 }

@@ -100,6 +100,18 @@ internal sealed class RowCache(long capacity, int fingerprints)
         }
     }
 
+    /// <summary>Forgets all rows after a sweep. Their fingerprints stay: they are of an older clear epoch.</summary>
+    public void Clear()
+    {
+        lock (_lock)
+        {
+            _rows.Clear();
+            _clock.Clear();
+            Array.Clear(_probation);
+            _bytes = 0;
+        }
+    }
+
     /// <summary>Rounds down to a power of two.</summary>
     private static int Places(long count) => 1 << Math.Min(30, BitOperations.Log2((ulong)Math.Max(1, count)));
 

@@ -26,6 +26,7 @@ internal sealed class SpaceReclaimer : IDisposable
     private long _live;
     private long _supersededMeanwhile;
     private volatile bool _isExact; // otherwise more may be superseded than is known: there was no compaction yet
+    private int _isSwept;
     private long? _failedAt; // it returned nothing
     private Task _running = Task.CompletedTask;
     private bool _isDisposed;
@@ -45,6 +46,14 @@ internal sealed class SpaceReclaimer : IDisposable
     {
         Interlocked.Add(ref _live, written - superseded);
         Interlocked.Add(ref _supersededMeanwhile, superseded);
+    }
+
+    /// <summary>Nearly all records were erased at once: the next compaction is due, and copies little.</summary>
+    public void Swept()
+    {
+        Volatile.Write(ref _live, 0);
+        Volatile.Write(ref _isSwept, 1);
+        lock (_lock) _failedAt = null;
     }
 
     /// <summary>Ends a compaction in progress, and waits for that.</summary>
@@ -89,7 +98,7 @@ internal sealed class SpaceReclaimer : IDisposable
     private bool IsDue()
     {
         var (stored, room) = (_database.RegisterBytes, _reserve.Room);
-        if (room != DiskRoom.Ample && !_isExact) return true;
+        if (Volatile.Read(ref _isSwept) == 1 || (room != DiskRoom.Ample && !_isExact)) return true;
         return IsWorthwhile(stored - Volatile.Read(ref _live), stored, room);
     }
 
@@ -97,7 +106,7 @@ internal sealed class SpaceReclaimer : IDisposable
     {
         var stored = _database.RegisterBytes;
         Interlocked.Exchange(ref _supersededMeanwhile, 0);
-        var copied = _database.Compact(share, spare);
+        var copied = _database.Compact(share, spare, withChanges: Interlocked.Exchange(ref _isSwept, 0) == 1);
         if (copied is not null)
         {
             // What was written meanwhile is in files now, for the most part.

@@ -43,6 +43,12 @@ public sealed record StoreOptions
     public int BlobBytes { get; init; } = 128;
 
     /// <summary>
+    /// From this number of rows a clear sweeps the store. Default 2,000: fewer are erased within a second, and every
+    /// sweep is followed by a compaction.
+    /// </summary>
+    public long SweptRows { get; init; } = 2000;
+
+    /// <summary>
     /// Free bytes on the disk below which values are refused, so that deletes can still be committed. Null, the
     /// default: 256 MiB or 5% of the disk, whichever is less.
     /// </summary>

@@ -170,7 +170,7 @@ public sealed class StoreSalvage : IDisposable
     private IEnumerable<Key> Keys()
     {
         string? last = null;
-        using var rows = _database.Registers.Keys();
+        using var rows = _database.Registers.Keys(KeySpan.All);
         for (rows.SeekToFirst(); rows.IsValid; rows.Next())
         {
             last = Encoding.UTF8.GetString(rows.Key);

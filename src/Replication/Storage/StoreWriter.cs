@@ -11,10 +11,11 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
     private readonly ByteWriter _bytes = new(64 * 1024);
     private readonly byte[] _name = new byte[Limits.KeyBytes];
 
-    /// <param name="before">The rows of the keys of the batch as they are now.</param>
-    public PreparedCommit Prepare(
-        CommittedState state, StoreBatch batch, IReadOnlyDictionary<Key, StoredRow?> before)
+    /// <param name="read">The row of a key as it is now.</param>
+    public PreparedCommit Prepare(CommittedState state, StoreBatch batch, Func<Key, StoredRow?> read)
     {
+        var before = batch.Rows.Keys.ToDictionary(key => key, read);
+        var survivors = batch.Survivors?.Select(read).OfType<StoredRow>().ToList();
         var (change, count, erased) = (batch.NumberBeforeRows(state.LastChange), state.Count, state.ErasedUpTo);
         var epoch = (batch.State ?? state.State).Epoch;
         var after = new List<StoredRow>(batch.Rows.Count);
@@ -26,13 +27,19 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
             count += (register is null ? 0 : 1) - (old is null ? 0 : 1);
             if (register is null && old is not null && old.IsTombstoneOf(epoch)) erased = Math.Max(erased, old.Change);
         }
-        return new(before, after, batch, state.After(batch, change, count, erased));
+        return new(before, after, batch, state.After(batch, change, survivors?.Count ?? count, erased), survivors);
     }
 
     /// <summary>When the method returns, the commit is synced.</summary>
     public void Write(PreparedCommit commit)
     {
         _write.Clear();
+        if (commit.Survivors is { } survivors)
+        {
+            _write.DeleteAll(database.Registers);
+            _write.DeleteAll(database.Changes);
+            foreach (var row in survivors) Add(row);
+        }
         foreach (var row in commit.After)
             if (commit.Before[row.Key] is { } old)
                 _write.Delete(database.Changes, ChangeRow.Key(old.Change));
@@ -116,9 +123,10 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
 /// <param name="Before">The rows of its keys before it; null: absent.</param>
 /// <param name="After">The same rows after it, in the order of their change numbers; erased ones too.</param>
 /// <param name="State">The state of the store after it.</param>
+/// <param name="Survivors">The rows that a sweep leaves; null: it is no sweep.</param>
 internal sealed record PreparedCommit(
     IReadOnlyDictionary<Key, StoredRow?> Before, IReadOnlyList<StoredRow> After, StoreBatch Batch,
-    CommittedState State)
+    CommittedState State, IReadOnlyList<StoredRow>? Survivors)
 {
     /// <summary>What it takes on disk, roughly.</summary>
     public long Bytes => After.Sum(row => (long)row.BytesOnDisk);

@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using OrleansKv.Replication.Consensus;
+using OrleansKv.Replication.Listing;
 using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Watching;
 
@@ -112,16 +114,16 @@ internal sealed class Watcher
         [EnumeratorCancellation] CancellationToken cancellation)
     {
         if (_token.After!.Length == 0) await SettleNewestAsync(cancellation);
+        var rest = KeySelection.Of(new(_prefix, _token.After.Length == 0 ? null : _token.After, SnapshotPage));
         while (true)
         {
-            var after = _token.After!.Length == 0 ? null : _token.After;
-            var page = await _context.Lister.CandidatesAsync(_prefix, after, SnapshotPage, cancellation);
+            var page = await _context.Lister.Scan.NextPresentAsync(rest, SnapshotPage).WaitAsync(cancellation);
             if (page is null)
             {
                 await PauseAsync(cancellation);
                 continue;
             }
-            foreach (var chunk in page.Value.Keys.Chunk(Ahead))
+            foreach (var chunk in page.Keys.Select(candidate => candidate.Key).Chunk(Ahead))
             {
                 var ticket = _context.Reads.Ticket;
                 foreach (var key in chunk) _context.Reads.Prefetch(key, 0, ticket);
@@ -134,7 +136,8 @@ internal sealed class Watcher
                     if (IsNews(key, entry)) yield return NewEvent(key, entry);
                 }
             }
-            if (page.Value.IsComplete) break;
+            if (page.Rest is not { } more) break;
+            rest = more;
             // One page of them: a client that is slower than the writes must reach the end of the snapshot, too.
             await foreach (var change in NextAsync(TimeSpan.Zero, cancellation)) yield return change;
             if (_resync is not null) yield break;
@@ -214,7 +217,7 @@ internal sealed class Watcher
     private async ValueTask<WatchEvent?> ClearBeforeAsync(long epoch, CancellationToken cancellation)
     {
         if (epoch <= _token.Epoch || IsOfApplication) return null;
-        while (!await _context.IsInstalledAsync(epoch)) await PauseAsync(cancellation);
+        while (!await Majority.InstallAsync(Group, epoch)) await PauseAsync(cancellation);
         _token = _token with { Epoch = epoch };
         return NewEvent(WatchKind.Clear, epoch);
     }
@@ -247,22 +250,6 @@ internal sealed record WatchContext(
     Replica Replica, ReplicaGroup Group, ChangeFeed Feed, CoalescedReads Reads, KeyLister Lister)
 {
     public Storage.IAcceptorStore Store => Replica.Store;
-
-    /// <summary>
-    /// Whether a majority is in this clear epoch or a later one; the request moves replicas there. So a clear is
-    /// installed before it is delivered, even if the node that started it is down.
-    /// </summary>
-    public async Task<bool> IsInstalledAsync(long epoch)
-    {
-        var install = Group.Ask(new Request.InstallEpoch(epoch));
-        var deadline = Group.Now + Group.Timing.Round;
-        return await Majority.AskAsync(Group, install, Answer, deadline) is not null;
-
-        static Reply? Answer(Peers.PeerReply reply) =>
-            (reply as Peers.PeerReply.Protocol)?.Reply is Reply.CurrentEpoch or Reply.StaleEpoch
-                ? ((Peers.PeerReply.Protocol)reply).Reply
-                : null;
-    }
 }
 
 /// <summary>

@@ -21,12 +21,12 @@ internal sealed class RudeClient : IDisposable
     {
         // Set before it connects, it bounds what the node can get rid of.
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = Window };
-        await socket.ConnectAsync(IPEndPoint.Parse(address));
         try
         {
+            await socket.ConnectAsync(IPEndPoint.Parse(address));
             while (!bytes.IsEmpty) bytes = bytes[await socket.SendAsync(bytes)..];
         }
-        catch (SocketException)
+        catch (SocketException e) when (e.SocketErrorCode != SocketError.ConnectionRefused)
         {
             // The node closed the connection early.
         }

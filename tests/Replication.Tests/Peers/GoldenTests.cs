@@ -62,6 +62,9 @@ public sealed class GoldenTests
         { new PeerRequest.Reconfigure(C, Disk), "0A" + "03" + DiskHex },
         { new PeerRequest.Digest(null, "z"), "14" + "00" + "017A" },
         { new PeerRequest.Copies([Name, Z]), "15" + "02" + KeyHex + "017A" },
+        { new PeerRequest.Rows(new(new("a", "z"), true, false), 300), "16" + "0161" + "01017A" + "0100" + "AC02" },
+        { new PeerRequest.Ballots([Name, Z]), "17" + "02" + KeyHex + "017A" },
+        { new PeerRequest.Next(new(new("", null), false, true)), "18" + "00" + "00" + "0001" },
     };
 
     public static TheoryData<PeerReply, string> Replies() => new()
@@ -73,6 +76,9 @@ public sealed class GoldenTests
             "03" + "02" + "AC02" + KeyHex + BallotHex + "AD02" + "017A" + "00"
         },
         { new PeerReply.Scan([Name, Z]), "04" + "02" + KeyHex + "017A" },
+        { new PeerReply.Rows(3, [new(Z, true)], "z"), "16" + "03" + "01017A" + "01" + "017A01" },
+        { new PeerReply.Ballots(3, [new(Second, true), default]), "17" + "03" + "02" + BallotHex + "01" + "0000" },
+        { new PeerReply.Next(Z), "18" + "01" + "017A" },
         { new PeerReply.Unreachable("gone"), "05" + GoneHex },
         { new PeerReply.CopyPoint(2, 300, true), "09" + "02" + "AC02" + "01" },
         { new PeerReply.Reconfigured(null), "0A" + "00" },

@@ -46,6 +46,11 @@ public sealed class ModelTests
         Assert.True(
             model.Scan(prefix, after, limit).SequenceEqual(store.Scan(prefix, after, limit)),
             $"{context}: keys with '{prefix}' after {after}, at most {limit}");
+        var span = new KeySpan(after ?? "", random.Next(3) == 0 ? null : Samples.Key(random.Next(45)).Text);
+        Assert.Equal(model.Scan(span, descending: true, limit), store.Scan(span, descending: true, limit));
+        if (random.Next(10) == 0) store.CountKeys();
+        foreach (var found in model.Scan(KeySpan.All, descending: false, 100))
+            Assert.True(model.Read(found).HasValueIn(1) == store.HasValue(found), $"{context}: value of {found}");
         var key = Samples.Key(random.Next(45));
         Assert.True(model.Read(key) == store.Read(key), $"{context}: {key}");
     }

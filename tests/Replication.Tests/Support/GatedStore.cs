@@ -9,6 +9,7 @@ internal sealed class GatedStore(MemoryStore inner) : IAcceptorStore
 {
     private readonly ManualResetEventSlim _open = new(true);
     private int _commits;
+    private int _scanned;
 
     public bool Fails { get; set; }
 
@@ -68,8 +69,15 @@ internal sealed class GatedStore(MemoryStore inner) : IAcceptorStore
     public IReadOnlyList<ChangedKey> Changes(long since, int limit) =>
         FailsReads ? throw ReadFailed() : inner.Changes(since, limit);
 
-    public IReadOnlyList<Key> Scan(string prefix, string? after, int limit) =>
-        inner.Scan(prefix, after, limit);
+    /// <summary>The rows that scans have returned.</summary>
+    public int Scanned => Volatile.Read(ref _scanned);
+
+    public IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit)
+    {
+        var keys = inner.Scan(span, descending, limit);
+        Interlocked.Add(ref _scanned, keys.Count);
+        return keys;
+    }
 
     public RangeDigest Digest(string? after, string? upTo) => inner.Digest(after, upTo);
 

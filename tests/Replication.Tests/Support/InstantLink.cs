@@ -19,6 +19,8 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
 
     public bool IsReachable { get; set; } = true;
 
+    public bool TakesRanges { get; set; } = true;
+
     /// <summary>What the clock of the node shows; null: the clock of the test.</summary>
     public Func<ClockReading>? Shows { get; set; }
 
@@ -58,6 +60,8 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
         PeerRequest.Protocol m => new PeerReply.Protocol(Apply(m.Request)),
         PeerRequest.Changes m => new PeerReply.Changes(Store.Changes(m.Since, m.Limit)),
         PeerRequest.Scan m => new PeerReply.Scan(Store.Scan(m.Prefix, m.After, m.Limit)),
+        PeerRequest.Rows m => Listing.ReplicaScan.Rows(Store, new(), m),
+        PeerRequest.Ballots m => Listing.ReplicaScan.Ballots(Store, m.Keys),
         _ => throw new InvalidOperationException(),
     };
 

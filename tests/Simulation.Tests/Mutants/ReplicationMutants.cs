@@ -13,6 +13,7 @@ internal static class ReplicationMutants
     [
         .. Written.Concat(BackwardMutants.All).Concat(ReplacementMutants.All).Concat(ClockMutants.All)
             .Concat(SystemKeyMutants.OfHosts).Concat(VerificationMutants.All).Concat(RepeatMutants.All)
+            .Concat(ListingMutants.All)
             .Select(mutant => mutant with { Check = typeof(Shells.ShellRun).FullName! }),
     ];
 

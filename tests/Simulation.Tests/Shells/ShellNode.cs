@@ -53,6 +53,7 @@ internal sealed class ShellNode
                 options, store, new NotedLogs(_world), time, e => Died(process, e), null,
                 _world.Dice.Random.Next(), machine);
             Host.Store.Grains = new ShellGrains(_world, this);
+            if (_world.Plan.HasRanges) Host.Replica.Runs.ShortestRun = 1;
             var starting = Host.StartAsync();
             if (!starting.IsCompletedSuccessfully)
                 _world.Fail(new Violation(null, $"{Id} does not start: {starting.Exception}"));

@@ -25,6 +25,12 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>The cluster records times, and every repeat says how old it is: none is applied twice.</summary>
     public bool HasTimes { get; init; }
 
+    /// <summary>
+    /// Listings go by ranges, in both directions, and skip even one deleted key; every clear sweeps. Otherwise they are
+    /// those of a cluster with older programs.
+    /// </summary>
+    public bool HasRanges { get; init; }
+
     public long SyncTime { get; init; } = 4;
     public double SlowSync { get; init; }
     public long SlowSyncTime { get; init; } = 400;

@@ -76,10 +76,12 @@ internal sealed class ShellRequests(ShellWorld world)
     public void List(ShellNode node, Action then)
     {
         var attempts = world.Keys.Where(key => !key.IsSystem).ToDictionary(key => key, world.History.BeginGet);
+        var query = world.Plan.HasRanges
+            ? new("", null, world.Dice.Pick(1, 2, 100)) { Descending = world.Dice.Chance(0.5) }
+            : new ListQuery("", null, 100);
         var call = new ShellCall<ListResult>(
             world, attempts.Values.First(), End, () => End(new([], null, "No answer.")));
-        call.Send(node, Patience(), null, host => host.Store
-            .ListAsync(new("", null, 100), CancellationToken.None).AsTask());
+        call.Send(node, Patience(), null, host => host.Store.ListAsync(query, CancellationToken.None).AsTask());
 
         void End(ListResult list)
         {
@@ -87,16 +89,16 @@ internal sealed class ShellRequests(ShellWorld world)
                 world.Fail(new(null, "a client is shown a system key"));
             var found = list.Keys.ToDictionary(listed => listed.Key, listed => listed.Entry);
             foreach (var (key, attempt) in attempts)
-                world.History.End(attempt, Read(list, found, key));
+                world.History.End(attempt, Read(query, list, found, key));
             then();
         }
     }
 
-    private static ReadResult Read(ListResult list, Dictionary<Key, ReadResult.Found> found, Key key)
+    private static ReadResult Read(ListQuery query, ListResult list, Dictionary<Key, ReadResult.Found> found, Key key)
     {
         if (list.Error is not null) return new ReadResult.Unavailable(list.Error);
         if (found.TryGetValue(key, out var entry)) return entry;
-        var isBeyond = list.Cursor is { } end && string.CompareOrdinal(key.Text, end) > 0;
+        var isBeyond = list.Cursor is { } end && (query with { After = end }).Includes(key.Text);
         return isBeyond ? new ReadResult.Unavailable("The page ended.") : new ReadResult.Absent();
     }
 

@@ -12,6 +12,8 @@ internal static class ShellThemes
             ["lossy"] = Lossy,
             ["impostors"] = Impostors,
             ["deletes"] = Deletes,
+            ["lists"] = Lists,
+            ["cleared-lists"] = plan => Lists(plan) with { Clear = 0.08, Floors = true },
             ["missed"] = Missed,
             ["clears"] = Clears,
             ["floors"] = Floored,
@@ -246,6 +248,28 @@ internal static class ShellThemes
         Floors = true,
         SyncFails = 0,
         LosesDisk = false,
+    };
+
+    /// <summary>Listings all the time, of keys that are deleted, expire and are erased, while replicas lag.</summary>
+    internal static ShellPlan Lists(ShellPlan plan) => plan with
+    {
+        HasRanges = true,
+        HasSystemKey = plan.Seed % 2 == 0,
+        Keys = 3,
+        Clients = 5,
+        OperationsPerClient = 30,
+        ThinkTime = 40,
+        List = 0.4,
+        Read = 0.25,
+        Delete = 0.5,
+        Conditional = 0,
+        Clear = 0,
+        Hedge = 0,
+        Impostor = 0,
+        PartitionEvery = 300,
+        LosesDisk = false,
+        GoesBackward = false,
+        Timing = plan.Timing with { CatchUp = 400 },
     };
 
     /// <summary>Keys with a short time to live, tombstones that are erased immediately.</summary>

@@ -62,14 +62,15 @@ internal sealed class SimulatedDisk(ShellWorld world, NodeId node)
         _unsynced = null;
         var state = Content.State;
         var after = batch.State ?? state;
-        var before = batch.Rows.Keys.ToDictionary(key => key, key => (state, Content.Read(key)));
+        var swept = batch.Survivors is { } survivors ? world.Keys.Except(survivors) : [];
+        var before = batch.Rows.Keys.Concat(swept).ToDictionary(key => key, key => (state, Content.Read(key)));
         if (WentBackward && batch.Rows.Count > 0)
             world.Fail(new Violation(batch.Rows.Keys.First(), $"{node} votes with a disk that went backward"));
         Content.Commit(batch);
         Remembered.Sync();
         Keep();
         if (batch.Configuration is { } formed) world.Witness.Formed(node, formed);
-        foreach (var (key, row) in batch.Rows) world.Witness.Stored(node, Id, key, before[key], (after, row));
+        foreach (var (key, was) in before) world.Witness.Stored(node, Id, key, was, (after, Content.Read(key)));
     }
 
     /// <summary>A commit that was under way is there as a whole or not at all: its record was torn.</summary>
@@ -81,7 +82,7 @@ internal sealed class SimulatedDisk(ShellWorld world, NodeId node)
 
     private static MemoryStore New(ShellWorld world, NodeId node)
     {
-        var disk = new MemoryStore(node, world.NewGuid(), world.NewStart());
+        var disk = new MemoryStore(node, world.NewGuid(), world.NewStart()) { Sweeps = world.Plan.HasRanges };
         if (world.Plan.HasTimes) disk.Commit(new() { Level = FeatureLevel.Latest });
         return disk;
     }
@@ -150,8 +151,9 @@ internal sealed class SimulatedStore(
         return page;
     }
 
-    public IReadOnlyList<Key> Scan(string prefix, string? after, int limit) =>
-        content.Scan(prefix, after, limit);
+    public Floor? Highest => content.Highest;
+
+    public IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit) => content.Scan(span, descending, limit);
 
     public RangeDigest Digest(string? after, string? upTo) => content.Digest(after, upTo);
 

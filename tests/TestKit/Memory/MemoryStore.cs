@@ -1,4 +1,3 @@
-using System.Text;
 using OrleansKv.Replication.Consensus;
 
 namespace OrleansKv.TestKit.Memory;
@@ -49,16 +48,15 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
     {
         lock (_lock)
         {
-            var keys = _entries.Keys
-                .Where(key => key.Text.StartsWith(query.Prefix, StringComparison.Ordinal))
+            var ordered = _entries.Keys.Where(key => query.Includes(key.Text))
                 .Where(key => !IsSystem(key.Text) || IsSystem(query.Prefix))
-                .Where(key => query.After is null || Order(key.Text, query.After) > 0)
-                .Order(Comparer<Key>.Create((a, b) => Order(a.Text, b.Text)))
+                .OrderBy(key => key.Text, KeyOrder.Instance);
+            var all = (query.Descending ? ordered.Reverse() : ordered)
                 .Select(key => (key, Entry: Read(key, Consistency.Linearizable)))
                 .Where(pair => pair.Entry is not null)
-                .Take(query.Limit + 1)
-                .Select(pair => new ListedKey(pair.key, pair.Entry!))
-                .ToList();
+                .Select(pair => new ListedKey(pair.key, pair.Entry!));
+            if (query.Mode == ListMode.Count) return new(new ListResult([], null) { Count = all.Count() });
+            var keys = all.Take(query.Limit + 1).ToList();
             if (keys.Count <= query.Limit) return new(new ListResult(keys, null));
             return new(new ListResult(keys[..query.Limit], keys[query.Limit - 1].Key.Text));
         }
@@ -83,7 +81,4 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
     }
 
     private static bool IsSystem(string text) => text.StartsWith("_/", StringComparison.Ordinal);
-
-    private static int Order(string a, string b) =>
-        Encoding.UTF8.GetBytes(a).AsSpan().SequenceCompareTo(Encoding.UTF8.GetBytes(b));
 }

@@ -1,4 +1,4 @@
-namespace OrleansKv.Replication.Storage;
+namespace OrleansKv;
 
 /// <summary>The order of keys by their UTF-8 bytes, without encoding them.</summary>
 /// <remarks>
@@ -7,8 +7,14 @@ namespace OrleansKv.Replication.Storage;
 /// </remarks>
 public sealed class KeyOrder : IComparer<string>
 {
+    /// <summary>The one instance.</summary>
     public static readonly KeyOrder Instance = new();
 
+    private KeyOrder()
+    {
+    }
+
+    /// <inheritdoc/>
     public int Compare(string? x, string? y)
     {
         ReadOnlySpan<char> a = x, b = y;

@@ -1,7 +1,7 @@
 using OrleansKv.Replication.Storage;
 using OrleansKv.Replication.Support;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Listing;
 
 public sealed class KeyListerTests
 {
@@ -64,6 +64,66 @@ public sealed class KeyListerTests
         }
         while (after is not null);
         Assert.Equal(Enumerable.Range(0, 60).Select(i => $"k{i:d2}"), names);
+    }
+
+    /// <summary>Bounds and keys are made of characters whose order differs in UTF-16 and UTF-8.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Any_range_has_exactly_its_keys_in_pages_and_in_a_count(bool nodesTakeRanges)
+    {
+        var random = new Random(nodesTakeRanges ? 1 : 2);
+        string[] letters = ["\0", "a", "b", "\uD7FF", "\uE000", "\U0010FFFF"];
+        foreach (var link in _bench.Links.Skip(1)) link.TakesRanges = nodesTakeRanges;
+        for (var i = 0; i < 120; i++) Put(Text(), [.. Enumerable.Range(0, 3).Where(at => at != i % 3)]);
+        for (var i = 0; i < 300; i++)
+        {
+            var query = new ListQuery(random.Next(2) == 0 ? "" : Text(), null, random.Next(1, 9))
+            {
+                From = random.Next(2) == 0 ? null : Text(),
+                To = random.Next(2) == 0 ? null : Text(),
+                Descending = nodesTakeRanges && random.Next(2) == 0,
+            };
+            var expected = _store.Keys.Select(key => key.Text).Where(query.Includes).Order(KeyOrder.Instance).ToList();
+            if (query.Descending) expected.Reverse();
+            Assert.Equal(expected.Count, (await _lister.RunAsync(query with { Mode = ListMode.Count }, default)).Count);
+            var names = new List<string>();
+            do
+            {
+                var page = await _lister.RunAsync(query, default);
+                names.AddRange(Names(page));
+                query = query with { After = page.Cursor };
+            }
+            while (query.After is not null);
+            Assert.Equal(expected, names, StringComparer.Ordinal);
+        }
+
+        string Text() => string.Concat(random.GetItems(letters, random.Next(1, 4)));
+    }
+
+    [Fact]
+    public async Task Keys_are_not_listed_backward_with_the_help_of_older_programs()
+    {
+        _bench.Links[1].TakesRanges = _bench.Links[2].TakesRanges = false;
+        var page = await _lister.RunAsync(new("", null, 1) { Descending = true }, default);
+        Assert.Contains("newer program", page.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_count_reads_no_key_that_a_majority_holds()
+    {
+        for (var i = 0; i < 2500; i++) Put($"k{i}", 0, 1, 2);
+        _store.OnRead = () => Assert.Fail("A key was read.");
+        Assert.Equal(2500, (await _lister.RunAsync(new("k", null, 1) { Mode = ListMode.Count }, default)).Count);
+    }
+
+    /// <summary>The third replica has the value, and a later read may choose it.</summary>
+    [Fact]
+    public async Task A_key_whose_deletion_is_not_chosen_is_read_although_no_replica_that_answered_has_a_value()
+    {
+        Put("a", 2);
+        _bench.Links[0].Store.Put(Key.From("a"), Samples.Accepted(2, (string?)null));
+        Assert.Equal(["a"], Names(await ListAsync("", null, 1)));
     }
 
     [Fact]

@@ -1,0 +1,118 @@
+using System.Runtime.CompilerServices;
+
+namespace OrleansKv.Client;
+
+/// <summary>Lists, counts and takes the keys of a range.</summary>
+/// <remarks>
+/// A range that is not valid is an <see cref="ArgumentException"/>. Each page has the deadline of one operation, after
+/// which a <see cref="StoreUnavailableException"/> is thrown.
+/// </remarks>
+public static class RangeCalls
+{
+    /// <summary>A page with values is also bounded in bytes; fewer keys keep a page of small values fast.</summary>
+    private const int KeysWithValues = 200;
+
+    /// <summary>
+    /// Lists the keys of a range. Each is read linearizably; the list as a whole is not a snapshot. Pages are fetched
+    /// during the enumeration.
+    /// </summary>
+    /// <param name="values">Whether the entries include their values.</param>
+    /// <param name="limit">The most keys; null: all. The store reads no more than these.</param>
+    public static IAsyncEnumerable<KeyEntry> ListRangeAsync(
+        this IKeyValueClient client, KeyRange range, bool values = false, int? limit = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(limit ?? 1, 1, nameof(limit));
+        return EntriesAsync(client, QueryOf(client, range), values, limit ?? long.MaxValue, cancellationToken);
+    }
+
+    /// <summary>
+    /// Counts the keys of a range without reading their values. A key that is created or deleted meanwhile, or has just
+    /// expired, may or may not be counted.
+    /// </summary>
+    public static async Task<long> CountAsync(
+        this IKeyValueClient client, KeyRange range, CancellationToken cancellationToken = default)
+    {
+        var query = QueryOf(client, range) with { Mode = ListMode.Count, Limit = Limits.PageKeys };
+        for (var count = 0L; ;)
+        {
+            var page = await client.ListPageAsync(query, values: false, cancellationToken).ConfigureAwait(false);
+            count += page.Count;
+            if (page.Cursor is null) return count;
+            query = query with { After = page.Cursor };
+        }
+    }
+
+    /// <summary>
+    /// Deletes the first key of a range and returns its entry: no two callers get the same one. Callers at the same
+    /// time are given different keys, so they may finish out of order.
+    /// </summary>
+    /// <returns>Null if the range is empty.</returns>
+    /// <exception cref="TakeUnknownException">The entry may have been deleted; the exception has it.</exception>
+    public static async Task<KeyEntry?> TakeAsync(
+        this IKeyValueClient client, KeyRange range, CancellationToken cancellationToken = default)
+    {
+        var query = QueryOf(client, range) with { Mode = ListMode.Next };
+        while (true)
+        {
+            var page = await client.ListPageAsync(query, values: true, cancellationToken).ConfigureAwait(false);
+            if (page.Entries is not [var entry, ..])
+            {
+                if (page.Cursor is null) return null;
+                query = query with { After = page.Cursor };
+                continue;
+            }
+            var atRevision = WriteOptions.IfRevision(entry.Revision);
+            var result = await client.TryDeleteAsync(entry.Key, atRevision, cancellationToken).ConfigureAwait(false);
+            if (result is WriteResult.Unknown unknown) throw new TakeUnknownException(entry, unknown.Reason);
+            if (result is WriteResult.ConditionFailed) continue;
+            result.OrThrow(entry.Key);
+            return entry;
+        }
+    }
+
+    internal static async IAsyncEnumerable<KeyEntry> EntriesAsync(
+        IKeyValueClient client, ListQuery query, bool values, long limit,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        do
+        {
+            query = query with { Limit = (int)Math.Min(limit, values ? KeysWithValues : Limits.PageKeys) };
+            var page = await client.ListPageAsync(query, values, cancellationToken).ConfigureAwait(false);
+            foreach (var entry in page.Entries) yield return entry;
+            (query, limit) = (query with { After = page.Cursor }, limit - page.Entries.Count);
+        }
+        while (query.After is not null && limit > 0);
+    }
+
+    /// <summary>A page by a client that can only list whole prefixes.</summary>
+    internal static async Task<EntryPage> FilterAsync(
+        IKeyValueClient client, ListQuery query, bool values, CancellationToken cancellationToken)
+    {
+        var all = client.ListAsync(query.Checked().Prefix, values, cancellationToken)
+            .Where(entry => query.Includes(entry.Key));
+        if (query.Mode == ListMode.Count)
+            return new([], null, await all.LongCountAsync(cancellationToken).ConfigureAwait(false));
+        var limit = query.Mode == ListMode.Next ? 1 : query.Limit;
+        var entries = await (query.Descending ? all.Reverse() : all).Take(limit).ToListAsync(cancellationToken)
+            .ConfigureAwait(false);
+        return new(entries, entries.Count == limit ? entries[^1].Key : null, entries.Count);
+    }
+
+    private static ListQuery QueryOf(IKeyValueClient client, KeyRange range)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentNullException.ThrowIfNull(range);
+        return ListQuery.Of(range, 1).Checked();
+    }
+}
+
+/// <summary>
+/// It is unknown whether a take has deleted its entry. If it has not, another worker will get the entry too.
+/// </summary>
+public sealed class TakeUnknownException(KeyEntry entry, string reason)
+    : KeyValueException($"The key {entry.Key} may or may not have been taken: {reason}")
+{
+    /// <summary>The entry as it was before the delete.</summary>
+    public KeyEntry Entry => entry;
+}

@@ -1,0 +1,58 @@
+using OrleansKv.Replication.Storage;
+
+namespace OrleansKv.Replication.Listing;
+
+public sealed class DeletedRunsTests
+{
+    /// <summary>A run may forget what it covers, but it never covers a key with a value.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(8)]
+    public void Gaps_contain_every_key_that_is_in_no_run_in_both_directions(int shortest)
+    {
+        var (random, runs, keys) = (new Random(shortest), new DeletedRuns(), Samples.Keys(600).ToList());
+        var (valued, skipped) = (new HashSet<Key>(), 0);
+        runs.ShortestRun = shortest;
+        for (var step = 0; step < 300; step++)
+        {
+            var first = random.Next(keys.Count - 1);
+            var span = new KeySpan(
+                step % 20 == 0 ? "" : keys[first].Text, keys.ElementAtOrDefault(first + random.Next(1, 99)).Text);
+            var rows = keys.Where(key => span.Contains(key.Text) && !runs.Contains(key)).ToList();
+            valued.ExceptWith(rows.Where(_ => random.Next(2) == 0));
+            Store();
+            runs.BeginProof();
+            var unproven = rows.Where(valued.Contains).ToList();
+            if (random.Next(2) == 0) runs.Committed(new());
+            Store();
+            runs.Committed(new());
+            runs.EndProof(span, rows, unproven);
+
+            Assert.DoesNotContain(valued, runs.Contains);
+            skipped += keys.Count(runs.Contains);
+            var open = keys.Where(key => !runs.Contains(key)).ToList();
+            Assert.Equal(open, InGaps(descending: false));
+            Assert.Equal(open, InGaps(descending: true));
+        }
+        Assert.InRange(skipped / 300, 200, 600);
+
+        void Store()
+        {
+            var key = keys[random.Next(keys.Count)];
+            valued.Add(key);
+            runs.Storing(key);
+        }
+
+        IEnumerable<Key> InGaps(bool descending)
+        {
+            var (gaps, rest) = (new List<KeySpan>(), KeySpan.All);
+            while (runs.FirstGap(rest, descending) is { IsEmpty: false } gap)
+            {
+                gaps.Add(gap);
+                if ((descending ? gap.From : gap.To) is not { } end) break;
+                rest = rest.Beyond(end, descending);
+            }
+            return keys.Where(key => gaps.Exists(gap => gap.Contains(key.Text)));
+        }
+    }
+}

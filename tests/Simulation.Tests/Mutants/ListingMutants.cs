@@ -1,0 +1,40 @@
+namespace OrleansKv.Simulation.Mutants;
+
+/// <summary>Wrong readings of what a listing may skip, and what a clear may erase (rules R63 to R65).</summary>
+internal static class ListingMutants
+{
+    private const string Scan = "Replication/Listing/QuorumScan.cs";
+    private const string Sweep = "Replication/Storage/Sweep.cs";
+
+    public static IEnumerable<Mutant> All =>
+    [
+        new("a deletion is skipped before it is chosen", 1000, new Edit(
+            Scan, "others.All(other => other.Held[i] == own.Held[i])", "others.Count > 0"))
+        {
+            Theme = "lists",
+        },
+        new("a new value stays in a run of deleted keys", 100, new Edit(
+            "Replication/Listing/DeletedRuns.cs", "if (_runs.Count > 0) Split(key.Text);", ""))
+        {
+            Theme = "lists",
+        },
+        new("a value that is stored during a proof is skipped", 1000, new Edit(
+            "Replication/Listing/DeletedRuns.cs", "unproven.Concat(stored)", "unproven"))
+        {
+            Theme = "lists",
+        },
+        new("a range shows system keys", 50, new Edit(
+            "Replication/Listing/ReplicaScan.cs", "if (key.IsSystem && !showsSystem) continue;", ""))
+        {
+            Theme = "lists",
+        },
+        new("a sweep forgets promises", 100, new Edit(Sweep, "clear.State = state with { Floor = floor };", ""))
+        {
+            Theme = "cleared-lists",
+        },
+        new("a sweep erases system keys", 100, new Edit(Sweep, "system.Union(clear.Rows.Keys)", "clear.Rows.Keys"))
+        {
+            Theme = "cleared-lists",
+        },
+    ];
+}
