@@ -10,6 +10,7 @@ usage() {
   one-key inserts ycsb                 64 clients: one key; new keys; YCSB A, B, C, F
   kill                                 a node is killed under load; with etcd, the leader
   million start                        1,000,000 keys: speed, memory, start of a node
+  lists                                listings, a queue, expiry and clears, with --many-keys and a tenth of them
   soak                                 memory under load: one reading per round, --rounds 120 --seconds 60
   micro [FILTER]                       micro-benchmarks of single parts
   store [KEYS ROWS BYTES SECONDS]      commits of so many rows to one store (1000 12 280 5)

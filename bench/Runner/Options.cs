@@ -11,6 +11,9 @@ internal sealed record Options
     /// <summary>Only when it is asked for: it takes hours.</summary>
     public const string Soak = "soak";
 
+    /// <summary>Only when it is asked for: it has no peer, and prints its own figures.</summary>
+    public const string Lists = "lists";
+
     public IReadOnlyList<string> Parts { get; init; } = AllParts;
 
     public IReadOnlyList<string> Systems { get; init; } = ["store"];
@@ -59,7 +62,7 @@ internal sealed record Options
         if (rest.Contains("--quick")) options = options.Quick();
         while (rest.TryDequeue(out var word))
         {
-            if (word == Soak || AllParts.Contains(word)) parts.Add(word);
+            if (word is Soak or Lists || AllParts.Contains(word)) parts.Add(word);
             else options = options.With(word, rest);
         }
         return parts.Count == 0 ? options : options with { Parts = parts };

@@ -17,6 +17,8 @@ try
         throw new BenchException($"{options.Home} is on {disk}: set KV_BENCH_HOME to a folder on a disk");
     var machine = MachineFacts.Of(options);
     foreach (var (name, value) in machine) Console.WriteLine($"{name}: {value}");
+    if (options.Has(Options.Lists)) await ListsPart.RunAsync(options);
+    if (options.Parts is [Options.Lists]) return 0;
     var book = new ResultBook(machine);
     await Turns.RunAsync(options, book);
     if (options.Has("kill")) await KillPart.RunAsync(options, book);

@@ -25,6 +25,7 @@ public sealed class OpenApiTests : ApiTest
         await ProvokeByRequestsAsync();
         await ProvokeWatchesAsync();
         await ProvokeTokensAsync();
+        await ProvokeTakesAsync();
         await using var scripted = await Node.StartAsync(_script, View, Clock, metrics: new FixedMetrics());
         await scripted.SendAsync("GET", "/_/metrics");
         foreach (var path in Paths) await ProvokeByResultsAsync(scripted, path);
@@ -216,6 +217,22 @@ public sealed class OpenApiTests : ApiTest
             settings.Failure = new InvalidOperationException();
             await node.SendAsync(method, target, method == "POST" ? Json(body) : null, token);
         }
+    }
+
+    private async Task ProvokeTakesAsync()
+    {
+        const string Take = "/_/take?prefix=q";
+        await PutAsync("/q", "1");
+        foreach (var target in new[] { Take, Take, "/_/take", Take + new string('x', 3000) }) await PostAsync(target);
+        await PostAsync(Take, ("Origin", "null"));
+        var store = new ScriptedStore { Write = new WriteResult.Unknown("x") };
+        store.Pages.Enqueue(new([new(Key.From("q"), new(new("1"u8.ToArray(), Value.Json), 1, null))], null));
+        store.Pages.Enqueue(new([], null, "x"));
+        await using var node = await Node.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 3);
+        await node.SendAsync("POST", Take);
+        await node.SendAsync("POST", Take);
+        store.Failure = new InvalidOperationException();
+        while ((await node.SendAsync("POST", Take)).Status != 429) store.Pages.Clear();
     }
 
     private async Task ProvokeWatchesAsync()

@@ -120,7 +120,7 @@ internal static class StoreCommandLine
                 var (range, most) = (RangeOf(parsed, prefix), parsed.GetValue(limit));
                 if (!parsed.GetValue(count)) return Task.FromResult<StoreCommand>(new StoreCommand.Keys(range, most));
                 return most is null
-                    ? Task.FromResult<StoreCommand>(new StoreCommand.Count(range))
+                    ? Task.FromResult<StoreCommand>(new StoreCommand.CountKeys(range))
                     : throw CliException.Usage("Use --count or --limit, not both.");
             });
     }

@@ -20,8 +20,9 @@ internal sealed class ApplicationKeys(StoreClient client, ServerChoice servers)
     public async Task DeleteAllAsync(CommandContext context, CancellationToken cancellation)
     {
         var deleted = 0L;
-        await foreach (var page in client.PagesAsync(servers, "", values: false, cancellation))
+        await foreach (var listed in client.PagesAsync(servers, new("", null, Limits.PageKeys), false, cancellation))
         {
+            var page = KeyListing.EntriesOf(listed).ToList();
             if (page.Count == 0) continue;
             var request = BatchRequest.Request(
                 [.. page.Select(entry => new BatchOperation.Delete(entry.GetProperty("key").GetString()!))]);

@@ -26,7 +26,7 @@ internal sealed class KeyListOperation(CommandContext context, bool pages)
         if (printed == 0 && Prefix.Advice(query.Prefix) is { } advice) context.Terminal.Error.WriteLine(advice);
     }
 
-    public async Task CountAsync(StoreCommand.Count command, ServerChoice servers, CancellationToken cancellation)
+    public async Task CountAsync(StoreCommand.CountKeys command, ServerChoice servers, CancellationToken cancellation)
     {
         var query = ListQuery.Of(command.Range, Limits.PageKeys) with { Mode = ListMode.Count };
         var count = 0L;

@@ -33,7 +33,7 @@ internal abstract record StoreCommand
     /// <param name="Limit">Most keys to list; null for all.</param>
     public sealed record Keys(KeyRange Range, int? Limit) : StoreCommand;
 
-    public sealed record Count(KeyRange Range) : StoreCommand;
+    public sealed record CountKeys(KeyRange Range) : StoreCommand;
 
     public sealed record Take(KeyRange Range) : StoreCommand;
 

@@ -45,7 +45,7 @@ internal sealed class StoreCommandRunner(StoreClient client, Terminal terminal, 
         StoreCommand.GetMany many => new MultiKeyOperations(_context).GetAsync(many, servers, cancellation),
         StoreCommand.SetMany many => new MultiKeyOperations(_context).SetAsync(many, servers, cancellation),
         StoreCommand.Keys keys => new KeyListOperation(_context, Pages).RunAsync(keys, servers, cancellation),
-        StoreCommand.Count count => new KeyListOperation(_context, Pages).CountAsync(count, servers, cancellation),
+        StoreCommand.CountKeys count => new KeyListOperation(_context, Pages).CountAsync(count, servers, cancellation),
         StoreCommand.Take take => new KeyListOperation(_context, Pages).TakeAsync(take, servers, cancellation),
         StoreCommand.Watch watch =>
             new Watching.WatchOperation(terminal, client.Access, json).RunAsync(watch, servers, cancellation),

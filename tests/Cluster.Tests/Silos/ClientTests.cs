@@ -82,6 +82,13 @@ public sealed class ClientTests(SiloCluster cluster) : SiloTest(cluster), IAsync
         Assert.Equal(Enumerable.Range(0, 40).Select(i => $"{prefix}/{i:00}"), entries.Select(e => e.Key));
         Assert.Equal("7", Encoding.UTF8.GetString(entries[7].Value!.Bytes.Span));
         Assert.All(await Client.ListAsync(prefix).ToListAsync(), e => Assert.Null(e.Value));
+
+        var range = new KeyRange { Prefix = prefix, From = $"{prefix}/02", To = $"{prefix}/39", Descending = true };
+        Assert.Equal(
+            Enumerable.Reverse(entries[2..39]).Select(e => e.Key),
+            await Client.ListRangeAsync(range, values: true).Select(e => e.Key).ToListAsync());
+        Assert.Equal($"{prefix}/38", (await Client.TakeAsync(range))?.Key);
+        Assert.Equal(36, await Client.CountAsync(range));
     }
 
     [Fact]
