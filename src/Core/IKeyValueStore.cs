@@ -20,7 +20,7 @@ public interface IKeyValueStore
     /// </param>
     ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken);
 
-    /// <summary>One page of keys in byte order, each read linearizably, or what the mode of the query asks for.</summary>
+    /// <summary>One page of keys in byte order, each read linearizably, or what the query's mode asks for.</summary>
     ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken);
 }
 

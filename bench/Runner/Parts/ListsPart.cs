@@ -73,7 +73,7 @@ internal sealed class ListsPart(Cluster cluster) : IDisposable
                     if (!taken.Add(entry.RootElement.GetProperty("key").GetString()!))
                         throw new BenchException("a key was taken twice");
             });
-            Show($"queue, quarter {quarter}: takes, deletes a second", $"{takes:N0}, {deletes:N0}: {takes / deletes:F2}");
+            Show($"queue {quarter}/4: takes, deletes a second", $"{takes:N0}, {deletes:N0}: {takes / deletes:F2}");
         }
     }
 
@@ -87,7 +87,7 @@ internal sealed class ListsPart(Cluster cluster) : IDisposable
         for (var expired = 0; expired < Expiring;)
             if ((await events.ReadLineAsync() ?? throw new BenchException("the watch ended")) == "event: expire")
                 expired++;
-        Show($"{Expiring:N0} keys expire together: the last event after", $"{(DateTime.UtcNow - at).TotalSeconds:F1} s");
+        Show($"{Expiring:N0} keys expire together: last event", $"{(DateTime.UtcNow - at).TotalSeconds:F1} s");
     }
 
     private async Task ShowListAsync(string what, string query, int times = 21)

@@ -17,7 +17,7 @@ internal sealed class Eraser(
     /// <summary>Rows erased at the same time: each needs the answers and the commits of all voters.</summary>
     private const int Parallel = 16;
 
-    /// <summary>The pause between two pages, in milliseconds. Only cleared rows are urgent: they slow listings.</summary>
+    /// <summary>The pause between two pages, in milliseconds. Only cleared rows are erased without one.</summary>
     private const int ShortPause = 50;
 
     /// <summary>The pause when no row is old enough, in milliseconds.</summary>

@@ -15,7 +15,7 @@ internal sealed class DeletedRuns
     /// <summary>In rows.</summary>
     public const int LongestRun = 256;
 
-    /// <summary>Four million deleted keys: ten minutes of deletes at the highest rate. The oldest are evicted.</summary>
+    /// <summary>Four million deleted keys: ten minutes at the highest rate. The oldest are evicted.</summary>
     private const int MostRuns = 16_384;
 
     /// <summary>Hints that wait, and values stored during one proof.</summary>

@@ -16,7 +16,7 @@ internal sealed class QuorumScan(ReplicaGroup group)
     /// <summary>The union of the next rows of a majority, as far as all of them have come.</summary>
     /// <param name="values">Each replica stops after so many rows with a value.</param>
     /// <returns>Null if no majority answered in time.</returns>
-    public async Task<Candidates?> NextAsync(KeySelection keys, int values)
+    public async Task<CandidatePage?> NextAsync(KeySelection keys, int values)
     {
         if (keys.Span.IsEmpty) return new([], null);
         var pages = NeedsOlderProgram ? await AskOlderAsync(keys, values) : await AskAsync(keys, values);
@@ -34,7 +34,7 @@ internal sealed class QuorumScan(ReplicaGroup group)
     }
 
     /// <summary>The same, without the keys that one more round proves absent.</summary>
-    public async Task<Candidates?> NextPresentAsync(KeySelection keys, int values)
+    public async Task<CandidatePage?> NextPresentAsync(KeySelection keys, int values)
     {
         if (await NextAsync(keys, values) is not { } page) return null;
         var absent = await ProveAbsentAsync([.. page.Keys.Where(key => !key.IsHeld).Select(key => key.Key)]);
@@ -98,7 +98,7 @@ internal sealed class QuorumScan(ReplicaGroup group)
 
 /// <summary>Keys that may have a value, in the order of the listing.</summary>
 /// <param name="Rest">What was not covered; null: nothing.</param>
-internal sealed record Candidates(Candidate[] Keys, KeySelection? Rest)
+internal sealed record CandidatePage(Candidate[] Keys, KeySelection? Rest)
 {
     /// <summary>The last row that was passed, even if it was left out of the keys; null if there was none.</summary>
     public string? Last { get; } = Keys.Length == 0 ? null : Keys[^1].Key.Text;
