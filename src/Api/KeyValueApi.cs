@@ -72,4 +72,13 @@ public static class KeyValueApi
         app.Use(next => context =>
             context.GetEndpoint() is null ? ErrorBoundary.RunAsync(context, app.Services) : next(context));
     }
+
+    /// <summary>For a node whose store is not open yet: it is alive, and answers everything else with a 503.</summary>
+    /// <param name="reason">For anyone: the tokens are in the store.</param>
+    public static void MapNotReady(this IApplicationBuilder app, Func<string> reason) => app.Run(async context =>
+    {
+        if (context.Request is { Path.Value: "/_/health/live", Method: "GET" or "HEAD" })
+            await NodeEndpoint.HealthyAsync(context, "live");
+        else await ResultMap.NotReady(reason()).WriteAsync(context);
+    });
 }

@@ -108,7 +108,7 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
             ? new(ResultMap.NotReady(reason))
             : HealthyAsync(context, "ready");
 
-    private static async ValueTask<Problem?> HealthyAsync(HttpContext context, string status)
+    public static async ValueTask<Problem?> HealthyAsync(HttpContext context, string status)
     {
         var body = JsonBody.Rent();
         body.Writer.WriteStartObject();

@@ -16,7 +16,10 @@ internal static class DurableFile
     /// Writes or replaces a file in one step. Only its owner can read it, and a link of that name is replaced instead
     /// of followed.
     /// </summary>
-    public static void WritePrivate(string path, string text)
+    public static void WritePrivate(string path, string text) => WritePrivate(path, Encoding.UTF8.GetBytes(text));
+
+    /// <inheritdoc cref="WritePrivate(string, string)"/>
+    public static void WritePrivate(string path, byte[] content)
     {
         var whole = path + ".new";
         File.Delete(whole);
@@ -24,7 +27,7 @@ internal static class DurableFile
         if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         using (var file = new FileStream(whole, options))
         {
-            file.Write(Encoding.UTF8.GetBytes(text));
+            file.Write(content);
             file.Flush(flushToDisk: true);
         }
         Rename(whole, path, overwrite: true);

@@ -82,4 +82,15 @@ internal static partial class Log
         "{Node} cannot report its state to systemd: {Reason}. It serves, but a unit with Type=notify does not count as"
         + " started: check NOTIFY_SOCKET")]
     public static partial void SystemdFailed(ILogger log, NodeId node, string reason);
+
+    [LoggerMessage(140, LogLevel.Information,
+        "{Node} converts its store to the format of this program, and serves when that is done. If it is stopped, the"
+        + " next start begins again")]
+    public static partial void ConversionStarts(ILogger log, NodeId node);
+
+    [LoggerMessage(141, LogLevel.Information, "{Node} is converting, {Percent} %")]
+    public static partial void Converting(ILogger log, NodeId node, int percent);
+
+    [LoggerMessage(142, LogLevel.Information, "{Node} converted its store in {Seconds:0.0} s")]
+    public static partial void Converted(ILogger log, NodeId node, double seconds);
 }

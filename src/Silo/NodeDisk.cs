@@ -13,9 +13,11 @@ internal static class NodeDisk
     /// <exception cref="StartException">
     /// The folder belongs to another cluster; nothing in it was changed.
     /// </exception>
-    public static async Task<(IAcceptorStore Store, string? NoVote)> OpenAsync(NodeOptions options)
+    public static async Task<(IAcceptorStore Store, string? NoVote)> OpenAsync(
+        NodeOptions options, Action<int>? converting = null)
     {
-        using var folder = LockedStore.Lock(options.DataFolder, StoreOptionsOf(options));
+        using var folder = LockedStore.Lock(
+            options.DataFolder, StoreOptionsOf(options) with { Converting = converting });
         if (folder.Found is not { } found) return (folder.Open(options.Node), null);
         if (found.Identity.Node == options.Node)
         {

@@ -121,7 +121,7 @@ internal static class NodeProgram
         options.Self.PeerListener.EnsureFree();
         silo?.EnsurePortsFree();
         stop.ThrowIfCancellationRequested();
-        var (disk, noVote) = await NodeDisk.OpenAsync(options);
+        var (disk, noVote) = await ConversionNotice.OpenDiskAsync(options, log, stop);
         Action<Exception> fatal = e => End(options.Node, e, format);
         await using var host = new ReplicaHost(options, disk, logs, TimeProvider.System, fatal, noVote);
         host.Watches.MaxWatchers = Math.Min(limits.MaxWatchers, clients / 2);

@@ -75,6 +75,10 @@ internal sealed partial class Examination(
 
     private Finding Silent(NodeReport node)
     {
+        if (NodeClient.ConversionIn(node.NoAnswer) is { } conversion)
+            return new(
+                $"{node.Node} is {conversion}: its store has an older format.",
+                "Wait: it serves when that is done. A restart would begin the conversion again.");
         if (node.NoAnswer is { } answer && Stranger.IsMeant(answer))
             return new(
                 $"{answer}.",

@@ -13,6 +13,9 @@ internal sealed class CatchingUp(TimeProvider time, Func<string, CancellationTok
     /// <summary>Catching up may take long, as long as the lag becomes smaller.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
+    /// <summary>Whether a node without a status converts its store: the wait for that has no limit.</summary>
+    public Func<string, CancellationToken, Task<bool>> IsConverting { get; init; } = (_, _) => Task.FromResult(false);
+
     /// <returns>Null when the node has caught up; otherwise why not.</returns>
     public async Task<string?> WaitAsync(string node, CancellationToken cancellation)
     {
@@ -22,6 +25,10 @@ internal sealed class CatchingUp(TimeProvider time, Func<string, CancellationTok
             var status = await statusOf(node, cancellation);
             if (status is { Ready: true } && Behind(status) is null && (status.Silo is "up" or "none"))
                 return null;
+            if (status is { Silo: null })
+                return $"{node} runs the first release, which cannot serve beside this one: upgrade all nodes at the "
+                    + "same time, with 'kv restart'";
+            if (status is null && await IsConverting(node, cancellation)) since = time.GetTimestamp();
             if (status?.Nodes.Max(n => n.Lag) is { } lag && lag < least)
                 (least, since) = (lag, time.GetTimestamp());
             if (time.GetElapsedTime(since) > Patience) return Reason(node, status);

@@ -12,6 +12,9 @@ internal sealed class LocalCluster(Home home, LocalClusterFile file, TimeProvide
 
     private readonly NodeClient _nodes = new(time, home.Access);
 
+    /// <summary>When a node last said that it converts its store: the others may need it for a majority.</summary>
+    private long _converting = long.MinValue;
+
     public Home Home { get; } = home;
 
     /// <summary>How long a node may take to end before it is killed.</summary>
@@ -22,7 +25,11 @@ internal sealed class LocalCluster(Home home, LocalClusterFile file, TimeProvide
     public Server Server(string node) => file.Server(node);
 
     public CatchingUp CatchingUp =>
-        new(time, async (node, cancellation) => (await ReportAsync(node, cancellation)).Status);
+        new(time, async (node, cancellation) => (await ReportAsync(node, cancellation)).Status)
+        {
+            IsConverting = async (node, cancellation) =>
+                (await _nodes.AnswerAsync(Server(node), cancellation)).Conversion is not null,
+        };
 
     public int? Pid(string node) =>
         Home.PidFile(node).Running() is { } pid && HomeProcess.Uses(pid, Home.DataFolder(node)) ? pid : null;
@@ -61,18 +68,28 @@ internal sealed class LocalCluster(Home home, LocalClusterFile file, TimeProvide
             + "or create a cluster on other ports: KV_HOME=<folder> kv up --ports 4000.");
     }
 
-    /// <summary>Waits until the node serves.</summary>
+    /// <summary>Waits until the node serves. The time of a conversion does not count.</summary>
+    /// <param name="progress">Gets a line for every tenth of a conversion.</param>
     /// <returns>Null when it is ready; otherwise why it is not.</returns>
     public async Task<NotReady?> WaitReadyAsync(
-        Started node, TimeSpan patience, CancellationToken cancellation)
+        Started node, TimeSpan patience, CancellationToken cancellation, TextWriter? progress = null)
     {
-        var start = time.GetTimestamp();
+        var (start, told) = (time.GetTimestamp(), "");
         while (true)
         {
             if (Pid(node.Node) is null)
                 return new(false, NodeLog.WhyItEnded(Home.LogPath(node.Node), node.Node, node.LogFrom));
             if (await _nodes.IsReadyAsync(Server(node.Node), cancellation)) return null;
-            var status = await _nodes.StatusAsync(Server(node.Node), cancellation);
+            var answer = await _nodes.AnswerAsync(Server(node.Node), cancellation);
+            if (answer.Conversion is { } conversion)
+            {
+                Volatile.Write(ref _converting, time.GetTimestamp());
+                var tens = conversion[..^"0 %".Length];
+                if (tens != told) progress?.WriteLine($"{node.Node} is {conversion}");
+                told = tens;
+            }
+            var status = answer.Status;
+            start = Math.Max(start, Volatile.Read(ref _converting));
             if (time.GetElapsedTime(start) > patience) return new(true, Reason(status));
             // It will not change without the operator.
             if (status?.Problem is { } problem && NodeMessage.SaysNoVote(node.Node, problem)) return new(true, problem);

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using OrleansKv.Cli.Http;
 using OrleansKv.Client.Retrying;
 
@@ -8,7 +9,8 @@ namespace OrleansKv.Cli.Local;
 
 /// <summary>Queries one node, with a short timeout and without retries.</summary>
 /// <param name="patience">Longest wait for an answer; 2 s when null.</param>
-internal sealed class NodeClient(TimeProvider time, Access? access = null, TimeSpan? patience = null) : IDisposable
+internal sealed partial class NodeClient(TimeProvider time, Access? access = null, TimeSpan? patience = null)
+    : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
     private readonly Attempts _attempts = new(time, access: access);
@@ -19,8 +21,15 @@ internal sealed class NodeClient(TimeProvider time, Access? access = null, TimeS
         /// <summary>The connection was refused. A node that is busy or hangs is not down.</summary>
         public bool IsDown => NoAnswer == FailoverNotices.Down;
 
-        public string Word => Status is not null ? "up" : IsDown ? "down" : "no answer";
+        public string Word => Status is not null ? "up" : IsDown ? "down" : Conversion ?? "no answer";
+
+        /// <inheritdoc cref="ConversionIn"/>
+        public string? Conversion => ConversionIn(NoAnswer);
     }
+
+    /// <returns>"converting, 40 %" if the node says that it converts its store; otherwise null.</returns>
+    public static string? ConversionIn(string? noAnswer) =>
+        Converting().Match(noAnswer ?? "") is { Success: true } found ? found.Groups[1].Value : null;
 
     public async Task<bool> IsReadyAsync(Server server, CancellationToken cancellation) =>
         await TryAsync(server, "/_/health/ready", cancellation)
@@ -81,4 +90,7 @@ internal sealed class NodeClient(TimeProvider time, Access? access = null, TimeS
 
     private Task<Attempt<KvReply>> TryAsync(Server server, string path, CancellationToken cancellation) =>
         _attempts.TryAsync(server, new(HttpMethod.Get, path), patience ?? Patience, cancellation);
+
+    [GeneratedRegex("^[A-Z] is (converting, [0-9]+ %)")]
+    private static partial Regex Converting();
 }

@@ -34,7 +34,7 @@ internal static class Screens
         foreach (var report in reports)
             if (report.Status?.Problem is { } problem)
                 terminal.Out.WriteLine(NodeMessage.WithName(report.Node, problem));
-            else if (State(report) == "no answer" && report.NoAnswer is { } why)
+            else if (State(report) is "no answer" or "converting" && report.NoAnswer is { } why)
                 terminal.Out.WriteLine(NodeMessage.WithName(report.Node, why));
         if (reports.Select(r => r.Status).FirstOrDefault(s => s is not null) is not { } any) return;
         var id = any.ClusterId ?? "not formed yet";
@@ -42,12 +42,15 @@ internal static class Screens
         terminal.Out.WriteLine($"cluster {id}, configuration {any.ConfigurationEpoch}{level}");
     }
 
-    /// <summary>"ready", "not ready", "down" or "no answer": from the process and from what the node reports.</summary>
+    /// <summary>
+    /// "ready", "not ready", "converting", "down" or "no answer": from the process and from what the node reports.
+    /// </summary>
     public static string State(NodeReport report) => report switch
     {
         { Status.Ready: true } => "ready",
         { Status: not null } => "not ready",
         { Pid: null, NoAnswer: null or FailoverNotices.Down } => "down",
+        _ when NodeClient.ConversionIn(report.NoAnswer) is not null => "converting",
         _ => "no answer",
     };
 
@@ -98,7 +101,8 @@ internal static class Screens
     public static Text Cell(string text) => new(text, text switch
     {
         "ready" => new Style(Color.Green),
-        "not ready" or "no answer" or "starting" or "stopping" or "killing" => new Style(Color.Yellow),
+        "not ready" or "no answer" or "converting" or "starting" or "stopping" or "killing" =>
+            new Style(Color.Yellow),
         "down" => new Style(Color.Red),
         _ => Style.Plain,
     });

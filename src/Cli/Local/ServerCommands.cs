@@ -75,8 +75,11 @@ internal sealed class ServerCommands(Terminal terminal, Home home, bool json)
         IReadOnlyList<Server> servers, CancellationToken cancellation, bool wait = false)
     {
         using var nodes = new NodeClient(terminal.Time, home.Access);
-        var catchingUp = new CatchingUp(terminal.Time, (name, token) =>
-            nodes.StatusAsync(servers.First(server => server.Name == name), token));
+        Server Named(string name) => servers.First(server => server.Name == name);
+        var catchingUp = new CatchingUp(terminal.Time, (name, token) => nodes.StatusAsync(Named(name), token))
+        {
+            IsConverting = async (name, token) => (await nodes.AnswerAsync(Named(name), token)).Conversion is not null,
+        };
         if (wait) await WaitAsync(catchingUp, servers.Select(server => server.Name), cancellation);
         var reports = await Task.WhenAll(servers.Select(server => ReportAsync(nodes, server, cancellation)));
         return Show(terminal, reports, json);
@@ -152,7 +155,7 @@ internal sealed class ServerCommands(Terminal terminal, Home home, bool json)
         // A single node of a stopped cluster never becomes ready.
         var hasMajority = cluster.Names.Count(name => cluster.Pid(name) is not null) > cluster.Names.Count / 2;
         var patience = TimeSpan.FromSeconds(hasMajority ? 20 : 5);
-        var problem = node.Fresh ? await cluster.WaitReadyAsync(node, patience, cancellation) : null;
+        var problem = node.Fresh ? await cluster.WaitReadyAsync(node, patience, cancellation, terminal.Error) : null;
         new StartReport(terminal, cluster, json).Tell(node, problem);
         return problem switch
         {

@@ -14,23 +14,26 @@ internal static class Conversion
         {
             var (identity, state) = legacy.Meta;
             if (identity.Node != node) throw StoreErrors.OtherNode(folder, identity.Node);
+            options.Converting?.Invoke(0);
+            var progress = new Steps(state.Count, options.Converting);
             legacy.Check();
             StoreOpening.Create(folder, identity, state, options, (database, writer) =>
             {
-                foreach (var rows in legacy.Rows().Chunk(BatchRows)) writer.Load(rows);
+                foreach (var rows in progress.Count(legacy.Rows()).Chunk(BatchRows)) writer.Load(rows);
                 writer.LoadMeta(state);
-                Verify(folder, legacy, database);
+                Verify(folder, legacy, database, progress);
             });
         }
         LegacyStore.Delete(folder);
+        options.Converting?.Invoke(100);
     }
 
-    private static void Verify(string folder, LegacyStore legacy, RocksDatabase database)
+    private static void Verify(string folder, LegacyStore legacy, RocksDatabase database, Steps progress)
     {
         var count = 0L;
         using var changes = database.Changes.Rows();
         changes.SeekToFirst();
-        foreach (var row in legacy.Rows())
+        foreach (var row in progress.Count(legacy.Rows()))
         {
             count++;
             var isChange = changes.IsValid
@@ -42,5 +45,22 @@ internal static class Conversion
         }
         if (changes.IsValid || count != legacy.Meta.State.Count)
             throw StoreErrors.NotConverted(folder, $"{legacy.Meta.State.Count} rows were expected, {count} were found");
+    }
+
+    /// <summary>Every row is read twice: to be written, and to be compared.</summary>
+    private sealed class Steps(long rows, Action<int>? tell)
+    {
+        private long _done;
+        private int _percent;
+
+        public IEnumerable<StoredRow> Count(IEnumerable<StoredRow> pass)
+        {
+            foreach (var row in pass)
+            {
+                yield return row;
+                var percent = (int)Math.Min(99, 100 * ++_done / Math.Max(1, 2 * rows));
+                if (percent > _percent) tell?.Invoke(_percent = percent);
+            }
+        }
     }
 }

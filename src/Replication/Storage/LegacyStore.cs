@@ -8,7 +8,8 @@ namespace OrleansKv.Replication.Storage;
 /// <summary>Reads a store of format 1 or 2, which was one SQLite file. FORMAT.md describes them.</summary>
 internal sealed class LegacyStore : IDisposable
 {
-    private const long ApplicationId = 0x4f4b5653; // "OKVS"
+    public const int ApplicationId = 0x4f4b5653; // "OKVS"
+
     private const long NewestVersion = 2;
 
     private readonly string _folder;
@@ -46,8 +47,11 @@ internal sealed class LegacyStore : IDisposable
 
     public StoredMeta Meta { get; }
 
+    public static string FileIn(string folder) => Path.Combine(folder, "store.db");
+
     public static bool IsPresent(string folder)
     {
+        if (StoreBarrier.IsIn(folder)) return false;
         var isThere = File.Exists(FileIn(folder)) && new FileInfo(FileIn(folder)).Length > 0;
         if (!isThere && File.Exists(FileIn(folder) + "-wal"))
             throw StoreErrors.Damaged(folder, "store.db is missing, but its store.db-wal is there");
@@ -55,15 +59,16 @@ internal sealed class LegacyStore : IDisposable
     }
 
     /// <summary>
-    /// Deletes the store once it was converted. It is renamed first: without its WAL it could not be recognized, should
-    /// the deletion be interrupted.
+    /// Replaces the store by a <see cref="StoreBarrier"/> once it was converted. It is renamed first: without its WAL
+    /// it could not be recognized, should the deletion be interrupted.
     /// </summary>
     public static void Delete(string folder)
     {
         var converted = FileIn(folder) + ".converted";
-        if (File.Exists(FileIn(folder))) DurableFile.Rename(FileIn(folder), converted, overwrite: true);
+        if (HasFile(folder)) DurableFile.Rename(FileIn(folder), converted, overwrite: true);
         if (!File.Exists(converted)) return;
         foreach (var suffix in new[] { "-shm", "-wal" }) File.Delete(FileIn(folder) + suffix);
+        StoreBarrier.Put(folder);
         File.Delete(converted);
     }
 
@@ -73,13 +78,15 @@ internal sealed class LegacyStore : IDisposable
     /// </exception>
     public static void DeleteRemains(string folder, Guid disk)
     {
-        if (File.Exists(FileIn(folder)))
+        if (HasFile(folder))
         {
             using var legacy = OpenRemains(folder);
             if (legacy.Meta.Identity.DiskId != disk) throw StoreErrors.TwoStores(folder, "is another disk's");
         }
         Delete(folder);
     }
+
+    private static bool HasFile(string folder) => File.Exists(FileIn(folder)) && !StoreBarrier.IsIn(folder);
 
     private static LegacyStore OpenRemains(string folder)
     {
@@ -116,8 +123,6 @@ internal sealed class LegacyStore : IDisposable
     }
 
     public void Dispose() => _connection.Dispose();
-
-    private static string FileIn(string folder) => Path.Combine(folder, "store.db");
 
     private static StoredRow Decode(long change, byte[] key, byte[] record)
     {

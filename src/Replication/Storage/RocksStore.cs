@@ -127,6 +127,7 @@ public sealed class RocksStore : IAcceptorStore
             _writer.Write(prepared);
             Metrics?.Synced(_options.Time.GetElapsedTime(began));
             _mark.Advance(prepared.State.Commits, prepared.State.LastChange);
+            if (batch.Level != 0) StoreBarrier.Put(_folder.Path);
             _keys.Add(prepared);
             Publish(prepared);
             _reserve.Wrote(prepared.Bytes);

@@ -1,3 +1,4 @@
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Codec;
 
 namespace OrleansKv.Replication.Storage;
@@ -84,6 +85,7 @@ internal static class StoreOpening
 #pragma warning restore RS0030
             using (var writer = new StoreWriter(database)) writer.Start(identity, state);
             mark.Begin(state.Commits, state.LastChange);
+            if (state.Level > FeatureLevel.First) StoreBarrier.Put(folder);
             return new(database, mark, identity, state);
         }
         catch

@@ -64,6 +64,12 @@ public sealed record StoreOptions
     public TimeProvider Time { get; init; } = TimeProvider.System;
 #pragma warning restore RS0030
 
+    /// <summary>
+    /// Told the percentage while a store of an older format is converted, on the thread that opens it: 0 before the
+    /// first step, 100 after the last. An exception ends the conversion, and the next start begins it again.
+    /// </summary>
+    public Action<int>? Converting { get; init; }
+
     /// <summary>Bytes of the store's files above which values are refused. Null, the default: no quota.</summary>
     public long? QuotaBytes { get; init; }
 

@@ -1,4 +1,5 @@
 using Microsoft.Data.Sqlite;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Consensus;
 
 namespace OrleansKv.Replication.Storage;
@@ -25,7 +26,7 @@ public sealed class ConversionTests : IDisposable
     public void Everything_in_it_is_kept_with_its_change_numbers()
     {
         using (var store = RocksStore.Open(_folder.Path, Samples.A)) AssertContent(store, boot: 2);
-        Assert.Empty(Directory.GetFiles(_folder.Path, "store.db*"));
+        AssertOnlyBarrier();
         using var again = RocksStore.Open(_folder.Path, Samples.A);
         AssertContent(again, boot: 3);
         again.Put(Key.From("more"), Samples.Accepted(1, "x"));
@@ -65,15 +66,16 @@ public sealed class ConversionTests : IDisposable
     {
         using var old = _folder.Copy();
         RocksStore.Open(_folder.Path, Samples.A).Dispose();
-        foreach (var name in OldFiles) File.Copy(old[name], _folder[name]);
+        foreach (var name in OldFiles) File.Copy(old[name], _folder[name], overwrite: true);
         RocksStore.Open(_folder.Path, Samples.A).Dispose();
-        Assert.Empty(Directory.GetFiles(_folder.Path, "store.db*"));
+        AssertOnlyBarrier();
         // Interrupted in the middle of the deletion.
+        File.Delete(_folder["store.db"]);
         File.Copy(old["store.db"], _folder["store.db.converted"]);
         File.Copy(old["store.db-wal"], _folder["store.db-wal"]);
         using var store = RocksStore.Open(_folder.Path, Samples.A);
         AssertContent(store, boot: 4);
-        Assert.Empty(Directory.GetFiles(_folder.Path, "store.db*"));
+        AssertOnlyBarrier();
     }
 
     [Theory]
@@ -147,6 +149,66 @@ public sealed class ConversionTests : IDisposable
         }
         Assert.InRange(flips, 2, 20);
         Assert.InRange(refused, 1, flips);
+    }
+
+    [Fact]
+    public void It_reports_its_progress_from_0_to_100_and_only_once()
+    {
+        var told = new List<int>();
+        for (var start = 0; start < 2; start++)
+            RocksStore.Open(_folder.Path, Samples.A, new() { Converting = told.Add }).Dispose();
+        Assert.Equal((0, 100), (told[0], told[^1]));
+        Assert.Equal(told.Distinct().Order(), told);
+        Assert.Contains(40, told);
+    }
+
+    [Theory]
+    [InlineData(20)]
+    [InlineData(80)]
+    public void A_conversion_that_is_stopped_keeps_the_old_store(int at)
+    {
+        var stopping = new StoreOptions
+        {
+            Converting = percent => new CancellationToken(percent >= at).ThrowIfCancellationRequested(),
+        };
+        Assert.Throws<OperationCanceledException>(() => RocksStore.Open(_folder.Path, Samples.A, stopping));
+        Assert.False(Directory.Exists(_folder.Database));
+        using var store = RocksStore.Open(_folder.Path, Samples.A);
+        AssertContent(store, boot: 2);
+    }
+
+    /// <remarks>docs/protocol.md, R59: programs of level 1 refuse a barrier, so it must not come earlier.</remarks>
+    [Fact]
+    public void A_store_that_was_never_converted_gets_its_barrier_when_its_level_is_raised()
+    {
+        foreach (var name in OldFiles) File.Delete(_folder[name]);
+        RocksStore.Open(_folder.Path, Samples.A).Dispose();
+        using (var store = RocksStore.Open(_folder.Path, Samples.A))
+        {
+            Assert.False(File.Exists(_folder["store.db"]));
+            store.Commit(new() { Level = FeatureLevel.Latest });
+        }
+        AssertOnlyBarrier();
+        File.Delete(_folder["store.db"]);
+        RocksStore.Open(_folder.Path, Samples.A).Dispose();
+        AssertOnlyBarrier();
+    }
+
+    [Fact]
+    public void A_barrier_without_a_store_is_an_empty_folder()
+    {
+        RocksStore.Open(_folder.Path, Samples.A).Dispose();
+        Directory.Delete(_folder.Database, recursive: true);
+        using var store = RocksStore.Open(_folder.Path, Samples.A);
+        Assert.Null(store.Configuration);
+    }
+
+    /// <summary>The reader of the old formats refuses it as their programs do: by its version.</summary>
+    private void AssertOnlyBarrier()
+    {
+        var refused = Assert.Throws<StoreException>(() => new LegacyStore(_folder.Path));
+        Assert.Contains("store.db has format version 3", refused.Message, StringComparison.Ordinal);
+        Assert.Equal([_folder["store.db"]], Directory.GetFiles(_folder.Path, "store.db*"));
     }
 
     private static void AssertContent(RocksStore store, long boot)

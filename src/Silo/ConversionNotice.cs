@@ -1,0 +1,96 @@
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Hosting.Systemd;
+using Microsoft.Extensions.Logging;
+using OrleansKv.Api;
+using OrleansKv.Replication;
+using OrleansKv.Replication.Options;
+using OrleansKv.Replication.Security;
+using OrleansKv.Replication.Storage;
+
+namespace OrleansKv.Silo;
+
+/// <summary>
+/// Shows the conversion of an old store, which may take minutes: in the log, to systemd, and at the HTTP address. A
+/// node that did not listen meanwhile would look down, and an orchestrator would restart it.
+/// </summary>
+internal sealed class ConversionNotice(NodeOptions options, ILogger log, CancellationToken stop)
+{
+    private const int LogStep = 10;
+
+    /// <summary>Enough for health checks and for clients that are on their way to another node.</summary>
+    private const int Connections = 200;
+
+    private readonly SystemdStatus _systemd = new(new SystemdNotifier(), options.Node, log);
+    private WebApplication? _app;
+    private long _began;
+    private volatile int _percent;
+
+    /// <summary>The command line recognizes its first words.</summary>
+    private string Text => $"{options.Node} is converting, {_percent} %: its store has an older format. "
+        + "It serves when that is done.";
+
+    /// <inheritdoc cref="NodeDisk.OpenAsync"/>
+    public static async Task<(IAcceptorStore Store, string? NoVote)> OpenDiskAsync(
+        NodeOptions options, ILogger log, CancellationToken stop)
+    {
+        var notice = new ConversionNotice(options, log, stop);
+        try
+        {
+            return await NodeDisk.OpenAsync(options, notice.Report);
+        }
+        finally
+        {
+            if (notice._app is { } app) await CloseAsync(app);
+        }
+    }
+
+    private static async Task CloseAsync(WebApplication app)
+    {
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(1), TimeProvider.System);
+        await app.StopAsync(limit.Token);
+        await app.DisposeAsync();
+    }
+
+    private void Report(int percent)
+    {
+        if (percent == 100)
+        {
+            Log.Converted(log, options.Node, TimeProvider.System.GetElapsedTime(_began).TotalSeconds);
+            return;
+        }
+        stop.ThrowIfCancellationRequested();
+        if (percent == 0) Begin();
+        else if (percent / LogStep > _percent / LogStep) Log.Converting(log, options.Node, percent);
+        _percent = percent;
+        _systemd.Report(isReady: false, () => Text);
+    }
+
+    private void Begin()
+    {
+        Log.ConversionStarts(log, options.Node);
+        _began = TimeProvider.System.GetTimestamp();
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.Services.AddSingleton<IHostLifetime, NullLifetime>();
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
+        {
+            kestrel.Limits.MaxConcurrentConnections = Connections;
+            if (options.Certificates is { } certificates)
+                kestrel.ConfigureEndpointDefaults(listen => listen.UseTlsForClients(certificates));
+            options.Self.HttpListener.Listen(kestrel);
+        });
+        _app = builder.Build();
+        _app.MapNotReady(() => Text);
+        try
+        {
+            _app.Start();
+        }
+        catch (Exception e) when (e is IOException or SocketException)
+        {
+            throw options.Self.HttpListener.Unusable(e);
+        }
+    }
+}
