@@ -28,6 +28,8 @@ fi
 for project in Core Client Grains.Abstractions Client.Orleans Orleans AspNetCore DistributedLock; do
   dotnet pack "$root/src/$project" "${pack[@]}"
 done
+# Names of the first release, which now only depend on OrleansKv.Client.
+for project in Client.Http Client.Abstractions; do dotnet pack "$root/src/$project" "${pack[@]}"; done
 
 # A folder of its own for what is built here: the programs in bin/ are for this machine.
 work=$root/obj/tool

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace OrleansKv.Api;
 
-/// <summary>The JSON body of a PUT: {"value": any JSON}.</summary>
+/// <summary>The JSON body of a PUT: {"value": any JSON}, and optionally "ttl": seconds or null.</summary>
 internal static class Envelope
 {
     private const string Shape = "Send {\"value\": <any JSON>}.";
@@ -12,7 +12,7 @@ internal static class Envelope
     /// <summary>
     /// The value is kept as its exact JSON text: numbers and white space are preserved.
     /// </summary>
-    public static Parsed<Value> Parse(ReadOnlySpan<byte> body, int maxValueBytes)
+    public static Parsed<PutBody> Parse(ReadOnlySpan<byte> body, int maxValueBytes)
     {
         if (JsonText.ProblemOf(body) is { } problem) return problem;
         var reader = new Utf8JsonReader(body, Options);
@@ -28,24 +28,36 @@ internal static class Envelope
         }
     }
 
-    private static Parsed<Value> Read(ref Utf8JsonReader reader, ReadOnlySpan<byte> body, int maxValueBytes)
+    private static Parsed<PutBody> Read(ref Utf8JsonReader reader, ReadOnlySpan<byte> body, int maxValueBytes)
     {
         reader.Read();
         if (reader.TokenType != JsonTokenType.StartObject)
             return Problems.BadRequest("The JSON body is not an object. " + Shape);
         Range? value = null;
+        Parsed<long>? ttl = null;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             var member = Member(ref reader);
             reader.Read();
             if (member == "value" && value is null) value = Skip(ref reader);
+            else if (member == "ttl" && ttl is null) ttl = ReadTtl(ref reader);
             else return Unexpected(member);
         }
         reader.Read(); // Detects text after the object, which is an error.
+        if (ttl?.Problem is { } noTtl) return noTtl;
         if (value is not { } range) return Problems.BadRequest("The JSON body has no \"value\". " + Shape);
         var bytes = body[range];
         if (bytes.Length > maxValueBytes) return Problems.ValueTooLong(maxValueBytes);
-        return new Value(bytes.ToArray(), Value.Json);
+        return new PutBody(new(bytes.ToArray(), Value.Json), ttl?.Value ?? 0);
+    }
+
+    private static Parsed<long> ReadTtl(ref Utf8JsonReader reader)
+    {
+        if (reader.TokenType == JsonTokenType.Null) return 0;
+        if (reader.TokenType == JsonTokenType.Number && reader.TryGetDouble(out var seconds))
+            return Ttl.OfSeconds(seconds);
+        reader.Skip();
+        return Problems.BadRequest("\"ttl\" must be a number of seconds, or null for never.");
     }
 
     private static string Member(ref Utf8JsonReader reader)
@@ -70,8 +82,7 @@ internal static class Envelope
 
     private static Problem Unexpected(string member) => Problems.BadRequest(member switch
     {
-        "value" => "The JSON body has \"value\" twice.",
-        "ttl" => $"The JSON body cannot have a \"ttl\": {Ttl.Spelling}",
+        "value" or "ttl" => $"The JSON body has \"{member}\" twice.",
         _ => $"The JSON body has an unknown member \"{Quoted.Short(member)}\". {Shape}",
     });
 }

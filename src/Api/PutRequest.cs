@@ -22,8 +22,9 @@ internal static class PutRequest
         using var body = read.Value!;
         if (!isEnvelope) return new PutBody(new(body.Bytes.ToArray(), type.Value!), ttl.Value ?? 0);
         if (JsonCharset.ProblemOf(request.ContentType, body.Bytes) is { } notUtf8) return notUtf8;
-        var value = Envelope.Parse(JsonText.WithoutMark(body.Bytes), maxValueBytes);
-        return value.Problem is { } noValue ? noValue : new PutBody(value.Value!, ttl.Value ?? 0);
+        var put = Envelope.Parse(JsonText.WithoutMark(body.Bytes), maxValueBytes);
+        if (put.Problem is not null || ttl.Value is not { } outside) return put;
+        return put.Value!.Ttl == 0 ? put.Value with { Ttl = outside } : Ttl.GivenTwice;
     }
 
     /// <summary>

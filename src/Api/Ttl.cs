@@ -6,25 +6,27 @@ namespace OrleansKv.Api;
 /// <summary>A time to live: seconds from the client, milliseconds in the store; 0 never expires.</summary>
 internal static class Ttl
 {
-    /// <summary>How to set it, for requests that use another way.</summary>
-    public const string Spelling = "set the time to live in the query, as in ?ttl=60.";
-
     private const string Header = "Ttl";
     private const string Never = "none";
 
-    /// <summary>From ?ttl=, where "none" means that the key never expires.</summary>
-    /// <returns>Null if the parameter is absent.</returns>
+    public static readonly Problem GivenTwice = Problems.BadRequest(
+        "The time to live is given more than once, in the query, a header or the body: use only ?ttl=60.");
+
+    /// <summary>From ?ttl= or the header Ttl, where "none" means that the key never expires.</summary>
+    /// <returns>Null if both are absent.</returns>
     public static Parsed<long?> Of(IHeaderDictionary headers, QueryText query)
     {
-        if (headers.ContainsKey(Header)) return Problems.BadRequest($"The Ttl header is not supported: {Spelling}");
         var parameter = query.Find("ttl");
         if (parameter.Problem is { } problem) return problem;
-        if (parameter.Value is not { } text) return (long?)null;
+        var header = headers[Header];
+        if (header.Count > (parameter.Value is null ? 1 : 0)) return GivenTwice;
+        if ((parameter.Value ?? (string?)header) is not { } text) return (long?)null;
         if (text == Never) return 0;
         const NumberStyles Plain = NumberStyles.AllowDecimalPoint;
         if (!double.TryParse(text, Plain, CultureInfo.InvariantCulture, out var seconds))
             return Problems.BadRequest(
-                $"The query parameter 'ttl' is '{text}': use a number of seconds, such as 60 or 1.5, or none.");
+                $"The {(header.Count == 0 ? "query parameter 'ttl'" : "header Ttl")} is '{text}': "
+                + "use a number of seconds, such as 60 or 1.5, or none.");
         var ttl = OfSeconds(seconds);
         return ttl.Problem is { } outside ? outside : ttl.Value;
     }

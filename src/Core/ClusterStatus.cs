@@ -40,6 +40,9 @@ public sealed record ClusterStatus(
     FillStatus? Fill = null,
     VerificationStatus? Verification = null)
 {
+    /// <summary>"standalone" if <see cref="Silo"/> is "none", otherwise "orleans".</summary>
+    public string Mode => Silo is "none" ? "standalone" : "orleans";
+
     /// <summary>When the certificate of the node that answers expires; null without TLS.</summary>
     public DateTimeOffset? CertificateExpires { get; init; }
 

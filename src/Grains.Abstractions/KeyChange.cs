@@ -30,6 +30,9 @@ public sealed class KeyChange
     /// <summary>A hash of the request: the same id with another hash is rejected. 0: not checked.</summary>
     [Id(7)] public uint Fingerprint { get; init; }
 
+    /// <summary>Ignored, because it depends on the clock of the client: the node's operation timeout applies.</summary>
+    [Id(8)] public long Deadline { get; init; }
+
     /// <summary>What happens to the current value: 0 replaced, 1 incremented, 2 only its expiry set.</summary>
     [Id(9)] public byte Kind { get; init; }
 

@@ -1,4 +1,6 @@
+using System.ComponentModel;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 
 namespace OrleansKv.Grains;
 
@@ -26,6 +28,14 @@ public static class StoreWatch
         return StepsAsync(store, Key.CheckPrefix(prefix), token, snapshot, withValues, cancellationToken)
             .Where(step => step.Event is not null).Select(step => step.Event!);
     }
+
+    /// <summary>The same for callers that name the last argument as the first release did.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static IAsyncEnumerable<KeyEvent> WatchAsync(
+        this IStoreGrain store, [Optional, DefaultParameterValue("")] string prefix, [Optional] string? token,
+        [Optional] bool snapshot, [Optional, DefaultParameterValue(true)] bool withValues,
+        in CancellationToken cancellation) =>
+        store.WatchAsync(prefix, token, snapshot, withValues, cancellationToken: cancellation);
 
     /// <summary>For each call to the store: a step without an event that says if it failed, then its events.</summary>
     internal static async IAsyncEnumerable<(KeyEvent? Event, string? Failure)> StepsAsync(

@@ -77,12 +77,9 @@ public sealed class BatchTests : ApiTest
     [InlineData(
         """{"op":"put","key":"k","value":1,"ttl":"1"}""",
         "\"ttl\" must be a number of seconds, or null for never.")]
-    [InlineData(
-        """{"op":"put","key":"k","value":1,"ttl":"none"}""",
-        "\"ttl\" must be a number of seconds, or null for never.")]
     [InlineData("""{"op":"put","key":"k","value":1,"ifMatch":"x"}""", "\"ifMatch\" must be \"*\" or a revision")]
-    [InlineData("""{"op":"put","key":"k","value":1,"ifMatch":"1"}""", "\"ifMatch\" must be \"*\" or a revision")]
-    [InlineData("""{"op":"put","key":"k","value":1,"ifMatch":"\"1\""}""", "\"ifMatch\" must be \"*\" or a revision")]
+    [InlineData("""{"op":"put","key":"k","value":1,"ifMatch":"-1"}""", "\"ifMatch\" must be \"*\" or a revision")]
+    [InlineData("""{"op":"put","key":"k","value":1,"ifMatch":"\"x\""}""", "\"ifMatch\" must be \"*\" or a revision")]
     [InlineData("""{"op":"put","key":"k","value":1,"ifMatch":null}""", "\"ifMatch\" must be \"*\" or a revision")]
     [InlineData("""{"op":"put","key":"k","value":1,"ifMatch":1.5}""", "\"ifMatch\" must be \"*\" or a revision")]
     [InlineData("""{"op":"put","key":"k","value":1,"ifMatch":0}""", "\"ifMatch\" must be \"*\" or a revision")]

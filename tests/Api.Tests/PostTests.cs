@@ -115,7 +115,7 @@ public sealed class PostTests : ApiTest
     }
 
     [Fact]
-    public async Task A_ttl_header_or_a_touch_of_an_absent_key_is_refused()
+    public async Task A_second_ttl_or_a_touch_of_an_absent_key_is_refused()
     {
         Assert.Contains(
             "?ttl=60", (await PostAsync("/k?op=touch&ttl=1", ("Ttl", "1"))).IsProblem(400, "bad-request"));

@@ -115,12 +115,12 @@ public sealed class PutTests : ApiTest
     [InlineData("[]", "not an object")]
     [InlineData("7", "not an object")]
     [InlineData("{}", "no \"value\"")]
-    [InlineData("{\"ttl\": 5}", "?ttl=60")]
+    [InlineData("{\"ttl\": 5}", "no \"value\"")]
     [InlineData("{\"Value\": 5}", "\"Value\"")]
     [InlineData("{\"value\": 5, \"tll\": 1}", "\"tll\"")]
     [InlineData("{\"value\": 5, \"value\": 6}", "twice")]
-    [InlineData("{\"value\": 5, \"ttl\": 1}", "?ttl=60")]
-    [InlineData("{\"value\": 5, \"ttl\": null}", "?ttl=60")]
+    [InlineData("{\"value\": 5, \"ttl\": \"1\"}", "a number of seconds")]
+    [InlineData("{\"value\": 5, \"ttl\": null, \"ttl\": 1}", "twice")]
     public async Task An_invalid_envelope_is_refused_and_the_answer_says_where(string body, string hint)
     {
         var detail = (await PutAsync("/k", Json(body))).IsProblem(400, "bad-request");

@@ -59,11 +59,10 @@ public sealed class TtlTests : ApiTest
         StringComparison.OrdinalIgnoreCase);
 
     [Theory]
-    [InlineData("/k", "Ttl", "{\"value\":1}")]
     [InlineData("/k?ttl=1", "Ttl", "{\"value\":1}")]
-    [InlineData("/k", null, "{\"value\":1,\"ttl\":60}")]
-    [InlineData("/k", null, "{\"value\":1,\"ttl\":null}")]
-    public async Task A_ttl_in_a_header_or_in_the_body_is_refused_and_the_answer_names_the_query(
+    [InlineData("/k?ttl=1", null, "{\"value\":1,\"ttl\":60}")]
+    [InlineData("/k", "Ttl", "{\"value\":1,\"ttl\":60}")]
+    public async Task A_ttl_that_is_given_twice_is_refused_and_the_answer_names_the_query(
         string target, string? header, string body)
     {
         (string, string)[] headers = header is null ? [] : [(header, "60")];

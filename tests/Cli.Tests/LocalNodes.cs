@@ -41,6 +41,20 @@ public sealed class LocalNodes : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Standalone_nodes_stay_so_until_the_next_up_of_a_stopped_cluster()
+    {
+        string Membership() => File.ReadAllText(Path.Combine(_folder["B"], FakeNode.Membership));
+        await RunAsync(0, "up", "--detach", "--standalone", "--ports", Text(_port));
+        Assert.Equal("none", Membership());
+        await RunAsync(0, "server", "kill", "B");
+        await RunAsync(0, "up", "--detach");
+        Assert.Equal("none", Membership());
+        await RunAsync(0, "down");
+        await RunAsync(0, "up", "--detach");
+        Assert.Equal("", Membership());
+    }
+
+    [Fact]
     public async Task One_node_is_killed_and_started_again()
     {
         await RunAsync(0, "up", "--detach", "--ports", Text(_port));

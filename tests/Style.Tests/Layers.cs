@@ -11,6 +11,8 @@ public partial class Layers
         ["Replication"] = ["Core"],
         ["Api"] = ["Core"],
         ["Client"] = ["Core"],
+        ["Client.Http"] = ["Client"],
+        ["Client.Abstractions"] = ["Client"],
         ["Cli"] = ["Core", "Client"],
         ["Grains.Abstractions"] = ["Core"],
         ["Client.Orleans"] = ["Core", "Client", "Grains.Abstractions"],

@@ -26,7 +26,12 @@ internal static class BatchMembers
 
     private static Parsed<Condition> MatchOf(Members members)
     {
-        if (members.Text("ifMatch") is { Problem: null, Value: Any }) return Condition.Exists;
+        if (members.Text("ifMatch") is { Problem: null, Value: { } text })
+        {
+            if (text == Any) return Condition.Exists;
+            // As a text it may have the quotes of an ETag.
+            if (EntityTag.TryParse($"\"{text.Trim('"')}\"", out var tagged)) return Condition.At(tagged);
+        }
         return members.Integer("ifMatch") is { Problem: null, Value: > 0 and var revision }
             ? Condition.At(revision)
             : Problems.BadRequest(MatchRule);
@@ -36,7 +41,7 @@ internal static class BatchMembers
     public static Parsed<long?> TtlOf(Members members)
     {
         if (members.Raw("ttl") is not { } json) return (long?)null;
-        if (json.AsSpan().SequenceEqual("null"u8)) return 0;
+        if (json.AsSpan().SequenceEqual("null"u8) || json.AsSpan().SequenceEqual("\"none\""u8)) return 0;
         var seconds = members.Number("ttl");
         if (seconds.Problem is not null)
             return Problems.BadRequest("\"ttl\" must be a number of seconds, or null for never.");

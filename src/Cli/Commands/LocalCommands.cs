@@ -62,13 +62,17 @@ internal static class LocalCommands
             HelpName = "quorum|sqlite",
         };
         membership.AcceptOnlyFromAmong("quorum", "sqlite");
+        var standalone = new Option<bool>("--standalone")
+        {
+            Description = "Run the nodes without silos, until the next 'up' of a stopped cluster.",
+        };
         const string does = "Create the cluster if needed, and start the nodes on this machine.";
-        var up = new Command("up", does) { detach, ports, membership, Json };
+        var up = new Command("up", does) { detach, ports, membership, standalone, Json };
         up.SetAction((parsed, cancellation) =>
         {
             var options = new UpOptions(
                 parsed.GetValue(detach), parsed.GetValue(ports), parsed.GetValue(Json),
-                parsed.GetValue(membership) is { } word ? word == "sqlite" : null);
+                parsed.GetValue(membership) is { } word ? word == "sqlite" : null, parsed.GetValue(standalone));
             return new UpCommand(terminal, HomeOf(terminal, options.Json), options).RunAsync(cancellation);
         });
         return up;

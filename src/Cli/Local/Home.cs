@@ -23,6 +23,19 @@ internal sealed class Home(string folder, bool isNamed = false)
 
     public string LogPath(string node) => Path.Combine(Folder, node + ".log");
 
+    /// <summary>Whether its nodes are started without silos, whatever membership the cluster file has.</summary>
+    public bool IsStandalone
+    {
+        get => File.Exists(StandalonePath);
+        set
+        {
+            if (value) File.WriteAllText(StandalonePath, "");
+            else File.Delete(StandalonePath);
+        }
+    }
+
+    private string StandalonePath => Path.Combine(Folder, "standalone");
+
     /// <summary>How this user proves who they are to the nodes of the home.</summary>
     public Access Access => _access ??= FindAccess(CertificateFolder);
 

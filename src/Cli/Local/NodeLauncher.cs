@@ -14,7 +14,7 @@ internal sealed class NodeLauncher(string dll, Home home)
     {
         Home.MakePrivate(home.DataFolder(node));
         var pid = DetachedProcess.Start(
-            [.. CommandLine(node), "--log-limit", $"{NodeLog.Limit}"], home.LogPath(node), LimitHeaps);
+            [.. CommandLine(node), "--log-limit", $"{NodeLog.Limit}"], home.LogPath(node), Prepare);
         home.PidFile(node).Write(pid);
         return pid;
     }
@@ -27,7 +27,7 @@ internal sealed class NodeLauncher(string dll, Home home)
         var command = CommandLine(node);
         var start = new ProcessStartInfo(command[0]) { UseShellExecute = false };
         foreach (var argument in command.Skip(1)) start.ArgumentList.Add(argument);
-        LimitHeaps(start);
+        Prepare(start);
         using var process =
             Process.Start(start) ?? throw new InvalidOperationException("The node did not start.");
         home.PidFile(node).Write(process.Id);
@@ -46,6 +46,12 @@ internal sealed class NodeLauncher(string dll, Home home)
     /// <summary>The node program, to verify the options of a node without starting it.</summary>
     /// <param name="arguments">Those of the node.</param>
     public ProcessStartInfo Check(IEnumerable<string> arguments) => Captured([dll, "--check", .. arguments]);
+
+    private void Prepare(ProcessStartInfo start)
+    {
+        LimitHeaps(start);
+        if (home.IsStandalone) start.Environment["ORLEANSKV_MEMBERSHIP"] = "none";
+    }
 
     /// <summary>
     /// Of the native memory allocator of Linux, which otherwise has up to eight for each core, with holes in each.

@@ -5,7 +5,9 @@ namespace OrleansKv.Cli.Local;
 
 /// <param name="BasePort">Null for the default.</param>
 /// <param name="HasMembershipFile">As in <see cref="Home.MakeCluster"/>.</param>
-internal sealed record UpOptions(bool Detach, int? BasePort, bool Json, bool? HasMembershipFile = null);
+/// <param name="IsStandalone">As in <see cref="Home.IsStandalone"/>; null: as before.</param>
+internal sealed record UpOptions(
+    bool Detach, int? BasePort, bool Json, bool? HasMembershipFile = null, bool? IsStandalone = null);
 
 /// <summary>'up': the whole local cluster, from nothing to ready.</summary>
 internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
@@ -32,6 +34,8 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
     {
         using var held = home.Lock();
         var program = NodeLauncher.Of(terminal, home);
+        if (options.IsStandalone is { } isStandalone && cluster.Names.All(node => cluster.Pid(node) is null))
+            home.IsStandalone = isStandalone;
         var started = new List<Started>();
         try
         {
@@ -80,7 +84,7 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
     /// <returns>Null if the node is ready.</returns>
     private async Task<NotReady?> WaitAsync(LocalCluster cluster, Started node, CancellationToken cancellation)
     {
-        var problem = await cluster.WaitReadyAsync(node, LocalCluster.StartPatience, cancellation);
+        var problem = await cluster.WaitReadyAsync(node, LocalCluster.StartPatience, cancellation, terminal.Error);
         if (options.Json) new StartReport(terminal, cluster, json: true).Tell(node, problem);
         else if (problem is { Running: true })
             terminal.Error.WriteLine(

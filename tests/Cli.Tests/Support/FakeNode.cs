@@ -14,6 +14,9 @@ internal static class FakeNode
     /// <summary>A file of this name in the data folder makes the node ignore SIGTERM.</summary>
     public const string Stubborn = "stubborn";
 
+    /// <summary>The file in the data folder with the membership that the environment of the node had.</summary>
+    public const string Membership = "membership";
+
     private static async Task<int> Main(string[] arguments)
     {
         if (arguments is ["--check", .. var options])
@@ -34,6 +37,7 @@ internal static class FakeNode
         using var document = JsonDocument.Parse(await File.ReadAllTextAsync(config));
         var http =
             document.RootElement.GetProperty("nodes").GetProperty(node).GetProperty("http").GetString();
+        File.WriteAllText(Path.Combine(data, Membership), Environment.GetEnvironmentVariable("ORLEANSKV_MEMBERSHIP"));
         await using var server = await FakeServer.StartAsync(node, address: $"http://{http}");
         using var deaf = File.Exists(Path.Combine(data, Stubborn))
             ? PosixSignalRegistration.Create(PosixSignal.SIGTERM, context => context.Cancel = true)

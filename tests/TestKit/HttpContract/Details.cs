@@ -58,8 +58,8 @@ public static class Details
         new("POST", "/ct/body?op=increment", 200, """{"key":"ct/body","value":2,"revision":@r}""")
             { Body = "" },
         new("POST", "/clear", 400, Problem("bad-request")) { Body = """{"prefix":"ct/"}""", Type = Json },
-        new("PUT", "/ct/body", 400, Problem("bad-request")) { Body = """{"value":1,"ttl":9}""", Type = Json },
-        new("PUT", "/ct/body", 400, Problem("bad-request")) { Body = "1", Headers = ["Ttl: 9"] },
+        new("PUT", "/ct/body", 200, "{...") { Body = """{"value":1,"ttl":900}""", Type = Json },
+        new("PUT", "/ct/body", 200, "{...") { Body = "1", Headers = ["Ttl: 900"] },
         new("DELETE", "/ct/body", 204, "") { Body = "x" },
     ];
 
