@@ -1,56 +1,154 @@
+using System.Diagnostics;
+using OrleansKv.TestKit.Histories;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Processes;
 
-/// <summary>Nodes of the last released program and of this one serve together, under load.</summary>
+/// <summary>Nodes and clients of the released commits, together with those of today.</summary>
 /// <remarks>docs/operations.md, Upgrading; docs/protocol.md, R59.</remarks>
 [Collection(WholeMachineCollection.Name)]
 public sealed class UpgradeTests(ITestOutputHelper output)
 {
-    /// <summary>
-    /// The last commit of each format that can serve beside this program: docs/storage.md has the list.
-    /// </summary>
-    private const string RocksDbEnvelope1 = "b1d9c69";
+    /// <summary>Enough for a conversion that can be watched.</summary>
+    private const int ManyKeys = 10_000;
+
+    private static readonly ReleasedProgram Today = ReleasedProgram.Today;
 
     [LongFact]
     public async Task An_upgrade_loses_nothing_and_can_be_taken_back_until_all_nodes_have_it()
     {
-        using var released = await ReleasedProgram.BuildAsync(RocksDbEnvelope1);
+        var released = await ReleasedProgram.BuildAsync(ReleasedProgram.Level1);
         await using var cluster = new LocalCluster(membership: "quorum");
         foreach (var node in cluster.Nodes) node.Program = released.Node;
         await cluster.StartAsync();
-        var load = new Load(cluster.Nodes);
+        var (load, mixed, time) = (new Load(cluster.Nodes), new MixedLoad(cluster.Nodes, 1), Stopwatch.StartNew());
+        using var clients = new SteadyClients(cluster.Nodes);
         await load.GoOnAsync(writes: 200);
 
-        await RestartAsync(cluster, cluster.A, Repository.Node, load);
-        await RestartAsync(cluster, cluster.B, Repository.Node, load);
-        await RestartAsync(cluster, cluster.A, released.Node, load);
+        await RestartAsync(cluster, cluster.A, Today, load);
+        await RestartAsync(cluster, cluster.B, Today, load);
+        foreach (var client in new[] { released, Today }) await client.TourAsync(cluster.Nodes.Select(n => n.Http));
+        await RestartAsync(cluster, cluster.A, released, load);
         Assert.Equal(1, await LevelAsync(cluster.B));
-        await RestartAsync(cluster, cluster.A, Repository.Node, load);
-        await RestartAsync(cluster, cluster.C, Repository.Node, load);
-        foreach (var node in cluster.Nodes)
-            await Poll.UntilAsync($"{node.Name} has raised its level", async () => await LevelAsync(node) > 1);
+        await RestartAsync(cluster, cluster.A, Today, load);
+        await RestartAsync(cluster, cluster.C, Today, load);
+        await RaisedAsync(cluster);
         await load.GoOnAsync(writes: 200);
-        await load.StopAsync();
+        await Task.WhenAll(load.StopAsync(), mixed.StopAsync(), clients.StopAsync());
         await load.VerifyAsync(cluster.Nodes);
-        output.WriteLine($"{load.Acknowledged} writes were acknowledged");
+        var violations = mixed.Recorder.Keys.Where(key => !Linearizability.Holds(mixed.Recorder.Of(key))).ToArray();
+        output.WriteLine(
+            $"{time.Elapsed.TotalSeconds:0} s, 5 restarts: {clients.Count} operations of clients with fail-over, "
+            + $"{clients.Failures.Count} errors; {load.Acknowledged} acknowledged writes; {mixed.Recorder.Count} "
+            + $"operations in checked histories, {violations.Length} violations");
+        foreach (var failure in clients.Failures) output.WriteLine(failure);
+        Assert.Empty(violations);
+        Assert.Empty(clients.Failures);
 
         await cluster.A.TerminateAsync();
         cluster.A.Program = released.Node;
         Assert.NotEqual(0, await cluster.A.Start().ExitAsync(Poll.Patience));
-        Assert.Contains("start the program version that wrote it", cluster.A.Log, StringComparison.Ordinal);
-        cluster.A.Program = Repository.Node;
+        Assert.Contains("start the program version that wrote it", Assert.Single(cluster.A.Process.Errors));
+        cluster.A.Program = Today.Node;
         await cluster.A.StartAndServeAsync();
         await load.VerifyAsync(cluster.Nodes);
     }
 
-    private static async Task RestartAsync(LocalCluster cluster, Node node, string program, Load load)
+    [LongFact]
+    public async Task A_rolling_restart_by_kv_upgrades_without_an_error_and_old_clients_keep_working()
+    {
+        var released = await ReleasedProgram.BuildAsync(ReleasedProgram.Level1);
+        await using var cluster = new LocalCluster();
+        var home = cluster.Home;
+        try
+        {
+            await released.KvAsync(home, "up --detach");
+            await UseAsync(Today, home, cluster.Nodes.Select(node => node.Http));
+            await released.KvAsync(home, $"backup {home}/old.backup");
+            using var clients = new SteadyClients(cluster.Nodes);
+            output.WriteLine(await Today.KvAsync(home, "restart --rolling"));
+            await RaisedAsync(cluster);
+            await clients.StopAsync();
+            output.WriteLine($"{clients.Count} operations, {clients.Failures.Count} errors");
+            Assert.Empty(clients.Failures);
+            Assert.Contains("feature level 2", await Today.KvAsync(home, "status"));
+            await UseAsync(released, home, cluster.Nodes.Select(node => node.Http));
+            await Today.KvAsync(home, "clear --yes");
+            await Today.KvAsync(home, $"restore {home}/old.backup");
+            Assert.Equal("over-orleans", await Today.KvAsync(home, "get used"));
+        }
+        finally
+        {
+            await Today.TryKvAsync(home, "server kill all");
+        }
+    }
+
+    [LongFact]
+    public async Task The_first_release_is_converted_visibly_keeps_its_clients_and_refuses_the_new_store()
+    {
+        var first = await ReleasedProgram.BuildAsync(ReleasedProgram.Sqlite);
+        using var folder = new TempFolder();
+        var (home, port) = (folder.Path, FreePorts.NextRange(303));
+        var addresses = Enumerable.Range(port, 3).Select(number => $"127.0.0.1:{number}").ToArray();
+        try
+        {
+            await first.KvAsync(home, $"up --detach --ports {port}");
+            var lines = Enumerable.Range(0, ManyKeys).Select(i => $$"""{"key":"many/{{i}}","value":{{i}}}""");
+            await Today.KvAsync(home, "import -", string.Join('\n', lines));
+            await UseAsync(Today, home, addresses);
+            await first.OverOrleansAsync(home, "set _/mine kept");
+            Assert.Contains("runs the first release", (await Today.TryKvAsync(home, "restart --rolling")).Error);
+            await first.KvAsync(home, "server kill all");
+
+            var up = await Today.TryKvAsync(home, "up --detach");
+            Assert.True(up.Code == 0, $"{up}");
+            output.WriteLine(up.Error);
+            Assert.Matches("is converting, [0-9]+ %", up.Error);
+            Assert.Matches(
+                "(?s)A converts its store.*A is converting, 40 %.*A converted its store in",
+                await File.ReadAllTextAsync(folder["A.log"]));
+            Assert.Equal(ManyKeys, (await Today.KvAsync(home, "keys many/")).Split('\n').Length);
+            await UseAsync(first, home, addresses);
+            Assert.Contains("\"mode\": \"orleans\"", await first.KvAsync(home, "status --json"));
+
+            await Today.KvAsync(home, "down");
+            var back = await first.TryKvAsync(home, "up --detach");
+            Assert.Contains("A cannot start: store.db has format version 3", back.Error);
+            await Today.KvAsync(home, "up --detach --standalone");
+            Assert.Contains("\"mode\": \"standalone\"", await Today.KvAsync(home, "status --json"));
+            Assert.Equal("7", await first.KvAsync(home, "get many/7"));
+        }
+        finally
+        {
+            await Today.TryKvAsync(home, "server kill all");
+        }
+    }
+
+    /// <summary>With kv, over HTTP and over Orleans.</summary>
+    private static async Task UseAsync(ReleasedProgram clients, string home, IEnumerable<string> addresses)
+    {
+        await clients.KvAsync(home, "set used by-kv --ttl 600");
+        Assert.Matches("[1-9]", await clients.KvAsync(home, "ttl used"));
+        await clients.TourAsync(addresses);
+        Assert.Equal("by-kv", await clients.OverOrleansAsync(home, "get used"));
+        await clients.OverOrleansAsync(home, "--by-key set used over-orleans");
+        Assert.Equal("over-orleans", await clients.KvAsync(home, "get used"));
+    }
+
+    private static async Task RestartAsync(LocalCluster cluster, Node node, ReleasedProgram program, Load load)
     {
         Assert.Equal(0, await node.TerminateAsync());
-        node.Program = program;
+        node.Program = program.Node;
         await node.StartAndServeAsync();
         await cluster.CaughtUpAsync(node, underLoad: true);
+        await node.JoinedAsync();
         await load.GoOnAsync(writes: 100, TimeSpan.FromSeconds(2));
+    }
+
+    private static async Task RaisedAsync(LocalCluster cluster)
+    {
+        foreach (var node in cluster.Nodes)
+            await Poll.UntilAsync($"{node.Name} has raised its level", async () => await LevelAsync(node) > 1);
     }
 
     private static async Task<int> LevelAsync(Node node) =>

@@ -40,7 +40,7 @@ internal sealed class SteadyClients : IDisposable
     public IReadOnlyCollection<string> Failures => _failures;
 
     /// <summary>Operations that succeeded.</summary>
-    private int Count => Volatile.Read(ref _count);
+    public int Count => Volatile.Read(ref _count);
 
     private double At => Stopwatch.GetElapsedTime(_start).TotalSeconds;
 
@@ -96,7 +96,8 @@ internal sealed class SteadyClients : IDisposable
     {
         var key = $"{keys}/{turn / 2 % KeysPerClient}";
         if (turn % 2 == 0) await _client.SetAsync(key, turn);
-        else Assert.Equal(turn - 1, await _client.GetAsync<int>(key));
+        else if (await _client.GetAsync<int>(key) is var read && read != turn - 1)
+            _failures.Enqueue($"{At:0.0} s: {key} is {read} after a set to {turn - 1}");
     }
 
     private async Task RequestAsync(IReadOnlyList<Node> nodes, int first, int turn)

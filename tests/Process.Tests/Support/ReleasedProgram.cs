@@ -2,38 +2,72 @@ using System.Diagnostics;
 
 namespace OrleansKv.Processes;
 
-/// <summary>The node program as it was at a commit of this repository, built in a folder of its own.</summary>
-internal sealed class ReleasedProgram : IDisposable
+/// <summary>The node, kv and the samples, as they are today or were at a released commit.</summary>
+internal sealed record ReleasedProgram(string Node, string Command, string HttpSample, string OrleansSample)
 {
+    /// <summary>The last commits of each format. docs/storage.md has the same list.</summary>
+    public const string Sqlite = "3b0a229", Level1 = "b1d9c69";
+
     private static readonly TimeSpan LongestBuild = TimeSpan.FromMinutes(15);
 
-    private readonly TempFolder _folder = new();
+    private static readonly string[] Projects = ["src/Silo", "src/Cli", "samples/HttpClient", "samples/OrleansClient"];
 
-    private ReleasedProgram()
-    {
-    }
+    public static ReleasedProgram Today { get; } = new(
+        Repository.Node, Repository.Command, Repository.Sample("HttpClient", "OrleansKv.HttpSample.dll"),
+        Repository.Sample("OrleansClient", "OrleansKv.OrleansClient.dll"));
 
-    public string Node => Path.Combine(Sources, "src/Silo/bin/Release/net10.0/publish/OrleansKv.Silo.dll");
-
-    private string Sources => Path.Combine(_folder.Path, "sources");
-
+    /// <summary>Builds the commit in obj/released, unless an earlier run has.</summary>
     public static async Task<ReleasedProgram> BuildAsync(string commit)
     {
-        var program = new ReleasedProgram();
-        // A clone of its own: a work tree would be registered in the repository for as long as the folder exists.
-        await RunAsync("git", "clone", "--quiet", "--no-checkout", Repository.Root, program.Sources);
-        await RunAsync("git", "-C", program.Sources, "checkout", "--quiet", commit);
-        await RunAsync(
-            "dotnet", "build", Path.Combine(program.Sources, "src/Silo"), "-c", "Release", "-v", "quiet", "--nologo",
-            "-p:NuGetAudit=false");
-        return program;
+        var sources = Path.Combine(Repository.Root, "obj", "released", commit);
+        if (!File.Exists(Path.Combine(sources, "built"))) await BuildAsync(commit, sources);
+        string Built(int project, string file) => Path.Combine(sources, Projects[project], "bin/Debug/net10.0", file);
+        return new(
+            Built(0, "OrleansKv.Silo.dll"), Built(1, "kv.dll"), Built(2, "OrleansKv.HttpSample.dll"),
+            Built(3, "OrleansKv.OrleansClient.dll"));
     }
 
-    public void Dispose() => _folder.Dispose();
+    /// <summary>Runs its kv, which starts its nodes.</summary>
+    public Task<ProgramRun> TryKvAsync(string home, string words, string input = "") => ProgramRun.EndAsync(
+        new("dotnet", [Command, .. words.Split(' ')]) { Environment = { ["KV_HOME"] = home, ["KV_NODE_DLL"] = Node } },
+        input, TimeSpan.FromMinutes(5));
 
-    private static async Task RunAsync(string program, params string[] arguments)
+    /// <returns>What it printed.</returns>
+    public async Task<string> KvAsync(string home, string words, string input = "") =>
+        Succeeded(await TryKvAsync(home, words, input));
+
+    /// <summary>Typed calls, a condition, a counter, and a cache entry with a time to live.</summary>
+    public async Task TourAsync(IEnumerable<string> addresses) => Assert.EndsWith(
+        "cached: ada\nremoved: (none)", Succeeded(await ProgramRun.DotnetAsync(HttpSample, addresses)),
+        StringComparison.Ordinal);
+
+    /// <summary>A command through an Orleans client, which finds the gateways in the membership file.</summary>
+    public async Task<string> OverOrleansAsync(string home, string words) => Succeeded(await ProgramRun.DotnetAsync(
+        OrleansSample,
+        ["System.Data.SQLite", $"Data Source={Path.Combine(home, "membership.db")}", .. words.Split(' ')]));
+
+    private static string Succeeded(ProgramRun run)
     {
-        var run = await ProgramRun.EndAsync(new ProcessStartInfo(program, arguments), within: LongestBuild);
-        Assert.True(run.Code == 0, $"{program} {string.Join(' ', arguments)}: {run}");
+        Assert.True(run.Code == 0, $"{run}");
+        return run.Output;
     }
+
+    private static async Task BuildAsync(string commit, string sources)
+    {
+        if (Directory.Exists(sources)) Directory.Delete(sources, recursive: true);
+        // A clone of its own: a work tree would stay registered in the repository when obj is deleted.
+        await RunAsync("git", "clone", "--quiet", "--no-checkout", Repository.Root, sources);
+        await RunAsync("git", "-C", sources, "checkout", "--quiet", commit);
+        var solution = Path.Combine(sources, "released.slnx");
+        var projects = Projects.Select(project => $"<Project Path='{project}/{Path.GetFileName(project)}.csproj' />");
+        await File.WriteAllTextAsync(solution, $"<Solution>{string.Concat(projects)}</Solution>");
+        // The first release asks for a version of Orleans that is no longer served.
+        await RunAsync(
+            "dotnet", "build", solution, "-v", "quiet", "--nologo", "-p:OrleansVersion=10.4.2", "-p:NuGetAudit=false",
+            "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false", "-p:TreatWarningsAsErrors=false");
+        await File.WriteAllTextAsync(Path.Combine(sources, "built"), "");
+    }
+
+    private static async Task RunAsync(string program, params string[] arguments) =>
+        Succeeded(await ProgramRun.EndAsync(new ProcessStartInfo(program, arguments), within: LongestBuild));
 }

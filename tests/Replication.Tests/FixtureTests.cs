@@ -1,0 +1,95 @@
+using System.IO.Pipelines;
+using System.Text;
+using OrleansKv.Replication.Codec;
+using OrleansKv.Replication.Consensus;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Storage;
+
+namespace OrleansKv.Replication;
+
+/// <summary>What the programs of each format really stored and sent: tests/Fixtures/README.md.</summary>
+public sealed class FixtureTests
+{
+    [Theory]
+    [InlineData("sqlite-2", 1)]
+    [InlineData("level-1", 1)]
+    [InlineData("level-2", 2)]
+    public void The_data_folder_of_a_killed_node_opens_whole(string format, int level)
+    {
+        using var folder = CopyOf(format);
+        using var store = RocksStore.Open(folder.Path, NodeId.Parse("A"));
+        Entry? Live(string key) => store.Read(Key.From(key))?.Entry is { IsTombstone: false } entry
+            && entry.Epoch == store.State.Epoch ? entry : null;
+        string Text(string key) => Encoding.UTF8.GetString(Live(key)!.Value!.Bytes.Span);
+
+        Assert.Equal((null, level, 3), (store.Loss, store.Level, store.Configuration!.Voters.Length));
+        Assert.Equal(("""{"a": [1.50]}""", Value.Json), (Text("json"), Live("json")!.Value!.ContentType));
+        Assert.Equal(Enumerable.Range(0, 256).Select(i => (byte)i), Live("bytes")!.Value!.Bytes.ToArray());
+        Assert.Equal(("expires", "-65"), (Text("k\u00e9y"), Text("counter")));
+        Assert.InRange(DateTimeOffset.FromUnixTimeMilliseconds(Live("k\u00e9y")!.ExpiresAt).Year, 2121, 2200);
+        Assert.Equal(-65, Assert.Single(Live("counter")!.Applied).Number);
+        Assert.Equal(level > 1, Live("counter")!.HasTimes);
+        Assert.Equal((null, null), (Live("cleared"), Live("deleted")));
+    }
+
+    [Theory]
+    [InlineData("level-1")]
+    [InlineData("level-2")]
+    public async Task Messages_are_read_and_written_as_they_were_sent(string format)
+    {
+        var bytes = Read(format, "hello.bin");
+        Assert.Equal(bytes, Hello.Decode(bytes).Encode());
+        var requests = await MessagesAsync(format, "requests.bin", (ref from, to) =>
+            PeerCodec.Write(to, PeerCodec.ReadRequest(ref from, 0)));
+        var replies = await MessagesAsync(format, "replies.bin", (ref from, to) =>
+            PeerCodec.Write(to, PeerCodec.ReadReply(ref from)));
+        Assert.InRange(Math.Min(requests, replies), 10, 10_000);
+    }
+
+    [Fact]
+    public async Task Messages_of_the_first_release_are_refused_by_their_version()
+    {
+        var hello = Assert.Throws<CodecException>(() => Hello.Decode(Read("sqlite-2", "hello.bin")));
+        Assert.StartsWith("Hello version 1 is unknown", hello.Message, StringComparison.Ordinal);
+        var reader = new FrameReader(default, _ => { }, (long _, ref ByteReader _) => { });
+        var frame = await Assert.ThrowsAsync<CodecException>(
+            () => reader.RunAsync(Pipe(Read("sqlite-2", "requests.bin")), CancellationToken.None));
+        Assert.StartsWith("Frame version 1 is unknown", frame.Message, StringComparison.Ordinal);
+    }
+
+    private static TempFolder CopyOf(string format)
+    {
+        var (source, copy) = (Path.Combine(Released.Fixtures, format, "data"), new TempFolder());
+        foreach (var file in Directory.GetFiles(source, "*", SearchOption.AllDirectories))
+        {
+            var target = copy[Path.GetRelativePath(source, file)];
+            Directory.CreateDirectory(Path.GetDirectoryName(target)!);
+            File.Copy(file, target);
+        }
+        return copy;
+    }
+
+    private delegate void Recode(ref ByteReader from, ByteWriter to);
+
+    /// <returns>How many messages the stream has.</returns>
+    private static async Task<int> MessagesAsync(string format, string file, Recode recode)
+    {
+        var (stream, count) = (Read(format, file), 0);
+        var first = new ByteReader(stream.AsSpan(8));
+        var identity = FrameIdentity.Read(ref first);
+        await new FrameReader(identity, _ => { }, (long _, ref ByteReader from) =>
+        {
+            var (before, again) = (from.Remaining, new ByteWriter());
+            recode(ref from, again);
+            Assert.Equal(before - from.Remaining, again.Written.Length);
+            Assert.True(stream.AsSpan().IndexOf(again.Written) >= 0, Convert.ToHexString(again.Written));
+            count++;
+        }).RunAsync(Pipe(stream), CancellationToken.None);
+        return count;
+    }
+
+    private static PipeReader Pipe(byte[] bytes) => PipeReader.Create(new System.Buffers.ReadOnlySequence<byte>(bytes));
+
+    private static byte[] Read(string format, string file) =>
+        File.ReadAllBytes(Path.Combine(Released.Fixtures, format, file));
+}
