@@ -81,9 +81,8 @@ internal sealed class KeyValueReminderTable(ProviderStore store) : IReminderTabl
     private static string? After(uint? hash) => hash is { } known ? ProviderKeys.RemindersAt(known) + '0' : null;
 
     private IAsyncEnumerable<KeyEntry> Between(uint? after, uint? last, CancellationToken cancellation) =>
-        store.ListAsync(ProviderKeys.Reminders, cancellation).Where(entry =>
-            string.CompareOrdinal(entry.Key, After(after)) >= 0
-            && (last is null || string.CompareOrdinal(entry.Key, After(last)) < 0));
+        store.ListAsync(
+            new KeyRange { Prefix = ProviderKeys.Reminders, From = After(after), To = After(last) }, cancellation);
 
     /// <summary>With the whole id of the grain, which the key may have shortened.</summary>
     private sealed record Row(string Type, string Key, string Name, DateTime StartAt, TimeSpan Period);

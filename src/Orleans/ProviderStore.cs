@@ -93,10 +93,15 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
     }
 
     /// <summary>The keys with their values, fetched page by page.</summary>
+    public IAsyncEnumerable<KeyEntry> ListAsync(string prefix, CancellationToken cancellation) =>
+        ListAsync(new KeyRange { Prefix = prefix }, cancellation);
+
+    /// <inheritdoc cref="ListAsync(string, CancellationToken)"/>
     public async IAsyncEnumerable<KeyEntry> ListAsync(
-        string prefix, [EnumeratorCancellation] CancellationToken cancellation)
+        KeyRange range, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await using var entries = _client.Value.ListAsync(prefix, true, cancellation).GetAsyncEnumerator(cancellation);
+        await using var entries = _client.Value.ListRangeAsync(range, values: true, limit: null, cancellation)
+            .GetAsyncEnumerator(cancellation);
         while (await NextAsync().ConfigureAwait(false)) yield return entries.Current;
 
         async ValueTask<bool> NextAsync()
@@ -107,7 +112,7 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
             }
             catch (KeyValueException e)
             {
-                throw Failed("list", prefix, e);
+                throw Failed("list", range.Prefix, e);
             }
         }
     }

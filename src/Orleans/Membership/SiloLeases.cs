@@ -34,13 +34,14 @@ internal sealed class SiloLeases(
     /// <summary>Between two looks at the leases.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-#pragma warning disable RS0030 // leases expire on the store's clock, whichever clock the application has
-    private static readonly TimeProvider Time = TimeProvider.System;
-#pragma warning restore RS0030
-
     private readonly string _leases = $"{ProviderKeys.Cluster(store.ClusterId)}leases/";
     private readonly CancellationTokenSource _stop = new();
     private Task _renewing = Task.CompletedTask;
+
+    /// <summary>Keys expire in real time, whichever clock the application has.</summary>
+#pragma warning disable RS0030 // as it says
+    public static TimeProvider Time => TimeProvider.System;
+#pragma warning restore RS0030
 
     /// <summary>After the silo has bound its port, and before it reads the table.</summary>
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(

@@ -78,6 +78,10 @@ public sealed class ReminderTests(StoreCluster cluster) : ProviderTest(cluster)
     {
         var entries = await UpsertAsync(Enumerable.Range(0, 210).Select(i => Entry(Grain($"{i}"), "tax")));
         Assert.Equal(Show(new ReminderTableData(entries)), Show(await Table.ReadRows(0, 0)));
+        var hashes = entries.Select(entry => entry.GrainId.GetUniformHashCode()).Order().ToArray();
+        Cluster.Requests.Clear();
+        Assert.Equal(5, (await Table.ReadRows(hashes[203], hashes[208])).Reminders.Count);
+        Assert.Single(Cluster.Requests); // the pages before the range are not read
         await Storage().WriteStateAsync("balance", Grain(), new GrainState<Balance>(new()));
         await Table.TestOnlyClearTable();
         Assert.StartsWith("state/", Assert.Single(await KeysAsync()).Key);

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Reflection;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -78,6 +79,18 @@ public sealed class SiloTests(StoreCluster cluster) : ProviderTest(cluster)
     }
 
     [Fact]
+    public async Task A_silo_waits_for_its_turn_before_each_change_of_its_row_but_not_for_ever()
+    {
+        var client = DispatchProxy.Create<IKeyValueClient, TurnSpy>();
+        var http = new OrleansKvHttpOptions { Application = Service };
+        Connect(http);
+        ((TurnSpy)client).Store = Own(new HttpKeyValueClient(http));
+        var silo = await StartSiloAsync(s => s.UseOrleansKvClustering(o => o.GetClient = (_, _) => client));
+        await silo.StopAsync().Soon();
+        Assert.Matches(@"^\.\.+w(\(w\)){3}$", ((TurnSpy)client).Steps);
+    }
+
+    [Fact]
     public async Task A_starting_silo_spares_one_that_has_a_lease_and_one_that_accepts_connections()
     {
         using var paused = new TcpListener(IPAddress.Loopback, FreePorts.Next());
@@ -148,5 +161,24 @@ public sealed class SiloTests(StoreCluster cluster) : ProviderTest(cluster)
 
         void Add(string section, string name, string value) =>
             (settings[$"Orleans:{section}:ProviderType"], settings[$"Orleans:{section}:{name}"]) = ("OrleansKv", value);
+    }
+
+    /// <summary>Keeps the turn in memory. It is taken until the silo has written its row without it.</summary>
+    public class TurnSpy : DispatchProxy
+    {
+        public IKeyValueClient? Store { get; set; }
+
+        /// <summary>'.' is a refusal, 'w' a write of the table, and the turn is held between '(' and ')'.</summary>
+        public string Steps { get; private set; } = "";
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
+        {
+            var call = (targetMethod!.Name, args![0] as string);
+            if (call is (nameof(Store.TrySetAsync), "cluster/blue/members")) Steps += 'w';
+            if (call is not (_, "cluster/blue/turn")) return targetMethod.Invoke(Store, args);
+            Steps += call.Name == nameof(Store.TryDeleteAsync) ? ')' : Steps.Contains('w') ? '(' : '.';
+            return Task.FromResult<WriteResult>(
+                Steps[^1] == '.' ? new WriteResult.ConditionFailed(1) : new WriteResult.Committed(1, true));
+        }
     }
 }
