@@ -28,15 +28,14 @@ internal sealed class Admission : IDisposable
                 RateLimitPartition.GetTokenBucketLimiter(address, _ => Bucket(_limits.MaxRequestsPerSecond)));
     }
 
+    /// <summary>What requests in progress hold.</summary>
+    internal long Bytes => Interlocked.Read(ref _bytes);
+
     /// <returns>A reservation, to be disposed when the request ends, or why the request must be retried.</returns>
     public Parsed<Reservation> Enter(HttpContext context)
     {
-        if (_rates is not null && !IsWithinRate(context)) return Problems.TooManyRequests();
-        if (Interlocked.Increment(ref _requests) > _limits.MaxRequests)
-        {
-            Interlocked.Decrement(ref _requests);
-            return Problems.Overloaded();
-        }
+        if (_rates is not null && !IsWithinRate(context.Connection.RemoteIpAddress)) return Problems.TooManyRequests();
+        if (!TryRequest()) return Problems.Overloaded();
         WorkLimit.Place? place = null;
         var request = context.Request;
         if (request.Method is "PUT" or "POST" or "DELETE")
@@ -58,6 +57,26 @@ internal sealed class Admission : IDisposable
 
     public void Dispose() => _rates?.Dispose();
 
+    /// <summary>Takes the slot of a request; <see cref="Leave"/> frees it.</summary>
+    internal bool TryRequest()
+    {
+        if (Interlocked.Increment(ref _requests) <= _limits.MaxRequests) return true;
+        Interlocked.Decrement(ref _requests);
+        return false;
+    }
+
+    /// <summary>A place for a change whose value has arrived already; null if there is no room.</summary>
+    internal WorkLimit.Place? TryChange(long valueBytes)
+    {
+        var place = _changes.TryEnter(0);
+        return place?.TryStart(valueBytes) == true ? place : null;
+    }
+
+    /// <summary>For bytes that are held already and cannot be refused.</summary>
+    internal void Take(long bytes) => Interlocked.Add(ref _bytes, bytes);
+
+    internal void Return(long bytes) => Interlocked.Add(ref _bytes, -bytes);
+
     internal bool TryTake(long bytes)
     {
         if (Interlocked.Add(ref _bytes, bytes) <= _limits.MaxRequestBytes) return true;
@@ -76,7 +95,7 @@ internal sealed class Admission : IDisposable
 
     /// <summary>Whether more than half of the bytes, or for a listing of the listings, is in use.</summary>
     internal bool IsScarce(bool isListing) =>
-        Interlocked.Read(ref _bytes) > _limits.MaxRequestBytes / 2
+        Bytes > _limits.MaxRequestBytes / 2
         || (isListing && Volatile.Read(ref _lists) > ApiLimits.ParallelLists / 2);
 
     internal async ValueTask<WriteResult> MeasureAsync(Change change, Func<ValueTask<WriteResult>> run)
@@ -101,10 +120,10 @@ internal sealed class Admission : IDisposable
     private static bool HasBody(HttpContext context) =>
         context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true };
 
-    private bool IsWithinRate(HttpContext context)
+    internal bool IsWithinRate(IPAddress? client)
     {
-        using var lease = _rates!.AttemptAcquire(context.Connection.RemoteIpAddress ?? IPAddress.None);
-        return lease.IsAcquired;
+        using var lease = _rates?.AttemptAcquire(client ?? IPAddress.None);
+        return lease?.IsAcquired ?? true;
     }
 
     private static TokenBucketRateLimiterOptions Bucket(int perSecond) => new()

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace OrleansKv.Api;
 
-/// <summary>All log messages of this project, with event ids from 200 to 299.</summary>
+/// <summary>All log messages of this project, with event ids from 200 to 279.</summary>
 internal static partial class Log
 {
     [LoggerMessage(200, LogLevel.Information, "Requested by {Caller} at {Address}: {Method} {Target}")]

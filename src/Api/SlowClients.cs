@@ -31,13 +31,11 @@ internal static class SlowClients
     public static async Task<bool> IsInTimeAsync(HttpContext context, Task transfer)
     {
         var services = context.RequestServices;
-        var rate = services.GetRequiredService<IOptions<ApiOptions>>().Value.MinBytesPerSecond;
-        var seconds = Reservation.IsScarce(context)
-            ? ApiLimits.ScarcePatience
-            : Math.Clamp(ApiLimits.SentAtATime / rate, ApiLimits.LeastSendPatience, ApiLimits.MostSendPatience);
+        var limits = services.GetRequiredService<IOptions<ApiOptions>>().Value;
+        var patience = PatienceOf(limits, Reservation.IsScarce(context));
         try
         {
-            await transfer.WaitAsync(TimeSpan.FromSeconds(seconds), services.GetRequiredService<TimeProvider>());
+            await transfer.WaitAsync(patience, services.GetRequiredService<TimeProvider>());
             return true;
         }
         catch (TimeoutException)
@@ -45,6 +43,12 @@ internal static class SlowClients
             return false;
         }
     }
+
+    /// <summary>How long a client may take for the next part.</summary>
+    public static TimeSpan PatienceOf(ApiOptions limits, bool isScarce) => TimeSpan.FromSeconds(isScarce
+        ? ApiLimits.ScarcePatience
+        : Math.Clamp(
+            ApiLimits.SentAtATime / limits.MinBytesPerSecond, ApiLimits.LeastSendPatience, ApiLimits.MostSendPatience));
 
     private static async ValueTask AcceptedAsync(HttpContext context, ValueTask<FlushResult> sending)
     {

@@ -91,7 +91,7 @@ internal sealed class ConfigurationCheck(Machine machine, TextWriter output, Tex
     private static string Text(NodeAddress node) => string.Join(", ", new[]
     {
         $"http {node.Http}", $"peer {node.Peer}", node.Silo is null ? null : $"silo {node.Silo}",
-        node.Gateway is null ? null : $"gateway {node.Gateway}",
+        node.Gateway is null ? null : $"gateway {node.Gateway}", node.Redis is null ? null : $"redis {node.Redis}",
     }.OfType<string>());
 
     private static string Text(Setting setting) => setting.Option.Kind == OptionKind.Number

@@ -93,4 +93,9 @@ internal static partial class Log
 
     [LoggerMessage(142, LogLevel.Information, "{Node} converted its store in {Seconds:0.0} s")]
     public static partial void Converted(ILogger log, NodeId node, double seconds);
+
+    [LoggerMessage(130, LogLevel.Information,
+        "{Node} serves Redis clients at {Address}. Before going back to a version without a Redis port, remove"
+        + " \"redis\" from the cluster file")]
+    public static partial void ServesRedis(ILogger log, NodeId node, string address);
 }

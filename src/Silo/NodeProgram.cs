@@ -8,6 +8,7 @@ using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Api;
 using OrleansKv.Api.Security;
+using OrleansKv.Redis;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Options;
@@ -116,9 +117,11 @@ internal static class NodeProgram
                 if (options.Certificates is { } certificates) listen.UseTlsForClients(certificates);
             });
             address.Listen(kestrel);
+            options.Self.RedisListener?.Listen(kestrel, RedisDoor.UseRedis);
         });
         address.EnsureFree();
         options.Self.PeerListener.EnsureFree();
+        RedisPort.EnsureFree(options.Self);
         silo?.EnsurePortsFree();
         stop.ThrowIfCancellationRequested();
         var (disk, noVote) = await ConversionNotice.OpenDiskAsync(options, log, stop);
@@ -128,6 +131,7 @@ internal static class NodeProgram
         await using var runner = new SiloRunner(host, options, silo, logs, TimeProvider.System, fatal);
         AddApi(builder.Services, parts, host);
         var requests = new RequestCount();
+        RedisPort.Add(builder.Services, host, open, requests);
         var view = new NodeView(host, runner, requests, TimeProvider.System);
         builder.Services.AddSingleton<IClusterView>(view);
         builder.Services.AddSingleton<IClusterControl>(view);
@@ -144,6 +148,7 @@ internal static class NodeProgram
         stop.ThrowIfCancellationRequested();
         await host.StartAsync();
         await ListenAsync(app, address, stop);
+        RedisPort.Announce(options, log);
         runner.Start(view);
         if (firstToken is not null)
             _ = CreateAsync(firstToken, new SystemStore(host.SystemKeys), log, TimeProvider.System, stop);

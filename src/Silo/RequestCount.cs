@@ -9,12 +9,14 @@ internal sealed class RequestCount
 
     public long Count => Volatile.Read(ref _count);
 
+    public void Add() => Interlocked.Increment(ref _count);
+
     public RequestDelegate Before(RequestDelegate next) => context =>
     {
         var path = context.Request.Path;
         if (!path.StartsWithSegments("/_/cluster") && !path.StartsWithSegments("/_/health")
             && !path.StartsWithSegments("/_/ui") && !path.StartsWithSegments("/_/metrics"))
-            Interlocked.Increment(ref _count);
+            Add();
         return next(context);
     };
 }

@@ -23,6 +23,18 @@ public sealed class Homes : IDisposable
         Assert.Contains("already exists with another membership", error.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_new_cluster_gets_free_Redis_ports_and_an_earlier_one_keeps_its_file()
+    {
+        static string PortsOf(LocalClusterFile file) => string.Join(' ', file.Nodes.Values.Select(n => n.Redis?[10..]));
+        Assert.Equal("5063 5064 5065", PortsOf(New("free").MakeCluster(5000, isFree: _ => true)));
+        Assert.Equal("5073 5074 5075", PortsOf(New("taken").MakeCluster(5000, isFree: port => port != 5064)));
+        var earlier = New("earlier");
+        earlier.MakeCluster(5000, isFree: _ => false);
+        Assert.Equal("  ", PortsOf(earlier.MakeCluster(5000, isFree: _ => true)));
+        Assert.DoesNotContain("redis", File.ReadAllText(earlier.ConfigurationPath), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("plain")]
     [InlineData("a;b")]

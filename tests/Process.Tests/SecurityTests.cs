@@ -49,6 +49,22 @@ public sealed class SecurityTests(SecuredCluster secured, ITestOutputHelper outp
     }
 
     [Fact]
+    public async Task The_Redis_port_needs_TLS_and_a_token_or_a_certificate()
+    {
+        var port = Cluster.C.Environment["ORLEANSKV_REDIS"];
+        var token = await secured.OkAsync("token create redis --role read --timeout 60");
+        using var plain = await RespClient.ConnectAsync(port);
+        Assert.DoesNotContain("NOAUTH", await plain.AskAsync("PING"));
+        using var client = await RespClient.ConnectAsync(port, SecuredCluster.With(null));
+        Assert.StartsWith("-NOAUTH", await client.AskAsync("PING"));
+        await Poll.UntilAsync("the token is known", async () => await client.AskAsync($"AUTH {token}") == "+OK");
+        Assert.Matches(@"^\+PONG \| -NOPERM", await client.AskAsync("PING", "SET k v"));
+        using var certificate = secured.Own("A");
+        using var node = await RespClient.ConnectAsync(port, SecuredCluster.With(certificate));
+        await Poll.UntilAsync("it is written", async () => await node.AskAsync("SET redis v") == "+OK");
+    }
+
+    [Fact]
     public async Task The_first_token_is_made_with_the_certificate_of_a_node()
     {
         var token = await secured.OkAsync("token bootstrap --timeout 60");

@@ -10,6 +10,7 @@ public partial class Layers
         ["Core"] = [],
         ["Replication"] = ["Core"],
         ["Api"] = ["Core"],
+        ["Redis"] = ["Core", "Api"],
         ["Client"] = ["Core"],
         ["Client.Http"] = ["Client"],
         ["Client.Abstractions"] = ["Client"],
@@ -20,11 +21,11 @@ public partial class Layers
         ["DistributedLock"] = ["Client"],
         ["Orleans"] = ["Core", "Client"],
         ["Grains"] = ["Core", "Replication", "Grains.Abstractions"],
-        ["Silo"] = ["Core", "Replication", "Api", "Grains.Abstractions", "Grains"],
+        ["Silo"] = ["Core", "Replication", "Api", "Redis", "Grains.Abstractions", "Grains"],
         ["Tool"] = ["Cli", "Silo"],
     };
 
-    private static readonly string[] WithoutOrleans = ["Core", "Replication", "Api", "Client", "Cli"];
+    private static readonly string[] WithoutOrleans = ["Core", "Replication", "Api", "Redis", "Client", "Cli"];
 
     [Fact]
     public void References_point_downwards_only() => Offenders.None(

@@ -4,7 +4,7 @@ public class Unused
 {
     private static readonly string[] Published = ["Core", "Client", "Client.Orleans", "Grains.Abstractions", "Orleans"];
 
-    private static readonly string[] Programs = ["Replication", "Api", "Grains", "Silo", "Cli"];
+    private static readonly string[] Programs = ["Replication", "Api", "Redis", "Grains", "Silo", "Cli"];
 
     /// <summary>Members that only tests use, and why they need them.</summary>
     private static readonly Dictionary<string, string> Exceptions = new()

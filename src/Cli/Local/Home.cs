@@ -90,8 +90,9 @@ internal sealed class Home(string folder, bool isNamed = false)
 
     /// <param name="basePort">The port given by the user; null: the default.</param>
     /// <param name="hasMembershipFile">Whether the user wants a file with the membership; null: no wish.</param>
+    /// <param name="isFree">Whether a port can be a Redis port; null: a new cluster gets none.</param>
     /// <exception cref="CliException">A cluster already exists and has other ports, or another membership.</exception>
-    public LocalClusterFile MakeCluster(int? basePort, bool? hasMembershipFile = null)
+    public LocalClusterFile MakeCluster(int? basePort, bool? hasMembershipFile = null, Func<int, bool>? isFree = null)
     {
         MakePrivate(Folder);
         var wanted = LocalClusterFile.ForThisMachine(
@@ -99,6 +100,7 @@ internal sealed class Home(string folder, bool isNamed = false)
         MembershipFile.Correct(Folder, ConfigurationPath);
         if (LocalClusterFile.Read(ConfigurationPath) is not { } existing)
         {
+            if (isFree is not null) wanted = wanted.WithRedis(basePort ?? LocalClusterFile.DefaultPort, isFree);
             wanted.Write(ConfigurationPath);
             return wanted;
         }

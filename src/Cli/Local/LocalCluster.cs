@@ -24,6 +24,9 @@ internal sealed class LocalCluster(Home home, LocalClusterFile file, TimeProvide
 
     public Server Server(string node) => file.Server(node);
 
+    /// <returns>Null if the node has no Redis port.</returns>
+    public string? Redis(string node) => file.Nodes[node].Redis ?? file.Redis;
+
     public CatchingUp CatchingUp =>
         new(time, async (node, cancellation) => (await ReportAsync(node, cancellation)).Status)
         {

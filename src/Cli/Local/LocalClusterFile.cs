@@ -12,9 +12,10 @@ namespace OrleansKv.Cli.Local;
 /// <param name="Membership">For the nodes: a word or a database; null: their default.</param>
 /// <param name="Hosts">Further names by which clients call the nodes.</param>
 /// <param name="Tls">Null: the nodes have neither encryption nor credentials.</param>
+/// <param name="Redis">The Redis address of nodes that have none of their own.</param>
 internal sealed record LocalClusterFile(
     SortedDictionary<string, NodeAddresses> Nodes, JsonElement? Membership, IReadOnlyList<string>? Hosts = null,
-    LocalTls? Tls = null)
+    LocalTls? Tls = null, string? Redis = null)
 {
     public const int DefaultPort = 3000;
 
@@ -46,6 +47,25 @@ internal sealed record LocalClusterFile(
         return new(nodes, database is null
             ? JsonSerializer.SerializeToElement(Quorum, LocalJson.Default.String)
             : JsonSerializer.SerializeToElement(database, LocalJson.Default.MembershipSource));
+    }
+
+    /// <summary>
+    /// The same nodes with Redis ports: 63 above their HTTP ports, within the range of the cluster and away from round
+    /// numbers, where other clusters begin. If one is taken, they are 73, 83 or 93 above, or there are none.
+    /// </summary>
+    public LocalClusterFile WithRedis(int basePort, Func<int, bool> isFree)
+    {
+        for (var first = basePort + 63; first < basePort + 100; first += 10)
+            if (Enumerable.Range(first, Nodes.Count).All(isFree))
+                return this with
+                {
+                    Nodes = new(
+                        Nodes.Index().ToDictionary(
+                            node => node.Item.Key,
+                            node => node.Item.Value with { Redis = $"127.0.0.1:{first + node.Index}" }),
+                        StringComparer.Ordinal),
+                };
+        return this;
     }
 
     /// <returns>Null if there is no such file.</returns>
@@ -83,7 +103,7 @@ internal sealed record LocalClusterFile(
 /// <summary>The host:port of each listener of a node.</summary>
 /// <param name="Listen">Given: the node need not be at the machine that its addresses lead to.</param>
 internal sealed record NodeAddresses(
-    string Http, string Peer, string Silo, string Gateway, JsonElement? Listen = null);
+    string Http, string Peer, string Silo, string Gateway, JsonElement? Listen = null, string? Redis = null);
 
 /// <summary>"tls": the name of the cluster in its certificates, and the folder that has them.</summary>
 internal sealed record LocalTls(string? Cluster = null, string Folder = "certs");

@@ -11,11 +11,13 @@ internal static class Screens
 {
     public static void Nodes(Terminal terminal, LocalCluster cluster)
     {
-        var table = NewTable("Node", "URL", "Pid", "Data");
+        var table = NewTable("Node", "URL", "Redis", "Pid", "Data");
         foreach (var node in cluster.Names)
         {
             var pid = cluster.Pid(node)?.ToString(CultureInfo.InvariantCulture) ?? "-";
-            Row(table, node, cluster.Server(node).Address, pid, Shorter(cluster.Home.DataFolder(node)));
+            Row(
+                table, node, cluster.Server(node).Address, cluster.Redis(node) ?? "off", pid,
+                Shorter(cluster.Home.DataFolder(node)));
         }
         terminal.Draw().Write(table);
     }

@@ -132,7 +132,7 @@ internal sealed class ServerCommands(Terminal terminal, Home home, bool json)
     private LocalCluster OpenToStart()
     {
         home.Cluster(); // a home that the user has named must have one
-        return new(home, home.MakeCluster(null), terminal.Time);
+        return new(home, home.MakeCluster(null, isFree: ThisMachine.IsFree), terminal.Time);
     }
 
     private async Task<IReadOnlyList<string>> ChooseAsync(

@@ -20,6 +20,21 @@ internal static class ThisMachine
         }
     }
 
+    /// <summary>Whether a node could listen on this port of 127.0.0.1.</summary>
+    public static bool IsFree(int port)
+    {
+        try
+        {
+            using var probe = new TcpListener(IPAddress.Loopback, port);
+            probe.Start();
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+
     private static bool IsOwn(IPAddress address) =>
         IPAddress.IsLoopback(address) || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)
         || NetworkInterface.GetAllNetworkInterfaces()

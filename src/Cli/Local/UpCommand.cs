@@ -14,7 +14,7 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
 {
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
-        var file = home.MakeCluster(options.BasePort, options.HasMembershipFile);
+        var file = home.MakeCluster(options.BasePort, options.HasMembershipFile, ThisMachine.IsFree);
         using var cluster = new LocalCluster(home, file, terminal.Time);
         try
         {
@@ -77,7 +77,7 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
         var seconds = terminal.Time.GetElapsedTime(begin).TotalSeconds;
         terminal.Out.WriteLine($"{string.Join(", ", cluster.Names)} are ready ({seconds:0.0} s).");
         Screens.Nodes(terminal, cluster);
-        Example(cluster.Server(cluster.Names[0]));
+        Example(cluster.Server(cluster.Names[0]), cluster.Redis(cluster.Names[0]));
         return ExitCode.Ok;
     }
 
@@ -94,13 +94,15 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
         return problem;
     }
 
-    private void Example(Server first)
+    private void Example(Server first, string? redis)
     {
         terminal.Out.WriteLine("Try:");
         terminal.Out.WriteLine($"  curl -X PUT {first.Address}/hello -H 'Content-Type: application/json' \\");
         terminal.Out.WriteLine("       -d '{\"value\": \"world\"}'");
         terminal.Out.WriteLine($"  curl {first.Address}/hello");
         terminal.Out.WriteLine($"  {new Installation(terminal.Environment).Command} get hello");
+        if (redis is not null && home.CertificateFolder is null)
+            terminal.Out.WriteLine($"  redis-cli -u redis://{redis} get hello");
         terminal.Out.WriteLine($"or the console, in a browser: {first.Address}/_/ui");
     }
 }

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace OrleansKv.Replication.Cluster;
 
@@ -60,6 +61,18 @@ public sealed class ConnectionLimit(int most, int reserve = ConnectionLimit.Rese
             if (use is not null) End(use);
         }
     };
+
+    /// <summary>For a protocol other than HTTP.</summary>
+    /// <returns>What to call with true when the connection becomes busy, and with false when it is idle.</returns>
+    public Action<bool> ActivityOf(ConnectionContext connection)
+    {
+        var use = connection.Features.GetRequiredFeature<Use>();
+        return isBusy =>
+        {
+            if (isBusy) Begin(use);
+            else End(use);
+        };
+    }
 
     /// <param name="idle">The connection to close for it.</param>
     private bool TryOpen(Use use, out Use? idle)

@@ -45,11 +45,14 @@ public sealed record ListenAddress(string What, string Text)
     public string Host => Parts.Host;
 
     /// <exception cref="StartException">The text is not an address.</exception>
-    public void Listen(KestrelServerOptions kestrel)
+    public void Listen(KestrelServerOptions kestrel) => Listen(kestrel, _ => { });
+
+    /// <inheritdoc cref="Listen(KestrelServerOptions)"/>
+    public void Listen(KestrelServerOptions kestrel, Action<ListenOptions> configure)
     {
-        if (IsLocalhost) kestrel.ListenLocalhost(Port);
-        else if (IsFixed) kestrel.Listen(EndPoint);
-        else kestrel.ListenAnyIP(Port);
+        if (IsLocalhost) kestrel.ListenLocalhost(Port, configure);
+        else if (IsFixed) kestrel.Listen(EndPoint, configure);
+        else kestrel.ListenAnyIP(Port, configure);
     }
 
     /// <summary>

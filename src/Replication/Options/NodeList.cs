@@ -23,13 +23,20 @@ internal static class NodeList
             throw new StartException($"{path} names no nodes: write \"nodes\": [\"kv1\", \"kv2\", \"kv3\"]");
         var addresses = new Dictionary<NodeId, NodeAddress>();
         foreach (var (name, address) in named)
-            if (!addresses.TryAdd(Name(name, path), Checked(name, address, path)))
+            if (!addresses.TryAdd(Name(name, path), WithRedis(Checked(name, address, path), given)))
                 throw new StartException($"{path} names node {name.ToUpperInvariant()} twice");
         var shared = addresses.Values.GroupBy(a => a.Peer).FirstOrDefault(same => same.Count() > 1);
         return shared is null
             ? addresses
             : throw new StartException($"two nodes in {path} have the same peer address {shared.Key}");
     }
+
+    /// <summary>The option "redis" is for nodes without an address of their own, each on its own machine.</summary>
+    private static NodeAddress WithRedis(NodeAddress node, Settings given) =>
+        given.Text("redis") is not { } common ? node
+        : ListenAddress.TryParse(common, out _, out _) ? node with { Redis = node.Redis ?? common }
+        : throw new StartException(
+            $"{given.Where("redis")} is '{common}': use a host and a port, such as 127.0.0.1:6379");
 
     private static string Missing(Settings given) => given.File is { } file
         ? $"the cluster file {file} names no nodes: write \"nodes\": [\"kv1\", \"kv2\", \"kv3\"]"
@@ -55,7 +62,7 @@ internal static class NodeList
     {
         if (Parse(name, given, path) is not { Http.Length: > 0, Peer.Length: > 0 } address)
             throw new StartException($"node {name} in {path} needs \"http\" and \"peer\" addresses");
-        foreach (var text in new[] { address.Http, address.Peer, address.Silo, address.Gateway })
+        foreach (var text in new[] { address.Http, address.Peer, address.Silo, address.Gateway, address.Redis })
             if (text is not null && !ListenAddress.TryParse(text, out _, out _))
                 throw new StartException(
                     $"address '{text}' of node {name} in {path} is not a host and a port");

@@ -18,6 +18,12 @@ public sealed record NodeAddress(
     /// <summary>Where the node listens for its clients.</summary>
     public ListenAddress HttpListener => new("HTTP", Listen?.Http ?? Http);
 
+    /// <summary>Where the node listens for Redis clients, host:port; null: it does not.</summary>
+    public string? Redis { get; init; }
+
+    /// <inheritdoc cref="Redis"/>
+    public ListenAddress? RedisListener => Redis is null ? null : new("Redis", Redis);
+
     /// <summary>Where the node listens for other nodes.</summary>
     public ListenAddress PeerListener => new("peer", Listen?.Peer ?? Peer);
 }

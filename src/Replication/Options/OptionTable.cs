@@ -38,6 +38,7 @@ public sealed class OptionTable(object? limits = null)
         new("insecure", OptionKind.Switch, "true, false", "false") { Flag = "--insecure" },
         new("nodes", OptionKind.Nodes, "hosts, or nodes with addresses", ""),
         new("hosts", OptionKind.List, "host names", ""),
+        new("redis", OptionKind.Text, "a host and a port", "no Redis port"),
         .. Section("tls", new ClusterTls()),
         new("membership", OptionKind.Text, "quorum, none, or a database", "quorum")
         {

@@ -13,6 +13,7 @@ internal static class Exposure
         if (file.Tls is not null || file.Insecure) return;
         var self = options.Self;
         IEnumerable<ListenAddress> ports = [self.HttpListener, self.PeerListener];
+        if (self.RedisListener is { } redis) ports = ports.Append(redis);
         if (file.Membership is not null)
             ports = ports.Concat(
                 new[] { self.Listen?.Silo ?? self.Silo, self.Listen?.Gateway ?? self.Gateway }

@@ -69,6 +69,20 @@ public sealed class ConfigurationCheckTests : IDisposable
         Assert.Contains("other machines could read and change everything", error, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("127.0.0.1:6379", "", "redis 127.0.0.1:6379")]
+    [InlineData("127.0.0.1:6379", ", \"redis\": \"localhost:7000\"", "redis localhost:7000")]
+    [InlineData("0.0.0.0:6379", "", "other machines could read and change everything at 0.0.0.0:6379")]
+    [InlineData("6379", "", "use a host and a port")]
+    [InlineData("127.0.0.1:6379", ", \"redis\": \"on\"", "address 'on' of node A")]
+    public void The_Redis_address_of_a_node_is_its_own_or_the_common_one(string common, string own, string shown)
+    {
+        var node = $$"""{ "http": "127.0.0.1:1", "peer": "127.0.0.1:2"{{own}} }""";
+        var config = File($$"""{ "nodes": { "A": {{node}} }, "redis": "{{common}}" }""");
+        var (_, output, error) = Check(["--config", config]);
+        Assert.Contains(shown, output + error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void The_certificates_are_checked_only_where_the_node_runs()
     {

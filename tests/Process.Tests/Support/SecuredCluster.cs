@@ -52,6 +52,7 @@ public sealed class SecuredCluster : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
+        Nodes.C.Environment["ORLEANSKV_REDIS"] = FreePorts.NextAddress();
         await OkAsync("certs create");
         foreach (var node in Nodes.Nodes) node.Tls = With(Own(node.Name));
         await Nodes.StartAsync();

@@ -1,0 +1,211 @@
+using System.Threading.Channels;
+using OrleansKv.Api;
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Wire;
+
+namespace OrleansKv.Redis;
+
+/// <summary>A place in the order of the replies of a connection. Its task completes when the reply is there.</summary>
+internal sealed class ReplySlot : TaskCompletionSource
+{
+    public RespReply Reply { get; set; } = RespReply.Nothing;
+
+    public bool IsResp3 { get; set; }
+
+    /// <summary>Of a notification: it must not follow the reply to UNSUBSCRIBE.</summary>
+    public CancellationToken Unwanted { get; init; }
+}
+
+/// <summary>
+/// The commands of one connection between their arrival and their replies. They run side by side, except that each
+/// waits for earlier ones on the same keys. While any runs, the connection counts as one request of the node.
+/// </summary>
+/// <param name="activity">See <see cref="RedisHosting.Activity"/>.</param>
+internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<Key, ReplySlot> _lastOfKey = [];
+
+    // The sender continues on the thread that has a reply: a change of thread costs more than writing one.
+    private readonly Channel<ReplySlot?> _replies = Channel.CreateUnbounded<ReplySlot?>(
+        new() { SingleReader = true, AllowSynchronousContinuations = true });
+
+    private TaskCompletionSource? _relief;
+    private int _window = RedisLimits.FirstWindow;
+    private int _running;
+    private int _unsent;
+    private long _bytes;
+    private bool _isBusy;
+    private bool _isSubscribed;
+
+    /// <summary>Used by the reader of the connection only.</summary>
+    private bool _isBatchOpen;
+
+    /// <summary>In order; null follows the replies to requests that arrived together.</summary>
+    public ChannelReader<ReplySlot?> Replies => _replies.Reader;
+
+    /// <summary>Whether the next request may be read. Only the reader starts commands, so no lock is needed.</summary>
+    public bool HasRoom => _running < _window && HasMemory;
+
+    /// <summary>
+    /// Some clients send a whole pipeline before they read, so replies may pile up to the size of a batch's answer.
+    /// </summary>
+    private bool HasMemory => Volatile.Read(ref _bytes) is var bytes && (bytes < ApiLimits.SentAtATime
+        || (bytes < node.Limits.MaxBatchAnswerBytes && !node.Admission.IsScarce(isListing: false)));
+
+    /// <summary>Waits for room for many commands, so that they share commits and packets.</summary>
+    public Task WaitForRoomAsync() => EndBatchAndWaitAsync(() => _running <= _window / 2 && HasMemory);
+
+    public Task WaitForAllAsync() => _running == 0 ? Task.CompletedTask : EndBatchAndWaitAsync(() => _running == 0);
+
+    /// <summary>Takes what a command needs from the budgets of the node; <see cref="Start"/> must follow.</summary>
+    public bool TryAdmit(long bytes)
+    {
+        lock (_gate)
+        {
+            if (!node.Admission.TryTake(bytes)) return false;
+            if (_running == 0 && !node.Admission.TryRequest())
+            {
+                node.Admission.Return(bytes);
+                return false;
+            }
+            _running++;
+            return true;
+        }
+    }
+
+    /// <exception cref="CommandException">The node has no room, even after a while.</exception>
+    public ValueTask AdmitAsync(long bytes)
+    {
+        EndBatch();
+        return node.Keys.WaitForRoomAsync(() => TryAdmit(bytes));
+    }
+
+    /// <param name="bytes">What the request has taken from the memory of the node.</param>
+    /// <returns>Completes when the command has ended.</returns>
+    public Task Start(RedisCall call, long bytes)
+    {
+        var slot = new ReplySlot();
+        List<Task>? earlier = null;
+        lock (_gate)
+        {
+            Add(bytes);
+            foreach (var key in call.Keys)
+            {
+                if (_lastOfKey.TryGetValue(key, out var last) && last != slot) (earlier ??= []).Add(last.Task);
+                _lastOfKey[key] = slot;
+            }
+        }
+        _isBatchOpen = true;
+        _replies.Writer.TryWrite(slot);
+        return RunAsync(call, slot, bytes, earlier);
+    }
+
+    /// <summary>Answers a request that is not carried out.</summary>
+    public void Answer(RespReply error)
+    {
+        _isBatchOpen = true;
+        Enqueue(new() { Reply = error });
+    }
+
+    /// <summary>Sends a notification, when the client has accepted enough of the earlier ones.</summary>
+    public async Task PushAsync(RespReply message, bool isResp3, CancellationToken unwanted)
+    {
+        await WaitAsync(() => _bytes < ApiLimits.SentAtATime).WaitAsync(unwanted);
+        Enqueue(new() { Reply = message, IsResp3 = isResp3, Unwanted = unwanted });
+        _replies.Writer.TryWrite(null);
+    }
+
+    public void EndBatch()
+    {
+        if (_isBatchOpen) _replies.Writer.TryWrite(null);
+        _isBatchOpen = false;
+    }
+
+    public void Complete()
+    {
+        EndBatch();
+        _replies.Writer.Complete();
+    }
+
+    /// <summary>Called when a reply has been written, or dropped.</summary>
+    public void Sent(ReplySlot slot)
+    {
+        node.Admission.Return(slot.Reply.Size);
+        lock (_gate)
+        {
+            _bytes -= slot.Reply.Size;
+            if (--_unsent == 0 && !_isSubscribed) activity(_isBusy = false);
+            Relieve();
+        }
+    }
+
+    private async Task RunAsync(RedisCall call, ReplySlot slot, long bytes, List<Task>? earlier)
+    {
+        if (earlier is not null) await Task.WhenAll(earlier);
+        var reply = await call.RunAsync();
+        node.Admission.Return(bytes);
+        // The reply to a change must be delivered; a large one to a read can be refused.
+        var mayBeRefused = reply.Size > ApiLimits.SmallValue && call.Command.Role == Api.Security.Role.Read;
+        if (!mayBeRefused) node.Admission.Take(reply.Size);
+        else if (!node.Admission.TryTake(reply.Size))
+            node.Admission.Take((reply = CommandException.Overloaded.Reply).Size);
+        (slot.Reply, slot.IsResp3) = (reply, call.Session.IsResp3);
+        lock (_gate)
+        {
+            foreach (var key in call.Keys)
+                if (_lastOfKey.GetValueOrDefault(key) == slot)
+                    _lastOfKey.Remove(key);
+            _bytes += reply.Size - bytes;
+            _isSubscribed = call.Session.Subscriptions.Count > 0;
+            _window = reply.Size > ApiLimits.SentAtATime
+                ? RedisLimits.LargeWindow
+                : Math.Min(_window + 1, RedisLimits.Window);
+            if (--_running == 0) node.Admission.Leave(0);
+            Relieve();
+        }
+        slot.SetResult();
+    }
+
+    private void Enqueue(ReplySlot slot)
+    {
+        node.Admission.Take(slot.Reply.Size);
+        lock (_gate) Add(slot.Reply.Size);
+        slot.SetResult();
+        _replies.Writer.TryWrite(slot);
+    }
+
+    private void Add(long bytes)
+    {
+        (_bytes, _unsent) = (_bytes + bytes, _unsent + 1);
+        if (!_isBusy) activity(_isBusy = true);
+    }
+
+    private Task EndBatchAndWaitAsync(Func<bool> isOver)
+    {
+        EndBatch();
+        return WaitAsync(isOver);
+    }
+
+    private async Task WaitAsync(Func<bool> isOver)
+    {
+        while (true)
+        {
+            Task relief;
+            lock (_gate)
+            {
+                if (isOver()) return;
+                relief = (_relief ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            }
+            await relief;
+        }
+    }
+
+    /// <summary>Wakes the waiters, unless more than half of the window runs: the reader would wait again.</summary>
+    private void Relieve()
+    {
+        if (_running > _window / 2) return;
+        _relief?.SetResult();
+        _relief = null;
+    }
+}

@@ -1,0 +1,133 @@
+using System.Globalization;
+using System.Net;
+using OrleansKv.Api.Security;
+using OrleansKv.Redis.Keys;
+using OrleansKv.Redis.Wire;
+using static OrleansKv.Redis.Wire.RespReply;
+
+namespace OrleansKv.Redis.Commands;
+
+/// <summary>Commands that describe the node. To a client every node is a standalone primary.</summary>
+internal static class InfoCommands
+{
+    private const string Events = "notify-keyspace-events";
+
+    public static readonly RedisCommand[] All =
+    [
+        RedisCommand.Plain("time", 1, Time),
+        RedisCommand.Plain("info", -1, Info),
+        RedisCommand.Plain("config", -2, Config),
+        RedisCommand.Plain("command", -1, Commands),
+        RedisCommand.Plain("role", 1, _ => RespReply.Array(Bulk("master"), 0, RespReply.Array())),
+        RedisCommand.Plain("cluster", -2, _ => Error("ERR This instance has cluster support disabled")),
+        RedisCommand.Plain("wait", 3, Wait) with { RunsAlone = true },
+    ];
+
+    private static RespReply Number(long number) => Bulk(number.ToString(CultureInfo.InvariantCulture));
+
+    private static RespReply Time(RedisCall call)
+    {
+        var (seconds, milliseconds) = Math.DivRem(call.Node.Hosting.Now(), 1000);
+        return RespReply.Array(Number(seconds), Number(milliseconds * 1000));
+    }
+
+    /// <returns>The replicas, besides the first, that every acknowledged change is on.</returns>
+    private static RespReply Wait(RedisCall call)
+    {
+        call.Integer(1);
+        return call.Integer(2, "ERR timeout is not an integer or out of range") < 0
+            ? throw new CommandException("ERR timeout is negative")
+            : call.Node.View.Status.Nodes.Count / 2;
+    }
+
+    private static RespReply Info(RedisCall call)
+    {
+        var status = call.Node.View.Status;
+        var keys = status.Nodes.FirstOrDefault(node => node.Node == status.Node)?.Keys;
+        (string Name, string[] Lines)[] sections =
+        [
+            ("Server",
+            [
+                $"redis_version:{RedisNode.RedisVersion}", "redis_mode:standalone", "server_name:orleanskv",
+                $"process_id:{Environment.ProcessId}",
+                $"tcp_port:{(call.Session.Connection.LocalEndPoint as IPEndPoint)?.Port}",
+                $"orleanskv_node:{status.Node}", $"orleanskv_ready:{(status.Ready ? 1 : 0)}",
+            ]),
+            ("Clients", [$"maxclients:{call.Node.Limits.MaxConnections}"]),
+            ("Memory", [$"used_memory:{Environment.WorkingSet}", "maxmemory:0", "maxmemory_policy:noeviction"]),
+            ("Persistence", ["loading:0"]),
+            ("Replication", ["role:master", "connected_slaves:0"]),
+            ("Cluster", ["cluster_enabled:0"]),
+            ("Keyspace", keys > 0 ? [$"db0:keys={keys}"] : []),
+        ];
+        var asked = Enumerable.Range(1, call.Count - 1).Select(call.Word).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var isAll = asked.Count == 0 || asked.Overlaps(["all", "default", "everything"]);
+        return Verbatim(string.Join("\r\n",
+            from section in sections
+            where isAll || asked.Contains(section.Name)
+            select string.Join("\r\n", [$"# {section.Name}", .. section.Lines, ""])));
+    }
+
+    private static RespReply Config(RedisCall call) => (call.Word(1), call.Count) switch
+    {
+        ("GET", > 2) => Settings(call),
+        // These notifications are always on.
+        ("SET", 4) when call.Text(2) == Events && call.Text(3) is [_, ..] flags
+            && flags.All("KEAg$xlh".Contains) => Ok,
+        ("GET", _) or ("SET", < 4) => throw ConnectionCommands.SubcommandArity(call),
+        ("SET" or "REWRITE" or "RESETSTAT" or "HELP", _) => throw CommandTable.NotSupported(
+            $"CONFIG {call.Word(1)}", "read with CONFIG GET, and change options in the cluster file"),
+        _ => throw ConnectionCommands.NoSubcommand(call),
+    };
+
+    private static RespReply Settings(RedisCall call)
+    {
+        var limits = call.Node.Limits;
+        (string Name, RespReply Value)[] settings =
+        [
+            ("appendfsync", Bulk("always")), ("appendonly", Bulk("yes")), ("save", Bulk("")),
+            ("cluster-enabled", Bulk("no")), ("databases", Number(1)), ("timeout", Number(0)),
+            ("maxclients", Number(limits.MaxConnections)), ("proto-max-bulk-len", Number(limits.MaxValueBytes)),
+            ("maxmemory", Number(0)), ("maxmemory-policy", Bulk("noeviction")), (Events, Bulk("AKE")),
+        ];
+        var patterns = call.From(2)
+            .Select(name => new GlobPattern([.. name.Select(one => (byte)char.ToLowerInvariant((char)one))]));
+        return Of(RespType.Map, settings.Where(setting => patterns.Any(pattern => pattern.Matches(setting.Name)))
+            .SelectMany(setting => new[] { Bulk(AsAsked(setting.Name)), setting.Value }));
+
+        string AsAsked(string name) => call.From(2).Select(asked => RedisCall.Quote(asked))
+            .FirstOrDefault(asked => asked.Equals(name, StringComparison.OrdinalIgnoreCase), name);
+    }
+
+    private static RespReply Commands(RedisCall call) => (call.Count > 1 ? call.Word(1) : "INFO", call.Count) switch
+    {
+        ("INFO", <= 2) => RespReply.Array(CommandTable.All.Values.Select(Describe)),
+        ("INFO", _) => RespReply.Array(call.From(2).Select(name => call.Hold(
+            CommandTable.All.TryGetValue(RedisCall.Quote(name).ToLowerInvariant(), out var command)
+                ? Describe(command)
+                : Null,
+            "ask for fewer commands"))),
+        ("COUNT", 2) => CommandTable.All.Count,
+        ("LIST", 2) => RespReply.Array(CommandTable.All.Keys.Select(name => Bulk(name))),
+        ("COUNT", _) => throw ConnectionCommands.SubcommandArity(call),
+        // After this error redis-cli shows its own help, which is better than any that could be sent.
+        ("DOCS" or "HELP" or "GETKEYS" or "LIST", _) =>
+            throw CommandTable.NotSupported($"COMMAND {call.Word(1)}", "use COMMAND INFO, COUNT or LIST alone"),
+        _ => throw ConnectionCommands.NoSubcommand(call),
+    };
+
+    private static RespReply Describe(RedisCommand command)
+    {
+        var (first, last, step) = command.Keys switch
+        {
+            KeyPlaces.First => (1, 1, 1),
+            KeyPlaces.All => (1, -1, 1),
+            KeyPlaces.Pairs => (1, -1, 2),
+            _ => (0, 0, 0),
+        };
+        RespReply[] flags = command.Role > Role.Read ? [Status("write")] : first > 0 ? [Status("readonly")] : [];
+        var none = Of(RespType.Set);
+        return RespReply.Array(
+            Bulk(command.Name), command.Arity, Of(RespType.Set, flags), first, last, step, none, none, none, none);
+    }
+}

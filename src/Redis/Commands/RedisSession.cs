@@ -1,0 +1,104 @@
+using System.Net;
+using Microsoft.AspNetCore.Connections;
+using OrleansKv.Api.Security;
+using OrleansKv.Redis.Wire;
+
+namespace OrleansKv.Redis.Commands;
+
+/// <summary>The state of one connection. Only commands that run alone change it.</summary>
+/// <param name="push">Sends a notification in RESP3 or RESP2, unless the token is canceled first.</param>
+/// <param name="close">Reads no further request.</param>
+internal sealed class RedisSession(
+    ConnectionContext connection, RedisNode node, Func<RespReply, bool, CancellationToken, Task> push, Action close)
+{
+    private const string DefaultUser = "default";
+
+    /// <summary>A token is not hashed and looked up again for this long.</summary>
+    private static readonly TimeSpan Trust = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Null: the client needs a token.</summary>
+    private readonly Grant? _withoutToken =
+        node.Tokens is null ? new("an anonymous client", Role.Admin, [])
+        : connection.Features.Get<CertificateOwner>() is { } owner ? new($"{owner}", Role.Admin, [])
+        : null;
+
+    private volatile Login? _login;
+
+    public long Id { get; } = node.NextClient();
+
+    public ConnectionContext Connection => connection;
+
+    public IPAddress? Address { get; } = (connection.RemoteEndPoint as IPEndPoint)?.Address;
+
+    public string User => _login?.Token.Name ?? DefaultUser;
+
+    public bool IsAnonymous => _withoutToken is null && _login is null;
+
+    public bool IsResp3 { get; set; }
+
+    public string? Name { get; set; }
+
+    public string? Library { get; set; }
+
+    public string? LibraryVersion { get; set; }
+
+    /// <summary>A MULTI was refused, and its EXEC has not arrived yet.</summary>
+    public bool IsInTransaction { get; set; }
+
+    public KeyspaceEvents Subscriptions { get; } = new();
+
+    /// <summary>In RESP2 a subscriber could not tell most replies from notifications.</summary>
+    public bool OnlyListens => !IsResp3 && Subscriptions.Count > 0;
+
+    public Task PushAsync(RespReply message, CancellationToken unwanted) => push(message, IsResp3, unwanted);
+
+    public void Close() => close();
+
+    /// <summary>What the client may do now: its token may have been revoked since it authenticated.</summary>
+    /// <exception cref="CommandException">It may do nothing, or that cannot be checked.</exception>
+    public async ValueTask<Grant> GrantAsync()
+    {
+        if (_login is not { } login)
+            return _withoutToken ?? throw new CommandException("NOAUTH Authentication required.");
+        if (node.Time.GetElapsedTime(login.CheckedAt) < Trust) return login.Grant;
+        var fresh = await LoginAsync(login.Secret)
+            ?? throw new CommandException("NOAUTH The token has been revoked.");
+        Interlocked.CompareExchange(ref _login, fresh, login);
+        return fresh.Grant;
+    }
+
+    /// <param name="user">"default", or the name of the token.</param>
+    public async ValueTask AuthenticateAsync(string? user, string secret)
+    {
+        if (node.Tokens is null)
+        {
+            if (user is null)
+                throw new CommandException(
+                    "ERR AUTH <password> called without any password configured for the default user. Are you sure"
+                    + " your configuration is correct?");
+            if (user == DefaultUser) return;
+        }
+        else if (await LoginAsync(secret) is { } login && (user is null or DefaultUser || user == login.Token.Name))
+        {
+            _login = login;
+            return;
+        }
+        throw new CommandException("WRONGPASS invalid username-password pair or user is disabled.");
+    }
+
+    public async Task ResetAsync()
+    {
+        await Subscriptions.EndAllAsync();
+        (_login, IsResp3, Name, IsInTransaction) = (null, false, null, false);
+    }
+
+    private async ValueTask<Login?> LoginAsync(string secret)
+    {
+        var found = await node.Tokens!.FindAsync(secret);
+        if (found.Problem is not null)
+            throw CommandException.NotDone("No majority of the nodes answers, so the token cannot be checked.");
+        return found.Value is { } token ? new(secret, token, token.ToGrant(), node.Time.GetTimestamp()) : null;
+    }
+
+    private sealed record Login(string Secret, AccessToken Token, Grant Grant, long CheckedAt);
+}

@@ -1,0 +1,87 @@
+using System.Globalization;
+using OrleansKv.Api.Security;
+using OrleansKv.Redis.Keys;
+using OrleansKv.Redis.Wire;
+
+namespace OrleansKv.Redis.Commands;
+
+/// <summary>Commands that stand on listings. Only the keys that begin as the pattern does are looked at.</summary>
+internal static class ScanCommands
+{
+    private const int DefaultCount = 10;
+
+    public static readonly RedisCommand[] All =
+    [
+        RedisCommand.Alone("scan", -2, Role.Read, ScanAsync),
+        RedisCommand.Alone("keys", 2, Role.Read, KeysAsync),
+        RedisCommand.Alone("dbsize", 1, Role.Read, CountAsync),
+    ];
+
+    public static long CursorOf(RedisCall call, int index) =>
+        ulong.TryParse(call[index], NumberStyles.None, CultureInfo.InvariantCulture, out var cursor)
+            ? (long)cursor
+            : throw new CommandException("ERR invalid cursor");
+
+    /// <summary>The options of SCAN, or of HSCAN.</summary>
+    public static (GlobPattern Pattern, int Count, string? Type, bool HasValues) OptionsOf(RedisCall call, int first)
+    {
+        var (pattern, count, type, hasValues) = (GlobPattern.All, (long)DefaultCount, (string?)null, true);
+        var isOfHash = call.Keys.Length > 0;
+        for (var i = first; i < call.Count; i++)
+            switch (call.Word(i), i + 1 < call.Count)
+            {
+                case ("MATCH", true): pattern = new(call[++i]); break;
+                case ("COUNT", true) when (count = call.Integer(++i)) > 0: break;
+                case ("TYPE", true) when !isOfHash: type = call.Text(++i).ToLowerInvariant(); break;
+                case ("NOVALUES", _) when isOfHash: hasValues = false; break;
+                case ("NOVALUES", _): throw new CommandException("ERR NOVALUES option can only be used in HSCAN");
+                default: throw CommandException.Syntax;
+            }
+        return (pattern, (int)Math.Min(count, Limits.PageKeys), type, hasValues);
+    }
+
+    private static async ValueTask<RespReply> ScanAsync(RedisCall call)
+    {
+        var (cursor, cursors) = (CursorOf(call, 1), call.Node.Cursors);
+        var (pattern, count, type, _) = OptionsOf(call, 2);
+        var page = await PageAsync(call, new(pattern.Prefix, cursors.After(cursor), count));
+        var keys = page.Keys.Where(listed => pattern.Matches(listed.Key.Text)
+            && (type is null || type == KeyCommands.NameOf(CollectionJson.TypeOf(listed.Entry.Value))));
+        return RespReply.Array(
+            RespReply.Bulk(cursors.Next(cursor, page.Cursor).ToString(CultureInfo.InvariantCulture)),
+            RespReply.Array(keys.Select(listed => RespReply.Bulk(listed.Key.Text))));
+    }
+
+    private static async ValueTask<RespReply> KeysAsync(RedisCall call)
+    {
+        var (pattern, keys, since) = (new GlobPattern(call[1]), new List<RespReply>(), call.Node.Time.GetTimestamp());
+        for (string? after = null; ;)
+        {
+            var page = await PageAsync(call, new(pattern.Prefix, after, Limits.PageKeys));
+            keys.AddRange(page.Keys.Where(listed => pattern.Matches(listed.Key.Text))
+                .Select(listed => call.Hold(RespReply.Bulk(listed.Key.Text), "use SCAN")));
+            if ((after = page.Cursor) is null) return RespReply.Array(keys);
+            if (call.Node.Time.GetElapsedTime(since) > RedisLimits.KeysPatience)
+                throw new CommandException("ERR there are too many keys to look at in one command: use SCAN");
+        }
+    }
+
+    private static async ValueTask<RespReply> CountAsync(RedisCall call)
+    {
+        var count = 0L;
+        for (string? after = null; ;)
+        {
+            var page = await PageAsync(call, new("", after, Limits.PageKeys) { Mode = ListMode.Count });
+            count += page.Count;
+            if ((after = page.Cursor) is null) return count;
+        }
+    }
+
+    private static ValueTask<ListResult> PageAsync(RedisCall call, ListQuery query)
+    {
+        call.Require(query.Prefix);
+        call.Node.Hosting.Requested();
+        var mayBeginKeys = query.Prefix.Length == 0 || Key.TryCreate(query.Prefix, out _, out _);
+        return mayBeginKeys ? call.Node.Keys.ListAsync(query) : new(new ListResult([], null));
+    }
+}

@@ -1,0 +1,93 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Connections;
+using OrleansKv.Api;
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Wire;
+
+namespace OrleansKv.Redis;
+
+/// <summary>
+/// Sends the replies of a connection in the order of their requests, and together if those arrived together. A client
+/// that does not read is cut off as over HTTP.
+/// </summary>
+/// <param name="broken">Is called when nothing more can be sent.</param>
+internal sealed class ReplySender(ConnectionContext connection, CommandPipeline pipeline, RedisNode node, Action broken)
+{
+    private readonly PipeWriter _output = connection.Transport.Output;
+    private long _unflushed;
+    private bool _isBroken;
+
+    /// <returns>Completes when every command of the connection has ended.</returns>
+    public async Task RunAsync()
+    {
+        var replies = pipeline.Replies;
+        while (await replies.WaitToReadAsync())
+            while (replies.TryRead(out var slot))
+            {
+                if (slot is null)
+                {
+                    if (!replies.TryPeek(out var next) || next is not { Task.IsCompleted: true }) await FlushAsync();
+                    continue;
+                }
+                await slot.Task;
+                if (!slot.Unwanted.IsCancellationRequested) await WriteAsync(slot.Reply, slot.IsResp3);
+                pipeline.Sent(slot);
+            }
+    }
+
+    private async ValueTask WriteAsync(RespReply reply, bool isResp3)
+    {
+        if (_unflushed >= ApiLimits.SentAtATime) await FlushAsync();
+        if (_isBroken) return;
+        if (reply.Size <= ApiLimits.SentAtATime)
+        {
+            RespWriter.Write(_output, reply, isResp3);
+            _unflushed += reply.Size;
+            return;
+        }
+        RespWriter.WriteHead(_output, reply, isResp3);
+        for (var rest = reply.Bytes; !rest.IsEmpty && !_isBroken;)
+        {
+            var part = rest[..Math.Min(rest.Length, ApiLimits.SentAtATime)];
+            _output.Write(part.Span);
+            rest = rest[part.Length..];
+            await FlushAsync();
+        }
+        if (!_isBroken) RespWriter.WriteEnd(_output, reply);
+        foreach (var item in reply.Items) await WriteAsync(item, isResp3);
+    }
+
+    private async ValueTask FlushAsync()
+    {
+        if (_isBroken) return;
+        _unflushed = 0;
+        try
+        {
+            var flush = _output.FlushAsync();
+            if (!(flush.IsCompleted ? await flush : await InTimeAsync(flush.AsTask())).IsCompleted) return;
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The client is gone.
+        }
+        _isBroken = true;
+        connection.Abort();
+        broken();
+    }
+
+    private async Task<FlushResult> InTimeAsync(Task<FlushResult> flush)
+    {
+        var patience = SlowClients.PatienceOf(node.Limits, node.Admission.IsScarce(isListing: false));
+        try
+        {
+            return await flush.WaitAsync(patience, node.Time);
+        }
+        catch (TimeoutException)
+        {
+            connection.Abort(); // ends the flush
+            await flush;
+            return new(isCanceled: false, isCompleted: true);
+        }
+    }
+}

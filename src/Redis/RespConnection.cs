@@ -1,0 +1,148 @@
+using System.IO.Pipelines;
+using System.Text;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using OrleansKv.Api;
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Wire;
+
+namespace OrleansKv.Redis;
+
+/// <summary>Reads the requests of one client, and starts those that it may make.</summary>
+internal sealed class RespConnection : IDisposable
+{
+    private readonly ConnectionContext _connection;
+    private readonly RedisNode _node;
+    private readonly RespParser _parser;
+    private readonly CommandPipeline _pipeline;
+    private readonly RedisSession _session;
+
+    /// <summary>Ends the reading. Commands that have started are still answered.</summary>
+    private readonly CancellationTokenSource _end;
+
+    /// <summary>What the unfinished request has taken from the memory of the node.</summary>
+    private long _taken;
+
+    /// <summary>Since when the next part of an unfinished request is due, and how much of it has arrived.</summary>
+    private (long Since, long Bytes)? _part;
+
+    public RespConnection(ConnectionContext connection, RedisNode node)
+    {
+        (_connection, _node) = (connection, node);
+        _end = CancellationTokenSource.CreateLinkedTokenSource(
+            connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default);
+        _parser = new(Limits.ValueBytes, node.Limits.MaxBatchBytes);
+        _pipeline = new(node, node.Hosting.Activity(connection));
+        _session = new(connection, node, _pipeline.PushAsync, _end.Cancel);
+    }
+
+    public async Task RunAsync()
+    {
+        var sending = new ReplySender(_connection, _pipeline, _node, _end.Cancel).RunAsync();
+        try
+        {
+            await ReadAsync(_connection.Transport.Input);
+        }
+        catch (RespException e)
+        {
+            _pipeline.Answer(RespReply.Error(e.Message));
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The client is gone, or the node stops.
+        }
+        finally
+        {
+            _node.Admission.Return(_taken);
+            await _session.Subscriptions.EndAllAsync();
+            _pipeline.Complete();
+            await sending;
+        }
+    }
+
+    public void Dispose() => _end.Dispose();
+
+    private async Task ReadAsync(PipeReader input)
+    {
+        for (var unconsumed = 0L; ;)
+        {
+            var isInRequest = unconsumed > 0 || _parser.IsInRequest;
+            var read = await (isInRequest ? ReadRestAsync(input) : input.ReadAsync(_end.Token));
+            var buffer = read.Buffer;
+            _part = isInRequest && _part is var (since, bytes) ? (since, bytes + buffer.Length - unconsumed) : null;
+            while (!buffer.IsEmpty)
+            {
+                if (!_pipeline.HasRoom) await _pipeline.WaitForRoomAsync();
+                if (_end.IsCancellationRequested) return;
+                _parser.IsAnonymous = _session.IsAnonymous;
+                if (!_parser.TryRead(ref buffer, out var request)) break;
+                _part = null;
+                if (IsHttp(request)) return;
+                await StartAsync(request);
+            }
+            if (read.IsCompleted) return;
+            _pipeline.EndBatch();
+            unconsumed = buffer.Length;
+            Reserve(_parser.Holds(unconsumed));
+            input.AdvanceTo(buffer.Start, read.Buffer.End);
+        }
+    }
+
+    /// <summary>A client that stops in the middle of a request holds memory: each part has a deadline.</summary>
+    private async ValueTask<System.IO.Pipelines.ReadResult> ReadRestAsync(PipeReader input)
+    {
+        if (_part is not { Bytes: < ApiLimits.SentAtATime }) _part = (_node.Time.GetTimestamp(), 0);
+        var isScarce = _taken > ApiLimits.SentAtATime && _node.Admission.IsScarce(isListing: false);
+        var left = TimeSpan.FromSeconds(isScarce ? ApiLimits.ScarcePatience : _node.Limits.HeaderSeconds)
+            - _node.Time.GetElapsedTime(_part.Value.Since);
+        using var late = new CancellationTokenSource(left.Ticks > 0 ? left : default, _node.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, _end.Token);
+        try
+        {
+            return await input.ReadAsync(either.Token);
+        }
+        catch (OperationCanceledException) when (late.IsCancellationRequested)
+        {
+            throw new RespException("the rest of the request did not arrive in time");
+        }
+    }
+
+    /// <summary>Accounts for the unfinished request, or drops it if the node has no memory for it.</summary>
+    private void Reserve(long bytes)
+    {
+        if (bytes > _taken && !_node.Admission.TryTake(bytes - _taken))
+        {
+            _parser.Refuse(CommandException.Overloaded);
+            bytes = 0;
+        }
+        if (bytes < _taken) _node.Admission.Return(_taken - bytes);
+        _taken = bytes;
+    }
+
+    private async ValueTask StartAsync(RespRequest request)
+    {
+        try
+        {
+            if (request.Refusal is { } refusal) throw refusal;
+            var call = new RedisCall(_node, _session, CommandTable.Find(request.Arguments), request.Arguments);
+            call.Check(call.Command.Role == Api.Security.Role.None ? null : await _session.GrantAsync());
+            if (call.Command.RunsAlone) await _pipeline.WaitForAllAsync();
+            var missing = request.Size - _taken;
+            if (!_pipeline.TryAdmit(missing)) await _pipeline.AdmitAsync(missing);
+            _taken = 0;
+            var running = _pipeline.Start(call, request.Size);
+            if (call.Command.RunsAlone) await running;
+        }
+        catch (CommandException e)
+        {
+            Reserve(0);
+            _pipeline.Answer(e.Reply);
+        }
+    }
+
+    /// <summary>
+    /// A page on any site can make a browser send a POST to this port, and the lines of its body would be commands.
+    /// </summary>
+    private static bool IsHttp(RespRequest request) => request.Arguments is [var name, ..]
+        && (Ascii.EqualsIgnoreCase(name, "POST"u8) || Ascii.EqualsIgnoreCase(name, "Host:"u8));
+}

@@ -1,0 +1,35 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using OrleansKv.Redis;
+using OrleansKv.Replication;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Options;
+
+namespace OrleansKv.Silo;
+
+/// <summary>The Redis port of a node: a second listener of the server that serves HTTP.</summary>
+internal static class RedisPort
+{
+    /// <exception cref="StartException">The port is taken, by another program or by this node.</exception>
+    public static void EnsureFree(NodeAddress self)
+    {
+        if (self.RedisListener is not { } redis) return;
+        string?[] others =
+            [self.HttpListener.Text, self.PeerListener.Text, self.Listen?.Silo ?? self.Silo,
+            self.Listen?.Gateway ?? self.Gateway];
+        if (others.OfType<string>().Any(other => new ListenAddress("", other).Port == redis.Port))
+            throw new StartException($"the Redis address {redis.Text} needs a port that the node has no other use for");
+        redis.EnsureFree();
+    }
+
+    public static void Add(
+        IServiceCollection services, ReplicaHost host, ConnectionLimit open, RequestCount requests) =>
+        services.AddRedisDoor(new(
+            () => host.Group.Clock is { IsKnown: true } clock ? clock.Latest : host.Group.UnixNow,
+            open.ActivityOf, requests.Add));
+
+    public static void Announce(NodeOptions options, ILogger log)
+    {
+        if (options.Self.Redis is { } address) Log.ServesRedis(log, options.Node, address);
+    }
+}
