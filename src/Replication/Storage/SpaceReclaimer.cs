@@ -48,12 +48,13 @@ internal sealed class SpaceReclaimer : IDisposable
         Interlocked.Add(ref _supersededMeanwhile, superseded);
     }
 
-    /// <summary>Nearly all records were erased at once: the next compaction is due, and copies little.</summary>
+    /// <summary>Nearly all records were erased at once: a compaction is due, and copies little.</summary>
     public void Swept()
     {
         Volatile.Write(ref _live, 0);
         Volatile.Write(ref _isSwept, 1);
         lock (_lock) _failedAt = null;
+        _timer.Change(TimeSpan.Zero, Pause); // until then every scan passes the erased rows
     }
 
     /// <summary>Ends a compaction in progress, and waits for that.</summary>

@@ -14,6 +14,9 @@ internal sealed class ChosenKey(ChosenLog log, Key key, int voters)
     private readonly Dictionary<OperationId, SortedDictionary<long, long>> _applied = [];
     private readonly HashSet<AppliedChange> _changes = [];
 
+    /// <summary>The entry chosen under the highest ballot; null if none is chosen.</summary>
+    public Entry? Latest => _chosen.Count == 0 ? null : _chosen.Values[^1];
+
     public IReadOnlyList<long> Revisions(OperationId id) =>
         _applied.TryGetValue(id, out var seen) ? [.. seen.Keys] : [];
 

@@ -78,6 +78,9 @@ internal sealed class ChosenLog(int voters)
     /// <summary>Where the change took effect: once, or never, or again after its window.</summary>
     public IReadOnlyList<long> Revisions(Key key, OperationId id) => Of(key).Revisions(id);
 
+    /// <inheritdoc cref="ChosenKey.Latest"/>
+    public Entry? Latest(Key key) => Of(key).Latest;
+
     private ChosenKey Of(Key key)
     {
         if (_keys.TryGetValue(key, out var found)) return found;

@@ -13,6 +13,11 @@ internal static class ListingMutants
         {
             Theme = "lists",
         },
+        new("a listing shows a clear that no majority knows", 1000, new Edit(
+            Scan, "pages.All(page => page.Epoch == epoch) ||", "epoch >= 0 ||"))
+        {
+            Theme = "cleared-lists",
+        },
         new("a new value stays in a run of deleted keys", 100, new Edit(
             "Replication/Listing/DeletedRuns.cs", "if (_runs.Count > 0) Split(key.Text);", ""))
         {

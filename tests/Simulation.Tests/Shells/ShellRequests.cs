@@ -76,6 +76,7 @@ internal sealed class ShellRequests(ShellWorld world)
     public void List(ShellNode node, Action then)
     {
         var attempts = world.Keys.Where(key => !key.IsSystem).ToDictionary(key => key, world.History.BeginGet);
+        var omissions = attempts.Keys.ToDictionary(key => key, world.Witness.Listing);
         var query = world.Plan.HasRanges
             ? new("", null, world.Dice.Pick(1, 2, 100)) { Descending = world.Dice.Chance(0.5) }
             : new ListQuery("", null, 100);
@@ -89,7 +90,11 @@ internal sealed class ShellRequests(ShellWorld world)
                 world.Fail(new(null, "a client is shown a system key"));
             var found = list.Keys.ToDictionary(listed => listed.Key, listed => listed.Entry);
             foreach (var (key, attempt) in attempts)
-                world.History.End(attempt, Read(query, list, found, key));
+            {
+                var read = Read(query, list, found, key);
+                if (read is ReadResult.Absent && world.Plan.HasRanges) omissions[key]();
+                world.History.End(attempt, read);
+            }
             then();
         }
     }

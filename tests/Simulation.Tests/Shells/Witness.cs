@@ -60,6 +60,22 @@ internal sealed class Witness(ShellWorld world)
                 throw new Violation(key, $"revision {revision} after a clear to {epoch} with the floor {floor}");
     });
 
+    /// <summary>
+    /// A history alone allows a delete that is never answered to take effect at any time, so it rarely shows that a
+    /// listing has relied on one before it was chosen (rule R64).
+    /// </summary>
+    /// <returns>What to call if the listing that begins now leaves the key out.</returns>
+    public Action Listing(Key key)
+    {
+        var before = _chosen.Latest(key);
+        return () =>
+        {
+            if (before is not { IsTombstone: false } || _chosen.Latest(key)!.Revision != before.Revision) return;
+            if (world.Nodes.Count(node => node.Disk.Content.State.Epoch > before.Epoch) < world.Quorum)
+                world.Fail(new(key, $"a listing leaves out revision {before.Revision}, and nothing later is chosen"));
+        };
+    }
+
     public void JudgeTheRest()
     {
         foreach (var judge in _atTheEnd) judge();
