@@ -26,9 +26,8 @@ internal sealed class ListEndpoint(IKeyValueStore store)
         HttpContext context, IKeyValueStore store, ListRequest request, bool isRaw = false)
     {
         var query = request.Query;
-        // One key takes what a read takes, and a count holds no value: many workers may ask for them at a time.
-        var isSmall = query.Limit == 1 || query.Mode == ListMode.Count;
-        if (!isSmall && !Reservation.TryList(context)) return Problems.Overloaded();
+        // One key takes what a read takes, so all workers of a queue may ask at the same time.
+        if (query.Limit > 1 && !Reservation.TryList(context)) return Problems.Overloaded();
         var keys = new List<ListedKey>();
         var (after, bytes) = (query.After, 0L);
         while (true)

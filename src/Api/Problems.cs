@@ -11,9 +11,6 @@ internal static class Problems
     public static Problem BadRequest(string detail) =>
         new(StatusCodes.Status400BadRequest, "bad-request", "The request is not valid", detail);
 
-    public static Problem NothingToTake() => new(
-        StatusCodes.Status404NotFound, "no-such-key", "There is no such key", "The range has no key to take.");
-
     public static Problem WrongHost(string host) => new(
         StatusCodes.Status421MisdirectedRequest, "wrong-host", "The host name is not known to the node",
         $"The Host header names '{host}', which is not a name of this cluster. Use localhost or an IP "

@@ -29,8 +29,13 @@ internal sealed class TakeEndpoint(IKeyValueStore store, ChangeFactory changes)
         for (var round = 0; round < Rounds; round++)
         {
             var page = await store.ListAsync(next, context.RequestAborted);
-            if (page.Error is { } error) return ResultMap.Unavailable(error);
-            if (page is { Keys: [], Cursor: null }) return Problems.NothingToTake();
+            if (page.Error is { } error) return ResultMap.ProblemOf(new WriteResult.NotApplied(error));
+            if (page is { Keys: [], Cursor: null })
+            {
+                // Not 404, which is the answer of an older node that does not know the path.
+                context.Response.StatusCode = StatusCodes.Status204NoContent;
+                return null;
+            }
             if (page.Keys is not [var listed, ..])
             {
                 next = next with { After = page.Cursor };

@@ -35,7 +35,7 @@ public sealed record ListQuery(string Prefix, string? After, int Limit)
     public ListMode Mode { get; init; }
 
     /// <summary>Whether a node that knows only prefixes can answer it.</summary>
-    internal bool IsPlain => From is null && To is null && !Descending && Mode == ListMode.Keys;
+    internal bool IsPlain => string.IsNullOrEmpty(From) && To is null && !Descending && Mode == ListMode.Keys;
 
     /// <summary>The request for the first page of a range.</summary>
     public static ListQuery Of(KeyRange range, int limit) =>

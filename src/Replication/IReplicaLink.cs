@@ -11,6 +11,9 @@ public interface IReplicaLink
     /// <summary>Whether a request sent now is likely to be answered.</summary>
     bool IsReachable { get; }
 
+    /// <summary>Whether it is reachable, and its answers count for a majority.</summary>
+    bool IsVoting => IsReachable;
+
     /// <summary>
     /// Whether the replica stores values; false while its disk is nearly full, as far as this node knows.
     /// </summary>

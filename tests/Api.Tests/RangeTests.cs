@@ -56,9 +56,9 @@ public sealed class RangeTests : ApiTest
             """{"key":"q/1","revision":1,"value":"q/1","contentType":"application/json"}""",
             (await TakeAsync("")).Is(200).Text);
         Assert.Equal("q/3", (await TakeAsync("&reverse")).Is(200).Json.GetProperty("key").GetString());
-        (await TakeAsync("&to=q/2")).Is(404);
+        (await TakeAsync("&to=q/2")).Is(204);
         (await TakeAsync("&from=q/2")).Is(200);
-        (await TakeAsync("")).Is(404);
+        (await TakeAsync("")).Is(204);
         (await GetAsync($"{application}/r")).Is(200);
 
         Task<Answer> TakeAsync(string more) => Node.SendAsync("POST", $"{application}/_/take?prefix=q/{more}");

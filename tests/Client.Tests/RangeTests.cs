@@ -18,7 +18,7 @@ public sealed class RangeTests
         var backward = Queue with { From = keys[10], To = keys[440], Descending = true };
         var listed = await client.ListRangeAsync(backward, values: true).ToListAsync();
         Assert.Equal(Enumerable.Reverse(keys[10..440]), listed.Select(entry => entry.Key));
-        Assert.Equal(3, await client.ListRangeAsync(Queue, limit: 3).CountAsync());
+        Assert.Equal(3, await client.ListRangeAsync(Queue with { From = "" }, limit: 3).CountAsync());
         Assert.Equal(430, await client.CountAsync(backward));
 
         var few = Queue with { To = keys[20] };

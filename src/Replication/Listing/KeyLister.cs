@@ -21,6 +21,9 @@ public sealed class KeyLister(ReplicaGroup group, Func<Key, Task<ReadResult>> re
     /// <summary>Each round that does not fill the page asks for so many times more candidates.</summary>
     private const int Growth = 8;
 
+    /// <summary>A replica that is behind may name the same deleted key every time.</summary>
+    private const int MostRescans = 4;
+
     private static readonly ListResult NoMajority = new([], null, "No majority of the replicas answered in time.");
 
     private static readonly ListResult NotBackward = new(
@@ -37,11 +40,13 @@ public sealed class KeyLister(ReplicaGroup group, Func<Key, Task<ReadResult>> re
     {
         if (query.Descending && Scan.NeedsOlderProgram) return NotBackward;
         var page = new Page(query, enough: group.Now + (group.Timing.Operation / 2));
-        var (rest, values) = (KeySelection.Of(query), page.IsCount ? Limits.PageKeys : query.Limit);
+        var (rest, values, rescans) = (KeySelection.Of(query), page.IsCount ? Limits.PageKeys : query.Limit, 0);
         for (var deadline = group.Deadline; group.Now < deadline; values = Math.Min(Growth * values, Limits.PageKeys))
         {
             if (await Scan.NextPresentAsync(rest, values).WaitAsync(cancellation) is not { } candidates) break;
             if (await FillAsync(page, candidates.Keys, cancellation) is { } ended) return ended;
+            // Other workers took what was there. A queue is empty only if nothing has been added meanwhile.
+            if (page.LacksNext && candidates.Keys.Any(key => key.IsHeld) && ++rescans <= MostRescans) continue;
             if (candidates.Rest is not { } more) return page.Result(null);
             if (candidates.Last is { } last && group.Now >= page.Enough) return page.Result(last);
             rest = more;
@@ -76,6 +81,8 @@ public sealed class KeyLister(ReplicaGroup group, Func<Key, Task<ReadResult>> re
         private int _parallel = ParallelLarge;
 
         public bool IsCount => query.Mode == ListMode.Count;
+
+        public bool LacksNext => query.Mode == ListMode.Next && _found.Count == 0;
 
         public bool IsLarge => _bytes >= Limits.PageBytes;
 

@@ -39,7 +39,7 @@ internal sealed class NextKeys(ReplicaGroup group, Replica replica, KeyLister li
             if (result is ReadResult.Unavailable lost) return new([], null, lost.Reason);
         }
         // Only a listing can tell that there is no key.
-        return await lister.RunAsync(query with { Mode = ListMode.Keys, Limit = 1 }, cancellation);
+        return await lister.RunAsync(query with { Limit = 1 }, cancellation);
     }
 
     /// <returns>Null if no key was found that is not handed out already.</returns>
@@ -58,7 +58,7 @@ internal sealed class NextKeys(ReplicaGroup group, Replica replica, KeyLister li
 
     private async Task<Key?> AskAsync(KeySelection keys)
     {
-        var nodes = group.Links.Where(link => link is { IsReachable: true, TakesRanges: true }).ToArray();
+        var nodes = group.Links.Where(link => link is { IsVoting: true, TakesRanges: true }).ToArray();
         var chosen = Rendezvous.Owner(keys.Span.From, [.. nodes.Select(link => link.Node)]);
         if (chosen is null || chosen == group.Self) return await OfferAsync(keys);
         var reply = await nodes.First(link => link.Node == chosen).AskAsync(new PeerRequest.Next(keys), group);

@@ -11,7 +11,7 @@ internal sealed class QuorumScan(ReplicaGroup group)
     /// <summary>Only with the help of a node that runs an older program is there a majority.</summary>
     public bool NeedsOlderProgram =>
         group.Links.Any(link => link is { IsReachable: true, TakesRanges: false })
-        && group.Links.Count(link => link is { IsReachable: true, TakesRanges: true }) < Tally.Quorum(group.Voters);
+        && group.Links.Count(link => link is { IsVoting: true, TakesRanges: true }) < Tally.Quorum(group.Voters);
 
     /// <summary>The union of the next rows of a majority, as far as all of them have come.</summary>
     /// <param name="values">Each replica stops after so many rows with a value.</param>

@@ -22,11 +22,11 @@ internal static class ReplicaScan
             var gap = runs.FirstGap(rest, descending);
             if (gap.IsEmpty) return Answer(null);
             var wanted = Math.Min(mostRows - rows.Count, request.Values - values + rows.Count + (4 * seeks));
-            var keys = store.Scan(gap, descending, wanted);
+            var (erasures, keys) = (store.Erasures, store.Scan(gap, descending, wanted));
             foreach (var key in keys)
             {
                 if (key.IsSystem && !showsSystem) continue; // rule R51
-                rows.Add(new(key, store.HasValue(key)));
+                rows.Add(new(key, store.HasValue(key, erasures)));
                 if (rows[^1].HasValue && ++values == request.Values) return AnswerUpTo(key);
             }
             if (keys.Count == wanted) rest = Beyond(keys[^1], rest, request.Keys);

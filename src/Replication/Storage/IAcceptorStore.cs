@@ -102,8 +102,12 @@ public interface IAcceptorStore : IDisposable
     /// <summary>The first or the last keys of a span, in byte order; including tombstones and promises.</summary>
     IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit);
 
+    /// <summary>Changes whenever rows are erased.</summary>
+    long Erasures => 0;
+
     /// <summary>Whether a key that a scan has found has a value in its clear epoch. Any thread.</summary>
-    bool HasValue(Key key) => Read(key).HasValueIn(ClearEpochs.Of(key, State.Epoch));
+    /// <param name="erasures"><see cref="Erasures"/> before that scan: since then, its row may be gone.</param>
+    bool HasValue(Key key, long erasures) => Read(key).HasValueIn(ClearEpochs.Of(key, State.Epoch));
 
     /// <summary>
     /// At least the highest ballot and revision of all rows other than system keys, for a <see cref="Sweep"/>. Null:

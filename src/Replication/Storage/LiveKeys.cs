@@ -31,6 +31,7 @@ internal sealed class LiveKeys(bool isComplete)
 
     /// <summary>Rows that have a value of an older clear epoch.</summary>
     private long _cleared;
+    private long _erasures;
     private Floor _highest;
 
     /// <summary>The rows up to this change number are counted. MaxValue: all are, and new ones are added.</summary>
@@ -54,12 +55,14 @@ internal sealed class LiveKeys(bool isComplete)
         }
     }
 
+    public long Erasures => Volatile.Read(ref _erasures);
+
     private bool IsComplete => _counted == long.MaxValue;
 
-    /// <summary>For a key that has a row. False: it has no value, or that is not known.</summary>
-    public bool IsKnownToHaveValue(Key key)
+    /// <summary>For a key that had a row after so many erasures. False: it has no value, or it may not.</summary>
+    public bool IsKnownToHaveValue(Key key, long erasures)
     {
-        lock (_lock) return IsComplete && _cleared == 0 && Slot(key) == 0;
+        lock (_lock) return IsComplete && erasures == _erasures && _cleared == 0 && Slot(key) == 0;
     }
 
     /// <summary>Called after the commit was written, and before it is published.</summary>
@@ -68,6 +71,7 @@ internal sealed class LiveKeys(bool isComplete)
         lock (_lock)
         {
             SetEpoch(commit.State.State.Epoch);
+            if (commit.Survivors is not null || commit.After.Any(row => row.Register is null)) _erasures++;
             if (commit.Survivors is { } survivors)
             {
                 Array.Clear(_valueless);

@@ -60,6 +60,8 @@ public sealed class RocksStore : IAcceptorStore
 
     public Floor? Highest => Count >= _options.SweptRows ? _keys.Highest : null;
 
+    public long Erasures => _keys.Erasures;
+
     public long DiskBytes => _folder.DiskBytes;
 
     public DiskRoom Room => _reserve.Room;
@@ -195,8 +197,8 @@ public sealed class RocksStore : IAcceptorStore
         }
     }
 
-    public bool HasValue(Key key) =>
-        _keys.IsKnownToHaveValue(key) || Read(key).HasValueIn(ClearEpochs.Of(key, State.Epoch));
+    public bool HasValue(Key key, long erasures) =>
+        _keys.IsKnownToHaveValue(key, erasures) || Read(key).HasValueIn(ClearEpochs.Of(key, State.Epoch));
 
     public RangeDigest Digest(string? after, string? upTo)
     {

@@ -12,6 +12,9 @@ internal static class Sweep
     private const int MostKeptRows = 10_000;
     private const long MostKeptBytes = 16 << 20;
 
+    /// <summary>A write that does not fit ends the node.</summary>
+    private const long MostKeptOnFullDisk = 128 << 10;
+
     /// <summary>Called for a commit that enters a new clear epoch: raises its floor above all rows before it.</summary>
     /// <returns>The commit that must follow it immediately; null if the store is not swept.</returns>
     public static StoreBatch? Plan(IAcceptorStore store, StoreBatch clear)
@@ -20,8 +23,9 @@ internal static class Sweep
         if (store.Highest is not { } highest) return null;
         var system = store.Scan(KeySpan.OfPrefix(Key.SystemPrefix), descending: false, MostKeptRows + 1);
         if (system.Count > MostKeptRows) return null;
-        var bytes = 0L;
-        if (system.Any(key => (bytes += RowSize.Of(key, store.Read(key))) > MostKeptBytes)) return null;
+        var left = (store.Room == DiskRoom.Ample ? MostKeptBytes : MostKeptOnFullDisk)
+            - clear.Rows.Sum(row => (long)RowSize.Of(row.Key, row.Value));
+        if (left < 0 || system.Any(key => (left -= RowSize.Of(key, store.Read(key))) < 0)) return null;
         var floor = new Floor(
             Ballot.Max(state.Floor.Ballot, highest.Ballot), Math.Max(state.Floor.Revision, highest.Revision));
         clear.State = state with { Floor = floor };

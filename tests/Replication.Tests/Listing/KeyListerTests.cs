@@ -110,6 +110,17 @@ public sealed class KeyListerTests
     }
 
     [Fact]
+    public async Task A_queue_is_not_empty_if_a_key_was_added_before_the_last_one_was_taken()
+    {
+        Put("k1", 0, 1, 2);
+        _store.OnRead = () =>
+        {
+            if (_store.Keys.Remove(Key.From("k1"))) Put("k2", 0, 1, 2);
+        };
+        Assert.Equal(["k2"], Names(await _lister.RunAsync(new("k", null, 5) { Mode = ListMode.Next }, default)));
+    }
+
+    [Fact]
     public async Task A_count_reads_no_key_that_a_majority_holds()
     {
         for (var i = 0; i < 2500; i++) Put($"k{i}", 0, 1, 2);

@@ -50,7 +50,7 @@ public sealed class ModelTests
         Assert.Equal(model.Scan(span, descending: true, limit), store.Scan(span, descending: true, limit));
         if (random.Next(10) == 0) store.CountKeys();
         foreach (var found in model.Scan(KeySpan.All, descending: false, 100))
-            Assert.True(model.Read(found).HasValueIn(1) == store.HasValue(found), $"{context}: value of {found}");
+            Assert.Equal(model.Read(found).HasValueIn(1), store.HasValue(found, store.Erasures));
         var key = Samples.Key(random.Next(45));
         Assert.True(model.Read(key) == store.Read(key), $"{context}: {key}");
     }

@@ -25,11 +25,13 @@ public sealed class SweepTests : IDisposable
         store.Flush();
         var change = store.Changes(0, int.MaxValue).Single(changed => changed.Key == Own);
         Assert.NotNull(store.Read(Samples.Key(1))); // it is cached
+        var erasures = store.Erasures;
         using (var replica = new Replica(store, e => Assert.Fail(e.Message)))
         {
             await replica.HandleAsync(new Request.InstallEpoch(2), 0);
             await Poll.UntilAsync("the rows are erased", () => store.Count == 1);
-            Assert.Null(store.Read(Samples.Key(1)));
+            Assert.False(store.HasValue(Samples.Key(2), erasures)); // a scan has found it just before
+            await Poll.UntilAsync("the cache is emptied", () => store.Read(Samples.Key(1)) is null);
             await Poll.UntilAsync("their space is returned", () => store.Database.RegisterBytes < 100_000);
         }
 
@@ -40,6 +42,16 @@ public sealed class SweepTests : IDisposable
         using var scrub = again.BeginScrub();
         while (scrub.Step(out _)) Assert.Null(again.Loss);
         Assert.Equal(1, scrub.Rows);
+    }
+
+    [Fact]
+    public void A_nearly_full_disk_is_not_swept_if_much_would_be_written_again()
+    {
+        using var store = new MemoryStore(Samples.A, Guid.NewGuid()) { Sweeps = true, Room = DiskRoom.Full };
+        store.Put(Own, Samples.Accepted(1, new string('v', 200_000)));
+        Assert.Null(Sweep.Plan(store, new() { State = store.State with { Epoch = 2 } }));
+        store.Room = DiskRoom.Ample;
+        Assert.NotNull(Sweep.Plan(store, new() { State = store.State with { Epoch = 2 } }));
     }
 
     [Fact]

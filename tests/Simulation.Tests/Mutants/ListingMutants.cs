@@ -13,7 +13,7 @@ internal static class ListingMutants
         {
             Theme = "lists",
         },
-        new("a listing shows a clear that no majority knows", 1000, new Edit(
+        new("a listing shows a clear that no majority knows", 3000, new Edit(
             Scan, "pages.All(page => page.Epoch == epoch) ||", "epoch >= 0 ||"))
         {
             Theme = "cleared-lists",
