@@ -1,8 +1,11 @@
+using System.Reflection;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Primitives;
 using OrleansKv.Client.Tests.Support;
+using OrleansKv.Grains;
 
 namespace OrleansKv.Client.Tests;
 
@@ -57,6 +60,25 @@ public sealed class StreamTests : IAsyncLifetime
         Assert.Throws<ArgumentException>("options", () => store.WatchAsync<Price>("", new() { Values = false }));
     }
 
+    [Theory]
+    [InlineData(true, "Ready Disconnected Reconnected Disconnected Reconnected Synced")]
+    [InlineData(false, "Ready Synced")]
+    public async Task A_watch_over_Orleans_reports_its_connection_only_on_request(bool report, string expected)
+    {
+        static WatchPage Page(WatchKind kind) => new() { Events = [new() { Kind = kind, Token = "t" }] };
+        var pages = new Queue<WatchPage?>(
+        [
+            Page(WatchKind.Ready), null, new() { Unavailable = "It stops." }, Page(WatchKind.Idle), new(),
+            Page(WatchKind.Synced),
+        ]);
+        var silo = Stub.Of<IStoreGrain>(() => Task.FromResult(pages.Dequeue() ?? throw new TimeoutException()));
+        await using var services = new ServiceCollection()
+            .AddLogging().AddSingleton(Stub.Of<IGrainFactory>(() => silo)).AddOrleansKv().BuildServiceProvider();
+        var events = services.GetRequiredService<IKeyValueClient>().WatchAsync("", new() { ReportConnection = report });
+        var names = expected.Split(' ');
+        Assert.Equal(names, await events.Take(names.Length).Select(e => e.GetType().Name).ToArrayAsync());
+    }
+
     [Fact]
     public async Task Settings_follow_the_store_and_never_show_a_part_of_a_snapshot()
     {
@@ -107,6 +129,21 @@ public sealed class StreamTests : IAsyncLifetime
         }
         _cluster.A.Fault = (context, next) => context.Request.Path == "/_/watch" ? FeedAsync(context) : next();
         return events.Writer;
+    }
+
+    /// <summary>Answers every call of an interface in the same way.</summary>
+    public class Stub : DispatchProxy
+    {
+        private Func<object> _answer = null!;
+
+        public static T Of<T>(Func<object> answer) where T : class
+        {
+            var stub = Create<T, Stub>();
+            ((Stub)(object)stub)._answer = answer;
+            return stub;
+        }
+
+        protected override object Invoke(MethodInfo? targetMethod, object?[]? args) => _answer();
     }
 
     private sealed record Price(int Cents)

@@ -77,6 +77,26 @@ public sealed class LockTests(BareCluster shared, ITestOutputHelper output) : Cl
     }
 
     [LongFact]
+    public async Task A_thousand_holders_that_are_paused_past_their_lease_know_it_and_are_fenced()
+    {
+        using var store = Client((await WholeAsync(shared)).Nodes);
+        var paused = new LockOptions { TimeToLive = TimeSpan.FromSeconds(4), TimeProvider = new NoTimers() };
+        await Parallel.ForAsync(0, 1000, new ParallelOptions { MaxDegreeOfParallelism = 100 }, async (i, stop) =>
+        {
+            var old = await store.AcquireLockAsync($"job/{i}", paused, stop);
+            var revision = await store.SetAsync($"data/{i}", old.Token, cancellationToken: stop);
+            await using var next = await store.AcquireLockAsync($"job/{i}", null, stop);
+            Assert.True(old.Lost.IsCancellationRequested);
+            Assert.True(old.Token < next.Token);
+            await store.SetAsync($"data/{i}", next.Token, ifRevision: revision, stop);
+            Assert.IsType<WriteResult.ConditionFailed>(
+                await store.TrySetAsync($"data/{i}", old.Token, WriteOptions.IfRevision(revision), stop));
+            await old.DisposeAsync();
+            Assert.Equal(next.Token, (await store.GetLeaderAsync($"job/{i}", stop))!.Token);
+        });
+    }
+
+    [LongFact]
     public async Task A_lease_outlasts_a_node_that_hangs()
     {
         var cluster = await WholeAsync(shared);
@@ -115,6 +135,13 @@ public sealed class LockTests(BareCluster shared, ITestOutputHelper output) : Cl
         var options = new OrleansKvHttpOptions { CreateHandler = () => new Counting(this) };
         foreach (var node in nodes) options.Nodes.Add(node.Http);
         return new(options);
+    }
+
+    /// <summary>Time passes, but no timer runs, as in a process that is stopped.</summary>
+    private sealed class NoTimers : TimeProvider
+    {
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(_ => { }, null, dueTime, period);
     }
 
     private sealed class Counting(LockTests test) : DelegatingHandler(new SocketsHttpHandler { UseProxy = false })
