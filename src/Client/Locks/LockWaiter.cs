@@ -152,6 +152,17 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
     /// <returns>The last place before this waiter's; the holder's key if there is none.</returns>
     private async Task<string> FindAheadAsync(CancellationToken stop)
     {
+        try
+        {
+            var before = new KeyRange { Prefix = keys.Queue, To = _place, Descending = true };
+            var last = await client.ListRangeAsync(before, values: false, limit: 1, stop).FirstOrDefaultAsync(stop)
+                .ConfigureAwait(false);
+            if (last is null || keys.IsPlace(last.Key)) return last?.Key ?? keys.Holder;
+        }
+        catch (NotSupportedException)
+        {
+            // The node runs an older program.
+        }
         var ahead = keys.Holder;
         await foreach (var entry in client.ListAsync(keys.Queue, values: false, stop).ConfigureAwait(false))
         {

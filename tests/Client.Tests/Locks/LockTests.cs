@@ -31,7 +31,9 @@ public sealed class LockTests
         var (served, waiters) = (new List<int>(), new List<Task>());
         async Task WaitAsync(int i)
         {
-            await using var lease = await world.Join($"{i}").AcquireAsync();
+            var waiter = world.Join($"{i}");
+            waiter.LacksRanges = i % 10 == 5;
+            await using var lease = await waiter.AcquireAsync();
             served.Add(i);
             await world.PassAsync(0.01);
         }
