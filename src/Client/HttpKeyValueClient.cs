@@ -95,8 +95,8 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IDisposable
         var (valid, given) = (Key.From(key, nameof(key)), options.CheckedOfExisting());
         OptionChecks.CheckTimeToLive(timeToLive, nameof(timeToLive));
         var request = KeyRequests.Touch(valid, timeToLive, given);
-        return ReplyMap.Write(await SendAsync("touch", request, given.Deadline, cancellationToken)
-            .ConfigureAwait(false));
+        return ReplyMap.OfTouch(
+            ReplyMap.Write(await SendAsync("touch", request, given.Deadline, cancellationToken).ConfigureAwait(false)));
     }
 
     /// <inheritdoc/>

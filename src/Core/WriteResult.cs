@@ -12,7 +12,9 @@ public abstract record WriteResult
     /// <summary>Chosen, and synced to the disks of a majority.</summary>
     /// <param name="Revision">The key's revision after the change.</param>
     /// <param name="Created">The key had no value before.</param>
-    /// <param name="Number">The sum of an increment, or the expiry set by a touch; otherwise null.</param>
+    /// <param name="Number">
+    /// The sum of an increment, or the expiry set by a touch in Unix milliseconds (0: never); otherwise null.
+    /// </param>
     public sealed record Committed(long Revision, bool Created, long? Number = null) : WriteResult;
 
     /// <summary>The condition failed; nothing was changed.</summary>

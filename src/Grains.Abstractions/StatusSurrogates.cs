@@ -1,4 +1,7 @@
 #pragma warning disable CS1591 // The members are documented at ClusterStatus and NodeStatus.
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
 namespace OrleansKv.Grains;
 
 /// <summary>A status in the form sent between processes: Core, which defines it, does not use Orleans.</summary>
@@ -20,7 +23,14 @@ public struct ClusterStatusSurrogate
     [Id(6)] public long ClearEpoch { get; set; }
 
     [Id(7)] public NodeStatus[] Nodes { get; set; }
+
+    /// <summary>The whole status. The members above are for older programs, which neither send nor read this.</summary>
+    [Id(8)] internal string? Json { get; set; }
 }
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(ClusterStatus))]
+internal sealed partial class SurrogateJson : JsonSerializerContext;
 
 /// <inheritdoc cref="ClusterStatusSurrogate"/>
 [GenerateSerializer, Alias("OrleansKv.NodeStatus")]
@@ -50,9 +60,11 @@ public struct NodeStatusSurrogate
 [RegisterConverter]
 public sealed class ClusterStatusConverter : IConverter<ClusterStatus, ClusterStatusSurrogate>
 {
-    public ClusterStatus ConvertFromSurrogate(in ClusterStatusSurrogate surrogate) => new(
-        surrogate.Node, surrogate.Silo, surrogate.Ready, surrogate.Problem, surrogate.ClusterId,
-        surrogate.ConfigurationEpoch, surrogate.ClearEpoch, surrogate.Nodes);
+    public ClusterStatus ConvertFromSurrogate(in ClusterStatusSurrogate surrogate) => surrogate.Json is { } whole
+        ? JsonSerializer.Deserialize(whole, SurrogateJson.Default.ClusterStatus)!
+        : new(
+            surrogate.Node, surrogate.Silo, surrogate.Ready, surrogate.Problem, surrogate.ClusterId,
+            surrogate.ConfigurationEpoch, surrogate.ClearEpoch, surrogate.Nodes);
 
     public ClusterStatusSurrogate ConvertToSurrogate(in ClusterStatus value) => new()
     {
@@ -64,6 +76,7 @@ public sealed class ClusterStatusConverter : IConverter<ClusterStatus, ClusterSt
         ConfigurationEpoch = value.ConfigurationEpoch,
         ClearEpoch = value.ClearEpoch,
         Nodes = [.. value.Nodes],
+        Json = JsonSerializer.Serialize(value, SurrogateJson.Default.ClusterStatus),
     };
 }
 

@@ -22,6 +22,22 @@ public sealed partial class CallTests : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster!.DisposeAsync();
 
     [Theory]
+    [InlineData(3600)]
+    [InlineData(null)]
+    public async Task A_touch_returns_the_expiry_that_it_has_set(int? seconds)
+    {
+        TimeSpan? timeToLive = seconds is { } given ? TimeSpan.FromSeconds(given) : null;
+        await Client.SetStringAsync("k", "v");
+        var alone = (await Client.TryTouchAsync("k", timeToLive)).OrThrow("k");
+        Assert.Equal(await ExpiryAsync(), alone.Number);
+        var inBatch = (BatchResult.Written)(await Client.BatchAsync([new BatchOperation.Touch("k", timeToLive)]))[0];
+        Assert.Equal(await ExpiryAsync(), inBatch.Result.OrThrow("k").Number);
+
+        async Task<long> ExpiryAsync() =>
+            (await Client.TryGetAsync("k")).OrThrow()!.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0;
+    }
+
+    [Theory]
     [InlineData("plain")]
     [InlineData("a/b c%2F+?#")]
     [InlineData("..")]

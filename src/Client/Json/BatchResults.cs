@@ -34,7 +34,7 @@ internal static class BatchResults
             return new BatchResult.Written(new WriteResult.Unknown(
                 $"{lost}; the retry was refused: {Describe(result)}"));
         return Write(status, result) is { } written
-            ? new BatchResult.Written(written)
+            ? new BatchResult.Written(operation is BatchOperation.Touch ? ReplyMap.OfTouch(written) : written)
             : Refusal(status, result);
     }
 
@@ -51,7 +51,7 @@ internal static class BatchResults
     private static WriteResult? Write(int status, JsonElement result) => status switch
     {
         200 or 201 or 204 =>
-            new WriteResult.Committed(RevisionOf(result) ?? 0, status == 201, SumIn(result)),
+            new WriteResult.Committed(RevisionOf(result) ?? 0, status == 201, ReplyMap.NumberIn(result)),
         404 when TypeOf(result) != "reserved" => new WriteResult.ConditionFailed(null),
         409 => ReplyMap.Uncountable(TypeOf(result), RevisionOf(result)),
         412 => new WriteResult.ConditionFailed(RevisionOf(result)),
@@ -76,9 +76,6 @@ internal static class BatchResults
 
     private static string Describe(JsonElement result) =>
         ValueEncoding.Text(result, "detail") ?? ValueEncoding.Text(result, "title") ?? "no reason given";
-
-    private static long? SumIn(JsonElement result) =>
-        result.TryGetProperty("value"u8, out var sum) && sum.TryGetInt64(out var number) ? number : null;
 
     private static long? RevisionOf(JsonElement result) =>
         result.TryGetProperty("revision"u8, out var revision) ? revision.GetInt64() : null;

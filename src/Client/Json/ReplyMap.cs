@@ -3,7 +3,7 @@ using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Client;
 
-/// <summary>The one place that maps HTTP answers to results.</summary>
+/// <summary>Maps the answer to one request to its result; <see cref="BatchResults"/> maps those in a batch.</summary>
 internal static class ReplyMap
 {
     /// <exception cref="RequestRefusedException">The request was rejected.</exception>
@@ -27,6 +27,16 @@ internal static class ReplyMap
     public static WriteResult Uncountable(string? type, long? revision) => type == "overflow"
         ? new WriteResult.Overflow(revision)
         : new WriteResult.NotANumber(revision ?? 0);
+
+    /// <summary>The sum of an increment, or the expiry that a touch has set.</summary>
+    public static long? NumberIn(JsonElement result) =>
+        result.TryGetProperty("value"u8, out var sum) && sum.TryGetInt64(out var number)
+            ? number
+            : ValueEncoding.ExpiryOf(result)?.ToUnixTimeMilliseconds();
+
+    /// <summary>The answer to a touch has no expiry if the key never expires.</summary>
+    public static WriteResult OfTouch(WriteResult result) =>
+        result is WriteResult.Committed { Number: null } never ? never with { Number = 0 } : result;
 
     /// <summary>The body of an answer, which must be a success.</summary>
     /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
@@ -70,7 +80,6 @@ internal static class ReplyMap
     {
         using var document = JsonDocument.Parse(reply.Body);
         var result = document.RootElement;
-        long? sum = result.TryGetProperty("value"u8, out var value) ? value.GetInt64() : null;
-        return new(result.GetProperty("revision"u8).GetInt64(), reply.Status == 201, sum);
+        return new(result.GetProperty("revision"u8).GetInt64(), reply.Status == 201, NumberIn(result));
     }
 }

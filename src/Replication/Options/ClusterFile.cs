@@ -68,7 +68,7 @@ public sealed record ClusterFile(
 /// verified and filled in the background.
 /// </summary>
 /// <param name="ReserveMiB">
-/// Free space, 1 to 1,048,576 MiB. Default: 64, or 5% of a disk smaller than 1,280 MiB.
+/// Free space, 1 to 1,048,576 MiB. Default: 256, or 5% of a disk smaller than 5 GiB.
 /// </param>
 /// <param name="QuotaMiB">Size of the store of one node, 16 to 1,048,576 MiB. Default: no quota.</param>
 /// <param name="ScrubMiBPerSecond">

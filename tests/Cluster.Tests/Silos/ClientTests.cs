@@ -238,6 +238,7 @@ public sealed class ClientTests(SiloCluster cluster) : SiloTest(cluster), IAsync
         var status = await Client.GetStatusAsync();
         Assert.True(status.Ready);
         Assert.Equal(["A", "B", "C"], status.Nodes.Select(n => n.Node));
+        Assert.NotNull(status.FeatureLevel); // it has the members that it has over HTTP
     }
 
     [Fact]
