@@ -6,6 +6,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Api;
+using OrleansKv.Hosting;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Options;
 using OrleansKv.Replication.Security;

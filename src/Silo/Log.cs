@@ -31,17 +31,6 @@ internal static partial class Log
     [LoggerMessage(105, LogLevel.Information, "{Node} stopped after {Seconds:0.0} s")]
     public static partial void Stopped(ILogger log, NodeId node, double seconds);
 
-    [LoggerMessage(107, LogLevel.Information, "{Node} uses a new certificate, valid until {Expires:yyyy-MM-dd HH:mm}")]
-    public static partial void CertificateChanged(ILogger log, NodeId node, DateTimeOffset expires);
-
-    [LoggerMessage(108, LogLevel.Error,
-        "{Node} keeps its old certificate, because the new files cannot be used: {Reason}")]
-    public static partial void CertificateRejected(ILogger log, NodeId node, string reason);
-
-    [LoggerMessage(109, LogLevel.Warning,
-        "The certificate of {Node} expires at {Expires:yyyy-MM-dd HH:mm}; './kv certs renew {Node}' creates a new one")]
-    public static partial void CertificateExpires(ILogger log, NodeId node, DateTimeOffset expires);
-
     [LoggerMessage(110, LogLevel.Information,
         "{Node} runs without a silo: the cluster file has no \"membership\"")]
     public static partial void NoSilo(ILogger log, NodeId node);
@@ -62,21 +51,8 @@ internal static partial class Log
     [LoggerMessage(115, LogLevel.Debug, "The silo of {Node} did not stop in an orderly way: {Reason}")]
     public static partial void SiloStopFailed(ILogger log, NodeId node, string reason);
 
-    [LoggerMessage(116, LogLevel.Information, "The token '{Token}' was created from the configuration")]
-    public static partial void FirstTokenCreated(ILogger log, string token);
-
-    [LoggerMessage(117, LogLevel.Error,
-        "The token '{Token}' was not created from the configuration: {Reason}. Restart the node to try again, or create"
-        + " the token with 'kv token bootstrap'")]
-    public static partial void FirstTokenFailed(ILogger log, Exception error, string token, string reason);
-
     [LoggerMessage(118, LogLevel.Error, "{Node} serves without a silo: {Reason}")]
     public static partial void SiloRefused(ILogger log, NodeId node, string reason);
-
-    [LoggerMessage(119, LogLevel.Warning,
-        "{Node} may open only {Files} files, so it accepts {Connections} connections of clients instead of {Wanted}:"
-        + " raise the limit ('ulimit -n', or LimitNOFILE of systemd)")]
-    public static partial void FewFiles(ILogger log, NodeId node, int? files, int connections, int wanted);
 
     [LoggerMessage(120, LogLevel.Warning,
         "{Node} cannot report its state to systemd: {Reason}. It serves, but a unit with Type=notify does not count as"

@@ -1,18 +1,11 @@
-using System.Net.Sockets;
 using System.Reflection;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Api;
-using OrleansKv.Api.Security;
-using OrleansKv.Redis;
+using OrleansKv.Hosting;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Security;
 using OrleansKv.Replication.Storage;
 using OrleansKv.Silo.Recovery;
 using OrleansKv.Silo.Telemetry;
@@ -24,12 +17,6 @@ namespace OrleansKv.Silo;
 /// </summary>
 internal static class NodeProgram
 {
-    /// <summary>How long requests in progress may take when the node stops; an operation takes at most 2.5 s.</summary>
-    private static readonly TimeSpan RequestPatience = TimeSpan.FromSeconds(3);
-
-    /// <summary>How long clients have to leave their connections when the node stops.</summary>
-    private static readonly TimeSpan DrainPatience = TimeSpan.FromSeconds(1);
-
     private static int _ending;
 
     /// <returns>The exit code: 0 after an orderly stop, otherwise one of <see cref="ExitCodes"/>.</returns>
@@ -99,27 +86,8 @@ internal static class NodeProgram
 
     private static async Task ServeAsync(Parts parts, CancellationToken stop)
     {
-        var (options, silo, limits, _, logs, log, format, firstToken) = parts;
-        var builder = WebApplication.CreateEmptyBuilder(new());
-        builder.Services.AddSingleton(logs);
-        builder.Services.AddSingleton<IHostLifetime, NullLifetime>();
-        var address = options.Self.HttpListener;
-        var connections = new Connections(TimeProvider.System);
-        var clients = OpenFiles.Current.Clients;
-        if (clients < limits.MaxConnections)
-            Log.FewFiles(log, options.Node, OpenFiles.Current.Limit, clients, limits.MaxConnections);
-        var open = ConnectionLimit.Within(limits.MaxConnections, clients);
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
-        {
-            kestrel.ConfigureEndpointDefaults(listen =>
-            {
-                listen.Use(open.Count).Use(connections.Count);
-                if (options.Certificates is { } certificates) listen.UseTlsForClients(certificates);
-            });
-            address.Listen(kestrel);
-            options.Self.RedisListener?.Listen(kestrel, RedisDoor.UseRedis);
-        });
-        address.EnsureFree();
+        var (options, silo, limits, hosts, logs, log, format, firstToken) = parts;
+        var http = new NodeHttp(options, limits, hosts, logs, log, TimeProvider.System);
         options.Self.PeerListener.EnsureFree();
         RedisPort.EnsureFree(options.Self);
         silo?.EnsurePortsFree();
@@ -127,85 +95,29 @@ internal static class NodeProgram
         var (disk, noVote) = await ConversionNotice.OpenDiskAsync(options, log, stop);
         Action<Exception> fatal = e => End(options.Node, e, format);
         await using var host = new ReplicaHost(options, disk, logs, TimeProvider.System, fatal, noVote);
-        host.Watches.MaxWatchers = Math.Min(limits.MaxWatchers, clients / 2);
         await using var runner = new SiloRunner(host, options, silo, logs, TimeProvider.System, fatal);
-        AddApi(builder.Services, parts, host);
-        var requests = new RequestCount();
-        RedisPort.Add(builder.Services, host, open, requests);
-        var view = new NodeView(host, runner, requests, TimeProvider.System);
-        builder.Services.AddSingleton<IClusterView>(view);
-        builder.Services.AddSingleton<IClusterControl>(view);
-        using var telemetry = NodeTelemetry.Start(builder.Services, disk.Identity, Version);
-        await using var app = builder.Build();
+        RedisPort.Add(http, options.Self, host);
+        var view = new NodeView(host, runner, http.Requests, TimeProvider.System);
+        using var telemetry = NodeTelemetry.Start(http.Builder.Services, disk.Identity, Version);
+        await using var app = http.Build(host, view);
         telemetry?.Measure(host, view, app.Services);
-        app.Use(open.Before);
-        app.Use(requests.Before);
-        app.Use(connections.Before);
-        app.MapKeyValueApi();
         using var certificateWatch = options.Certificates is { } own
             ? new CertificateWatch(options.Node, own, log, TimeProvider.System)
             : null;
         stop.ThrowIfCancellationRequested();
         await host.StartAsync();
-        await ListenAsync(app, address, stop);
+        await http.StartAsync(stop);
         RedisPort.Announce(options, log);
         runner.Start(view);
         if (firstToken is not null)
-            _ = CreateAsync(firstToken, new SystemStore(host.SystemKeys), log, TimeProvider.System, stop);
+            _ = NodeHttp.CreateFirstTokenAsync(
+                firstToken, new SystemStore(host.SystemKeys), log, TimeProvider.System, stop);
         var readiness = new ReadinessLog(
             options.Node, () => view.IsReady, () => view.Status.Problem, log,
             new(new SystemdNotifier(), options.Node, log));
         await readiness.RunAsync(TimeProvider.System, stop); // until the node is asked to stop
-        await StopAsync(app, host, connections);
-    }
-
-    private static void AddApi(IServiceCollection services, Parts parts, ReplicaHost host)
-    {
-        services.AddKeyValueApi(parts.Limits, parts.Hosts);
-        services.AddSingleton<IKeyValueStore>(host.Store);
-        services.AddSingleton<IWatchable>(host.Watches);
-        services.AddSingleton(host.Ids);
-        services.AddSingleton<TimeProvider>(new StoreTime(host.Group));
-        if (parts.Options.Certificates is not { } certificates) return;
-        services.AddSingleton(certificates);
-        services.AddSingleton<ISystemStore>(new SystemStore(host.SystemKeys)); // tokens are checked
-    }
-
-    /// <summary>Runs in the background, so it logs its own failures.</summary>
-    internal static async Task CreateAsync(
-        string token, ISystemStore store, ILogger log, TimeProvider time, CancellationToken stop)
-    {
-        try
-        {
-            if (await FirstToken.CreateAsync(store, token, time, stop)) Log.FirstTokenCreated(log, FirstToken.Name);
-        }
-        catch (Exception e)
-        {
-            Log.FirstTokenFailed(log, e, FirstToken.Name, e.Message);
-        }
-    }
-
-    /// <summary>
-    /// First the other nodes take over the keys and the clients leave, while this node still serves; then it stops.
-    /// </summary>
-    private static async Task StopAsync(WebApplication app, ReplicaHost host, Connections connections)
-    {
-        await host.PrepareToStopAsync();
-        await connections.DrainAsync(DrainPatience);
-        using var limit = new CancellationTokenSource(RequestPatience, TimeProvider.System);
-        await app.StopAsync(limit.Token);
-    }
-
-    private static async Task ListenAsync(WebApplication app, ListenAddress address, CancellationToken stop)
-    {
-        try
-        {
-            await app.StartAsync(stop);
-        }
-        catch (Exception e) when (e is IOException or SocketException)
-        {
-            throw address.Unusable(e);
-        }
+        await host.PrepareToStopAsync(); // the other nodes take over its keys, while it still serves
+        await http.StopAsync();
     }
 
     private static long StopRequested(ILogger log, NodeOptions options)

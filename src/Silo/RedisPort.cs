@@ -1,5 +1,6 @@
-using Microsoft.Extensions.DependencyInjection;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Logging;
+using OrleansKv.Hosting;
 using OrleansKv.Redis;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
@@ -22,11 +23,13 @@ internal static class RedisPort
         redis.EnsureFree();
     }
 
-    public static void Add(
-        IServiceCollection services, ReplicaHost host, ConnectionLimit open, RequestCount requests) =>
-        services.AddRedisDoor(new(
+    public static void Add(NodeHttp http, NodeAddress self, ReplicaHost host)
+    {
+        http.Builder.WebHost.ConfigureKestrel(kestrel => self.RedisListener?.Listen(kestrel, RedisDoor.UseRedis));
+        http.Builder.Services.AddRedisDoor(new(
             () => host.Group.Clock is { IsKnown: true } clock ? clock.Latest : host.Group.UnixNow,
-            open.ActivityOf, requests.Add));
+            http.Open.ActivityOf, http.Requests.Add));
+    }
 
     public static void Announce(NodeOptions options, ILogger log)
     {

@@ -1,5 +1,5 @@
 using OrleansKv.Api.Security;
-using OrleansKv.Silo;
+using OrleansKv.Hosting;
 
 namespace OrleansKv.Cluster.Tests.Logs;
 
@@ -24,7 +24,8 @@ public sealed class FirstTokenLogTests
     private static async Task<IReadOnlyCollection<string>> LogOfAsync(Func<WriteResult> write)
     {
         var log = new NotedLog();
-        await NodeProgram.CreateAsync(Secret, new Store(write), log, TimeProvider.System, CancellationToken.None);
+        await NodeHttp.CreateFirstTokenAsync(
+            Secret, new Store(write), log, TimeProvider.System, CancellationToken.None);
         return log.Lines;
     }
 

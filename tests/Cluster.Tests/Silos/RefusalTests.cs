@@ -53,6 +53,24 @@ public sealed class RefusalTests(SiloCluster cluster) : SiloTest(cluster)
     }
 
     [Fact]
+    public async Task The_keys_of_an_application_have_grains_that_only_nodes_can_call()
+    {
+        var node = Cluster.Nodes[0].Host;
+        await Poll.UntilAsync("the level is raised", () => node.Group.Level() >= 2);
+        var shop = new ApplicationStore("shop", node.Store, node.Watches);
+        foreach (var owner in Cluster.Nodes)
+        {
+            var key = Enumerable.Range(0, 1000).Select(i => Key.From($"{i}"))
+                .First(plain => Cluster.Owner($"_/apps/shop/{plain}") == owner);
+            var change = Change.Set(node.Ids.Next(), Value.FromText("v"));
+            Assert.IsType<WriteResult.Committed>(await shop.ChangeAsync(key, change, default));
+            var grain = Cluster.Client.GetGrain<IKeyGrain>($"_/apps/shop/{key}");
+            await Assert.ThrowsAsync<ArgumentException>(() => grain.GetAsync());
+            await Assert.ThrowsAsync<ArgumentException>(() => grain.SetAsync("value"));
+        }
+    }
+
+    [Fact]
     public async Task A_value_over_its_limit_is_refused_with_the_reason()
     {
         var change = new KeyChange { IdHigh = 1, IdLow = 1, Value = new byte[Limits.ValueBytes + 1] };

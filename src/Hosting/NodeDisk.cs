@@ -3,7 +3,7 @@ using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Options;
 using OrleansKv.Replication.Storage;
 
-namespace OrleansKv.Silo;
+namespace OrleansKv.Hosting;
 
 /// <summary>Opens the node's store.</summary>
 internal static class NodeDisk
@@ -25,9 +25,11 @@ internal static class NodeDisk
             return (folder.Open(options.Node), null);
         }
         // Another node's disk is left unchanged. A store in memory must not vote, even among empty nodes.
+#pragma warning disable RS0030 // the id of a disk that no other node may know
         return (
             new MemoryStore(options.Node, Guid.NewGuid()),
             $"the data folder is node {found.Identity.Node}'s: give {options.Node} its own");
+#pragma warning restore RS0030
     }
 
     private static StoreOptions StoreOptionsOf(NodeOptions options) => StoreOptions.Default with

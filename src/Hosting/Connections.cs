@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 
-namespace OrleansKv.Silo;
+namespace OrleansKv.Hosting;
 
 /// <summary>
 /// The connections of clients. Before the node stops, every answer asks its client to close the connection: a request

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace OrleansKv.Silo;
+namespace OrleansKv.Hosting;
 
 /// <summary>Picks up new certificates while the node runs, and warns before the one in use expires.</summary>
 internal sealed class CertificateWatch : IDisposable

@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http;
 
-namespace OrleansKv.Silo;
+namespace OrleansKv.Hosting;
 
 /// <summary>Counts the requests of clients to the store, without queries about the node itself.</summary>
 internal sealed class RequestCount

@@ -1,7 +1,7 @@
 using OrleansKv.Api.Security;
 using OrleansKv.Replication.Operations;
 
-namespace OrleansKv.Silo;
+namespace OrleansKv.Hosting;
 
 /// <summary>The system keys of the replicas, for the tokens of the API.</summary>
 internal sealed class SystemStore(SystemKeys keys) : ISystemStore
