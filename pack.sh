@@ -25,7 +25,7 @@ if [[ -n $built ]]; then
   exit
 fi
 
-for project in Core Client Grains.Abstractions Client.Orleans Orleans AspNetCore DistributedLock; do
+for project in Core Client Grains.Abstractions Client.Orleans Orleans Orleans.Embedded AspNetCore DistributedLock; do
   dotnet pack "$root/src/$project" "${pack[@]}"
 done
 # Names of the first release, which now only depend on OrleansKv.Client.

@@ -20,12 +20,15 @@ public partial class Layers
         ["AspNetCore"] = ["Client"],
         ["DistributedLock"] = ["Client"],
         ["Orleans"] = ["Core", "Client"],
+        ["Hosting"] = ["Core", "Replication", "Api"],
+        ["Orleans.Embedded"] = ["Core", "Client", "Orleans", "Replication", "Api", "Hosting"],
         ["Grains"] = ["Core", "Replication", "Grains.Abstractions"],
-        ["Silo"] = ["Core", "Replication", "Api", "Redis", "Grains.Abstractions", "Grains"],
+        ["Silo"] = ["Core", "Replication", "Api", "Hosting", "Redis", "Grains.Abstractions", "Grains"],
         ["Tool"] = ["Cli", "Silo"],
     };
 
-    private static readonly string[] WithoutOrleans = ["Core", "Replication", "Api", "Redis", "Client", "Cli"];
+    private static readonly string[] WithoutOrleans =
+        ["Core", "Replication", "Api", "Hosting", "Redis", "Client", "Cli"];
 
     [Fact]
     public void References_point_downwards_only() => Offenders.None(

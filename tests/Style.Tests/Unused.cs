@@ -2,9 +2,10 @@ namespace OrleansKv.Style.Tests;
 
 public class Unused
 {
-    private static readonly string[] Published = ["Core", "Client", "Client.Orleans", "Grains.Abstractions", "Orleans"];
+    private static readonly string[] Published =
+        ["Core", "Client", "Client.Orleans", "Grains.Abstractions", "Orleans", "Orleans.Embedded"];
 
-    private static readonly string[] Programs = ["Replication", "Api", "Redis", "Grains", "Silo", "Cli"];
+    private static readonly string[] Programs = ["Replication", "Api", "Hosting", "Redis", "Grains", "Silo", "Cli"];
 
     /// <summary>Members that only tests use, and why they need them.</summary>
     private static readonly Dictionary<string, string> Exceptions = new()
@@ -12,7 +13,6 @@ public class Unused
         ["OrleansKv.Api.WorkLimit.Limit"] = "shows that the limit of the work in progress recovers",
         ["OrleansKv.Replication.Background.ExpiryQueue.Count"] = "shows that the queue stays within its bound",
         ["OrleansKv.Replication.Operations.ProposerPool.Count"] = "shows that idle proposers are removed",
-        ["OrleansKv.Replication.ReplicaHost.NoVoteReason"] = "shows that a host gave up its vote, and why",
         ["OrleansKv.Replication.Storage.MemoryStore.Copy"] = "a copy of a simulated node's folder",
         ["OrleansKv.Replication.Storage.MemoryStore.Damage"] = "alters an entry below every checksum",
         ["OrleansKv.Replication.Storage.RocksStore.Database"] = "alters an entry below the caches",

@@ -22,6 +22,9 @@ namespace Orleans.Hosting;
 /// </remarks>
 public static class OrleansKvProviders
 {
+    /// <summary>The service key of the store that holds the membership.</summary>
+    internal const string Clustering = "clustering";
+
     private const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
 
     /// <summary>Keeps the membership table of the cluster in the store.</summary>
@@ -29,7 +32,7 @@ public static class OrleansKvProviders
         this ISiloBuilder silo, Action<OrleansKvClusteringOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(silo);
-        var store = silo.Services.AddStore("clustering", Options.DefaultName, configure);
+        var store = silo.Services.AddStore(Clustering, Options.DefaultName, configure);
         silo.Services.AddSingleton<IMembershipTable>(s => Create<ApplicationMembershipTable>(s, store(s)));
         silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, SiloLeases>(
             s => Create<SiloLeases>(s, store(s))));
@@ -43,7 +46,7 @@ public static class OrleansKvProviders
         this IClientBuilder client, Action<OrleansKvClusteringOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(client);
-        var store = client.Services.AddStore("clustering", Options.DefaultName, configure);
+        var store = client.Services.AddStore(Clustering, Options.DefaultName, configure);
         client.Services.AddSingleton<IGatewayListProvider>(
             s => Create<MembershipGateways>(s, Create<ApplicationMembershipTable>(s, store(s))));
         return client;

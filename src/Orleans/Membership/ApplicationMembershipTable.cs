@@ -5,7 +5,7 @@ using Orleans.Messaging;
 namespace OrleansKv.Providers.Membership;
 
 /// <summary>The membership table of an application's cluster.</summary>
-internal sealed class ApplicationMembershipTable(ProviderStore store) : KeyValueMembershipTable(store.ClusterId)
+internal class ApplicationMembershipTable(ProviderStore store) : KeyValueMembershipTable(store.ClusterId)
 {
     protected override string KeyOf(string clusterId) => $"{ProviderKeys.Cluster(clusterId)}members";
 

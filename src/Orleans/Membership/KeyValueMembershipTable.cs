@@ -47,7 +47,7 @@ internal abstract class KeyValueMembershipTable(string cluster) : IMembershipTab
     public Task InitializeMembershipTableAsync(bool tryInitTableVersion, CancellationToken cancellationToken) =>
         ReadAsync(cancellationToken);
 
-    public async Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken)
+    public virtual async Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken)
     {
         var (table, etag) = await ReadAsync(cancellationToken);
         return new(await ShowAsync(table.Silos, cancellationToken), new(table.Version, etag));
@@ -64,7 +64,7 @@ internal abstract class KeyValueMembershipTable(string cluster) : IMembershipTab
         MembershipEntry entry, TableVersion tableVersion, CancellationToken cancellationToken) =>
         TryChangeAsync(entry, row => row is null, tableVersion, cancellationToken);
 
-    public Task<bool> UpdateRowAsync(
+    public virtual Task<bool> UpdateRowAsync(
         MembershipEntry entry, string etag, TableVersion tableVersion, CancellationToken cancellationToken) =>
         TryChangeAsync(entry, row => row is not null && row.ETag == etag, tableVersion, cancellationToken);
 

@@ -90,7 +90,7 @@ public sealed record ListenAddress(string What, string Text)
 
     /// <param name="host">An IPv6 address is in brackets.</param>
     /// <returns>False if the text is not a host and a port.</returns>
-    internal static bool TryParse(string text, out string host, out int port)
+    public static bool TryParse(string text, out string host, out int port)
     {
         var colon = text.LastIndexOf(':');
         host = text[..Math.Max(0, colon)];

@@ -36,7 +36,7 @@ public sealed record Machine(
     }
 
     /// <summary>One of two names may lack the domain.</summary>
-    private bool IsHere(string host) => IPAddress.TryParse(host, out var address)
+    public bool IsHere(string host) => IPAddress.TryParse(host, out var address)
         ? Addresses.Contains(address) || IPAddress.IsLoopback(address)
         : host.Equals(Name, StringComparison.OrdinalIgnoreCase)
             || host.StartsWith(Name + ".", StringComparison.OrdinalIgnoreCase)

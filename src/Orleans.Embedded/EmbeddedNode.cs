@@ -1,0 +1,234 @@
+using System.Diagnostics.Metrics;
+using System.Net;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using OrleansKv.Api;
+using OrleansKv.Client;
+using OrleansKv.Hosting;
+using OrleansKv.Replication;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Options;
+using OrleansKv.Replication.Storage;
+
+namespace OrleansKv.Embedded;
+
+/// <summary>The node in a silo's process, if it has one, and the providers' client of the store.</summary>
+internal sealed class EmbeddedNode(
+    IOptions<OrleansKvEmbeddedOptions> given, ILoggerFactory logs, IHostApplicationLifetime life,
+    IOptions<HostOptions> hosting, TimeProvider time, IMeterFactory? meters = null) : IAsyncDisposable
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>Silos that are started together have met by then.</summary>
+    private static readonly TimeSpan FirstNotice = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan NoticePause = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long a stopping silo waits for a majority: a broken stream is usually back sooner.</summary>
+    private static readonly TimeSpan MajorityPatience = TimeSpan.FromSeconds(1);
+
+    private readonly OrleansKvEmbeddedOptions _options = given.Value;
+    private readonly ILogger _log = logs.CreateLogger<EmbeddedNode>();
+    private readonly Lock _gate = new();
+    private readonly CancellationTokenSource _stop = new();
+    private IKeyValueClient? _client;
+    private ReplicaHost? _host;
+    private NodeHttp? _http;
+    private WebApplication? _server;
+    private CertificateWatch? _certificates;
+    private Exception? _failure;
+    private ITimer? _majorityWatch;
+    private volatile bool _isStranded;
+    private int _disposed;
+
+    /// <summary>False before the start, and for a silo that uses the replicas of others.</summary>
+    public bool HasReplica => _host is not null;
+
+    public ReplicaHost Host => _host ?? throw new InvalidOperationException(
+        "The replica of this silo has not started: it starts with the host.");
+
+    /// <summary>The silo is stopping and no majority is left: a retry would only delay the stop.</summary>
+    public bool IsStranded => _isStranded;
+
+    /// <summary>What ended the host; null if nothing did.</summary>
+    public Exception? Failure => EndsHost ? Volatile.Read(ref _failure) : null;
+
+    private bool EndsHost =>
+        hosting.Value.BackgroundServiceExceptionBehavior == BackgroundServiceExceptionBehavior.StopHost;
+
+    /// <param name="application">The same for all providers of a silo.</param>
+    public IKeyValueClient ClientOf(string application)
+    {
+#pragma warning disable RS0030 // jitter of retries, which no test has to repeat
+        lock (_gate)
+            return _client ??= _options.DataFolder is null
+                ? new HttpKeyValueClient(_options.ToClient(application), logs.CreateLogger<HttpKeyValueClient>())
+                : new LocalClient(this, application, time, Random.Shared);
+#pragma warning restore RS0030
+    }
+
+    /// <summary>Returns when the store can be used.</summary>
+    /// <exception cref="OrleansConfigurationException">The node cannot start; the message says why.</exception>
+    public async Task StartAsync(CancellationToken cancellation)
+    {
+        if (_options.Problem() is { } problem)
+            throw new OrleansConfigurationException($"The options of UseOrleansKv are not valid. {problem}");
+        try
+        {
+            if (_options.DataFolder is null)
+            {
+                await WaitAsync(() => AskNodesAsync(cancellation), cancellation);
+                return;
+            }
+            await OpenAsync(_options.ToNode(Machine.Current()), cancellation);
+            await WaitAsync(AskReplicaAsync, cancellation);
+        }
+        catch (Exception e)
+        {
+            await DisposeAsync(); // a host that did not start is not stopped
+            if (e is not (StartException or StoreException)) throw;
+            throw new OrleansConfigurationException($"The replica of this silo cannot start: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Announces to the other nodes that this one is about to stop. It still serves.</summary>
+    public Task PrepareToStopAsync()
+    {
+        if (!HasReplica)
+        {
+            _isStranded = true; // whenever its client gives up, which has tried all nodes by then
+            return Task.CompletedTask;
+        }
+        var reached = time.GetTimestamp();
+        _majorityWatch = time.CreateTimer(_ => Look(), null, TimeSpan.Zero, 2 * Pause);
+        return Host.PrepareToStopAsync();
+
+        void Look()
+        {
+            if (Host.Group.ReachesMajority) reached = time.GetTimestamp();
+            var isStranded = time.GetElapsedTime(reached) >= MajorityPatience;
+            if (isStranded && !_isStranded) Log.Stranded(_log);
+            _isStranded = isStranded;
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (Interlocked.Exchange(ref _disposed, 1) != 0) return;
+        if (_majorityWatch is not null) await _majorityWatch.DisposeAsync();
+        _isStranded = true;
+        await _stop.CancelAsync();
+        _certificates?.Dispose();
+        if (_server is not null)
+        {
+            if (_server.Lifetime.ApplicationStarted.IsCancellationRequested) await _http!.StopAsync();
+            await _server.DisposeAsync();
+        }
+        if (_host is not null) await _host.DisposeAsync();
+        (_client as IDisposable)?.Dispose();
+        _stop.Dispose();
+    }
+
+    private async Task OpenAsync(NodeOptions options, CancellationToken cancellation)
+    {
+        var (peer, inner) = (options.Self.PeerListener, new InnerLogs(logs));
+        var hosts = new AllowedHosts(options.Nodes.Values.Select(node => node.Peer), []);
+        if (_options.HttpPort is not null) _http = new(options, new(), hosts, inner, _log, time);
+        peer.EnsureFree();
+        var (disk, noVote) = await NodeDisk.OpenAsync(options);
+        _host = new(options, disk, inner, time, Fail, noVote);
+        Log.Starting(_log, options.Node, peer.Text, Path.GetFullPath(options.DataFolder));
+        if (options.Certificates is { } own) _certificates = new(options.Node, own, _log, time);
+        else if (!IPAddress.IsLoopback(peer.EndPoint.Address)) Log.WithoutTls(_log, options.Node, peer.Text);
+        var view = new ReplicaView(_host, _http?.Requests ?? new(), time);
+        if (meters is not null) _host.AddMetrics(meters, view);
+        _server = _http?.Build(_host, view);
+        await _host.StartAsync();
+        if (_http is null) return;
+        await _http.StartAsync(cancellation);
+        if (_options.Token is { } token)
+            _ = NodeHttp.CreateFirstTokenAsync(token, new SystemStore(_host.SystemKeys), _log, time, _stop.Token);
+    }
+
+    /// <param name="ask">Says what is missing; null: nothing.</param>
+    private async Task WaitAsync(Func<Task<string?>> ask, CancellationToken cancellation)
+    {
+        var (since, notice) = (time.GetTimestamp(), FirstNotice);
+        while (await ask() is { } missing)
+        {
+            if (time.GetElapsedTime(since) is var waited && waited >= notice)
+            {
+                if (notice == FirstNotice) Log.Waiting(_log, missing);
+                else Log.StillWaiting(_log, (int)waited.TotalSeconds, missing);
+                notice = notice == FirstNotice ? NoticePause : waited + NoticePause;
+            }
+            await Task.Delay(waited < FirstNotice ? Pause : 10 * Pause, time, cancellation);
+        }
+    }
+
+    private async Task<string?> AskReplicaAsync()
+    {
+        if (Volatile.Read(ref _failure) is { } failure) throw new StartException(failure.Message, failure);
+        if (Host.IsReady)
+            return Host.Group.Level() >= FeatureLevel.Applications ? null : $"a new cluster needs all nodes{Absent()}";
+        if (Host.NoVoteReason is null) return Host.Status.Problem + Absent();
+        return _options.ReplaceLostDisk
+            ? $"its disk is to be replaced. {await Host.ReplaceAsync(Host.Group.Self)}".TrimEnd(' ', '.')
+            : $"{Host.Status.Problem}. If its disk is lost, start this silo once with the option ReplaceLostDisk and "
+                + "an empty folder";
+    }
+
+    /// <summary>Users know the nodes by their addresses.</summary>
+    private string Absent()
+    {
+        var absent = Host.Group.Links.Skip(1).Where(link => !link.IsReachable)
+            .Select(link => $"{link.Node} ({_options.Nodes[link.Node.Number - 1]})").ToArray();
+        return absent.Length == 0 ? "" : $"; no answer from {string.Join(", ", absent)}";
+    }
+
+    /// <summary>A refusal, as of a wrong token, is left to the providers, which fail the start with it.</summary>
+    private async Task<string?> AskNodesAsync(CancellationToken cancellation)
+    {
+        using var client = new HttpKeyValueClient(_options.ToClient(null));
+        try
+        {
+            var status = await client.GetStatusAsync(cancellation);
+            return status.Ready ? null : status.Problem ?? $"{status.Node} is not ready";
+        }
+        catch (KeyValueException e)
+        {
+            return e is StoreUnavailableException ? e.Message.TrimEnd('.') : null;
+        }
+    }
+
+    /// <summary>The replica writes nothing more. Whether the host ends is as for a background service.</summary>
+    internal void Fail(Exception e)
+    {
+        if (Interlocked.CompareExchange(ref _failure, e, null) is not null) return;
+        Log.ReplicaFailed(_log, e, e.Message);
+        // Not on the writer's thread: whoever waits for the stop may continue on it.
+        if (EndsHost) life.ApplicationStarted.Register(() => Task.Run(life.StopApplication));
+    }
+
+    /// <summary>
+    /// The node has web servers of its own. Their lines, such as "Now listening on", would pass for the application's.
+    /// </summary>
+    private sealed class InnerLogs(ILoggerFactory logs) : ILoggerFactory
+    {
+        public ILogger CreateLogger(string categoryName) =>
+            categoryName.StartsWith("Microsoft.", StringComparison.Ordinal)
+                ? NullLogger.Instance
+                : logs.CreateLogger(categoryName);
+
+        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+        public void Dispose()
+        {
+            // The application owns the factory.
+        }
+    }
+}

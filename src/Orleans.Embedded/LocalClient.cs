@@ -1,0 +1,234 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using OrleansKv.Client;
+using OrleansKv.Client.Retrying;
+
+namespace OrleansKv.Embedded;
+
+/// <summary>
+/// The keys of an application through the node in this process, which proposes every change itself. It retries by the
+/// rules of the other clients.
+/// </summary>
+internal sealed class LocalClient(EmbeddedNode node, string application, TimeProvider time, Random random)
+    : IKeyValueClient
+{
+    /// <summary>Concurrent operations of a batch.</summary>
+    private const int Concurrent = 32;
+
+    private static readonly string[] Here = ["the replica of this silo"];
+    private static readonly TimeSpan WatchPause = TimeSpan.FromMilliseconds(200);
+
+    private readonly RetryLoop<string> _loop = new(new(), time, random) { Transport = "embedded" };
+    private ApplicationStore? _store;
+
+    public JsonSerializerOptions Json => JsonSerializerOptions.Web;
+
+    private ApplicationStore Store => _store ??= new(application, node.Host.Store, node.Host.Watches);
+
+    public async Task<ReadResult> TryGetAsync(
+        string key, ReadOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        var (valid, given) = (Key.From(key, nameof(key)), options.Checked());
+        var ending = await RunAsync<ReadResult>(
+            new("get", Repetition.Read, given.Deadline),
+            async stop => await Store.GetAsync(valid, given.Consistency, stop) switch
+            {
+                ReadResult.Unavailable(var reason) when !node.IsStranded => Busy<ReadResult>(reason),
+                var read => new Attempt<ReadResult>.Answered(read, true),
+            },
+            cancellationToken).ConfigureAwait(false);
+        return ending is Ending<ReadResult>.Answered(var result, _)
+            ? result
+            : new ReadResult.Unavailable(ending.WhyNot);
+    }
+
+    public Task<WriteResult> TrySetAsync(
+        string key, Value value, WriteOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        var given = options.Checked();
+        // The replica keeps the bytes, and the caller may use its array again.
+        var copy = new Value(value.Bytes.ToArray(), value.ContentType);
+        return ChangeAsync("set", key, new(default, copy, given.Condition), given.TimeToLive, given, cancellationToken);
+    }
+
+    public Task<WriteResult> TryDeleteAsync(
+        string key, WriteOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        var given = options.CheckedOfExisting();
+        return ChangeAsync("delete", key, new(default, null, given.Condition), null, given, cancellationToken);
+    }
+
+    public Task<WriteResult> TryIncrementAsync(
+        string key, long by = 1, WriteOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        var given = options.Checked();
+        var increment = Change.Increment(default, by, given.Condition);
+        return ChangeAsync("increment", key, increment, given.TimeToLive, given, cancellationToken);
+    }
+
+    public Task<WriteResult> TryTouchAsync(
+        string key, TimeSpan? timeToLive, WriteOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        var given = options.CheckedOfExisting();
+        OptionChecks.CheckTimeToLive(timeToLive, nameof(timeToLive));
+        var touch = new Change(default, null, given.Condition, Kind: ChangeKind.Touch);
+        return ChangeAsync("touch", key, touch, timeToLive, given, cancellationToken);
+    }
+
+    public Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default) =>
+        throw new RequestRefusedException(400, "bad-request", Applications.NoClear);
+
+    public async Task<IReadOnlyList<BatchResult>> BatchAsync(
+        IReadOnlyList<BatchOperation> operations, TimeSpan? deadline = null,
+        CancellationToken cancellationToken = default)
+    {
+        OptionChecks.Check(operations);
+        var results = new BatchResult[operations.Count];
+        var limit = new ParallelOptions { MaxDegreeOfParallelism = Concurrent, CancellationToken = cancellationToken };
+        await Parallel.ForEachAsync(
+            operations.ToArray().Index().GroupBy(operation => operation.Item.Key), limit, async (ofKey, stop) =>
+            {
+                foreach (var (i, operation) in ofKey) results[i] = await RunAsync(operation, deadline, stop);
+            }).ConfigureAwait(false);
+        return results;
+    }
+
+    public IAsyncEnumerable<KeyEntry> ListAsync(
+        string prefix = "", bool values = false, CancellationToken cancellationToken = default) =>
+        RangeCalls.EntriesAsync(this, new(Key.CheckPrefix(prefix), null, 1), values, long.MaxValue, cancellationToken);
+
+    public async Task<EntryPage> ListPageAsync(
+        ListQuery query, bool values = false, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        var valid = query.Checked();
+        var ending = await RunAsync<ListResult>(
+            new("list", Repetition.Read),
+            async stop => await Store.ListAsync(valid, stop) switch
+            {
+                { Error: { } reason } when node.IsStranded => throw new StoreUnavailableException(reason),
+                { Error: { } reason } => Busy<ListResult>(reason),
+                var found => new Attempt<ListResult>.Answered(found, true),
+            },
+            cancellationToken).ConfigureAwait(false);
+        return ending is Ending<ListResult>.Answered(var page, _)
+            ? new([.. page.Keys.Select(EntryOf)], page.Cursor, page.Count)
+            : throw new StoreUnavailableException(ending.WhyNot);
+
+        KeyEntry EntryOf(ListedKey listed) =>
+            new(listed.Key.Text, listed.Entry.Revision, values ? listed.Entry.Value : null, listed.Entry.ExpiresAt);
+    }
+
+    public IAsyncEnumerable<StoreEvent> WatchAsync(
+        string prefix = "", WatchOptions? options = null, CancellationToken cancellationToken = default) =>
+        EventsAsync(Key.CheckPrefix(prefix), options.Checked(), cancellationToken);
+
+    public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
+        Task.FromResult(node.Host.Status);
+
+    private static Attempt<T> Busy<T>(string reason) => new Attempt<T>.Busy(reason, null);
+
+    private async Task<WriteResult> ChangeAsync(
+        string name, string key, Change change, TimeSpan? timeToLive, WriteOptions options,
+        CancellationToken cancellationToken)
+    {
+        var valid = Key.From(key, nameof(key));
+        var ttl = timeToLive is { } span ? (long)Math.Ceiling(span.TotalMilliseconds) : 0;
+        change = options.IdempotencyKey is { } id
+            ? change with
+            {
+                Id = IdempotencyKeys.ToOperationId(valid, id),
+                Fingerprint = IdempotencyKeys.Fingerprint(change.Condition, change.Value, ttl, change.Kind, change.By),
+                Ttl = ttl,
+            }
+            : change with { Id = node.Host.Ids.Next(), Ttl = ttl };
+        var age = new RepeatAge(time);
+        var ending = await RunAsync<WriteResult>(
+            new(name, Operation.OfChange(change.Condition), options.Deadline),
+            stop => age.TryAsync(since => AttemptAsync(valid, change, since, stop)),
+            cancellationToken).ConfigureAwait(false);
+        return ending switch
+        {
+            Ending<WriteResult>.Answered(var result, _) => result,
+            Ending<WriteResult>.Unavailable => new WriteResult.NotApplied(ending.WhyNot),
+            _ => new WriteResult.Unknown(ending.WhyNot),
+        };
+    }
+
+    /// <param name="age">Of a repeat after an unknown outcome.</param>
+    private async Task<Attempt<WriteResult>> AttemptAsync(Key key, Change change, TimeSpan? age, CancellationToken stop)
+    {
+        if (age is { } since) change = change with { Age = Math.Max(1, (long)Math.Ceiling(since.TotalMilliseconds)) };
+        return await Store.ChangeAsync(key, change, stop) switch
+        {
+            WriteResult.NotApplied(var reason) when !node.IsStranded => Busy<WriteResult>(reason),
+            WriteResult.Unknown { IsForgotten: false, Reason: var reason } => new Attempt<WriteResult>.Lost(reason),
+            var result => new Attempt<WriteResult>.Answered(result, result is WriteResult.Committed),
+        };
+    }
+
+    private async Task<BatchResult> RunAsync(BatchOperation operation, TimeSpan? deadline, CancellationToken stop)
+    {
+        if (operation is BatchOperation.Get)
+            return new BatchResult.Read(await TryGetAsync(operation.Key, new() { Deadline = deadline }, stop));
+        return new BatchResult.Written(await (operation switch
+        {
+            BatchOperation.Set(var key, var value, var options) => TrySetAsync(key, value, Within(options), stop),
+            BatchOperation.Delete(var key, var options) => TryDeleteAsync(key, Within(options), stop),
+            BatchOperation.Touch(var key, var ttl, var options) => TryTouchAsync(key, ttl, Within(options), stop),
+            BatchOperation.Increment(var key, var by, var options) => TryIncrementAsync(key, by, Within(options), stop),
+            _ => throw new InvalidOperationException($"{operation.GetType().Name} was not checked."),
+        }));
+
+        WriteOptions Within(WriteOptions? options) => (options ?? new()) with { Deadline = deadline };
+    }
+
+    /// <summary>Ends with the node: there is no other one to resume at.</summary>
+    private async IAsyncEnumerable<StoreEvent> EventsAsync(
+        string prefix, WatchOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        for (var query = new WatchQuery(prefix, options.ResumeAfter, options.Snapshot); ;)
+        {
+            switch (await Store.WatchAsync(query, cancellationToken).ConfigureAwait(false))
+            {
+                case WatchOpening.Opened(var events):
+                    await foreach (var e in events.WithCancellation(cancellationToken).ConfigureAwait(false))
+                        if (EventOf(e, options.Values) is { } found)
+                            yield return found;
+                    throw new StoreUnavailableException("The replica of this silo has stopped.");
+                case WatchOpening.Gone(var reason):
+                    query = new(prefix, null, Snapshot: true);
+                    yield return new StoreEvent.Resync(reason, null);
+                    break;
+                default:
+                    await Task.Delay(WatchPause, time, cancellationToken).ConfigureAwait(false);
+                    break;
+            }
+        }
+    }
+
+    private static StoreEvent? EventOf(WatchEvent e, bool withValues) => e.Kind switch
+    {
+        WatchKind.Ready => new StoreEvent.Ready(e.Token),
+        WatchKind.Put => new StoreEvent.Put($"{e.Key}", withValues ? e.Value : null, e.Revision, e.ExpiresAt, e.Token),
+        WatchKind.Delete => new StoreEvent.Deleted($"{e.Key}", e.Revision, e.Token),
+        WatchKind.Expire => new StoreEvent.Expired($"{e.Key}", e.Revision, e.Token),
+        WatchKind.Resync => new StoreEvent.Resync(e.Reason ?? "", e.Token),
+        WatchKind.Synced => new StoreEvent.Synced(e.Token),
+        _ => null,
+    };
+
+    /// <summary>
+    /// Begins on this thread, but outside the scheduler of a calling grain: the store's own continuations must not wait
+    /// for that grain's turns.
+    /// </summary>
+    private Task<Ending<T>> RunAsync<T>(
+        Operation operation, Func<CancellationToken, Task<Attempt<T>>> attempt, CancellationToken cancellationToken)
+    {
+        var begin = new Task<Task<Ending<T>>>(
+            () => _loop.RunAsync<T>(operation, Here, (_, _, stop) => attempt(stop), cancellationToken));
+        begin.RunSynchronously(TaskScheduler.Default);
+        return begin.Unwrap();
+    }
+}

@@ -1,0 +1,35 @@
+using Microsoft.Extensions.Logging;
+
+namespace OrleansKv.Embedded;
+
+/// <summary>All log messages of this project, with event ids from 750 to 799.</summary>
+internal static partial class Log
+{
+    [LoggerMessage(750, LogLevel.Information, "The replica of this silo is node {Node} at {Address}, data {Data}")]
+    public static partial void Starting(ILogger log, NodeId node, string address, string data);
+
+    [LoggerMessage(751, LogLevel.Information, "The silo waits for the store: {Missing}")]
+    public static partial void Waiting(ILogger log, string missing);
+
+    [LoggerMessage(752, LogLevel.Warning,
+        "The silo has waited {Seconds} s for the store: {Missing}. Start the nodes together: if each is started only"
+        + " when the one before is ready, this never ends (Kubernetes: podManagementPolicy Parallel and"
+        + " publishNotReadyAddresses)")]
+    public static partial void StillWaiting(ILogger log, int seconds, string missing);
+
+    [LoggerMessage(753, LogLevel.Warning,
+        "{Node} trusts whoever reaches {Address}: keep that port in a private network, like the silo's, or set"
+        + " CertificateFolder")]
+    public static partial void WithoutTls(ILogger log, NodeId node, string address);
+
+    [LoggerMessage(754, LogLevel.Critical, "The replica of this silo has failed, and stores nothing more: {Reason}")]
+    public static partial void ReplicaFailed(ILogger log, Exception error, string reason);
+
+    [LoggerMessage(755, LogLevel.Warning,
+        "The silo stops without a majority of the replicas: its grains cannot write their state any more")]
+    public static partial void Stranded(ILogger log);
+
+    [LoggerMessage(756, LogLevel.Warning,
+        "The store is unavailable once this replica has stopped, and {Silos} other silos have not stopped")]
+    public static partial void EndsMajority(ILogger log, int silos);
+}

@@ -1,0 +1,129 @@
+using System.Net;
+using OrleansKv;
+using OrleansKv.Client;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Options;
+using OrleansKv.Replication.Security;
+
+namespace Orleans.Configuration;
+
+/// <summary>The store inside the silos of an application. All silos may have the same options.</summary>
+public sealed class OrleansKvEmbeddedOptions
+{
+    /// <summary>
+    /// The silos that hold a replica, as "host:port": one to seven, usually three. The port is one that only the
+    /// replicas use. The list has the same order on all silos; addresses may change later, their number may not.
+    /// </summary>
+    public IList<string> Nodes { get; } = [];
+
+    /// <summary>
+    /// The entry of <see cref="Nodes"/> that is this silo. Null: the one with the name or an address of this machine.
+    /// </summary>
+    public string? Self { get; set; }
+
+    /// <summary>
+    /// The folder of this silo's replica, on a disk that outlives the process. Null: the silo has no replica, and uses
+    /// those of the nodes through <see cref="HttpPort"/>.
+    /// </summary>
+    public string? DataFolder { get; set; }
+
+    /// <summary>
+    /// The port of the HTTP API and the console on the first node. On the others it is as far from their port in
+    /// <see cref="Nodes"/> as on the first. Null: there is none.
+    /// </summary>
+    public int? HttpPort { get; set; }
+
+    /// <summary>
+    /// The folder with the certificates from 'kv certs create'. With it the replicas and the HTTP API use TLS, and the
+    /// API asks for tokens.
+    /// </summary>
+    public string? CertificateFolder { get; set; }
+
+    /// <summary>The name of the cluster in its certificates.</summary>
+    public string? CertificateCluster { get; set; }
+
+    /// <summary>
+    /// With TLS: the first admin token of a new cluster, at least 32 characters; on a silo without a replica, the
+    /// token that it presents.
+    /// </summary>
+    public string? Token { get; set; }
+
+    /// <summary>Lets other machines reach the HTTP API without TLS: they can read and change everything.</summary>
+    public bool Insecure { get; set; }
+
+    /// <summary>
+    /// If the data folder is empty although this node has had one, fills it from the other nodes. Set it for one start
+    /// after the loss of a disk. Without it the silo waits, because the disk may only not be mounted.
+    /// </summary>
+    public bool ReplaceLostDisk { get; set; }
+
+    /// <returns>What is wrong, and what to do about it; null if nothing is.</returns>
+    internal string? Problem() => this switch
+    {
+        { Nodes.Count: 0 or > Limits.Voters } =>
+            $"Nodes has {Nodes.Count} entries: name 1 to {Limits.Voters} silos as host:port, usually three.",
+        _ when Nodes.Any(node => node is null || !ListenAddress.TryParse(node, out _, out _)) =>
+            $"Nodes is {string.Join(", ", Nodes)}: write each as host:port, such as app-0:4100.",
+        _ when Nodes.Distinct(StringComparer.OrdinalIgnoreCase).Count() < Nodes.Count =>
+            $"Nodes is {string.Join(", ", Nodes)}: name each once.",
+        { Self: { } self } when !Nodes.Contains(self) => $"Self is '{self}': use one of {string.Join(", ", Nodes)}.",
+        { DataFolder: null, HttpPort: null } or { DataFolder: null, Self: not null } or { DataFolder: "" } =>
+            "DataFolder is missing: name a folder on a disk that outlives the process. A silo without a replica has "
+            + "neither DataFolder nor Self, and needs HttpPort.",
+        { HttpPort: not null } when Addresses().Values.Any(node =>
+            !ListenAddress.TryParse(node.Http, out _, out _) || Nodes.Contains(node.Http)) =>
+            $"HttpPort is {HttpPort}, which gives {string.Join(", ", Addresses().Values.Select(node => node.Http))}: "
+            + "use ports from 1 to 65535 that are not those of Nodes.",
+        { CertificateFolder: not null, DataFolder: not null } when !CertificateOwner.IsLabel(CertificateCluster) =>
+            "CertificateCluster must be the name with which the certificates were created.",
+        { CertificateFolder: null } when Token is not null || CertificateCluster is not null =>
+            "Token and CertificateCluster are for TLS: set CertificateFolder as well.",
+        { Token: { } token } when token.Length < 32 || token.AsSpan().ContainsAnyExceptInRange('!', '~') =>
+            "Token must have at least 32 printable ASCII characters and no spaces.",
+        _ => null,
+    };
+
+    /// <summary>The options of this silo's node.</summary>
+    /// <exception cref="StartException">It is not clear which node this is, or it cannot be secured.</exception>
+    internal NodeOptions ToNode(Machine machine)
+    {
+        var nodes = Addresses();
+        var here = nodes.Where(node => Self is null ? machine.IsHere(node.Value.PeerHost) : node.Value.Peer == Self);
+        if (here.ToArray() is not [var (self, address)])
+            throw new StartException(
+                $"{(here.Any() ? "several" : "none")} of {string.Join(", ", Nodes)} are on this machine, "
+                + $"{machine.Name}: set Self to the entry of this silo, or leave out DataFolder if it has no replica");
+        if (HttpPort is not null && CertificateFolder is null && !Insecure
+            && !IPAddress.IsLoopback(address.HttpListener.EndPoint.Address))
+            throw new StartException(
+                $"other machines could read and change everything at {address.Http}: set CertificateFolder, or "
+                + "Insecure in a network that you trust");
+        var tls = CertificateFolder is { } folder ? new ClusterTls(CertificateCluster, folder) : null;
+        return new(self, DataFolder!, nodes, new()) { Certificates = tls?.Open(self) };
+    }
+
+    /// <summary>How a silo without a replica reaches the nodes.</summary>
+    internal OrleansKvHttpOptions ToClient(string? application)
+    {
+        var options = new OrleansKvHttpOptions
+        {
+            Application = application,
+            Token = Token,
+            CaFile = CertificateFolder is { } folder ? Path.Combine(folder, "ca.crt") : null,
+        };
+        foreach (var node in Addresses().Values)
+            options.Nodes.Add(CertificateFolder is null ? node.Http : $"https://{node.Http}");
+        return options;
+    }
+
+    /// <summary>The nodes are called A, B, C and so on, in the order of the list.</summary>
+    private Dictionary<NodeId, NodeAddress> Addresses()
+    {
+        var peers = Nodes.Select(node => new ListenAddress("peer", node)).ToArray();
+        return peers.Index().ToDictionary(
+            node => new NodeId((byte)(node.Index + 1)),
+            node => new NodeAddress(
+                HttpPort is { } first ? $"{node.Item.Host}:{first + node.Item.Port - peers[0].Port}" : "",
+                node.Item.Text));
+    }
+}

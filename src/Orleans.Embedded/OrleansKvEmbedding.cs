@@ -1,0 +1,54 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
+using OrleansKv.Embedded;
+using OrleansKv.Providers;
+
+namespace Orleans.Hosting;
+
+/// <summary>Runs OrleansKv inside the silos of an application.</summary>
+public static class OrleansKvEmbedding
+{
+    /// <summary>
+    /// Keeps membership, reminders, the default grain storage and the default grain directory on the disks of the
+    /// application's own silos. The host starts once a majority of the nodes is up; a new cluster needs all of them.
+    /// </summary>
+    /// <remarks>
+    /// Further OrleansKv providers that name no nodes, such as AddOrleansKvGrainStorage("archive"), use this store too.
+    /// Invalid options and a data folder that cannot be used fail the start of the host.
+    /// </remarks>
+    /// <exception cref="InvalidOperationException">It was called before for this silo.</exception>
+    public static ISiloBuilder UseOrleansKv(this ISiloBuilder silo, Action<OrleansKvEmbeddedOptions> configure)
+    {
+        ArgumentNullException.ThrowIfNull(silo);
+        ArgumentNullException.ThrowIfNull(configure);
+        var services = silo.Services;
+        if (services.Any(service => service.ServiceType == typeof(EmbeddedNode)))
+            throw new InvalidOperationException("UseOrleansKv was called twice: a silo has one replica.");
+        services.Configure(configure);
+#pragma warning disable RS0030 // the replica runs on real time, whichever clock the application has
+        services.AddSingleton(s => ActivatorUtilities.CreateInstance<EmbeddedNode>(s, TimeProvider.System));
+        services.AddSingleton<IHostedService>(
+            s => ActivatorUtilities.CreateInstance<EmbeddedLifecycle>(s, TimeProvider.System));
+#pragma warning restore RS0030
+        Connect<OrleansKvClusteringOptions>(services);
+        Connect<OrleansKvStorageOptions>(services);
+        Connect<OrleansKvTransactionalStateOptions>(services);
+        Connect<OrleansKvReminderOptions>(services);
+        Connect<OrleansKvDirectoryOptions>(services);
+        silo.UseOrleansKvClustering().AddOrleansKvGrainStorageAsDefault().UseOrleansKvReminderService()
+            .UseOrleansKvGrainDirectoryAsDefault();
+        services.Replace(ServiceDescriptor.Singleton<IMembershipTable>(s =>
+            ActivatorUtilities.CreateInstance<EmbeddedTable>(
+                s, s.GetRequiredKeyedService<ProviderStore>(OrleansKvProviders.Clustering))));
+        return silo;
+    }
+
+    private static void Connect<TOptions>(IServiceCollection services) where TOptions : OrleansKvProviderOptions =>
+        services.PostConfigureAll<TOptions>(options =>
+        {
+            if (options.Nodes.Count == 0)
+                options.GetClient ??= (s, application) => s.GetRequiredService<EmbeddedNode>().ClientOf(application);
+        });
+}

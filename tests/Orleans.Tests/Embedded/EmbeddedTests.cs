@@ -1,0 +1,191 @@
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
+using Orleans.Storage;
+using OrleansKv.Client;
+using OrleansKv.Embedded;
+
+namespace OrleansKv.Providers.Tests.Embedded;
+
+/// <summary>UseOrleansKv, with all silos in this process.</summary>
+public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
+{
+    private readonly TempFolder _folder = new();
+    private readonly int _ports = FreePorts.NextRange(6);
+    private readonly List<IHost> _hosts = [];
+    private readonly NotedLog _log = new();
+
+    public static TheoryData<string, Action<OrleansKvEmbeddedOptions>> Mistakes => new()
+    {
+        { "name 1 to 7 silos", o => o.Nodes.Clear() },
+        { "write each as host:port", o => o.Nodes.Add("app-3") },
+        { "name each once", o => o.Nodes.Add(o.Nodes[0]) },
+        { "Self is 'app-9:1'", o => o.Self = "app-9:1" },
+        { "set Self", o => o.Self = null },
+        { "DataFolder is missing", o => o.DataFolder = null },
+        { "use ports from 1 to 65535", o => o.HttpPort = 65_535 },
+        { "set CertificateFolder as well", o => o.Token = "secret" },
+        { "'./kv certs create'", o => (o.CertificateFolder, o.CertificateCluster) = (o.DataFolder, "prod") },
+        { "other machines could read", Expose },
+    };
+
+    [Theory]
+    [MemberData(nameof(Mistakes), DisableDiscoveryEnumeration = true)]
+    public async Task A_mistake_in_the_options_fails_the_start_and_says_what_to_do(
+        string advice, Action<OrleansKvEmbeddedOptions> mistake)
+    {
+        var error = await Assert.ThrowsAsync<OrleansConfigurationException>(
+            () => Build(0, 3, mistake).StartAsync().Soon());
+        Assert.Contains(advice, error.Message);
+        Assert.False(Directory.Exists(_folder["0"]));
+    }
+
+    [Fact]
+    public async Task A_silo_says_whom_it_waits_for_and_can_be_stopped_meanwhile()
+    {
+        using var stop = new CancellationTokenSource();
+        var starting = Build(0, 3).StartAsync(stop.Token);
+        await LoggedAsync($"no answer from B (127.0.0.1:{_ports + 1}), C (127.0.0.1:{_ports + 2})");
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => starting.Soon());
+    }
+
+    [Fact]
+    public async Task State_is_readable_over_http_survives_a_clear_and_is_shared_with_a_silo_without_a_replica()
+    {
+        var further = Build(0, 1, o => (o.Self, o.DataFolder, o.HttpPort) = (null, null, _ports + 3));
+        var voter = Build(0, 1, o => o.HttpPort = _ports + 3);
+        await Task.WhenAll(further.StartAsync(), voter.StartAsync()).Soon();
+        for (var i = 0; i < 10; i++) Assert.Equal(5, await Savings(further, $"{i}").AddAsync(5));
+
+        using var plain = new HttpKeyValueClient(new() { Nodes = { $"127.0.0.1:{_ports + 3}" } });
+        using var own = new HttpKeyValueClient(new() { Nodes = { $"127.0.0.1:{_ports + 3}" }, Application = "shop" });
+        Assert.IsType<WriteResult.Committed>(await plain.TryClearAsync());
+        Assert.Equal(10, await own.ListAsync("state/").CountAsync());
+        await further.StopAsync().Soon();
+        for (var i = 0; i < 10; i++) Assert.Equal(6, await Savings(voter, $"{i}").AddAsync(1));
+
+        // A further provider without options uses the same store.
+        var state = new GrainState<Balance>(new());
+        await voter.Services.GetRequiredKeyedService<IGrainStorage>("archive")
+            .ReadStateAsync("balance", Savings(voter, "0").GetGrainId(), state, CancellationToken.None);
+        Assert.Equal(6, state.State!.Amount);
+    }
+
+    [LongFact]
+    public async Task A_silo_without_a_replica_stops_although_the_store_has_ended()
+    {
+        var further = Build(0, 1, o => (o.Self, o.DataFolder, o.HttpPort) = (null, null, _ports + 3));
+        var voter = Build(0, 1, o => o.HttpPort = _ports + 3);
+        await Task.WhenAll(further.StartAsync(), voter.StartAsync()).Soon();
+        await voter.StopAsync().Soon();
+        await LoggedAsync("1 other silos have not stopped");
+        await further.StopAsync().WaitAsync(TimeSpan.FromSeconds(25)); // before the host's timeout
+    }
+
+    [Fact]
+    public async Task A_lost_disk_is_filled_only_on_request_and_then_holds_the_state()
+    {
+        IHost[] silos = [Build(0, 3), Build(1, 3), Build(2, 3)];
+        await Task.WhenAll(silos.Select(silo => silo.StartAsync())).Soon();
+        await Savings(silos[0], "ada").AddAsync(7);
+        await silos[1].StopAsync().Soon();
+        Directory.Delete(_folder["1"], recursive: true);
+
+        using var stop = new CancellationTokenSource();
+        var waiting = Build(1, 3).StartAsync(stop.Token);
+        await LoggedAsync("start this silo once with the option ReplaceLostDisk");
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.Soon());
+
+        var filled = Build(1, 3, o => o.ReplaceLostDisk = true);
+        await filled.StartAsync().Soon();
+        await silos[0].StopAsync().Soon();
+        Assert.Equal(8, await Savings(filled, "ada").AddAsync(1).Soon());
+    }
+
+    [Fact]
+    public async Task The_client_in_the_process_does_what_the_other_clients_do()
+    {
+        var silo = Build(0, 1);
+        await silo.StartAsync().Soon();
+        var client = silo.Services.GetRequiredService<EmbeddedNode>().ClientOf("shop");
+        await using var events = client.WatchAsync("t/").GetAsyncEnumerator();
+        Assert.True(await events.MoveNextAsync().AsTask().Soon());
+        var once = new WriteOptions { IdempotencyKey = "once" };
+        Assert.Equal(await client.TryIncrementAsync("t/n", 2, once), await client.TryIncrementAsync("t/n", 2, once));
+        Assert.True(await events.MoveNextAsync().AsTask().Soon());
+        Assert.Equal("t/n", Assert.IsType<StoreEvent.Put>(events.Current).Key);
+        var results = await client.BatchAsync(
+        [
+            new BatchOperation.Set("t/a", Value.FromText("v")), new BatchOperation.Touch("t/a", TimeSpan.FromHours(1)),
+            new BatchOperation.Get("t/a"), new BatchOperation.Delete("t/n"), new BatchOperation.Delete("t/n"),
+        ]);
+        Assert.True(results[2] is BatchResult.Read(ReadResult.Found { ExpiresAt: not null }));
+        Assert.True(results[4] is BatchResult.Written(WriteResult.ConditionFailed { Revision: null }));
+        Assert.Equal("t/a", Assert.Single(await client.ListAsync("t/").ToListAsync()).Key);
+        Assert.Equal(1, await client.CountAsync(new KeyRange { From = "t/", To = "t/b" }));
+        await Assert.ThrowsAsync<ArgumentException>(() => client.TryGetAsync(new('k', 901)));
+    }
+
+    [Fact]
+    public async Task A_replica_that_fails_stops_the_host_with_the_reason()
+    {
+        var silo = Build(0, 1);
+        var running = silo.RunAsync();
+        await Poll.UntilAsync("it runs", () => IsRunning(silo));
+        _hosts.Remove(silo);
+        silo.Services.GetRequiredService<EmbeddedNode>().Fail(new IOException("The sync failed."));
+        Assert.Contains("The sync failed.", (await Assert.ThrowsAsync<IOException>(() => running.Soon())).Message);
+    }
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await Task.WhenAll(_hosts.Where(IsRunning).Select(host => host.StopAsync())).Soon();
+        foreach (var host in _hosts) await ((IAsyncDisposable)host).DisposeAsync().AsTask().Soon();
+        _folder.Dispose();
+    }
+
+    void IDisposable.Dispose() => GC.SuppressFinalize(this);
+
+    ILogger ILoggerProvider.CreateLogger(string categoryName) => _log;
+
+    private static void Expose(OrleansKvEmbeddedOptions options)
+    {
+        options.Self = options.Nodes[0] = options.Nodes[0].Replace("127.0.0.1", "0.0.0.0");
+        options.HttpPort = FreePorts.NextRange(3);
+    }
+
+    private static bool IsRunning(IHost host) => host.Services.GetRequiredService<IHostApplicationLifetime>() is
+    { ApplicationStarted.IsCancellationRequested: true, ApplicationStopping.IsCancellationRequested: false };
+
+    private static ISavingsGrain Savings(IHost silo, string key) =>
+        silo.Services.GetRequiredService<IGrainFactory>().GetGrain<ISavingsGrain>(key);
+
+    private Task<TimeSpan> LoggedAsync(string text) => Poll.UntilAsync(
+        $"'{text}' is logged", () => _log.Lines.Any(line => line.Contains(text)),
+        state: () => string.Join('\n', _log.Lines));
+
+    private IHost Build(int number, int nodes, Action<OrleansKvEmbeddedOptions>? configure = null)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Logging.AddProvider(this).SetMinimumLevel(LogLevel.Warning)
+            .AddFilter("OrleansKv", LogLevel.Information);
+        builder.UseOrleans(silo => silo
+            .Configure<ClusterOptions>(o => o.ServiceId = "shop")
+            .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
+            .AddOrleansKvGrainStorage("archive")
+            .UseOrleansKv(o =>
+            {
+                for (var i = 0; i < nodes; i++) o.Nodes.Add($"127.0.0.1:{_ports + i}");
+                (o.Self, o.DataFolder) = (o.Nodes[number], _folder[$"{number}"]);
+                configure?.Invoke(o);
+            }));
+        _hosts.Add(builder.Build());
+        return _hosts[^1];
+    }
+}
