@@ -12,6 +12,7 @@ usage() {
   million start                        1,000,000 keys: speed, memory, start of a node
   lists                                listings, a queue, expiry and clears, with --many-keys and a tenth of them
   soak                                 memory under load: one reading per round, --rounds 120 --seconds 60
+  grain-state [--grains N]             writes of grain state: embedded, Redis and PostgreSQL
   micro [FILTER]                       micro-benchmarks of single parts
   store [KEYS ROWS BYTES SECONDS]      commits of so many rows to one store (1000 12 280 5)
   self-test                            tests of the load generator
@@ -72,6 +73,10 @@ if [[ ${arguments[0]:-} == store ]]; then
   build bench/Micro
   cd "$home" || exit 1
   exec dotnet "$root/bench/Micro/bin/Release/net10.0/OrleansKv.Micro.dll" "${arguments[@]}"
+fi
+if [[ ${arguments[0]:-} == grain-state ]]; then
+  build bench/GrainState
+  exec dotnet "$root/bench/GrainState/bin/Release/net10.0/OrleansKv.GrainState.dll" "$home" "${arguments[@]:1}"
 fi
 if [[ ${arguments[0]:-} == micro ]]; then
   build bench/Micro
