@@ -1,11 +1,12 @@
 using System.Diagnostics;
+using System.Xml.Linq;
 
 namespace OrleansKv.Processes;
 
 /// <summary>
 /// The kv script in clones and for users as they exist, with a dotnet command that only notes what it is asked for.
 /// </summary>
-/// <remarks>docs/cli.md. PackageTests builds a clone for real.</remarks>
+/// <remarks>docs/cli.md. CloneTests builds a clone for real.</remarks>
 public sealed class ScriptTests : IDisposable
 {
     private const string Dotnet = """
@@ -122,18 +123,46 @@ public sealed class ScriptTests : IDisposable
         }
     }
 
+    /// <summary>The script has its own list, by which it also decides whether to build again.</summary>
+    [Fact]
+    public async Task A_copy_of_the_sources_has_everything_that_the_projects_name()
+    {
+        await KvAsync(Clone("a;b"), _home, "up");
+        var copy = Path.GetFullPath("../..", File.ReadLines(_builds).First());
+        foreach (var program in new[] { "Cli", "Silo" })
+            Assert.All(
+                Inputs(Path.Combine(Repository.Root, "src", program, $"{program}.csproj")),
+                file => Assert.True(File.Exists(Path.Combine(copy, Path.GetRelativePath(Repository.Root, file)))));
+    }
+
     private string Clone(string name)
     {
         var clone = Directory.CreateDirectory(Path.Combine(_folder, name)).FullName;
         foreach (var file in new[] { "kv", "global.json", "Directory.Build.props", "Directory.Packages.props" })
             File.Copy(Path.Combine(Repository.Root, file), Path.Combine(clone, file));
-        foreach (var project in Directory.GetDirectories(Path.Combine(Repository.Root, "src")))
-        {
-            var folder = Directory.CreateDirectory(Path.Combine(clone, "src", Path.GetFileName(project))).FullName;
-            File.WriteAllText(Path.Combine(folder, "Program.cs"), "");
-        }
+        var sources = Path.Combine(Repository.Root, "src");
+        foreach (var project in Directory.GetDirectories(sources))
+            Add(Path.Combine(project, "Program.cs"));
+        foreach (var file in Inputs(Path.Combine(sources, "Cli", "Cli.csproj"))) Add(file);
+        foreach (var file in Inputs(Path.Combine(sources, "Silo", "Silo.csproj"))) Add(file);
         return clone;
+
+        void Add(string file)
+        {
+            var empty = Path.Combine(clone, Path.GetRelativePath(Repository.Root, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(empty)!);
+            File.WriteAllText(empty, "");
+        }
     }
+
+    /// <summary>A project, and the projects, imports and source files that it and they name.</summary>
+    private static IEnumerable<string> Inputs(string file) => file.EndsWith(".cs", StringComparison.Ordinal)
+        ? [file]
+        : XDocument.Load(file).Descendants()
+            .Where(item => item.Name.LocalName is "ProjectReference" or "Compile" or "Import")
+            .SelectMany(item => (item.Attribute("Include") ?? item.Attribute("Project"))?.Value.Split(';') ?? [])
+            .SelectMany(named => Inputs(Path.GetFullPath(named.Trim(), Path.GetDirectoryName(file)!)))
+            .Append(file).Distinct();
 
     /// <summary>Every build had the clone under a name that MSBuild can use.</summary>
     private void AssertBuilt(params string[] projects)
