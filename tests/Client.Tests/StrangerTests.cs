@@ -137,6 +137,30 @@ public sealed class StrangerTests
         Assert.True(await client.DeleteAsync("k"));
     }
 
+    /// <summary>Some web servers send the time of a file as its ETag.</summary>
+    [Fact]
+    public async Task A_page_with_a_number_for_its_ETag_is_not_a_value_but_a_stored_page_behind_a_proxy_is()
+    {
+        await using var cluster = await KvCluster.StartAsync(2);
+        await cluster.Client().TrySetAsync("k", new Value("stored"u8.ToArray(), "text/html"));
+        cluster.A.Fault = (context, next) =>
+        {
+            context.Response.Headers.ETag = "\"1700000000\"";
+            return Answer(200, "text/html; charset=utf-8", "<title>Sign in</title>")(context, next);
+        };
+        cluster.B.Fault = (context, next) =>
+        {
+            context.Response.OnStarting(() =>
+            {
+                context.Response.Headers.ContentSecurityPolicy = "default-src 'self'";
+                context.Response.Headers.Remove("Served-By");
+                return Task.CompletedTask;
+            });
+            return next();
+        };
+        Assert.Equal("stored", await cluster.Client().GetStringAsync("k"));
+    }
+
     /// <summary>A handler that follows redirects turns a POST into a GET, which a node answers.</summary>
     [Fact]
     public async Task A_redirect_that_a_handler_follows_is_not_the_outcome_of_a_change()

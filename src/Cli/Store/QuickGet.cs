@@ -96,7 +96,8 @@ internal static class QuickGet
         if (!int.TryParse(Find(headers, "Content-Length: "), out var bytes) || bytes != body.Length) return null;
         return headers[0] switch
         {
-            "HTTP/1.1 200 OK" when NodeSigns.RevisionIn(Find(headers, "ETag: ")) is not null => (200, body.ToArray()),
+            "HTTP/1.1 200 OK" when NodeSigns.RevisionIn(Find(headers, "ETag: ")) is not null
+                && !NodeSigns.IsPage(Find(headers, "Content-Type: ")) => (200, body.ToArray()),
             "HTTP/1.1 404 Not Found" when ProblemText.TypeOf(body.ToArray()) is not null => (404, []),
             _ => null,
         };

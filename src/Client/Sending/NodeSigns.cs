@@ -31,12 +31,19 @@ internal static class NodeSigns
         _ => false,
     };
 
-    /// <summary>Whether it may be an answer of an old node, which only another question can tell.</summary>
-    public static bool MayHave(KvRequest request, KvReply reply) =>
-        reply is { Status: 201 or 204, Body.IsEmpty: true, Location: null }
-        && (request.Method == HttpMethod.Delete
+    /// <summary>
+    /// Whether only another question can tell: it may be an answer of an old node, or a value whose headers a proxy has
+    /// replaced.
+    /// </summary>
+    public static bool MayHave(KvRequest request, KvReply reply) => reply switch
+    {
+        { Location: not null } => false,
+        { Status: 200, Revision: not null } => request.IsRaw,
+        { Status: 201 or 204, Body.IsEmpty: true } => request.Method == HttpMethod.Delete
             || (request.Method == HttpMethod.Post
-                && request.PathAndQuery.Split('?')[0] is "/clear" or "/_/cluster" or "/_/verify" or "/_/tokens"));
+                && request.PathAndQuery.Split('?')[0] is "/clear" or "/_/cluster" or "/_/verify" or "/_/tokens"),
+        _ => false,
+    };
 
     /// <summary>
     /// Changes nothing, and every node answers it with a sign, if only with an error. It has the same path, because a
@@ -84,13 +91,17 @@ internal static class NodeSigns
                 : null;
     }
 
+    /// <summary>Web servers number their pages too, so an ETag alone does not show that this is a value.</summary>
+    public static bool IsPage(string? contentType) =>
+        contentType?.StartsWith("text/html", StringComparison.OrdinalIgnoreCase) == true;
+
     private static bool IsForm(KvRequest request, KvReply reply)
     {
         var body = reply.Body.Span;
         var text = JsonTokenType.String;
         return request.PathAndQuery.Split('?')[0] switch
         {
-            _ when request.IsRaw => reply.Revision is not null || reply.IsMarked,
+            _ when request.IsRaw => reply.IsMarked || (reply.Revision is not null && !IsPage(reply.ContentType)),
             "/_/batch" => HasResults(reply.Body, request.Operations),
             "/_/keys" => Has(body, ("keys", JsonTokenType.StartArray), ("cursor", JsonTokenType.None)),
             "/_/cluster" => Has(body, ("node", text), ("nodes", JsonTokenType.StartArray)),
