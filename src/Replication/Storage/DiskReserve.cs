@@ -42,11 +42,22 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
     private long _writtenSince;
 
     /// <summary>Measured at most a tenth of a second, or a sixteenth of the reserve in commits, ago.</summary>
+    /// <remarks>
+    /// It does not throw, because requests and pings ask for it. If the folder is gone, the next commit measures again,
+    /// and its failure stops the node.
+    /// </remarks>
     public DiskRoom Room
     {
         get
         {
-            if (!_isMeasured || options.Time.GetElapsedTime(Volatile.Read(ref _measuredAt)) >= Pause) Measure();
+            try
+            {
+                if (!_isMeasured || options.Time.GetElapsedTime(Volatile.Read(ref _measuredAt)) >= Pause) Measure();
+            }
+            catch (StoreException)
+            {
+                Volatile.Write(ref _writtenSince, Volatile.Read(ref _reserve));
+            }
             return (DiskRoom)_room;
         }
     }

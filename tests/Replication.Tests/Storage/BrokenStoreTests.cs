@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Microsoft.Extensions.Time.Testing;
 
 namespace OrleansKv.Replication.Storage;
 
@@ -70,6 +71,20 @@ public sealed class BrokenStoreTests : IDisposable
         using var restarted = RocksStore.Open(data, Samples.A);
         Assert.Null(restarted.Loss);
         for (var i = 0; i < 6; i++) Assert.Equal(i + 1, restarted.Read(Samples.Key(i))!.Entry!.Revision);
+    }
+
+    /// <summary>The status of a node and its pings ask for the room, and cannot stop it.</summary>
+    [Fact]
+    public void A_folder_that_is_gone_fails_the_next_commit_and_not_the_question_for_room()
+    {
+        var time = new FakeTimeProvider();
+        using var store = RocksStore.Open(_folder["data"], Samples.A, new() { Time = time });
+        var room = store.Room;
+        Directory.Move(_folder["data"], _folder["away"]);
+        time.Advance(TimeSpan.FromMilliseconds(100));
+        Assert.Equal(room, store.Room);
+        var failed = Assert.Throws<StoreException>(() => store.Put(Samples.Key(1), Samples.Accepted(1, "v")));
+        Assert.Contains("was moved away", failed.Message, StringComparison.Ordinal);
     }
 
     /// <summary>The folder is back before the error is looked into.</summary>
