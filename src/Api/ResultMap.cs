@@ -32,11 +32,12 @@ internal static class ResultMap
             "The disks are full",
             full.Reason),
         // Not a 504: clients and proxies repeat those, and this change must not be repeated.
-        WriteResult.Unknown { IsForgotten: true } forgotten => new(
+        WriteResult.Unknown { IsForgotten: true } => new(
             StatusCodes.Status500InternalServerError,
             "outcome-forgotten",
             "The change may have taken effect, and a repeat would not be recognized",
-            forgotten.Reason + " Read the key to find out; do not repeat the change."),
+            "The key no longer records whether the change was applied: it had many changes meanwhile, or the store was"
+            + " cleared. Read the key to find out; do not repeat the change."),
         WriteResult.Unknown unknown => new(
             StatusCodes.Status504GatewayTimeout,
             "outcome-unknown",
