@@ -55,6 +55,27 @@ public class BulkFormats
             reason, Assert.Throws<FormatException>(() => BulkLine.Parse(Encoding.UTF8.GetBytes(line))).Message,
             StringComparison.Ordinal);
 
+    /// <summary>Otherwise an export would no longer show it as JSON.</summary>
+    [Theory]
+    [InlineData("{\r\n\t\"a b\": [ 1.0, \"\\\" \\\\\", \" \" ]\n }", """{"a b":[1.0,"\" \\"," "]}""")]
+    [InlineData("[ 1,  2 ]", "[ 1,  2 ]")]
+    public void The_layout_of_a_file_is_not_stored_with_its_values(string value, string stored)
+    {
+        var entry = BulkLine.Parse(Encoding.UTF8.GetBytes($"{{\n\"key\": \"k\",\n\"value\": {value}\n}}"));
+        Assert.Equal(stored, Encoding.UTF8.GetString(entry.Set.Content.Bytes.Span));
+    }
+
+    /// <summary>As PostgreSQL's row_to_json writes empty columns.</summary>
+    [Fact]
+    public void A_member_that_is_null_counts_as_absent_except_the_value()
+    {
+        var entry = BulkLine.Parse(
+            """{"key":"k","value":null,"base64":null,"contentType":null,"expiresAt":null}"""u8.ToArray());
+        Assert.Null(entry.ExpiresAt);
+        var (bytes, type) = entry.Set.Content;
+        Assert.Equal(("null", Value.Json), (Encoding.UTF8.GetString(bytes.Span), type));
+    }
+
     [Fact]
     public async Task A_rejected_line_is_reported_with_its_number_and_the_exit_code_is_1()
     {
@@ -65,7 +86,7 @@ public class BulkFormats
         var said = terminal.Error.ToString().Split('\n');
         Assert.Contains("unknown member \\\"ttl\\\": give", said[0], StringComparison.Ordinal);
         var refused = JsonDocument.Parse(said[0]).RootElement;
-        Assert.Equal(2, refused.GetProperty("line").GetInt32());
+        Assert.Equal((2, "b"), (refused.GetProperty("line").GetInt32(), refused.GetProperty("key").GetString()));
         Assert.Contains("\"ttl\"", refused.GetProperty("reason").GetString(), StringComparison.Ordinal);
         Assert.Equal(["Imported 1 of 2 lines.", "1 line was rejected."], said[1..3]);
     }

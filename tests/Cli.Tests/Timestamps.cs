@@ -21,12 +21,15 @@ public class Timestamps
     [InlineData("2030-01-31 07:00:00-05")]
     [InlineData("2030-01-31 13:00:00 +0100")]
     [InlineData("2030-01-31 12:00:00 UTC")]
+    [InlineData("2030-01-31 13:00:00 +0100 CET")]
+    [InlineData("2030-01-31T13:00+01:00[Europe/Paris]")]
     public void A_time_may_be_written_as_programs_write_it(string text) => Assert.Equal(
         DateTimeOffset.Parse("2030-01-31T12:00:00Z", CultureInfo.InvariantCulture), Timestamp.Parse(text));
 
     [Theory]
     [InlineData("2030-01-31T12:00:00")]
     [InlineData("2030-01-31")]
+    [InlineData("2030-01-31 13:00:00 CET")]
     [InlineData("2030-02-31T12:00:00Z")]
     [InlineData("2030-01-31T25:00:00Z")]
     [InlineData("2030-01-31T12:00:00+25:00")]
@@ -39,6 +42,8 @@ public class Timestamps
     [InlineData("9999-12-31T23:59:59.9999999Z")]
     [InlineData("9999-12-31T23:59:59-12:00")]
     [InlineData("9999-12-31 00:00:00+00")]
+    [InlineData("9999-12-31T23:59:59.9999999")]
+    [InlineData("9999-12-31")]
     public async Task The_year_9999_is_never(string text)
     {
         await using var cluster = await StoreCluster.StartAsync();

@@ -51,6 +51,20 @@ internal static class BulkLine
         }
     }
 
+    /// <summary>The key of a line that was rejected; null if it has none that can be read.</summary>
+    public static string? KeyOf(ReadOnlyMemory<byte> line)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(line, ValueEncoding.Deep);
+            return document.RootElement.TryGetProperty("key", out var key) ? key.GetString() : null;
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            return null;
+        }
+    }
+
     private static FormatException NotUtf8(ReadOnlySpan<byte> line)
     {
         try
@@ -110,10 +124,28 @@ internal static class BulkLine
         if (!members.TryGetValue("value", out var value))
             throw new FormatException("neither \"value\" nor \"base64\"");
         if (type is null || ValueEncoding.IsJson(type))
-            return new(JsonMarshal.GetRawUtf8Value(value).ToArray(), Value.Json);
+            return new(WithoutLayout(JsonMarshal.GetRawUtf8Value(value)), Value.Json);
         return value.ValueKind == JsonValueKind.String
             ? Content.Text(value.GetString()!) with { Type = type }
             : throw new FormatException($"a value of type {type} must be a JSON string or \"base64\"");
+    }
+
+    /// <summary>
+    /// Line breaks and indentation belong to the file, not to the value. JSON on one line is kept byte for byte.
+    /// </summary>
+    private static byte[] WithoutLayout(ReadOnlySpan<byte> json)
+    {
+        if (!json.ContainsAny((byte)'\n', (byte)'\r')) return json.ToArray();
+        var kept = new List<byte>(json.Length);
+        var isInString = false;
+        for (var i = 0; i < json.Length; i++)
+        {
+            if (json[i] == '"') isInString = !isInString;
+            else if (json[i] == '\\') kept.Add(json[i++]);
+            else if (!isInString && json[i] <= ' ') continue;
+            kept.Add(json[i]);
+        }
+        return [.. kept];
     }
 
     /// <returns>Null if the value is not base64.</returns>
@@ -148,9 +180,9 @@ internal static class BulkLine
                 "\"expiresAt\" is not a time with a zone, such as \"2030-01-31T12:00:00Z\"");
     }
 
-    /// <returns>Null if there is no such member.</returns>
+    /// <returns>Null if there is no such member, or it is null, as databases write an empty column.</returns>
     private static string? Text(Dictionary<string, JsonElement> members, string name) =>
-        !members.TryGetValue(name, out var value) ? null
+        !members.TryGetValue(name, out var value) || value.ValueKind == JsonValueKind.Null ? null
         : value.ValueKind == JsonValueKind.String ? value.GetString()
         : throw new FormatException($"\"{name}\" is not a string");
 }

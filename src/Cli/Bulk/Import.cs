@@ -106,7 +106,7 @@ internal sealed class Import(
         }
         catch (FormatException e)
         {
-            _failed.Add(FailedLine.Of(entry.Number, entry.Line, null, e.Message));
+            _failed.Add(FailedLine.Of(entry.Number, entry.Line, BulkLine.KeyOf(entry.Json), e.Message));
             return null;
         }
     }

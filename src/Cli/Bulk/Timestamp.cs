@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>A time with a zone as programs write it: RFC 3339, ISO 8601, PostgreSQL, Python, Ruby, Go.</summary>
+/// <summary>A time with a zone as programs write it: RFC 3339, ISO 8601, PostgreSQL, Python, Ruby, Go, Java.</summary>
 internal static partial class Timestamp
 {
     private const int FractionDigits = 7;
@@ -11,6 +11,7 @@ internal static partial class Timestamp
     /// <returns>Null if the text is not a time, or has no zone.</returns>
     public static DateTimeOffset? Parse(string text)
     {
+        if (LastDay().IsMatch(text)) return DateTimeOffset.MaxValue;
         var match = Pattern().Match(text);
         if (!match.Success
             || !DateTime.TryParseExact(
@@ -30,7 +31,12 @@ internal static partial class Timestamp
 
     [GeneratedRegex(
         @"^(?<date>\d{4}-\d\d-\d\d)[Tt ](?<time>\d\d:\d\d(:\d\d)?)([.,](?<fraction>\d+))?"
-        + @" ?([Zz]|UTC|GMT|(?<sign>[+-])(?<hours>[01]\d|2[0-3])(:?(?<minutes>[0-5]\d))?)$",
+        + @" ?([Zz]|UTC|GMT|(?<sign>[+-])(?<hours>[01]\d|2[0-3])(:?(?<minutes>[0-5]\d))?)"
+        + @"( [A-Z]{3,5}|\[[\w/+-]+\])?$", // the name of the zone, after its offset
         RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant)]
     private static partial Regex Pattern();
+
+    /// <summary>It stands for "never" in databases and in .NET, so it needs no zone.</summary>
+    [GeneratedRegex(@"^9999-12-31([Tt ][\d:.]+)?$", RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant)]
+    private static partial Regex LastDay();
 }
