@@ -131,6 +131,24 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
     }
 
     [Fact]
+    public async Task A_lock_in_the_process_is_handed_over_and_lost_with_its_key()
+    {
+        var silo = Build(0, 1);
+        await silo.StartAsync().Soon();
+        var client = silo.Services.GetRequiredService<EmbeddedNode>().ClientOf("shop");
+        var name = new string('n', 512);
+        var first = await client.AcquireLockAsync(name);
+        var waiting = client.AcquireLockAsync(name);
+        await Poll.UntilAsync("it waits", async () => await client.ListAsync($"locks/{name}/waiter-").AnyAsync());
+        await first.DisposeAsync();
+        await using var second = await waiting.Soon();
+        Assert.True(second.Token > first.Token);
+        Assert.Equal(second.Token, (await client.WatchLeaderAsync(name).FirstAsync())!.Token);
+        await client.DeleteAsync($"locks/{name}/holder");
+        await Poll.UntilAsync("it is lost", () => second.Lost.IsCancellationRequested);
+    }
+
+    [Fact]
     public async Task A_replica_that_fails_stops_the_host_with_the_reason()
     {
         var silo = Build(0, 1);
