@@ -1,7 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using OrleansKv.Client;
 using OrleansKv.Embedded;
 using OrleansKv.Providers;
 
@@ -10,6 +12,12 @@ namespace Orleans.Hosting;
 /// <summary>Runs OrleansKv inside the silos of an application.</summary>
 public static class OrleansKvEmbedding
 {
+    /// <summary>
+    /// The service key of the <see cref="IKeyValueClient"/> of the embedded store, for locks and for the application's
+    /// own keys. It can be used once the host has started.
+    /// </summary>
+    public const string ClientName = "OrleansKv.Embedded";
+
     /// <summary>
     /// Keeps membership, reminders, the default grain storage and the default grain directory on the disks of the
     /// application's own silos. The host starts once a majority of the nodes is up; a new cluster needs all of them.
@@ -32,6 +40,8 @@ public static class OrleansKvEmbedding
         services.AddSingleton<IHostedService>(
             s => ActivatorUtilities.CreateInstance<EmbeddedLifecycle>(s, TimeProvider.System));
 #pragma warning restore RS0030
+        services.AddKeyedSingleton(ClientName, (s, _) => s.GetRequiredService<EmbeddedNode>().ClientOf(
+            ProviderKeys.Application(s.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId)));
         Connect<OrleansKvClusteringOptions>(services);
         Connect<OrleansKvStorageOptions>(services);
         Connect<OrleansKvTransactionalStateOptions>(services);

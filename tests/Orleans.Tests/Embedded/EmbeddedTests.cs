@@ -135,7 +135,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
     {
         var silo = Build(0, 1);
         await silo.StartAsync().Soon();
-        var client = silo.Services.GetRequiredService<EmbeddedNode>().ClientOf("shop");
+        var client = silo.Services.GetRequiredKeyedService<IKeyValueClient>(OrleansKvEmbedding.ClientName);
         var name = new string('n', 512);
         var first = await client.AcquireLockAsync(name);
         var waiting = client.AcquireLockAsync(name);
