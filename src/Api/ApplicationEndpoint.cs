@@ -66,7 +66,7 @@ internal sealed class ApplicationEndpoint(
 
     private Endpoints Make(ApplicationStore own)
     {
-        var shorter = names with { MaxBytes = Math.Min(names.MaxBytes, Applications.KeyBytes) };
+        var shorter = names with { MaxBytes = Math.Min(names.MaxBytes, Applications.KeyBytes), HasLegacyKeys = false };
         return new(
             new(shorter, New<ReadEndpoint>(own), New<WriteEndpoint>(own)), New<ListEndpoint>(own),
             New<WatchEndpoint>(own), New<BatchEndpoint>(own, shorter), New<BackupEndpoint>(own),

@@ -24,6 +24,6 @@ internal static class Cursor
         {
             return false;
         }
-        return Key.TryCreate(lastKey, out _, out _);
+        return Key.TryCreateExisting(lastKey, out _, out _);
     }
 }

@@ -9,10 +9,10 @@ internal sealed class KeyEndpoint(KeyNames names, ReadEndpoint reads, WriteEndpo
 
     public ValueTask<Problem?> AnswerAsync(HttpContext context, string name, QueryText query)
     {
-        var parsed = names.Parse(name);
+        var method = context.Request.Method;
+        var parsed = names.Parse(name, mustExist: method is "GET" or "HEAD" or "DELETE");
         if (parsed.Problem is { } noKey) return new(noKey);
         var key = parsed.Value;
-        var method = context.Request.Method;
         var isKnown = method is "GET" or "HEAD" or "PUT" or "DELETE" or "POST";
         if (!isKnown) return new(Problems.NotAllowed(method, Methods));
         if (method != "POST" && query.Has(PostRequest.Op))
@@ -25,6 +25,15 @@ internal sealed class KeyEndpoint(KeyNames names, ReadEndpoint reads, WriteEndpo
             _ => reads.AnswerAsync(context, key, query),
         };
     }
+
+    /// <summary>A path below /_/ that is no endpoint is a mistake, unless a legacy key of that name is found.</summary>
+    public async ValueTask<Problem?> AnswerReservedAsync(HttpContext context, string name, QueryText query) =>
+        await AnswerAsync(context, name, query) switch
+        {
+            { Status: StatusCodes.Status404NotFound or StatusCodes.Status503ServiceUnavailable } =>
+                Problems.Reserved(name),
+            var other => other,
+        };
 
     /// <summary>
     /// The key as a query parameter: the server rejects %00 in a path, and many clients fold "a/../b" before they send

@@ -34,7 +34,7 @@ internal sealed record ListRequest(ListQuery Query, bool WithValues)
         var (prefix, from, to) = (query.Find("prefix"), BoundOf(query, "from"), BoundOf(query, "to"));
         var reverse = query.Flag("reverse");
         if ((prefix.Problem ?? from.Problem ?? to.Problem ?? reverse.Problem) is { } problem) return problem;
-        if (prefix.Value?.Length > 0 && !Key.TryCreate(prefix.Value, out _, out var error))
+        if (prefix.Value?.Length > 0 && !Key.TryCreateExisting(prefix.Value, out _, out var error))
             return Problems.NotAPrefix(error);
         var range = new ListQuery(prefix.Value ?? "", null, 1)
         {
@@ -51,7 +51,7 @@ internal sealed record ListRequest(ListQuery Query, bool WithValues)
         var bound = query.Find(name);
         if (bound.Problem is not null) return bound;
         if (string.IsNullOrEmpty(bound.Value)) return (string?)null;
-        return Key.TryCreate(bound.Value, out _, out var error)
+        return Key.TryCreateExisting(bound.Value, out _, out var error)
             ? bound
             : Problems.BadRequest($"The query parameter '{name}' must be a key. {error.Message()}");
     }

@@ -105,6 +105,7 @@ internal sealed class Router(
             "_/keys" or "_/backup" or "_/watch" => NotRead(method),
             "_/health/live" or "_/health/ready" => NotRead(method),
             "" when method is not ("PUT" or "DELETE") => NotRead(method),
+            ['_', '/', ..] => keys.AnswerReservedAsync(context, name, query),
             _ => keys.AnswerAsync(context, name, query),
         };
     }

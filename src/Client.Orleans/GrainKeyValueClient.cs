@@ -41,7 +41,7 @@ internal sealed class GrainKeyValueClient : IKeyValueClient
     public async Task<ReadResult> TryGetAsync(
         string key, ReadOptions? options = null, CancellationToken cancellationToken = default)
     {
-        var (valid, given) = (Key.From(key, nameof(key)).Text, options.Checked());
+        var (valid, given) = (Key.Existing(key).Text, options.Checked());
         var ending = await RunAsync<ReadResult>(
             new("get", Repetition.Read, given.Deadline), (p, c) => _store.ReadAsync(valid, p, c),
             cancellationToken).ConfigureAwait(false);
@@ -63,7 +63,7 @@ internal sealed class GrainKeyValueClient : IKeyValueClient
     public async Task<WriteResult> TryDeleteAsync(
         string key, WriteOptions? options = null, CancellationToken cancellationToken = default)
     {
-        var (valid, given) = (Key.From(key, nameof(key)), options.CheckedOfExisting());
+        var (valid, given) = (Key.Existing(key), options.CheckedOfExisting());
         return await ChangeAsync("delete", valid, given, KeyChangeFactory.Delete(valid, given), cancellationToken)
             .ConfigureAwait(false);
     }
@@ -174,7 +174,7 @@ internal sealed class GrainKeyValueClient : IKeyValueClient
     /// <param name="operation">Has been checked.</param>
     private static Prepared Prepare(BatchOperation operation)
     {
-        var key = Key.From(operation.Key);
+        var key = Key.Existing(operation.Key);
         switch (operation)
         {
             case BatchOperation.Get:

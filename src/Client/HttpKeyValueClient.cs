@@ -46,7 +46,7 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IDisposable
         string key, ReadOptions? options = null, CancellationToken cancellationToken = default)
     {
         var given = options.Checked();
-        var request = KeyRequests.Get(Key.From(key, nameof(key)), raw: true, given.Consistency);
+        var request = KeyRequests.Get(Key.Existing(key), raw: true, given.Consistency);
         return ReplyMap.Read(await SendAsync("get", request, given.Deadline, cancellationToken).ConfigureAwait(false));
     }
 
@@ -71,7 +71,7 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IDisposable
     public async Task<WriteResult> TryDeleteAsync(
         string key, WriteOptions? options = null, CancellationToken cancellationToken = default)
     {
-        var (valid, given) = (Key.From(key, nameof(key)), options.CheckedOfExisting());
+        var (valid, given) = (Key.Existing(key), options.CheckedOfExisting());
         var request = KeyRequests.Delete(valid, given);
         return ReplyMap.Write(await SendAsync("delete", request, given.Deadline, cancellationToken)
             .ConfigureAwait(false));

@@ -96,7 +96,8 @@ internal static class OptionChecks
     private static void Check(BatchOperation operation)
     {
         ArgumentNullException.ThrowIfNull(operation);
-        Key.From(operation.Key, "Key");
+        if (operation is BatchOperation.Get or BatchOperation.Delete) Key.Existing(operation.Key, "Key");
+        else Key.From(operation.Key, "Key");
         switch (operation)
         {
             case BatchOperation.Get:

@@ -4,7 +4,7 @@ namespace OrleansKv;
 
 /// <summary>
 /// A key: non-empty, valid Unicode, at most <see cref="Limits.KeyBytes"/> bytes of UTF-8. Keys that begin with "_/"
-/// belong to the store itself, and no client can make one.
+/// are reserved for the store itself, and no client can make one.
 /// </summary>
 public readonly record struct Key
 {
@@ -19,7 +19,13 @@ public readonly record struct Key
     public string Text { get; }
 
     /// <summary>Whether the key belongs to the store itself: no clear and no client touches it.</summary>
-    internal bool IsSystem => Text.StartsWith(SystemPrefix, StringComparison.Ordinal);
+    internal bool IsSystem => IsOfSystem(Text);
+
+    /// <summary>
+    /// Whether it has the reserved prefix and the store does not use it. The first release let Orleans clients write
+    /// such keys. They are ordinary keys that can only be read, deleted and restored.
+    /// </summary>
+    internal bool IsLegacy => Text.StartsWith(SystemPrefix, StringComparison.Ordinal) && !IsSystem;
 
     /// <summary>Whether it is a system key that belongs to an application (rule R61).</summary>
     internal bool IsOfApplication => Applications.Contain(Text);
@@ -31,10 +37,32 @@ public readonly record struct Key
     /// <param name="error">Why the text is not a key.</param>
     public static bool TryCreate(string? text, out Key key, out KeyError error)
     {
+        if (!TryCreateExisting(text, out key, out error) || !key.IsLegacy) return error == KeyError.None;
+        (key, error) = (default, KeyError.Reserved);
+        return false;
+    }
+
+    /// <summary>Also creates legacy keys: for reads, deletes, and positions in a listing.</summary>
+    internal static bool TryCreateExisting(string? text, out Key key, out KeyError error)
+    {
         if (!TryCreateAny(text, out key, out error) || !key.IsSystem) return error == KeyError.None;
         (key, error) = (default, KeyError.Reserved);
         return false;
     }
+
+    /// <inheritdoc cref="TryCreateExisting"/>
+    /// <exception cref="ArgumentException">The text is not a key; the message says why.</exception>
+    internal static Key Existing(string text, string paramName = "key") =>
+        TryCreateExisting(text, out var key, out _) ? key : From(text, paramName);
+
+    /// <summary>
+    /// Whether a key or a prefix is in a range that the store uses. A range that is added here hides the legacy keys in
+    /// it, and needs a feature level.
+    /// </summary>
+    internal static bool IsOfSystem(string text) =>
+        text.StartsWith(SystemPrefix, StringComparison.Ordinal)
+        && (text == SystemPrefix + "tokens" || text.StartsWith(SystemPrefix + "membership/", StringComparison.Ordinal)
+            || Applications.Contain(text));
 
     /// <summary>Also creates system keys: for messages between nodes and for the disk.</summary>
     internal static bool TryCreateAny(string? text, out Key key, out KeyError error)
@@ -68,7 +96,7 @@ public readonly record struct Key
     public static string CheckPrefix(string prefix, string paramName = "prefix")
     {
         ArgumentNullException.ThrowIfNull(prefix, paramName);
-        return prefix.Length == 0 ? prefix : From(prefix, paramName).Text;
+        return prefix.Length == 0 ? prefix : Existing(prefix, paramName).Text;
     }
 
     /// <returns>The text of the key.</returns>

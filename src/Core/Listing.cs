@@ -53,7 +53,7 @@ public sealed record ListQuery(string Prefix, string? After, int Limit)
         Key.CheckPrefix(Prefix);
         if (From is not null) Key.CheckPrefix(From, "from");
         if (To is not null) Key.CheckPrefix(To, "to");
-        if (After is not null) Key.From(After, "after");
+        if (After is not null) Key.Existing(After, "after");
         if (Problem is { } problem) throw new ArgumentException(problem);
         return this;
     }

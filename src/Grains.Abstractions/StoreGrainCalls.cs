@@ -96,7 +96,7 @@ public static class StoreGrainCalls
     private static IStoreGrain Checked(IStoreGrain store, string key)
     {
         ArgumentNullException.ThrowIfNull(store);
-        Key.From(key, nameof(key));
+        Key.Existing(key); // the grain refuses what a legacy key does not allow
         return store;
     }
 }

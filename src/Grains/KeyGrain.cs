@@ -38,7 +38,7 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
         var text = this.GetPrimaryKeyString();
-        if (!Applications.IsStoredKey(text) || !Key.TryCreateAny(text, out _key, out _)) _key = Key.From(text);
+        if (!Applications.IsStoredKey(text) || !Key.TryCreateAny(text, out _key, out _)) _key = Key.Existing(text);
         _proposer = new(_key, host.Group, host.Replica);
         _operations = new(host.Group, _proposer);
         _place = active.Enter(_key, Leave);
@@ -72,6 +72,7 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
     {
         ArgumentNullException.ThrowIfNull(change);
         RefuseApplications();
+        if (_key.IsLegacy && !change.ToChange().IsDelete) throw new ArgumentException(KeyError.Reserved.Message());
         cancellationToken.ThrowIfCancellationRequested();
         if (host.Group.Pauses.HasResumed) return Task.FromResult(KeyWrite.From(NodeStore.Resumed));
         return ProposeAsync(change.ToChange(), host.Group.Deadline, host.Store.Metrics, cancellationToken);

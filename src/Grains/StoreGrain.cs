@@ -21,7 +21,7 @@ internal sealed class StoreGrain(ReplicaHost host, WatchPages watches, IClusterV
 
     public async Task<KeyRead> GetAsync(string key, CancellationToken cancellationToken)
     {
-        var valid = Key.From(key, nameof(key));
+        var valid = Key.Existing(key);
         return KeyRead.From(await host.Store.GetAsync(valid, Consistency.Linearizable, cancellationToken));
     }
 
@@ -29,7 +29,8 @@ internal sealed class StoreGrain(ReplicaHost host, WatchPages watches, IClusterV
         string key, KeyChange change, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(change);
-        var (valid, checkedChange) = (Key.From(key, nameof(key)), change.ToChange());
+        var checkedChange = change.ToChange();
+        var valid = checkedChange.IsDelete ? Key.Existing(key) : Key.From(key, nameof(key));
         cancellationToken.ThrowIfCancellationRequested();
         return KeyWrite.From(await host.Store.ChangeAsync(valid, checkedChange, cancellationToken));
     }

@@ -1,3 +1,4 @@
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Consensus;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Listing;
@@ -55,13 +56,14 @@ internal static class ReplicaService
     /// <summary>System keys are hidden from a scan, unless it asks for nothing else (rule R51).</summary>
     private static IReadOnlyList<Key> Scan(IAcceptorStore store, PeerRequest.Scan m)
     {
+        bool IsHidden(Key key) => key.IsSystem || FeatureLevel.Hides(store.Level, key);
         var page = store.Scan(m.Prefix, m.After, m.Limit);
-        if (m.Prefix.StartsWith(Key.SystemPrefix, StringComparison.Ordinal) || !page.Any(key => key.IsSystem))
+        if (m.Prefix.StartsWith(Key.SystemPrefix, StringComparison.Ordinal) || !page.Any(IsHidden))
             return page;
         var found = new List<Key>();
         while (true)
         {
-            found.AddRange(page.Where(key => !key.IsSystem).Take(m.Limit - found.Count));
+            found.AddRange(page.Where(key => !IsHidden(key)).Take(m.Limit - found.Count));
             if (found.Count == m.Limit || page.Count == 0) return found;
             page = store.Scan(m.Prefix, page[^1].Text, Limits.PageKeys);
         }

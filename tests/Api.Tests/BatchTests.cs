@@ -139,7 +139,7 @@ public sealed class BatchTests : ApiTest
 
     [Fact]
     public async Task A_key_that_begins_with_a_reserved_prefix_does_not_exist() =>
-        Assert.Equal("404 reserved", Short((await ResultsAsync("""{"op":"get","key":"_/keys"}"""))[0]));
+        Assert.Equal("404 reserved", Short((await ResultsAsync("""{"op":"get","key":"_/tokens"}"""))[0]));
 
     /// <remarks>As a single request: a condition can fail only if there was one.</remarks>
     [Theory]

@@ -132,7 +132,7 @@ public sealed class KeyNameTests : ApiTest
     [InlineData("/_/keys/x")]
     [InlineData("/%5F/x")]
     [InlineData("/_%2Fx")]
-    [InlineData("/_/key?name=_%2Fx")]
+    [InlineData("/_/key?name=_%2Ftokens")]
     public async Task The_prefix_of_the_endpoints_is_reserved(string target)
     {
         Assert.Contains("reserved", (await GetAsync(target)).IsProblem(404, "reserved"));

@@ -226,7 +226,7 @@ public sealed partial class CallTests : IAsyncLifetime
         var e = await Assert.ThrowsAsync<RequestRefusedException>(
             () => Client.TrySetAsync("k", new("{"u8.ToArray(), Value.Json)));
         Assert.Equal((400, "bad-request"), (e.Status, e.Type));
-        await Assert.ThrowsAsync<ArgumentException>(() => Client.GetStringAsync("_/mine"));
+        await Assert.ThrowsAsync<ArgumentException>(() => Client.GetStringAsync("_/tokens"));
     }
 
     [Fact]

@@ -42,7 +42,7 @@ public sealed class KeyTests
         Refused("_/", KeyError.Reserved);
         Refused("_/membership", KeyError.Reserved);
         Assert.Throws<ArgumentException>(() => Key.From("_/x"));
-        Assert.Throws<ArgumentException>(() => Key.CheckPrefix("_/"));
+        Assert.Throws<ArgumentException>(() => Key.CheckPrefix("_/membership/"));
     }
 
     [Fact]

@@ -28,17 +28,19 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         await RestartAsync(cluster, cluster.A, Today, load);
         await RestartAsync(cluster, cluster.B, Today, load);
         foreach (var client in new[] { released, Today }) await client.TourAsync(cluster.Nodes.Select(n => n.Http));
+        // A process of that release reports unknown outcomes for busy keys that it takes over a second time.
+        await RestartAsync(cluster, cluster.C, released, load);
         await RestartAsync(cluster, cluster.A, released, load);
+        await RestartAsync(cluster, cluster.C, Today, load);
         Assert.Equal(1, await LevelAsync(cluster.B));
         await RestartAsync(cluster, cluster.A, Today, load);
-        await RestartAsync(cluster, cluster.C, Today, load);
         await RaisedAsync(cluster);
         await load.GoOnAsync(writes: 200);
         await Task.WhenAll(load.StopAsync(), mixed.StopAsync(), clients.StopAsync());
         await load.VerifyAsync(cluster.Nodes);
         var violations = mixed.Recorder.Keys.Where(key => !Linearizability.Holds(mixed.Recorder.Of(key))).ToArray();
         output.WriteLine(
-            $"{time.Elapsed.TotalSeconds:0} s, 5 restarts: {clients.Count} operations of clients with fail-over, "
+            $"{time.Elapsed.TotalSeconds:0} s, 6 restarts: {clients.Count} operations of clients with fail-over, "
             + $"{clients.Failures.Count} errors; {load.Acknowledged} acknowledged writes; {mixed.Recorder.Count} "
             + $"operations in checked histories, {violations.Length} violations");
         foreach (var failure in clients.Failures) output.WriteLine(failure);
@@ -110,6 +112,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             Assert.Equal(ManyKeys, (await Today.KvAsync(home, "keys many/")).Split('\n').Length);
             await UseAsync(first, home, addresses);
             Assert.Contains("\"mode\": \"orleans\"", await first.KvAsync(home, "status --json"));
+            await UseOldKeyAsync(home);
 
             await Today.KvAsync(home, "down");
             var back = await first.TryKvAsync(home, "up --detach");
@@ -133,6 +136,22 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         Assert.Equal("by-kv", await clients.OverOrleansAsync(home, "get used"));
         await clients.OverOrleansAsync(home, "--by-key set used over-orleans");
         Assert.Equal("over-orleans", await clients.KvAsync(home, "get used"));
+    }
+
+    /// <summary>The first release let Orleans clients write keys that begin with "_/".</summary>
+    private static async Task UseOldKeyAsync(string home)
+    {
+        Assert.Equal("kept", await Today.KvAsync(home, "get _/mine"));
+        Assert.Equal("kept", await Today.OverOrleansAsync(home, "get _/mine"));
+        Assert.Equal("kept", await Today.OverOrleansAsync(home, "--by-key get _/mine"));
+        Assert.Equal("_/mine", await Today.KvAsync(home, "keys _/"));
+        Assert.NotEqual(0, (await Today.TryKvAsync(home, "set _/mine other")).Code);
+        await Today.KvAsync(home, $"backup {home}/backup");
+        await Today.KvAsync(home, "del _/mine");
+        Assert.Equal("", await Today.KvAsync(home, "keys _/"));
+        await Today.KvAsync(home, "clear --yes");
+        await Today.KvAsync(home, $"restore {home}/backup");
+        Assert.Equal("kept", await Today.KvAsync(home, "get _/mine"));
     }
 
     private static async Task RestartAsync(LocalCluster cluster, Node node, ReleasedProgram program, Load load)

@@ -18,7 +18,7 @@ public sealed class FixtureTests
     {
         using var folder = CopyOf(format);
         using var store = RocksStore.Open(folder.Path, NodeId.Parse("A"));
-        Entry? Live(string key) => store.Read(Key.From(key))?.Entry is { IsTombstone: false } entry
+        Entry? Live(string key) => store.Read(Key.Existing(key))?.Entry is { IsTombstone: false } entry
             && entry.Epoch == store.State.Epoch ? entry : null;
         string Text(string key) => Encoding.UTF8.GetString(Live(key)!.Value!.Bytes.Span);
 
@@ -30,6 +30,7 @@ public sealed class FixtureTests
         Assert.Equal(-65, Assert.Single(Live("counter")!.Applied).Number);
         Assert.Equal(level > 1, Live("counter")!.HasTimes);
         Assert.Equal((null, null), (Live("cleared"), Live("deleted")));
+        if (format == "sqlite-2") Assert.Equal("kept", Text("_/mine"));
     }
 
     [Theory]

@@ -49,6 +49,8 @@ internal sealed class BackupEndpoint(IKeyValueStore store, TimeProvider clock, I
         if (entries.Problem is { } damaged) return damaged;
         if (entries.Value!.Any(entry => entry.Key.IsOfApplication))
             return Problems.BadRequest("Send an application's keys to /_/apps/{name}/_/restore, without the prefix.");
+        if (store is ApplicationStore && entries.Value!.Any(entry => entry.Key.IsLegacy))
+            return Problems.BadRequest(KeyError.Reserved.Message());
         if (store is ApplicationStore && !entries.Value!.All(entry => Applications.Fits(entry.Key)))
             return Problems.KeyTooLong(Applications.KeyBytes);
         var run = new RestoreRun(store, clock, id);

@@ -23,7 +23,7 @@ internal sealed record BatchItem(Key Key, Change? Change, bool MayBeMissing)
             return Problems.BadRequest(
                 $"\"{Quoted.Short(unknown)}\" is not allowed in a '{op.Value}' operation: "
                 + $"use {string.Join(", ", known)}.");
-        var key = KeyOf(members, names);
+        var key = KeyOf(members, names, mustExist: op.Value is "get" or "delete");
         if (key.Problem is { } noKey) return noKey;
         return op.Value == "get"
             ? new BatchItem(key.Value, null, true)
@@ -41,13 +41,13 @@ internal sealed record BatchItem(Key Key, Change? Change, bool MayBeMissing)
         _ => null,
     };
 
-    private static Parsed<Key> KeyOf(Members members, KeyNames names)
+    private static Parsed<Key> KeyOf(Members members, KeyNames names, bool mustExist)
     {
         var name = members.Text("key");
         if (name.Problem is { } problem) return problem;
         return name.Value is null
             ? Problems.BadRequest("The operation has no \"key\".")
-            : names.Parse(name.Value);
+            : names.Parse(name.Value, mustExist);
     }
 
     private static Parsed<BatchItem> ParseChange(

@@ -8,7 +8,7 @@ internal sealed class MultiKeyOperations(CommandContext context)
 {
     public Task GetAsync(StoreCommand.GetMany command, ServerChoice servers, CancellationToken cancellation) =>
         RunAsync(
-            command.Names, key => new BatchOperation.Get(KeyArgument.Parse(key).Text), key => key,
+            command.Names, key => new BatchOperation.Get(KeyArgument.Existing(key).Text), key => key,
             PrintValue, servers, cancellation);
 
     public Task SetAsync(StoreCommand.SetMany command, ServerChoice servers, CancellationToken cancellation) =>

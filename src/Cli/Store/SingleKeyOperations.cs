@@ -20,7 +20,7 @@ internal sealed class SingleKeyOperations(CommandContext context)
     public async Task GetAsync(StoreCommand.Get get, ServerChoice servers, CancellationToken cancellation)
     {
         var bytes = !context.Json || get.Raw || get.File is not null;
-        var request = KeyRequests.Get(KeyArgument.Parse(get.Key), raw: bytes);
+        var request = KeyRequests.Get(KeyArgument.Existing(get.Key), raw: bytes);
         var reply = await context.SendAsync(servers, request, get.Key, cancellation);
         if (get.File is { } file) await SaveAsync(get.Key, reply, file, cancellation);
         else if (get.Raw) await WriteRawAsync(reply.Body, cancellation);
@@ -32,7 +32,7 @@ internal sealed class SingleKeyOperations(CommandContext context)
         StoreCommand.Delete delete, ServerChoice servers, CancellationToken cancellation)
     {
         var options = new WriteOptions { Condition = delete.Condition };
-        var request = KeyRequests.Delete(KeyArgument.Parse(delete.Key), options);
+        var request = KeyRequests.Delete(KeyArgument.Existing(delete.Key), options);
         await context.SendAsync(servers, request, delete.Key, cancellation, delete.Condition);
         if (context.Json) Print.Deleted(context.Out, delete.Key);
         else context.Out.WriteLine("deleted");
@@ -65,7 +65,7 @@ internal sealed class SingleKeyOperations(CommandContext context)
     public async Task ShowTimeToLiveAsync(
         StoreCommand.TimeToLive command, ServerChoice servers, CancellationToken cancellation)
     {
-        var request = KeyRequests.Get(KeyArgument.Parse(command.Key), raw: false);
+        var request = KeyRequests.Get(KeyArgument.Existing(command.Key), raw: false);
         var reply = await context.SendAsync(servers, request, command.Key, cancellation);
         using var answer = JsonDocument.Parse(reply.Body, ValueEncoding.Deep);
         var expires = ValueEncoding.ExpiryOf(answer.RootElement);

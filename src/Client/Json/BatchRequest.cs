@@ -56,7 +56,7 @@ internal static class BatchRequest
     {
         json.WriteStartObject();
         json.WriteString("op"u8, NameOf(operation));
-        json.WriteString("key"u8, Key.From(operation.Key).Text);
+        json.WriteString("key"u8, Key.Existing(operation.Key).Text);
         if (operation is BatchOperation.Set set) ValueEncoding.Write(json, set.Value);
         if (operation is BatchOperation.Increment increment) json.WriteNumber("by"u8, increment.By);
         if (operation is not BatchOperation.Get) WriteOptions(json, OptionsOf(operation) ?? new());

@@ -11,8 +11,9 @@ internal static class KeyAddress
 
     public static string Path(Key key)
     {
-        // Web servers reject a NUL in a path in any encoding; in the query it is data.
-        if (key.Text.Contains('\0')) return ByName(key);
+        // Web servers reject a NUL in a path in any encoding; in the query it is data. The path of a legacy key may be
+        // that of an endpoint.
+        if (key.Text.Contains('\0') || key.IsLegacy) return ByName(key);
         // "." and ".." consist of unreserved characters, but a proxy would resolve them.
         return key.Text is "." or ".."
             ? "/" + key.Text.Replace(".", "%2E", StringComparison.Ordinal)

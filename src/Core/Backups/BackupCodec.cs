@@ -156,7 +156,7 @@ internal static class BackupCodec
         var type = Take(ref rest, Limits.ContentTypeBytes);
         var isKey = Applications.IsStoredKey(key)
             ? Key.TryCreateAny(key, out var valid, out _)
-            : Key.TryCreate(key, out valid, out _);
+            : Key.TryCreateExisting(key, out valid, out _);
         if (!isKey || rest.Length > Limits.ValueBytes || revision == 0 || expiresAt > LastTime)
             throw new FormatException("a record holds something that is not an entry");
         return new(valid, new(rest.ToArray(), type), revision, expiresAt);

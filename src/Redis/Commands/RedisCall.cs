@@ -64,7 +64,9 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
         var (first, count, step) = command.KeysIn(arguments);
         if (count == 0) return;
         Keys = new Key[count];
-        for (var i = 0; i < count; i++) Require((Keys[i] = node.Keys.KeyOf(arguments[first + (i * step)])).Text);
+        var mustExist = command.Role == Role.Read || command.Name is "del" or "unlink";
+        for (var i = 0; i < count; i++)
+            Require((Keys[i] = node.Keys.KeyOf(arguments[first + (i * step)], mustExist)).Text);
         node.Hosting.Requested();
     }
 

@@ -81,7 +81,7 @@ internal static class ScanCommands
     {
         call.Require(query.Prefix);
         call.Node.Hosting.Requested();
-        var mayBeginKeys = query.Prefix.Length == 0 || Key.TryCreate(query.Prefix, out _, out _);
+        var mayBeginKeys = query.Prefix.Length == 0 || Key.TryCreateExisting(query.Prefix, out _, out _);
         return mayBeginKeys ? call.Node.Keys.ListAsync(query) : new(new ListResult([], null));
     }
 }

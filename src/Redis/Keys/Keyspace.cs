@@ -18,10 +18,11 @@ internal sealed class Keyspace(
 
     private readonly int _longestValue = options.Value.MaxValueBytes;
 
-    public Key KeyOf(byte[] name)
+    /// <param name="mustExist">The command only reads or deletes: it may name a legacy key.</param>
+    public Key KeyOf(byte[] name, bool mustExist = false)
     {
         if (!Utf8.IsValid(name)) throw new CommandException($"ERR {KeyError.NotUnicode.Message()}");
-        var key = names.Parse(Encoding.UTF8.GetString(name));
+        var key = names.Parse(Encoding.UTF8.GetString(name), mustExist);
         return key.Problem is { } problem ? throw new CommandException($"ERR {problem.Detail}") : key.Value;
     }
 

@@ -20,6 +20,15 @@ public static class FeatureLevel
     /// <summary>Listings ask for ranges (rule R63). They store nothing, so any peer that knows it is asked.</summary>
     public const int Ranges = 2;
 
+    /// <summary>
+    /// Only the ranges that the store uses are system keys (rule R50). Older programs take every key that begins with
+    /// "_/" for one, and would judge it in another clear epoch.
+    /// </summary>
+    public const int LegacyKeys = 2;
+
     /// <summary>The highest level that this program knows.</summary>
     public const int Latest = Times;
+
+    /// <summary>Whether the key is out of reach at this level, although it is no system key.</summary>
+    internal static bool Hides(int level, Key key) => level < LegacyKeys && key.IsLegacy;
 }

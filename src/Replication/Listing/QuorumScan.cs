@@ -89,7 +89,8 @@ internal sealed class QuorumScan(ReplicaGroup group)
             ConfigurationEpoch = group.Terms.ConfigurationEpoch,
         };
         var pages = await Majority.AskAsync(group, ask, reply => (reply as PeerReply.Scan)?.Keys, group.Deadline);
-        Key[] skipped = first.Text is not null && (keys.ShowsSystem || !first.IsSystem) ? [first] : [];
+        Key[] skipped =
+            first.Text is not null && (keys.ShowsSystem || Key.TryCreate(first.Text, out _, out _)) ? [first] : [];
         return pages?.Select(page => new PeerReply.Rows(
             0, [.. skipped.Concat(page).Select(key => new ScannedKey(key, HasValue: false))],
             page.Count < limit ? null : KeySpan.Above(page[^1].Text))).ToList();

@@ -1,3 +1,4 @@
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Consensus;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Storage;
@@ -26,6 +27,7 @@ internal static class ReplicaScan
             foreach (var key in keys)
             {
                 if (key.IsSystem && !showsSystem) continue; // rule R51
+                if (FeatureLevel.Hides(store.Level, key)) continue;
                 rows.Add(new(key, store.HasValue(key, erasures)));
                 if (rows[^1].HasValue && ++values == request.Values) return AnswerUpTo(key);
             }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Consensus;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Peers;
@@ -51,6 +52,8 @@ public sealed class KeyProposer : IProposer, IDisposable
             var refused = new WriteResult.NotApplied($"{_group.Self} is starting, or its disk has no vote.");
             return Task.FromResult(new Proposed(refused, null));
         }
+        if (FeatureLevel.Hides(_group.Level(), _key))
+            return Task.FromResult(new Proposed(NodeStore.NoLegacyKeys, null));
         if (change is { IsDelete: false } && !_key.IsVital && _group.NoRoom is { } full)
             return Task.FromResult(new Proposed(full, null));
         return _group.ReachesMajority

@@ -33,6 +33,10 @@ public sealed class NodeStore : IKeyValueStore
         "The keys of applications need feature level 2, which begins once all nodes are up and run a program that "
         + "knows it.");
 
+    internal static readonly WriteResult.NotApplied NoLegacyKeys = new(
+        "Keys that begin with '_/' need feature level 2, which begins once all nodes are up and run a program that "
+        + "knows it.");
+
     private static readonly ReadResult Failed = new ReadResult.Unavailable("The disk of this node cannot be read.");
 
     private static readonly ReadResult TooLateToRead = new ReadResult.Unavailable("It arrived after its deadline.");
@@ -96,6 +100,7 @@ public sealed class NodeStore : IKeyValueStore
         try
         {
             if (key.IsOfApplication && _group.Level() < FeatureLevel.Applications) return result = NoApplications;
+            if (FeatureLevel.Hides(_group.Level(), key)) return result = NoLegacyKeys;
             return result = _group.Pauses.HasResumed
                 ? Resumed
                 : await ChangeAsync(key, _group.Dated(change), _group.Deadline).WaitAsync(cancellationToken);
@@ -217,6 +222,7 @@ public sealed class NodeStore : IKeyValueStore
     /// <summary>A quorum read, without a disk write; what it cannot prove, the key's grain can by its term.</summary>
     private async Task<ReadResult> ReadAsync(Key key, long deadline)
     {
+        if (FeatureLevel.Hides(_group.Level(), key)) return new ReadResult.Unavailable(NoLegacyKeys.Reason);
         if (await Quorum.TryReadAsync(key, deadline) is { } read) return read;
         var owner = _grains?.OwnerOf(key);
         if (owner is not { } other || other == _group.Self) return await OwnAsync(key, deadline);

@@ -67,10 +67,11 @@ public sealed class SystemKeys
     private Task<WriteResult> ChangeAsync(string name, Change change, CancellationToken cancellation) =>
         _store.ChangeAsync(KeyOf(name), change, _group.Deadline).WaitAsync(cancellation);
 
-    /// <exception cref="ArgumentException">The name is too long, or not valid Unicode.</exception>
-    private static Key KeyOf(string name) => Key.TryCreateAny(Key.SystemPrefix + name, out var key, out var error)
-        ? key
-        : throw new ArgumentException(error.Message(), nameof(name));
+    /// <exception cref="ArgumentException">The name is not valid, or in no range of system keys.</exception>
+    private static Key KeyOf(string name) =>
+        Key.TryCreateAny(Key.SystemPrefix + name, out var key, out _) && key.IsSystem
+            ? key
+            : throw new ArgumentException($"'{name}' is not the name of a system key.", nameof(name));
 }
 
 /// <summary>A system key with its value.</summary>

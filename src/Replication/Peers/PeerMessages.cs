@@ -137,7 +137,7 @@ public abstract record PeerReply
 public readonly record struct KeySelection(KeySpan Span, bool Descending, bool ShowsSystem)
 {
     public static KeySelection Of(ListQuery query) => new(
-        KeySpan.Of(query), query.Descending, query.Prefix.StartsWith(Key.SystemPrefix, StringComparison.Ordinal));
+        KeySpan.Of(query), query.Descending, Key.IsOfSystem(query.Prefix));
 }
 
 /// <param name="HasValue">At the replica that was scanned; it may not be chosen.</param>

@@ -23,6 +23,7 @@ internal static class Sweep
         if (store.Highest is not { } highest) return null;
         var system = store.Scan(KeySpan.OfPrefix(Key.SystemPrefix), descending: false, MostKeptRows + 1);
         if (system.Count > MostKeptRows) return null;
+        system = [.. system.Where(key => key.IsSystem)];
         var left = (store.Room == DiskRoom.Ample ? MostKeptBytes : MostKeptOnFullDisk)
             - clear.Rows.Sum(row => (long)RowSize.Of(row.Key, row.Value));
         if (left < 0 || system.Any(key => (left -= RowSize.Of(key, store.Read(key))) < 0)) return null;

@@ -198,7 +198,8 @@ internal sealed class Watcher
 
     /// <summary>System keys are hidden (rule R51), except from the application that they belong to.</summary>
     private bool IsWanted(Key key) =>
-        (IsOfApplication || !key.IsSystem) && key.Text.StartsWith(_prefix, StringComparison.Ordinal);
+        (IsOfApplication || !key.IsSystem) && key.Text.StartsWith(_prefix, StringComparison.Ordinal)
+        && !Cluster.FeatureLevel.Hides(_context.Store.Level, key);
 
     /// <summary>Whether the entry must be delivered. An entry from before the delivered clear must not.</summary>
     private bool IsNews(Key key, Entry entry) =>

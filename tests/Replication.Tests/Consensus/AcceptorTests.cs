@@ -17,7 +17,7 @@ public sealed class AcceptorTests
     [InlineData(long.MaxValue)]
     public void A_request_for_a_system_key_in_another_epoch_is_refused_and_moves_nothing(long epoch)
     {
-        Assert.True(Key.TryCreateAny("_/k", out var system, out _));
+        Assert.True(Key.TryCreateAny("_/tokens", out var system, out _));
         var state = new ReplicaState(7, default);
         var step = Acceptor.On(state, null, new Request.Accept(system, epoch, First, Tombstone(epoch)));
         Assert.Equal(new(state, null, new Reply.StaleEpoch(0)), step);

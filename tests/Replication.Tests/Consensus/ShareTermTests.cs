@@ -73,7 +73,7 @@ public sealed class ShareTermTests
     public void No_key_is_claimed_that_the_term_does_not_cover()
     {
         Assert.Null(NewShare().TryClaim(OwnedBy(new(2)), new Terms()));
-        Assert.True(Key.TryCreateAny("_/k", out var system, out _));
+        Assert.True(Key.TryCreateAny("_/tokens", out var system, out _));
         Assert.Null(NewShare().TryClaim(system, new Terms()));
         Assert.Null(NewShare().TryClaim(Mine, new Terms { Epoch = 2 }));
         Assert.Null(NewShare().TryClaim(Mine, new Terms { ConfigurationEpoch = 2 }));

@@ -8,6 +8,8 @@ namespace OrleansKv.Replication.Operations;
 /// <remarks>docs/protocol.md, rules R50 to R52.</remarks>
 public sealed class SystemKeysTests : IAsyncLifetime
 {
+    private const string In = "membership/";
+
     private TestCluster _cluster = null!;
 
     public async Task InitializeAsync() => _cluster = await TestCluster.FormedAsync("A", "B", "C");
@@ -22,8 +24,8 @@ public sealed class SystemKeysTests : IAsyncLifetime
         Assert.Equal(new WriteResult.ConditionFailed(created), await SetAsync("B", "k", "2", created + 1));
         var changed = await CommittedAsync(SetAsync("B", "k", "2", created));
         Assert.Equal(("2", changed), await GetAsync("C", "k"));
-        Assert.IsType<WriteResult.ConditionFailed>(await Keys("C").DeleteAsync("k", created, default).Soon());
-        await CommittedAsync(Keys("C").DeleteAsync("k", changed, default));
+        Assert.IsType<WriteResult.ConditionFailed>(await Keys("C").DeleteAsync(In + "k", created, default).Soon());
+        await CommittedAsync(Keys("C").DeleteAsync(In + "k", changed, default));
         Assert.Null(await GetAsync("A", "k"));
     }
 
@@ -54,10 +56,10 @@ public sealed class SystemKeysTests : IAsyncLifetime
     {
         foreach (var name in new[] { "b/2", "b/1", "a", "c" }) await CommittedAsync(SetAsync("A", name, name, null));
         await _cluster.SetAsync("B", "b/3", "of a client");
-        var found = await Keys("C").ListAsync("b/", default).Soon();
-        Assert.Equal(["b/1", "b/2"], found!.Select(entry => entry.Name));
+        var found = await Keys("C").ListAsync(In + "b/", default).Soon();
+        Assert.Equal(["b/1", "b/2"], found!.Select(entry => entry.Name[In.Length..]));
         Assert.Equal("b/1", System.Text.Encoding.UTF8.GetString(found![0].Value.Bytes.Span));
-        Assert.Equal(4, (await Keys("B").ListAsync("", default).Soon())!.Count);
+        Assert.Equal(4, (await Keys("B").ListAsync(In, default).Soon())!.Count);
     }
 
     /// <summary>Two keys of clients are before the system keys in byte order and two are after them.</summary>
@@ -99,9 +101,9 @@ public sealed class SystemKeysTests : IAsyncLifetime
         await CommittedAsync(SetAsync("A", "k", "1", null));
         await _cluster.StopAsync("B");
         await _cluster.StopAsync("C");
-        Assert.IsType<ReadResult.Unavailable>(await Keys("A").GetAsync("k", default).Soon());
+        Assert.IsType<ReadResult.Unavailable>(await Keys("A").GetAsync(In + "k", default).Soon());
         Assert.IsNotType<WriteResult.Committed>(await SetAsync("A", "other", "1", null));
-        Assert.Null(await Keys("A").ListAsync("", default).Soon());
+        Assert.Null(await Keys("A").ListAsync(In, default).Soon());
     }
 
     [Fact]
@@ -112,7 +114,7 @@ public sealed class SystemKeysTests : IAsyncLifetime
         Assert.IsNotType<WriteResult.Committed>(await _cluster.SetAsync("A", "k", "1"));
     }
 
-    private static Key KeyOf(string name) => Key.TryCreateAny($"_/{name}", out var key, out _) ? key : default;
+    private static Key KeyOf(string name) => Key.TryCreateAny($"_/{In}{name}", out var key, out _) ? key : default;
 
     private static async Task<long> CommittedAsync(Task<WriteResult> change) =>
         Assert.IsType<WriteResult.Committed>(await change.Soon()).Revision;
@@ -120,11 +122,11 @@ public sealed class SystemKeysTests : IAsyncLifetime
     private SystemKeys Keys(string at) => _cluster[at].SystemKeys;
 
     private Task<WriteResult> SetAsync(string at, string name, string text, long? revision) =>
-        Keys(at).CompareAndSetAsync(name, Bench.Text(text), revision, default).Soon();
+        Keys(at).CompareAndSetAsync(In + name, Bench.Text(text), revision, default).Soon();
 
     private async Task<(string, long)?> GetAsync(string at, string name)
     {
-        var read = await Keys(at).GetAsync(name, default).Soon();
+        var read = await Keys(at).GetAsync(In + name, default).Soon();
         return read switch
         {
             ReadResult.Found found => (System.Text.Encoding.UTF8.GetString(found.Value.Bytes.Span), found.Revision),

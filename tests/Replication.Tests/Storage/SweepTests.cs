@@ -7,7 +7,7 @@ public sealed class SweepTests : IDisposable
 {
     private const int Rows = 3000;
 
-    private static readonly Key Own = Key.TryCreateAny("_/own", out var key, out _) ? key : default;
+    private static readonly Key Own = Key.TryCreateAny("_/tokens", out var key, out _) ? key : default;
 
     private readonly TempFolder _folder = new();
 

@@ -100,7 +100,7 @@ internal sealed class World : IChronicle
     public static IReadOnlyList<Key> KeysOf(int count, bool withSystemKey)
     {
         var keys = Enumerable.Range(0, count).Select(i => Key.From($"k{i}"));
-        return withSystemKey && Key.TryCreateAny("_/k", out var system, out _) ? [.. keys, system] : [.. keys];
+        return withSystemKey && Key.TryCreateAny("_/membership/k", out var own, out _) ? [.. keys, own] : [.. keys];
     }
 
     public void LoseDisk(SimulatedNode node)

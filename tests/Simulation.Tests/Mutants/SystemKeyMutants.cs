@@ -40,7 +40,7 @@ internal static class SystemKeyMutants
             Theme = "system-keys",
         },
         new("a listing shows system keys", 50, new Edit(
-            "Replication/ReplicaService.cs", "|| !page.Any(key => key.IsSystem)", "|| page.Count >= 0"))
+            "Replication/ReplicaService.cs", "|| !page.Any(IsHidden)", "|| page.Count >= 0"))
         {
             Theme = "system-keys",
         },

@@ -146,8 +146,8 @@ public static class Table
     private static IEnumerable<Row> Refusals() =>
     [
         new("PUT", "/_/x", 404, Problem("reserved")) { Body = "1" },
-        new("GET", "/_/keys?prefix=_/", 400, Problem("bad-request")),
-        new("GET", "/_/watch?prefix=_/x", 400, Problem("bad-request")),
+        new("GET", "/_/keys?prefix=_/membership/", 400, Problem("bad-request")),
+        new("GET", "/_/watch?prefix=_/tokens", 400, Problem("bad-request")),
         new("PATCH", "/ct/x", 405, Problem("method-not-allowed")),
         new("PUT", "/ct/x", 400, Problem("bad-request")) { Body = "{\"value\":1,}", Type = Json },
         new("PUT", "/ct/x", 413, Problem("value-too-long")) { Bytes = new byte[(1024 * 1024) + 1] },

@@ -80,5 +80,7 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
             : entry;
     }
 
-    private static bool IsSystem(string text) => text.StartsWith("_/", StringComparison.Ordinal);
+    private static bool IsSystem(string text) =>
+        text == "_/tokens" || text.StartsWith("_/membership/", StringComparison.Ordinal)
+        || text.StartsWith("_/apps/", StringComparison.Ordinal);
 }

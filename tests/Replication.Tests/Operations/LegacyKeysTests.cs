@@ -1,0 +1,69 @@
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Consensus;
+using OrleansKv.Replication.Hosts;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Storage;
+using OrleansKv.Replication.Support;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Keys that clients wrote before the prefix "_/" was reserved.</summary>
+/// <remarks>docs/protocol.md, System keys.</remarks>
+public sealed class LegacyKeysTests
+{
+    private static readonly string[] Names = ["_/", "_/apps", "_/mine", "_/tokens2"];
+
+    [Fact]
+    public async Task They_are_read_listed_deleted_and_cleared_beside_system_keys_that_stay_hidden()
+    {
+        await using var cluster = await StartAsync("A", "B", "C");
+        await Poll.UntilAsync(
+            "the level is raised", () => cluster.Disks.Values.All(disk => disk.Level >= FeatureLevel.LegacyKeys));
+        var (a, b) = (cluster["A"], cluster["B"].Store);
+        foreach (var name in new[] { "tokens", "membership/x" })
+            Assert.IsType<WriteResult.Committed>(await a.SystemKeys.SetAsync(name, Bench.Text("own"), default));
+        async Task<string[]> ListAsync(string prefix) =>
+            [.. (await b.ListAsync(new(prefix, null, 10), default)).Keys.Select(listed => listed.Key.Text)];
+
+        Assert.IsType<ReadResult.Found>(await b.GetAsync(Key.Existing("_/mine"), Consistency.Linearizable, default));
+        Assert.Equal(Names, await ListAsync(""));
+        Assert.Equal(Names, await ListAsync("_/"));
+        Assert.Empty(await ListAsync("_/me"));
+        Assert.IsType<WriteResult.Committed>(
+            await a.Store.ChangeAsync(Key.Existing("_/mine"), Change.Delete(a.Ids.Next()), default));
+        Assert.Equal(Names.Except(["_/mine"]), await ListAsync(""));
+        Assert.IsType<WriteResult.Committed>(await b.ClearAsync(0, default));
+        Assert.Empty(await ListAsync(""));
+        Assert.IsType<ReadResult.Found>(await a.SystemKeys.GetAsync("tokens", default));
+    }
+
+    /// <summary>An older program would answer in the epoch of system keys, and write over them.</summary>
+    [Fact]
+    public async Task They_wait_for_the_feature_level()
+    {
+        await using var cluster = await StartAsync("A");
+        var (a, key) = (cluster["A"], Key.Existing("_/mine"));
+        var read = await a.Store.GetAsync(key, Consistency.Linearizable, default);
+        Assert.Contains("feature level 2", Assert.IsType<ReadResult.Unavailable>(read).Reason);
+        var deleted = await a.Store.ChangeAsync(key, Change.Delete(a.Ids.Next()), default);
+        Assert.Contains("feature level 2", Assert.IsType<WriteResult.NotApplied>(deleted).Reason);
+        PeerReply? scanned = null;
+        ReplicaService.Answer(a.Replica, new PeerRequest.Scan("", null, 10), reply => scanned = reply);
+        Assert.Empty(Assert.IsType<PeerReply.Scan>(scanned).Keys);
+    }
+
+    private static async Task<TestCluster> StartAsync(params string[] running)
+    {
+        var cluster = new TestCluster("A", "B", "C");
+        var ballot = new Ballot(1, NodeId.Parse("A"), 1, 1);
+        foreach (var disk in cluster.Disks.Values)
+        {
+            var batch = new StoreBatch();
+            foreach (var name in Names)
+                batch.Rows[Key.Existing(name)] = new(ballot, ballot, new(1, 1, Bench.Text("old"), 0, 0, []));
+            disk.Commit(batch);
+        }
+        foreach (var name in running) await cluster.StartAsync(name);
+        return cluster;
+    }
+}
