@@ -11,6 +11,7 @@ usage() {
   kill                                 a node is killed under load; with etcd, the leader
   million start                        1,000,000 keys: speed, memory, start of a node
   lists                                listings, a queue, expiry and clears, with --many-keys and a tenth of them
+  resp                                 the Redis port beside HTTP, etcd and Redis, also with pipelines
   soak                                 memory under load: one reading per round, --rounds 120 --seconds 60
   grain-state [--grains N]             writes of grain state: embedded, Redis and PostgreSQL
   micro [FILTER]                       micro-benchmarks of single parts

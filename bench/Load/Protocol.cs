@@ -20,6 +20,10 @@ public abstract class Protocol
     /// <summary>Each SET is followed by a WAIT for one replica.</summary>
     public static Protocol RedisWait { get; } = new Tcp(() => new RedisConnection(waitsForReplica: true));
 
+    /// <inheritdoc cref="RedisPipeline"/>
+    public static Protocol RedisPipelined(int depth, long keys, bool waitsForReplica) =>
+        new Tcp(() => new RedisPipeline(depth, keys, waitsForReplica));
+
     /// <summary>The key-value buckets of NATS JetStream.</summary>
     public static Protocol Nats { get; } = new Tcp(() => new NatsConnection());
 

@@ -8,7 +8,7 @@ namespace OrleansKv.Load;
 internal sealed class RedisConnection(bool waitsForReplica) : TcpConnection
 {
     /// <summary>One replica, for a second at most; in the same packet as the SET.</summary>
-    private static ReadOnlySpan<byte> Wait => "*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$4\r\n1000\r\n"u8;
+    public static ReadOnlySpan<byte> Wait => "*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$4\r\n1000\r\n"u8;
 
     protected override int WritePut(Span<byte> request, long key, ReadOnlySpan<byte> value)
     {

@@ -14,6 +14,9 @@ internal sealed record Options
     /// <summary>Only when it is asked for: it has no peer, and prints its own figures.</summary>
     public const string Lists = "lists";
 
+    /// <summary>Likewise: the Redis port, beside systems of its own choice.</summary>
+    public const string Resp = "resp";
+
     public IReadOnlyList<string> Parts { get; init; } = AllParts;
 
     public IReadOnlyList<string> Systems { get; init; } = ["store"];
@@ -62,7 +65,7 @@ internal sealed record Options
         if (rest.Contains("--quick")) options = options.Quick();
         while (rest.TryDequeue(out var word))
         {
-            if (word is Soak or Lists || AllParts.Contains(word)) parts.Add(word);
+            if (word is Soak or Lists or Resp || AllParts.Contains(word)) parts.Add(word);
             else options = options.With(word, rest);
         }
         return parts.Count == 0 ? options : options with { Parts = parts };

@@ -17,6 +17,9 @@ internal sealed class StoreCluster(Options options) : Cluster("store", options.H
     public override IReadOnlyList<IPEndPoint> Nodes { get; } =
         [.. Enumerable.Range(0, UsualSize).Select(node => Local(options.Port + node))];
 
+    public IReadOnlyList<IPEndPoint> RedisPorts { get; } =
+        [.. Enumerable.Range(UsualSize, UsualSize).Select(offset => Local(options.Port + offset))];
+
     private string Config => Path.Combine(Home, "cluster.json");
 
     private string Program => Path.Combine(options.Root, "src/Silo/bin/Release/net10.0/publish/OrleansKv.Silo.dll");
@@ -35,6 +38,7 @@ internal sealed class StoreCluster(Options options) : Cluster("store", options.H
                 peer = Local(options.Port + 10 + node).ToString(),
                 silo = Local(options.Port + 20 + node).ToString(),
                 gateway = Local(options.Port + 30 + node).ToString(),
+                redis = RedisPorts[node].ToString(),
             }),
             membership = options.IsWithoutSilos ? "none" : (object)new
             {

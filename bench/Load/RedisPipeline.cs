@@ -1,0 +1,63 @@
+using System.Buffers.Text;
+using System.Text.Unicode;
+
+namespace OrleansKv.Load;
+
+/// <summary>
+/// RESP with several commands in one packet, on keys that are spread evenly. To the generator they are one operation,
+/// which fails if any of them does.
+/// </summary>
+/// <param name="waitsForReplica">One WAIT follows the SETs of a packet.</param>
+internal sealed class RedisPipeline(int depth, long keys, bool waitsForReplica) : TcpConnection
+{
+    private int _replies;
+
+    protected override int WritePut(Span<byte> request, long key, ReadOnlySpan<byte> value)
+    {
+        var length = 0;
+        for (var i = 0; i < depth; i++)
+        {
+            var name = NameOf(key, i);
+            Utf8.TryWrite(
+                request[length..], $"*3\r\n$3\r\nSET\r\n${name.Length}\r\n{name}\r\n${value.Length}\r\n",
+                out var written);
+            value.CopyTo(request[(length + written)..]);
+            length += written + value.Length + 2;
+            "\r\n"u8.CopyTo(request[(length - 2)..]);
+        }
+        _replies = waitsForReplica ? depth + 1 : depth;
+        if (!waitsForReplica) return length;
+        RedisConnection.Wait.CopyTo(request[length..]);
+        return length + RedisConnection.Wait.Length;
+    }
+
+    protected override int WriteGet(Span<byte> request, long key)
+    {
+        var length = 0;
+        for (var i = 0; i < depth; i++)
+        {
+            var name = NameOf(key, i);
+            Utf8.TryWrite(request[length..], $"*2\r\n$3\r\nGET\r\n${name.Length}\r\n{name}\r\n", out var written);
+            length += written;
+        }
+        _replies = depth;
+        return length;
+    }
+
+    protected override Outcome? Read(ReadOnlySpan<byte> answer)
+    {
+        var outcome = Outcome.Success;
+        for (var i = 0; i < _replies; i++)
+        {
+            if (answer.IndexOf("\r\n"u8) is not (>= 0 and var end)) return null;
+            var line = answer[..end];
+            if (line[0] == '-' || line.SequenceEqual("$-1"u8) || line.SequenceEqual(":0"u8)) outcome = Outcome.Failure;
+            else if (line[0] == '$' && Utf8Parser.TryParse(line[1..], out int bulk, out _)) end += bulk + 2;
+            if (answer.Length < end + 2) return null;
+            answer = answer[(end + 2)..];
+        }
+        return outcome;
+    }
+
+    private string NameOf(long key, int place) => Protocol.KeyName((key + (place * keys / depth)) % keys);
+}
