@@ -1,4 +1,6 @@
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Redis.Commands;
@@ -32,7 +34,22 @@ public static class RedisDoor
     /// <summary>Makes a listener speak RESP instead of HTTP. TLS and the limit of connections come before it.</summary>
     public static void UseRedis(this ListenOptions listen) => listen.Run(async connection =>
     {
+        if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is { } socket) KeepAlive(socket);
         using var client = new RespConnection(connection, listen.ApplicationServices.GetRequiredService<RedisNode>());
         await client.RunAsync();
     });
+
+    /// <summary>RESP has no heartbeat: a subscriber that has vanished would hold its watches forever.</summary>
+    private static void KeepAlive(Socket socket)
+    {
+        try
+        {
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, RedisLimits.ProbeSeconds);
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            // It is closed already, which the first read will find.
+        }
+    }
 }

@@ -30,6 +30,9 @@ internal static class RedisLimits
     /// <summary>Longest name of a client or its library, and longest quote in an error, in bytes.</summary>
     public const int NameBytes = 128;
 
+    /// <summary>Silence after which TCP probes a client; the default of Redis.</summary>
+    public const int ProbeSeconds = 300;
+
     /// <summary>
     /// How long a command waits for room in the budgets of the node. Redis clients do not expect to be refused, so a
     /// burst is slowed down instead.

@@ -67,9 +67,9 @@ internal sealed class ReplySender(ConnectionContext connection, CommandPipeline 
             var flush = _output.FlushAsync();
             if (!(flush.IsCompleted ? await flush : await InTimeAsync(flush.AsTask())).IsCompleted) return;
         }
-        catch (Exception e) when (e is IOException or OperationCanceledException)
+        catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // The client is gone.
+            // The client is gone. However TLS or the socket says so, the replies must still give their memory back.
         }
         _isBroken = true;
         connection.Abort();

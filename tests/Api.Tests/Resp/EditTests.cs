@@ -114,6 +114,23 @@ public sealed class EditTests : RespTest
         Assert.EndsWith(":8 | :1", await replies);
     }
 
+    [Fact]
+    public async Task A_plain_write_lets_a_compare_and_set_of_its_node_go_first()
+    {
+        var (begun, released) = (new TaskCompletionSource(), new TaskCompletionSource());
+        _store.Change = async (key, change, apply) =>
+        {
+            if (key == "next") released.SetResult();
+            else if (change.Condition != Condition.Always && begun.TrySetResult()) await released.Task;
+            return await apply();
+        };
+        var node = await StartAsync(_store, new FakeTimeProvider());
+        var appended = (await ConnectAsync(node)).AskAsync("APPEND k 5");
+        await begun.Task.Soon();
+        Assert.Equal(":6 | +OK", await (await ConnectAsync(node)).AskAsync("INCR k", "SET next v"));
+        Assert.Equal(":1", await appended);
+    }
+
     private async Task OvertakeAsync(string key) =>
         await _store.Inner.ChangeAsync(Key.From(key), Change.Increment(new(1, ++_overtaken), 1), default);
 }
