@@ -27,7 +27,7 @@ internal static class ReplicaScan
             foreach (var key in keys)
             {
                 if (key.IsSystem && !showsSystem) continue; // rule R51
-                if (FeatureLevel.Hides(store.Level, key)) continue;
+                if (!showsSystem && FeatureLevel.Hides(store.Level, key)) continue; // no run may cover its value
                 rows.Add(new(key, store.HasValue(key, erasures)));
                 if (rows[^1].HasValue && ++values == request.Values) return AnswerUpTo(key);
             }

@@ -4,6 +4,22 @@ namespace OrleansKv.Replication.Listing;
 
 public sealed class DeletedRunsTests
 {
+    /// <summary>It is listed once the feature level has been raised.</summary>
+    [Fact]
+    public async Task A_run_does_not_cover_a_value_that_listings_hide_for_now()
+    {
+        using var three = new Background.ThreeReplicas();
+        var (deleted, hidden) = (Key.From("A"), Key.Existing("_/old"));
+        three.OwnReplica.Runs.ShortestRun = 1;
+        foreach (var key in (Key[])[deleted, hidden]) await three.SetAsync(key);
+        await three.DeleteAsync(deleted);
+        foreach (var key in (Key[])[deleted, hidden]) await three.SettleAsync(key);
+        three.OwnReplica.Runs.Hint(deleted);
+        await new RunFinder(three.OwnReplica, three.Group).TurnAsync(default);
+        Assert.True(three.OwnReplica.Runs.Contains(deleted));
+        Assert.False(three.OwnReplica.Runs.Contains(hidden));
+    }
+
     /// <summary>A run may forget what it covers, but it never covers a key with a value.</summary>
     [Theory]
     [InlineData(1)]
