@@ -6,7 +6,7 @@ namespace OrleansKv.Cli.Locks;
 
 /// <summary>
 /// A second process that ends the command if kv cannot: because it was killed, or is stopped while its lease runs out.
-/// kv writes it a line for each renewal, with the deadline on the steady clock, which processes share.
+/// kv writes it a line for each renewal, with the deadline on the monotonic clock, which processes share.
 /// </summary>
 internal sealed class LockGuard(Process process) : IDisposable
 {
