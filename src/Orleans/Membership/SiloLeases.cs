@@ -23,10 +23,16 @@ internal sealed class SiloLeases(
     private static readonly TimeSpan Renewal = TimeSpan.FromSeconds(1);
 
     /// <summary>Survives one lost renewal, and still lets a silo start within five seconds of a crash.</summary>
-    private static readonly WriteOptions Lease = new() { TimeToLive = 3 * Renewal, Deadline = 3 * Renewal };
+    private static readonly WriteOptions Lease = new() { TimeToLive = 3 * Renewal };
+
+    /// <summary>A renewal at a node that hangs must end in time for the next one, which asks another node.</summary>
+    private static readonly WriteOptions Renewed = Lease with { Deadline = 1.5 * Renewal };
 
     /// <summary>After an outage of the store all leases have expired: live silos get this long to renew.</summary>
     private static readonly TimeSpan Grace = 1.5 * Renewal;
+
+    /// <summary>If the store is not steady by then, the other silos are left to Orleans.</summary>
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
 
     /// <summary>For a connection, whose first packet is sent again after a second.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
@@ -37,6 +43,7 @@ internal sealed class SiloLeases(
     private readonly string _leases = $"{ProviderKeys.Cluster(store.ClusterId)}leases/";
     private readonly CancellationTokenSource _stop = new();
     private Task _renewing = Task.CompletedTask;
+    private volatile Streak _streak = new(0, 0);
 
     /// <summary>Keys expire in real time, whichever clock the application has.</summary>
 #pragma warning disable RS0030 // as it says
@@ -51,7 +58,7 @@ internal sealed class SiloLeases(
     {
         // The program may have replaced the table after it called UseOrleansKvClustering.
         if (table is not ApplicationMembershipTable) return;
-        await RenewAsync(cancellation);
+        await RenewAsync(Lease, cancellation);
         _renewing = Task.Run(KeepAsync, CancellationToken.None);
         if (options.Value.LivenessEnabled) await RemoveCrashedAsync(cancellation);
     }
@@ -65,24 +72,44 @@ internal sealed class SiloLeases(
 
     public void Dispose() => _stop.Cancel();
 
-    private static async Task<bool> AcceptsAsync(IPEndPoint address, CancellationToken cancellation)
+    /// <summary>An error of this machine, such as a lack of sockets, says nothing about the address.</summary>
+    private static async Task<bool> IsClosedAsync(IPEndPoint address, CancellationToken cancellation)
     {
-        using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
+            using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
             await socket.ConnectAsync(address, cancellation).AsTask().WaitAsync(Patience, Time, cancellation);
-            return true;
-        }
-        catch (Exception e) when (e is SocketException or TimeoutException)
-        {
             return false;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode is SocketError.ConnectionRefused or SocketError.TimedOut
+                or SocketError.HostUnreachable or SocketError.HostDown or SocketError.NetworkUnreachable;
+        }
+        catch (TimeoutException)
+        {
+            return true;
         }
     }
 
     private string KeyOf(SiloAddress silo) => _leases + silo.ToParsableString();
 
-    private Task<long?> RenewAsync(CancellationToken cancellation) =>
-        store.SetAsync(KeyOf(self.SiloAddress), Value.FromText(self.Name), Lease, cancellation);
+    private async Task RenewAsync(WriteOptions options, CancellationToken cancellation)
+    {
+        await store.SetAsync(KeyOf(self.SiloAddress), Value.FromText(self.Name), options, cancellation);
+        var now = Time.GetTimestamp();
+        _streak = new(_streak.LastsUntil(now) ? _streak.First : now, now);
+    }
+
+    /// <summary>
+    /// How long live silos have been able to renew, judged by this one. Time does not count while the store is down,
+    /// slow or full, and starts again afterwards.
+    /// </summary>
+    private TimeSpan SteadySince(long start)
+    {
+        var (streak, now) = (_streak, Time.GetTimestamp());
+        return streak.LastsUntil(now) ? Time.GetElapsedTime(Math.Max(start, streak.First), now) : TimeSpan.Zero;
+    }
 
     private async Task KeepAsync()
     {
@@ -90,7 +117,7 @@ internal sealed class SiloLeases(
         while (await timer.WaitForNextTickAsync(_stop.Token))
             try
             {
-                await RenewAsync(_stop.Token);
+                await RenewAsync(Renewed, _stop.Token);
             }
             catch (OrleansException e)
             {
@@ -107,7 +134,7 @@ internal sealed class SiloLeases(
         await DeclareDeadAsync([.. silos[true].Where(self.SiloAddress.IsSuccessorOf)], cancellation);
         var expired = await FindExpiredAsync([.. silos[false]], cancellation);
         var crashed = await Task.WhenAll(expired.Select(async silo =>
-            !await AcceptsAsync(silo.Endpoint, cancellation)
+            await IsClosedAsync(silo.Endpoint, cancellation)
             && await store.GetAsync(KeyOf(silo), cancellation) is null));
         foreach (var silo in await DeclareDeadAsync([.. expired.Where((_, i) => crashed[i])], cancellation))
             logger.DeclaredDead(silo);
@@ -118,10 +145,10 @@ internal sealed class SiloLeases(
     {
         if (silos.Count == 0) return silos;
         var (first, start) = (await ReadLeasesAsync(cancellation), Time.GetTimestamp());
-        while (true)
+        while (Time.GetElapsedTime(start) < LongestWait)
         {
             await Task.Delay(Pause, Time, cancellation);
-            var waited = Time.GetElapsedTime(start);
+            var waited = SteadySince(start);
             var (leases, members) = (await ReadLeasesAsync(cancellation), await table.ReadAllAsync(cancellation));
             silos.RemoveAll(silo => members.TryGet(silo)?.Item1.Status is null or SiloStatus.Dead
                 || leases.GetValueOrDefault(KeyOf(silo)) > first.GetValueOrDefault(KeyOf(silo)));
@@ -130,6 +157,7 @@ internal sealed class SiloLeases(
             if (silos.Count == 0 || (expired.Count == silos.Count && waited >= Grace) || waited >= 2 * Lease.TimeToLive)
                 return expired;
         }
+        return [];
     }
 
     /// <returns>The revision of each key.</returns>
@@ -150,5 +178,11 @@ internal sealed class SiloLeases(
                 if (await table.UpdateRowAsync(row, etag, read.Version.Next(), cancellation)) declared.Add(silo);
             }
         return declared;
+    }
+
+    /// <summary>The timestamps of the first and the last of this silo's renewals without a gap.</summary>
+    private sealed record Streak(long First, long Last)
+    {
+        public bool LastsUntil(long now) => Time.GetElapsedTime(Last, now) < Grace;
     }
 }

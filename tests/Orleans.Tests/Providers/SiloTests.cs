@@ -123,6 +123,26 @@ public sealed class SiloTests(StoreCluster cluster) : ProviderTest(cluster)
         });
     }
 
+    /// <summary>Reads work meanwhile, as with a full disk. The other silo is behind a firewall.</summary>
+    [Fact]
+    public async Task A_starting_silo_gives_the_others_time_to_renew_after_a_renewal_of_its_own_got_no_answer()
+    {
+        var table = new ApplicationMembershipTable(Store());
+        var hidden = await AddRowAsync(table, FreePorts.Next());
+        var host = Build(builder => builder.UseOrleans(silo => silo.UseOrleansKvClustering(o => Connect(o.Http))));
+        var own = LeaseOf(host.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress);
+        var renewals = 0;
+        Cluster.Fault = async (context, next) =>
+        {
+            var isOwn = Uri.UnescapeDataString(context.Request.Path).EndsWith(own, StringComparison.Ordinal);
+            var renewal = isOwn ? Interlocked.Increment(ref renewals) : 0;
+            if (renewal == 4) await LeaseAsync(hidden, TimeSpan.FromHours(1));
+            await (renewal == 2 ? new TaskCompletionSource().Task.WaitAsync(context.RequestAborted) : next());
+        };
+        await Own(ActivatorUtilities.CreateInstance<SiloLeases>(host.Services, Store())).StartAsync(default).Soon();
+        Assert.Equal(SiloStatus.Active, Assert.Single((await table.ReadAll()).Members).Item1.Status);
+    }
+
     private static IGrainFactory Grains(IHost host) => host.Services.GetRequiredService<IGrainFactory>();
 
     private static async Task<SiloAddress> AddRowAsync(IMembershipTable table, int port)
