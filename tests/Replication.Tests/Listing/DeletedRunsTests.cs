@@ -11,9 +11,10 @@ public sealed class DeletedRunsTests
         using var three = new Background.ThreeReplicas();
         var (deleted, hidden) = (Key.From("A"), Key.Existing("_/old"));
         three.OwnReplica.Runs.ShortestRun = 1;
-        foreach (var key in (Key[])[deleted, hidden]) await three.SetAsync(key);
+        three.Own.Put(hidden, Samples.Accepted(1, "value"));
+        await three.SetAsync(deleted);
         await three.DeleteAsync(deleted);
-        foreach (var key in (Key[])[deleted, hidden]) await three.SettleAsync(key);
+        await three.SettleAsync(deleted);
         three.OwnReplica.Runs.Hint(deleted);
         await new RunFinder(three.OwnReplica, three.Group).TurnAsync(default);
         Assert.True(three.OwnReplica.Runs.Contains(deleted));
