@@ -23,6 +23,7 @@ public sealed class LockLease : IAsyncDisposable
     private readonly LockOptions _options;
     private readonly Task _leavingQueue;
     private readonly ITimer _timer;
+    private readonly DeadlineAlarm? _alarm;
 
     // Neither is disposed: they have no timer, and Lost stays readable.
     private readonly CancellationTokenSource _lost = new();
@@ -36,6 +37,9 @@ public sealed class LockLease : IAsyncDisposable
     {
         (_client, _keys, _claim, _options, _leavingQueue) = (client, keys, claim, options, leavingQueue);
         _timer = Time.CreateTimer(_ => CheckDeadline(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+#pragma warning disable RS0030 // another clock may not run in real time
+        if (Time == TimeProvider.System) _alarm = new(() => claim.Left, End);
+#pragma warning restore RS0030
         CheckDeadline();
         _ = KeepAsync();
     }
@@ -52,7 +56,7 @@ public sealed class LockLease : IAsyncDisposable
     /// <summary>
     /// Canceled before the store can let the lock expire, before it is released, and as soon as its key is found
     /// deleted. Reading this property checks the clock, so it is right immediately after a pause of the process; a copy
-    /// of the token follows when its timer has run.
+    /// of the token follows within milliseconds, even if the thread pool is starved.
     /// </summary>
     public CancellationToken Lost
     {
@@ -105,6 +109,7 @@ public sealed class LockLease : IAsyncDisposable
         {
             _ended.Cancel();
             _timer.Dispose();
+            _alarm?.Dispose();
             _lost.Cancel();
         }
         catch (AggregateException)
