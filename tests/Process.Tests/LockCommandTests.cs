@@ -13,6 +13,10 @@ public sealed class LockCommandTests(BareCluster shared, ITestOutputHelper outpu
     private const string Stubborn =
         """(trap '' TERM; exec sleep 600) & echo "$KV_LOCK_TOKEN $!"; wait""";
 
+    /// <summary>The same, but only when kv has passed on a signal: by then the guard knows the command.</summary>
+    private const string Guarded =
+        """trap '' TERM; sleep 600 & trap 'trap - TERM; echo "$KV_LOCK_TOKEN $!"' TERM; kill $PPID; wait; wait""";
+
     private readonly List<Process> _started = [];
     private LocalCluster _cluster = null!;
     private HttpKeyValueClient _store = null!;
@@ -35,7 +39,7 @@ public sealed class LockCommandTests(BareCluster shared, ITestOutputHelper outpu
         const string script = """cat; yes | head -1; echo "$KV_LOCK_NAME $1"; exit 42""";
         var run = await ProgramRun.EndAsync(Kv("lock", "a/b", "--", "sh", "-c", script, "sh", "--help"), "in\n");
         Assert.Equal((42, "in\ny\na/b --help", ""), (run.Code, run.Output, run.Error));
-        Assert.Equal(127, (await ProgramRun.EndAsync(Kv("lock", "a/b", "--", "no-such-program"))).Code);
+        Assert.Equal(127, (await ProgramRun.EndAsync(Kv("lock", "a/b", "--", "./day=1/no-such-program"))).Code);
         Assert.Null(await _store.GetLeaderAsync("a/b"));
     }
 
@@ -68,18 +72,18 @@ public sealed class LockCommandTests(BareCluster shared, ITestOutputHelper outpu
         await _store.DeleteAsync("locks/job/holder");
         Assert.Equal(75, await CodeAsync(holder));
         await EndedAsync(child);
-        holder = Start("lock", "job", "--", "sh", "-c", Stubborn);
+        holder = Start("lock", "job", "--", "sh", "-c", Guarded);
         (_, child) = await StartedAsync(holder);
         holder.Kill();
         await EndedAsync(child);
     }
 
     /// <remarks>docs/locks.md, How to be safe.</remarks>
-    [Fact]
+    [LongFact]
     public async Task A_holder_that_is_stopped_past_its_lease_is_ended_and_fenced()
     {
         await ConnectAsync();
-        var holder = Start("lock", "job", "--ttl", "6", "--", "sh", "-c", Stubborn);
+        var holder = Start("lock", "job", "--ttl", "6", "--", "sh", "-c", Guarded);
         var (token, child) = await StartedAsync(holder);
         var revision = await _store.SetAsync("balance", 1);
         Signals.Send(holder.Id, Signals.Stop);

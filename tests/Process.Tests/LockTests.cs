@@ -10,7 +10,7 @@ public sealed class LockTests(BareCluster shared, ITestOutputHelper output) : Cl
 {
     private int _requests;
 
-    [Fact]
+    [LongFact]
     public async Task A_hundred_waiters_get_the_lock_once_each_and_in_order()
     {
         using var store = Client((await WholeAsync(shared)).Nodes);

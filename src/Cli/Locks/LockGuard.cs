@@ -38,10 +38,10 @@ internal sealed class LockGuard(Process process) : IDisposable
         // Out of kv's process group, so that neither Ctrl-C nor Ctrl-Z reaches it.
         if (!OperatingSystem.IsWindows()) _ = NewSession();
         terminal.Out.WriteLine();
-        if (await terminal.In.ReadLineAsync() is not { } first) return ExitCode.Ok;
+        if (await terminal.In.ReadLineAsync() is not { } first || first.EndsWith(' ')) return ExitCode.Ok;
         var numbers = first.Split(' ').Select(Number).ToArray();
-        var (tree, windDown) = (new ProcessTree((int)numbers[0], terminal.Time), TimeSpan.FromTicks(numbers[1]));
-        var deadline = numbers[2];
+        var (tree, windDown) = (new ProcessTree((int)numbers[2], terminal.Time), TimeSpan.FromTicks(numbers[0]));
+        var deadline = numbers[1];
         var reading = Task.Run(async () =>
         {
             while (await terminal.In.ReadLineAsync() is { } line) Volatile.Write(ref deadline, Number(line));
@@ -56,12 +56,26 @@ internal sealed class LockGuard(Process process) : IDisposable
         return ExitCode.Ok;
     }
 
-    public void Protect(int command, LockLease lease, TimeSpan windDown)
+    /// <summary>
+    /// Starts the command. It is unguarded until the guard has its id, so the rest of that line is sent beforehand.
+    /// </summary>
+    public Process Run(ProcessStartInfo start, LockLease lease, TimeSpan windDown)
     {
         lock (_gate)
         {
-            lease.Renewed = () => Send(() => $"{lease.Deadline}");
-            Send(() => $"{command} {windDown.Ticks} {lease.Deadline}");
+            lease.Renewed = () => Send($"{lease.Deadline}\n");
+            Send($"{windDown.Ticks} {lease.Deadline} ");
+            try
+            {
+                var command = Process.Start(start)!;
+                Send($"{command.Id}\n");
+                return command;
+            }
+            catch (System.ComponentModel.Win32Exception e)
+            {
+                process.Kill(); // a renewal would complete its line
+                throw CliException.Usage(e.Message);
+            }
         }
     }
 
@@ -74,13 +88,13 @@ internal sealed class LockGuard(Process process) : IDisposable
 
     public void Dispose() => process.Dispose();
 
-    private void Send(Func<string> line)
+    private void Send(string text)
     {
         lock (_gate)
         {
             try
             {
-                process.StandardInput.WriteLine(line());
+                process.StandardInput.Write(text);
             }
             catch (Exception e) when (e is IOException or InvalidOperationException)
             {

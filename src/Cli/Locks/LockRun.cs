@@ -45,8 +45,7 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
     {
         using var guard = await LockGuard.StartAsync(cancellation);
         terminal.Interrupts.Divert(Forward);
-        using var process = Start(lease, command, cancellation);
-        guard.Protect(process.Id, lease, windDown);
+        using var process = Start(guard, lease, windDown, command, cancellation);
         await process.WaitForExitAsync(lease.Lost)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         var isLost = lease.Lost.IsCancellationRequested;
@@ -58,13 +57,15 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
         return isLost ? throw Lost(lease, " The command was ended.") : process.ExitCode;
     }
 
-    private Process Start(LockLease lease, string[] command, CancellationToken cancellation)
+    private Process Start(
+        LockGuard guard, LockLease lease, TimeSpan windDown, string[] command, CancellationToken cancellation)
     {
         // env searches the PATH as a shell does, and has its exit codes 126 and 127; .NET would prefer a file in the
-        // current folder.
+        // current folder. But env would take a path with '=' for a variable, and run nothing: nice runs that one.
+        string[] runner = command[0].Contains('=') ? ["nice", "-n", "0", "--"] : [];
         var start = OperatingSystem.IsWindows()
             ? new ProcessStartInfo(command[0], command[1..])
-            : new ProcessStartInfo("/usr/bin/env", ["--", .. command]);
+            : new ProcessStartInfo("/usr/bin/env", ["--", .. runner, .. command]);
         start.Environment["KV_LOCK_NAME"] = name;
         start.Environment["KV_LOCK_TOKEN"] = lease.Token.ToString(CultureInfo.InvariantCulture);
         ProcessTree.PrepareSignals();
@@ -72,16 +73,9 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
         {
             cancellation.ThrowIfCancellationRequested();
             if (lease.Lost.IsCancellationRequested) throw Lost(lease, " The command was not started.");
-            try
-            {
-                var process = Process.Start(start)!;
-                _tree = new(process.Id, terminal.Time);
-                return process;
-            }
-            catch (System.ComponentModel.Win32Exception e)
-            {
-                throw CliException.Usage(e.Message);
-            }
+            var process = guard.Run(start, lease, windDown);
+            _tree = new(process.Id, terminal.Time);
+            return process;
         }
     }
 
