@@ -1,6 +1,6 @@
 namespace OrleansKv.Client.Tests.Locks;
 
-/// <summary>What ends a lease while the thread pool is starved. docs/locks.md, When Lost fires.</summary>
+/// <summary>What ends a lease while the thread pool is starved. docs/locks.md, How to be safe.</summary>
 public sealed class DeadlineAlarmTests
 {
     [Fact]
