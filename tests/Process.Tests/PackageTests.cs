@@ -60,6 +60,7 @@ public sealed class PackageTests(InstalledTool tool) : IClassFixture<InstalledTo
     [Fact]
     public async Task The_installed_tool_runs_nodes_from_an_empty_folder_and_survives_the_loss_of_one()
     {
+        Assert.Equal(InstalledTool.Version, await tool.KvAsync("--version"));
         await tool.KvAsync("set", "kept", "by the tool");
         await tool.KvAsync("server", "kill", "A");
         Assert.Equal("by the tool", await tool.KvAsync("get", "kept"));
