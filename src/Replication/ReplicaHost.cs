@@ -150,20 +150,22 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
     public string? NoVoteReason => _membership.NoVoteReason;
 
     /// <summary>The status as known to the replica, without the silo's.</summary>
-    public ClusterStatus Status => _clocks.AddTo(
+    public ClusterStatus Status => _clocks.AddTo(WithDisk(
         new StatusReport(_options, _disk, _membership, _links, _catchUp, _learner, _scrubber, _verifier).Make(
-            IsReady, _isStopping, _commits.HangsFor, Group.NoRoom?.Reason) with
-        {
-            Disk = DiskStatus,
-        });
+            IsReady, _isStopping, _commits.HangsFor, Group.NoRoom?.Reason)));
 
-    private DiskStatus? DiskStatus
+    private ClusterStatus WithDisk(ClusterStatus status)
     {
-        get
+        try
         {
-            if (_disk is not RocksStore { Use: var use }) return null;
+            if (_disk is not RocksStore { Use: var use }) return status;
             var (count, longest) = _commits.Recent;
-            return new(use.FreeBytes, use.DiskBytes, count, longest.TotalSeconds, _commits.HangsFor?.TotalSeconds);
+            var hangsFor = _commits.HangsFor?.TotalSeconds;
+            return status with { Disk = new(use.FreeBytes, use.DiskBytes, count, longest.TotalSeconds, hangsFor) };
+        }
+        catch (StoreException e)
+        {
+            return status with { Problem = e.Message.TrimEnd('.') }; // its folder is gone: the next commit stops it
         }
     }
 

@@ -121,6 +121,9 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
         await cluster.StartAsync();
         var (a, b) = (cluster.A, cluster.B);
         Directory.Move(b.Data, b.Data + ".away");
+        var status = await b.Client.GetAsync("/_/cluster"); // unless a commit has stopped it already
+        Assert.NotEqual(500, status.Status);
+        if (status.IsSuccess) Assert.Contains("was moved away", status.Json().GetProperty("problem").GetString());
         var value = $"\"{new string('v', 250_000)}\"";
         var exit = b.Process.ExitAsync(Poll.Patience);
         for (var i = 0; !exit.IsCompleted; i++) Assert.True((await a.Client.PutAsync($"k{i % 9}", value)).IsSuccess);
