@@ -1,7 +1,8 @@
 // A bank of three silos, and no database.
 //   dotnet run --project samples/Bank                   all three; the page is at http://localhost:5100
 //   dotnet run --project samples/Bank -- --silo 1       one of them, 0 to 2
-// Further options: --ports 5100, --data bank-data, --interest 00:00:10, --replace true (after the loss of a folder).
+// Further options: --ports 5100, --data bank-data, --interest 00:00:10, and those of UseOrleansKv, such as
+// --Store:ReplaceLostDisk true.
 using System.Net;
 using Bank;
 using Orleans.Configuration;
@@ -22,7 +23,7 @@ builder.UseOrleans(silo => silo
         o.Self = o.Nodes[number];
         o.DataFolder = Path.Combine(settings["data"] ?? "bank-data", $"silo-{number}");
         o.HttpPort = first + 9; // optional: the store's console and HTTP API
-        o.ReplaceLostDisk = settings.GetValue<bool>("replace");
+        settings.GetSection("Store").Bind(o);
     }));
 builder.Services.AddSingleton(new Branch(number, settings.GetValue("interest", TimeSpan.FromSeconds(10))));
 builder.Logging.AddSimpleConsole(o => o.SingleLine = true)
