@@ -21,18 +21,16 @@ internal sealed class EmbeddedLifecycle(
     /// <summary>For the request that other silos deactivate their grains, which they finish later.</summary>
     private static readonly TimeSpan RequestPatience = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>Silos that are stopped together have announced it by then.</summary>
+    private static readonly TimeSpan Together = TimeSpan.FromMilliseconds(200);
+
     private bool _isSiloUp;
 
-    /// <summary>Whether the nodes that are not stopping are a majority.</summary>
-    private bool IsDispensable
-    {
-        get
-        {
-            var (group, leaving) = (node.Host.Group, node.Host.Yielding);
-            return group.Links.Count(link => link.IsReachable && !leaving.Contains(link.Node))
-                >= Tally.Quorum(group.Voters);
-        }
-    }
+    /// <summary>The nodes that are up and are not stopping.</summary>
+    private int Staying =>
+        node.Host.Group.Links.Count(link => link.IsReachable && !node.Host.Yielding.Contains(link.Node));
+
+    private bool IsDispensable => Staying >= Tally.Quorum(node.Host.Group.Voters);
 
     private SiloAddress Self => services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
 
@@ -74,12 +72,16 @@ internal sealed class EmbeddedLifecycle(
     /// </summary>
     private async Task DeactivateOthersAsync(CancellationToken cancellation)
     {
+        var (group, since) = (node.Host.Group, time.GetTimestamp());
+        while (Staying > 0 && time.GetElapsedTime(since) < Together)
+            await Task.Delay(Pause, time, CancellationToken.None);
         SiloAddress[] others =
         [
             .. services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
                 .Where(silo => silo.Status == SiloStatus.Active && !silo.SiloAddress.Equals(Self))
                 .Select(silo => silo.SiloAddress),
         ];
+        if (Staying == 0 && others.Length < group.Links.Count(link => link.IsReachable)) return; // all are stopping
         if (others.Length == 0) return;
         var management = services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0);
         await management.ForceActivationCollection(others, TimeSpan.Zero, cancellation)

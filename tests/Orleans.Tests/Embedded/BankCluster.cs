@@ -52,6 +52,7 @@ internal sealed class BankCluster : IAsyncDisposable
     {
         var since = Stopwatch.GetTimestamp();
         foreach (var silo in silos) this[silo].Signal(Signals.Terminate);
+        await Poll.UntilAsync("they have stopped", () => silos.All(silo => this[silo].HasExited), state: () => Logs);
         foreach (var silo in silos) Assert.True(await this[silo].ExitAsync(Poll.Patience) == 0, Logs);
         return Stopwatch.GetElapsedTime(since);
     }

@@ -15,6 +15,20 @@ public sealed class SalvageTests(ITestOutputHelper output) : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
+    public void The_keys_of_applications_are_recovered_whatever_the_clear_epoch()
+    {
+        var key = Applications.Stored("shop", Key.From("k"));
+        using (var store = RocksStore.Open(_folder.Path, Samples.A))
+        {
+            store.Commit(new() { State = new(2, default) });
+            var ballot = new Ballot(1000, Samples.A, 1, 1);
+            store.Put(key, new Register(ballot, ballot, Live(revision: 5, "kept", expires: 0) with { Epoch = 0 }));
+        }
+        using var salvage = StoreSalvage.Open(_folder.Path);
+        Assert.Equal(key, Assert.Single(salvage.Entries()).Key);
+    }
+
+    [Fact]
     public void A_whole_store_has_every_live_value_of_its_clear_epoch_and_is_left_as_it_is()
     {
         using (var store = RocksStore.Open(_folder.Path, Samples.A))
