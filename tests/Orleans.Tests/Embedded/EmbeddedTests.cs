@@ -85,7 +85,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         await further.StopAsync().WaitAsync(TimeSpan.FromSeconds(25)); // before the host's timeout
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_lost_disk_is_filled_only_on_request_and_then_holds_the_state()
     {
         IHost[] silos = [Build(0, 3), Build(1, 3), Build(2, 3)];
