@@ -16,6 +16,9 @@ internal interface INodeEnvironment
     /// <summary>Runs the work on another thread.</summary>
     void Offload(Action work);
 
+    /// <summary>The way to the node's own replica.</summary>
+    IReplicaLink Local(IReplicaLink link) => link;
+
     IPeerTransport Transport(NodeId peer, string address);
 
     IPeerServer Server(ListenAddress address, ILocalNode self, ILoggerFactory logs);

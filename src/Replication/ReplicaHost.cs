@@ -80,7 +80,7 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
                 n.Key, n.Value.Peer, machine.Transport(n.Key, n.Value.Peer), node, options.Timing, time, log))];
         _server = machine.Server(options.Self.PeerListener, node, logs);
         Group = new(
-            options.Node, [new LocalLink(options.Node, Replica, () => _membership.HasVote), .. _links],
+            options.Node, [machine.Local(new LocalLink(options.Node, Replica, () => _membership.HasVote)), .. _links],
             this, Ids, options.Timing, time, Seeds(seed), () => _membership.HasVote)
         {
             Level = () => disk.Level,

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Consensus;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Simulation.Shells;
@@ -15,11 +16,33 @@ internal sealed class SimulatedMachine(ShellWorld world, ShellNode node, Process
 
     public void Offload(Action work) => process.Schedule(0, work);
 
+    public IReplicaLink Local(IReplicaLink link) => new WatchedLink(link, (request, reply) =>
+    {
+        if (!process.IsOver) world.Witness.Answered(node, request, reply);
+    });
+
     public IPeerTransport Transport(NodeId peer, string address) =>
         new SimulatedWire(world, node, process, world.Node(peer));
 
     public IPeerServer Server(ListenAddress address, ILocalNode self, ILoggerFactory logs) =>
         new SimulatedServer(world, node, process, self, logs);
+
+    /// <summary>Of two accepts of a key in one commit, the disk shows only the later: the answers show both.</summary>
+    private sealed class WatchedLink(IReplicaLink link, Action<Request, Reply> answered) : IReplicaLink
+    {
+        public NodeId Node => link.Node;
+
+        public bool IsReachable => link.IsReachable;
+
+        public bool HasRoom => link.HasRoom;
+
+        public void Send(PeerRequest request, Action<PeerReply> reply) => link.Send(request, answer =>
+        {
+            if ((request, answer) is (PeerRequest.Protocol { Request: Request.Accept accept }, PeerReply.Protocol told))
+                answered(accept, told.Reply);
+            reply(answer);
+        });
+    }
 }
 
 internal sealed class SimulatedThread(Process process) : IWriterThread
