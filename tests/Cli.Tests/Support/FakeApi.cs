@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
@@ -121,13 +122,15 @@ internal sealed class FakeApi(string node, FakeStore store)
     {
         var query = context.Request.Query;
         var prefix = query["prefix"].ToString();
-        var after = query["cursor"].ToString();
+        var after = Encoding.UTF8.GetString(Base64Url.DecodeFromChars(query["cursor"].ToString()));
         bool Wanted(string key) =>
             key.StartsWith(prefix, StringComparison.Ordinal) && string.CompareOrdinal(key, after) > 0;
         var found = store.Entries.Where(e => Wanted(e.Key))
             .OrderBy(e => e.Key, StringComparer.Ordinal).Take(Page + 1).ToList();
         var shown = found.Take(Page).Select(e => Object(e.Key, e.Value, query["values"] == "true"));
-        var cursor = found.Count > Page ? JsonSerializer.Serialize(found[Page - 1].Key) : "null";
+        var cursor = found.Count > Page
+            ? $"\"{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(found[Page - 1].Key))}\""
+            : "null";
         return SendAsync(context, 200, $"{{\"keys\":[{string.Join(',', shown)}],\"cursor\":{cursor}}}");
     }
 
