@@ -92,7 +92,8 @@ internal static class ReplicaService
                 : [];
             var held = keys.Select(store.ReadCopy).ToArray();
             if (store.State.Epoch != epoch || held.Any(copy => copy.Epoch > epoch)) continue;
-            return new(epoch, examined, [.. held.Select(copy => copy.Epoch == epoch ? copy : default)]);
+            var current = keys.Zip(held, (key, copy) => copy.Epoch == ClearEpochs.Visible(key, epoch) ? copy : default);
+            return new(epoch, examined, [.. current]);
         }
     }
 

@@ -93,19 +93,22 @@ internal sealed class ReplicaComparison(
     private async Task CompareAsync(string? after, string? end, CancellationToken cancellation)
     {
         var keys = new HashSet<Key>();
-        foreach (var link in group.Links) await AddKeysAsync(keys, link, after, end, cancellation);
+        string[] prefixes = group.Level() < Cluster.FeatureLevel.Applications ? [""] : ["", Applications.Prefix];
+        foreach (var link in group.Links)
+            foreach (var prefix in prefixes)
+                await AddKeysAsync(keys, link, prefix, after, end, cancellation);
         var all = keys.Select(key => new KeyComparison(key)).ToList();
         foreach (var page in all.Chunk(Page))
             _open.AddRange(await LookAsync(page, cancellation));
     }
 
     private async Task AddKeysAsync(
-        HashSet<Key> keys, IReplicaLink link, string? after, string? end, CancellationToken cancellation)
+        HashSet<Key> keys, IReplicaLink link, string prefix, string? after, string? end, CancellationToken cancellation)
     {
         while (true)
         {
             var scan = await AskAsync<PeerReply.Scan>(
-                link, new PeerRequest.Scan("", after, Limits.PageKeys), cancellation);
+                link, new PeerRequest.Scan(prefix, after, Limits.PageKeys), cancellation);
             foreach (var key in scan.Keys)
             {
                 if (end is not null && KeyOrder.Instance.Compare(key.Text, end) > 0) return;

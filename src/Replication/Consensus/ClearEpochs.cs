@@ -11,4 +11,9 @@ public static class ClearEpochs
 
     /// <param name="epoch">The clear epoch of the replica.</param>
     public static long Of(Key key, long epoch) => key.IsSystem ? OfSystemKeys : epoch;
+
+    /// <summary>
+    /// The epoch of the entries that clients see, for comparisons and watches. No entry of the store's own keys has it.
+    /// </summary>
+    public static long Visible(Key key, long epoch) => key.IsOfApplication ? OfSystemKeys : epoch;
 }

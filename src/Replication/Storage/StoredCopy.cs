@@ -62,7 +62,8 @@ internal sealed class RangeHasher(long epoch, bool hasEnd)
         _last = key.Text;
         _rows++;
         _read += LeastRowBytes;
-        if (register?.Entry is not { IsTombstone: false } entry || entry.Epoch != epoch) return;
+        if (register?.Entry is not { IsTombstone: false } entry || entry.Epoch != ClearEpochs.Visible(key, epoch))
+            return;
         _keys++;
         _bytes.Clear();
         _bytes.UInt64(_hash);

@@ -17,7 +17,7 @@ internal sealed record StoredRow(Key Key, Register? Register, long Change)
     /// Whether this is a deletion in the current clear epoch, which watchers may still have to receive.
     /// </summary>
     public bool IsTombstoneOf(long epoch) =>
-        Register?.Entry is { IsTombstone: true } entry && entry.Epoch == epoch;
+        Register?.Entry is { IsTombstone: true } entry && entry.Epoch == ClearEpochs.Visible(Key, epoch);
 }
 
 /// <summary>

@@ -80,6 +80,20 @@ public sealed class VerificationTests
         Assert.Equal("C has no vote: ask another node.", cluster["C"].Verify(Fast));
     }
 
+    [Fact]
+    public async Task An_altered_key_of_an_application_is_repaired_too()
+    {
+        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await Poll.UntilAsync("the level is raised", () => cluster.Disks.Values.All(disk => disk.Level > 1));
+        var key = Applications.Stored("shop", Key.From("state"));
+        await cluster["A"].Store.ChangeAsync(key, Change.Set(cluster["A"].Ids.Next(), Bench.Text("right")), default);
+        await SettledAsync(cluster, key);
+        Alter(cluster, key, row => row with { Entry = row.Entry! with { Value = Bench.Text("wrong") } });
+        var result = await VerifyAsync(cluster, "A");
+        Assert.Equal((1, 1), (result.Different, result.Repaired));
+        Assert.Equal("right", Bench.TextOf(cluster.Disks["C"].Read(key)!.Entry));
+    }
+
     private static async Task<VerificationStatus> VerifyAsync(TestCluster cluster, string at)
     {
         Assert.Null(cluster[at].Verify(Fast));

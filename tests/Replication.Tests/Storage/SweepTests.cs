@@ -44,6 +44,18 @@ public sealed class SweepTests : IDisposable
         Assert.Equal(1, scrub.Rows);
     }
 
+    /// <summary>A watch that is resumed from before it must begin again.</summary>
+    [Fact]
+    public void The_erasure_of_a_deleted_key_of_an_application_is_noted()
+    {
+        using var store = RocksStore.Open(_folder.Path, Samples.A);
+        var (key, deleted) = (Applications.Stored("shop", Key.From("k")), Samples.Accepted(1, (string?)null));
+        store.Put(key, deleted with { Entry = deleted.Entry! with { Epoch = ClearEpochs.OfSystemKeys } });
+        var change = store.LastChange;
+        store.Put(key, null);
+        Assert.Equal(change, store.ErasedUpTo);
+    }
+
     [Fact]
     public void A_nearly_full_disk_is_not_swept_if_much_would_be_written_again()
     {
