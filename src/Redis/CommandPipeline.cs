@@ -6,7 +6,7 @@ using OrleansKv.Redis.Wire;
 namespace OrleansKv.Redis;
 
 /// <summary>A place in the order of the replies of a connection. Its task completes when the reply is there.</summary>
-internal sealed class ReplySlot : TaskCompletionSource
+internal sealed class ReplySlot(CommandPipeline pipeline) : TaskCompletionSource
 {
     public RespReply Reply { get; set; } = RespReply.Nothing;
 
@@ -14,6 +14,17 @@ internal sealed class ReplySlot : TaskCompletionSource
 
     /// <summary>Of a notification: it must not follow the reply to UNSUBSCRIBE.</summary>
     public CancellationToken Unwanted { get; init; }
+
+    /// <summary>The memory that was taken for the reply while its command ran.</summary>
+    public long Reserved { get; set; }
+
+    /// <summary>All earlier replies have been sent.</summary>
+    public bool IsDue { get; set; }
+
+    /// <summary>Of a reply that found no room before it was due: completes when it is.</summary>
+    public TaskCompletionSource? Turn { get; set; }
+
+    public bool TryReserve(long bytes) => pipeline.TryReserve(this, bytes);
 }
 
 /// <summary>
@@ -85,7 +96,7 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
     /// <returns>Completes when the command has ended.</returns>
     public Task Start(RedisCall call, long bytes)
     {
-        var slot = new ReplySlot();
+        var slot = call.Slot = new(this);
         List<Task>? earlier = null;
         lock (_gate)
         {
@@ -105,14 +116,14 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
     public void Answer(RespReply error)
     {
         _isBatchOpen = true;
-        Enqueue(new() { Reply = error });
+        Enqueue(new(this) { Reply = error });
     }
 
     /// <summary>Sends a notification, when the client has accepted enough of the earlier ones.</summary>
     public async Task PushAsync(RespReply message, bool isResp3, CancellationToken unwanted)
     {
         await WaitAsync(() => _bytes < ApiLimits.SentAtATime).WaitAsync(unwanted);
-        Enqueue(new() { Reply = message, IsResp3 = isResp3, Unwanted = unwanted });
+        Enqueue(new(this) { Reply = message, IsResp3 = isResp3, Unwanted = unwanted });
         _replies.Writer.TryWrite(null);
     }
 
@@ -126,6 +137,36 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
     {
         EndBatch();
         _replies.Writer.Complete();
+    }
+
+    /// <summary>Only the reply that is due may exceed the share of the connection: the others wait for it.</summary>
+    public bool TryReserve(ReplySlot slot, long bytes)
+    {
+        lock (_gate)
+        {
+            var more = bytes - slot.Reserved;
+            if (more <= 0) return true;
+            if ((slot.IsDue || HasMemory) && node.Admission.TryTake(more))
+            {
+                (slot.Reserved, _bytes) = (bytes, _bytes + more);
+                return true;
+            }
+            if (!slot.IsDue) slot.Turn ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+            return false;
+        }
+    }
+
+    /// <summary>Called when all earlier replies have been written.</summary>
+    /// <returns>Completes when this one is there.</returns>
+    public Task ReachAsync(ReplySlot slot)
+    {
+        if (slot.Task.IsCompleted) return slot.Task;
+        lock (_gate)
+        {
+            slot.IsDue = true;
+            slot.Turn?.SetResult();
+        }
+        return slot.Task;
     }
 
     /// <summary>Called when a reply has been written, or dropped.</summary>
@@ -144,19 +185,22 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
     {
         if (earlier is not null) await Task.WhenAll(earlier);
         var reply = await call.RunAsync();
-        node.Admission.Return(bytes);
-        // The reply to a change must be delivered; a large one to a read can be refused.
-        var mayBeRefused = reply.Size > ApiLimits.SmallValue && call.Command.Role == Api.Security.Role.Read;
-        if (!mayBeRefused) node.Admission.Take(reply.Size);
-        else if (!node.Admission.TryTake(reply.Size))
-            node.Admission.Take((reply = CommandException.Overloaded.Reply).Size);
+        if (slot.Turn is { } turn && reply.IsError(CommandException.TryAgain))
+        {
+            // Nothing was changed, and later commands on its keys still wait.
+            await turn.Task;
+            reply = await call.RunAsync();
+        }
+        call.Session.NoteOutcome(call.Command, reply);
+        var growth = reply.Size - slot.Reserved - bytes;
+        node.Admission.Take(growth);
         (slot.Reply, slot.IsResp3) = (reply, call.Session.IsResp3);
         lock (_gate)
         {
             foreach (var key in call.Keys)
                 if (_lastOfKey.GetValueOrDefault(key) == slot)
                     _lastOfKey.Remove(key);
-            _bytes += reply.Size - bytes;
+            _bytes += growth;
             _isSubscribed = call.Session.Subscriptions.Count > 0;
             _window = reply.Size > ApiLimits.SentAtATime
                 ? RedisLimits.LargeWindow

@@ -24,6 +24,12 @@ internal static class RedisLimits
     /// <summary>Longest pattern, in bytes: matching takes its length times that of the key at worst.</summary>
     public const int PatternBytes = 2 * Limits.KeyBytes;
 
+    /// <summary>Steps that the patterns of one command may take: some tens of milliseconds.</summary>
+    public const int MatchSteps = 10_000_000;
+
+    /// <summary>Further steps for each byte that is looked at, so that ordinary patterns never run out.</summary>
+    public const int MatchStepsPerByte = 16;
+
     /// <summary>Digests of scripts that a node remembers; a client sends a forgotten script again.</summary>
     public const int Scripts = 1024;
 

@@ -30,7 +30,7 @@ internal sealed class ReplySender(ConnectionContext connection, CommandPipeline 
                     if (!replies.TryPeek(out var next) || next is not { Task.IsCompleted: true }) await FlushAsync();
                     continue;
                 }
-                await slot.Task;
+                await pipeline.ReachAsync(slot);
                 if (!slot.Unwanted.IsCancellationRequested) await WriteAsync(slot.Reply, slot.IsResp3);
                 pipeline.Sent(slot);
             }

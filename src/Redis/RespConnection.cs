@@ -110,7 +110,9 @@ internal sealed class RespConnection : IDisposable
     /// <summary>Accounts for the unfinished request, or drops it if the node has no memory for it.</summary>
     private void Reserve(long bytes)
     {
-        if (bytes > _taken && !_node.Admission.TryTake(bytes - _taken))
+        // Never before its name is known: a MULTI or an EXEC must be seen.
+        if (bytes > _taken && bytes <= RedisLimits.NameBytes) _node.Admission.Take(bytes - _taken);
+        else if (bytes > _taken && !_node.Admission.TryTake(bytes - _taken))
         {
             _parser.Refuse(CommandException.Overloaded);
             bytes = 0;
@@ -121,10 +123,14 @@ internal sealed class RespConnection : IDisposable
 
     private async ValueTask StartAsync(RespRequest request)
     {
+        RedisCall? call = null;
         try
         {
             if (request.Refusal is { } refusal) throw refusal;
-            var call = new RedisCall(_node, _session, CommandTable.Find(request.Arguments), request.Arguments);
+            call = new(_node, _session, CommandTable.Find(request.Arguments), request.Arguments);
+            // Whether or not they are admitted: the client has sent what follows them already.
+            if (call.Command.Name is "multi" or "exec" or "discard")
+                _session.IsInTransaction = call.Command.Name == "multi";
             call.Check(call.Command.Role == Api.Security.Role.None ? null : await _session.GrantAsync());
             if (call.Command.RunsAlone) await _pipeline.WaitForAllAsync();
             var missing = request.Size - _taken;
@@ -136,13 +142,16 @@ internal sealed class RespConnection : IDisposable
         catch (CommandException e)
         {
             Reserve(0);
+            _session.NoteOutcome(call?.Command, e.Reply);
             _pipeline.Answer(e.Reply);
         }
     }
 
     /// <summary>
     /// A page on any site can make a browser send a POST to this port, and the lines of its body would be commands.
+    /// With a method such as SET, so would the first line.
     /// </summary>
     private static bool IsHttp(RespRequest request) => request.Arguments is [var name, ..]
-        && (Ascii.EqualsIgnoreCase(name, "POST"u8) || Ascii.EqualsIgnoreCase(name, "Host:"u8));
+        && (Ascii.EqualsIgnoreCase(name, "POST"u8) || Ascii.EqualsIgnoreCase(name, "Host:"u8)
+            || (request is { IsInline: true, Arguments: [_, _, var last] } && last.AsSpan().StartsWith("HTTP/1."u8)));
 }

@@ -95,18 +95,11 @@ internal static class ConnectionCommands
     /// Clients send a whole transaction before they read. Its changes must be refused too, or they would be applied
     /// one by one while the client sees an error.
     /// </summary>
-    private static RespReply RefuseTransaction(RedisCall call)
-    {
-        call.Session.IsInTransaction = true;
-        throw CommandTable.NotSupported("MULTI", NoTransactions);
-    }
+    private static RespReply RefuseTransaction(RedisCall call) =>
+        throw CommandTable.NotSupported(call.Word(0), NoTransactions);
 
-    private static RespReply EndTransaction(RedisCall call, RespReply reply)
-    {
-        if (!call.Session.IsInTransaction) throw new CommandException($"ERR {call.Word(0)} without MULTI");
-        call.Session.IsInTransaction = false;
-        return reply;
-    }
+    private static RespReply EndTransaction(RedisCall call, RespReply reply) =>
+        call.FollowsMulti ? reply : throw new CommandException($"ERR {call.Word(0)} without MULTI");
 
     private static RespReply Client(RedisCall call)
     {

@@ -15,8 +15,7 @@ internal static class HashCommands
         new("hmset", -4, Role.Write, call => SetAsync(call, _ => RespReply.Ok)),
         new("hsetnx", 4, Role.Write, call => call.EditAsync(key =>
             Altered(key, key.Hash.TryAdd(Spell(call[2]), Spell(call[3])) ? 1 : 0))),
-        new("hdel", -3, Role.Write, call => call.EditAsync(key =>
-            Altered(key, call.From(2).Count(field => key.Hash.Remove(Spell(field)))))),
+        new("hdel", -3, Role.Write, call => call.EditAsync(key => Altered(key, Remove(key.Hash, call.From(2))))),
         new("hincrby", 4, Role.Write, IncrementAsync),
         new("hincrbyfloat", 4, Role.Write, AddFloatAsync),
         new("hget", 3, Role.Read, call => call.ViewAsync(key => ReplyOf(Field(key, call[2])))),
@@ -41,6 +40,17 @@ internal static class HashCommands
     {
         if (fields > 0) key.Altered(RedisType.Hash);
         return fields;
+    }
+
+    /// <summary>In one pass: removing a single field moves all that follow it.</summary>
+    private static int Remove(OrderedDictionary<string, string> hash, IEnumerable<byte[]> fields)
+    {
+        var removed = fields.Select(Spell).Where(hash.ContainsKey).ToHashSet();
+        if (removed.Count == 0) return 0;
+        var kept = hash.Where(field => !removed.Contains(field.Key)).ToArray();
+        hash.Clear();
+        foreach (var (field, value) in kept) hash.Add(field, value);
+        return removed.Count;
     }
 
     private static void Set(KeyDraft key, byte[] field, string value)

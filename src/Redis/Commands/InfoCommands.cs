@@ -12,6 +12,9 @@ internal static class InfoCommands
 {
     private const string Events = "notify-keyspace-events";
 
+    /// <summary>What is always sent: del, set and expired, to both kinds of channels.</summary>
+    private const string EventFlags = "g$xKE";
+
     public static readonly RedisCommand[] All =
     [
         RedisCommand.Plain("time", 1, Time),
@@ -35,8 +38,12 @@ internal static class InfoCommands
     private static RespReply Wait(RedisCall call)
     {
         call.Integer(1);
-        return call.Integer(2, "ERR timeout is not an integer or out of range") < 0
-            ? throw new CommandException("ERR timeout is negative")
+        if (call.Integer(2, "ERR timeout is not an integer or out of range") < 0)
+            throw new CommandException("ERR timeout is negative");
+        // Not 0: that would satisfy WAIT 0, and is the usual answer of a single node.
+        return call.Session.TakeFailure()
+            ? throw new CommandException(
+                "ERR an earlier change on this connection was not stored, or may not have been: see its reply")
             : call.Node.View.Status.Nodes.Count / 2;
     }
 
@@ -71,9 +78,11 @@ internal static class InfoCommands
     private static RespReply Config(RedisCall call) => (call.Word(1), call.Count) switch
     {
         ("GET", > 2) => Settings(call),
-        // These notifications are always on.
-        ("SET", 4) when call.Text(2) == Events && call.Text(3) is [_, ..] flags
-            && flags.All("KEAg$xlh".Contains) => Ok,
+        ("SET", 4) when call.Text(2).Equals(Events, StringComparison.OrdinalIgnoreCase) =>
+            call[3].Select(flag => (char)flag).ToHashSet().SetEquals(EventFlags)
+                ? Ok
+                : throw CommandTable.NotSupported(
+                    $"changing {Events}", $"it is always {EventFlags} (set, del and expired), so just subscribe"),
         ("GET", _) or ("SET", < 4) => throw ConnectionCommands.SubcommandArity(call),
         ("SET" or "REWRITE" or "RESETSTAT" or "HELP", _) => throw CommandTable.NotSupported(
             $"CONFIG {call.Word(1)}", "read with CONFIG GET, and change options in the cluster file"),
@@ -88,10 +97,11 @@ internal static class InfoCommands
             ("appendfsync", Bulk("always")), ("appendonly", Bulk("yes")), ("save", Bulk("")),
             ("cluster-enabled", Bulk("no")), ("databases", Number(1)), ("timeout", Number(0)),
             ("maxclients", Number(limits.MaxConnections)), ("proto-max-bulk-len", Number(limits.MaxValueBytes)),
-            ("maxmemory", Number(0)), ("maxmemory-policy", Bulk("noeviction")), (Events, Bulk("AKE")),
+            ("maxmemory", Number(0)), ("maxmemory-policy", Bulk("noeviction")), (Events, Bulk(EventFlags)),
         ];
+        var budget = new MatchBudget();
         var patterns = call.From(2)
-            .Select(name => new GlobPattern([.. name.Select(one => (byte)char.ToLowerInvariant((char)one))]));
+            .Select(name => new GlobPattern([.. name.Select(one => (byte)char.ToLowerInvariant((char)one))], budget));
         return Of(RespType.Map, settings.Where(setting => patterns.Any(pattern => pattern.Matches(setting.Name)))
             .SelectMany(setting => new[] { Bulk(AsAsked(setting.Name)), setting.Value }));
 

@@ -30,7 +30,7 @@ internal sealed class KeyspaceEvents
         Command("punsubscribe", -1, call => call.Session.Subscriptions.RemoveAsync(call, isPattern: true)),
     ];
 
-    private readonly OrderedDictionary<Topic, Subscription> _active = [];
+    private readonly Dictionary<Topic, Subscription> _active = [];
 
     public int Count => _active.Count;
 
@@ -49,39 +49,45 @@ internal sealed class KeyspaceEvents
     /// <summary>Subscribes to all of the channels or, with an error, to none.</summary>
     private async ValueTask<RespReply> AddAsync(RedisCall call, bool isPattern)
     {
-        var (before, replies) = (Count, new List<RespReply>());
+        var (added, replies) = (new List<Topic>(), new List<RespReply>());
         try
         {
             foreach (var topic in TopicsOf(call, isPattern))
             {
-                if (!_active.ContainsKey(topic)) _active.Add(topic, await OpenAsync(call, topic));
-                replies.Add(Confirmation(call, topic.Name));
+                if (!_active.ContainsKey(topic))
+                {
+                    _active.Add(topic, await OpenAsync(call, topic));
+                    added.Add(topic);
+                }
+                replies.Add(Confirmation(call, topic.Name, Count));
             }
-            return Of(RespType.Series, replies);
+            return call.Afford(Of(RespType.Series, replies));
         }
         catch
         {
-            while (Count > before) await EndAsync(_active.GetAt(before).Key);
+            foreach (var topic in added) await EndAsync(topic);
             throw;
         }
     }
 
     private async ValueTask<RespReply> RemoveAsync(RedisCall call, bool isPattern)
     {
-        var replies = new List<RespReply>();
+        var (ended, replies) = (new HashSet<Topic>(), new List<RespReply>());
         var named = TopicsOf(call, isPattern);
         foreach (var topic in named.Length > 0 ? named : [.. _active.Keys.Where(one => one.IsPattern == isPattern)])
         {
-            await EndAsync(topic);
-            replies.Add(Confirmation(call, topic.Name));
+            if (_active.ContainsKey(topic)) ended.Add(topic);
+            replies.Add(Confirmation(call, topic.Name, Count - ended.Count));
         }
-        return replies.Count > 0 ? Of(RespType.Series, replies) : Confirmation(call, null);
+        var reply = call.Afford(replies.Count > 0 ? Of(RespType.Series, replies) : Confirmation(call, null, Count));
+        foreach (var topic in ended) await EndAsync(topic);
+        return reply;
     }
 
     private ValueTask EndAsync(Topic topic) => _active.Remove(topic, out var ended) ? ended.DisposeAsync() : default;
 
-    private RespReply Confirmation(RedisCall call, string? name) =>
-        Of(RespType.Push, Bulk(call.Command.Name), Bulk(name), Count);
+    private static RespReply Confirmation(RedisCall call, string? name, int count) =>
+        Of(RespType.Push, Bulk(call.Command.Name), Bulk(name), count);
 
     private static async Task<Subscription> OpenAsync(RedisCall call, Topic topic)
     {

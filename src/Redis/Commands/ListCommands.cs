@@ -58,10 +58,11 @@ internal static class ListCommands
             if (list.Count == 0) return wanted is null ? RespReply.Null : RespReply.NullArray;
             var count = (int)Math.Min(wanted ?? 1, list.Count);
             var popped = list.GetRange(atHead ? 0 : list.Count - count, count);
+            if (!atHead) popped.Reverse();
+            var reply = call.Afford(wanted is null ? ReplyOf(popped[0]) : RespReply.Array(popped.Select(ReplyOf)));
             list.RemoveRange(atHead ? 0 : list.Count - count, count);
             if (count > 0) key.Altered(RedisType.List);
-            if (!atHead) popped.Reverse();
-            return wanted is null ? ReplyOf(popped[0]) : RespReply.Array(popped.Select(ReplyOf));
+            return reply;
         });
     }
 

@@ -1,4 +1,5 @@
 using System.Text;
+using OrleansKv.Api;
 using OrleansKv.Api.Security;
 using OrleansKv.Redis.Keys;
 using OrleansKv.Redis.Wire;
@@ -23,6 +24,12 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     public Key[] Keys { get; private set; } = [];
 
     public Key Key => Keys[0];
+
+    /// <summary>Whether a transaction was open when it arrived.</summary>
+    public bool FollowsMulti { get; } = session.IsInTransaction;
+
+    /// <summary>The place of its reply; set when it starts.</summary>
+    public ReplySlot? Slot { get; set; }
 
     public byte[] this[int index] => arguments[index];
 
@@ -58,7 +65,7 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
             throw new CommandException(
                 $"ERR Can't execute '{command.Name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are"
                 + " allowed in this context");
-        if (session.IsInTransaction && command.Role > Role.Read)
+        if (FollowsMulti && command.Role > Role.Read)
             throw new CommandException(
                 "ERR not carried out, because it follows MULTI and transactions are not supported: send DISCARD first");
         var (first, count, step) = command.KeysIn(arguments);
@@ -84,7 +91,9 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     {
         try
         {
-            return await command.Run(this);
+            var reply = await command.Run(this);
+            ReturnHeld();
+            return command.Role == Role.Read ? Afford(reply) : reply;
         }
         catch (CommandException e)
         {
@@ -99,9 +108,17 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
         }
         finally
         {
-            if (_held > 0) node.Admission.Return(_held);
+            ReturnHeld();
         }
     }
+
+    /// <summary>
+    /// Reserves the memory of a large reply. A command that changes something, even a subscription, must call this
+    /// while it can still fail without a trace: afterward its reply cannot be refused.
+    /// </summary>
+    /// <exception cref="CommandException">There is no room; the command may be run again.</exception>
+    public RespReply Afford(RespReply reply) =>
+        reply.Size <= ApiLimits.SmallValue || Slot!.TryReserve(reply.Size) ? reply : throw CommandException.Overloaded;
 
     /// <summary>Accounts for a part of a reply that is collected over time.</summary>
     /// <param name="instead">What the client can do if the reply is too large.</param>
@@ -147,6 +164,12 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
             }
         }
         return [.. results];
+    }
+
+    private void ReturnHeld()
+    {
+        if (_held > 0) node.Admission.Return(_held);
+        _held = 0;
     }
 
     private static bool MayBeDone(Task change) => change.Exception?.InnerException is not CommandException failure

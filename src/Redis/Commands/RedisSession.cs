@@ -5,7 +5,7 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>The state of one connection. Only commands that run alone change it.</summary>
+/// <summary>The state of one connection. Its settings change only through commands that run alone.</summary>
 /// <param name="push">Sends a notification in RESP3 or RESP2, unless the token is canceled first.</param>
 /// <param name="close">Reads no further request.</param>
 internal sealed class RedisSession(
@@ -23,6 +23,7 @@ internal sealed class RedisSession(
         : null;
 
     private volatile Login? _login;
+    private bool _hasFailedChange;
 
     public long Id { get; } = node.NextClient();
 
@@ -42,7 +43,7 @@ internal sealed class RedisSession(
 
     public string? LibraryVersion { get; set; }
 
-    /// <summary>A MULTI was refused, and its EXEC has not arrived yet.</summary>
+    /// <summary>A MULTI has arrived, and its EXEC has not. The reader of the connection keeps track.</summary>
     public bool IsInTransaction { get; set; }
 
     public KeyspaceEvents Subscriptions { get; } = new();
@@ -53,6 +54,18 @@ internal sealed class RedisSession(
     public Task PushAsync(RespReply message, CancellationToken unwanted) => push(message, IsResp3, unwanted);
 
     public void Close() => close();
+
+    /// <summary>Remembers for WAIT that a valid change was not stored, or may not have been.</summary>
+    /// <param name="command">Null if the request was dropped unread: it may have been a change.</param>
+    public void NoteOutcome(RedisCommand? command, RespReply reply)
+    {
+        if (command is null or { Role: > Role.Read } && (reply.IsError(CommandException.TryAgain)
+            || reply.IsError(CommandException.Unknown) || reply.IsError(CommandException.Full)))
+            Volatile.Write(ref _hasFailedChange, true);
+    }
+
+    /// <returns>Whether a change has failed since the last call.</returns>
+    public bool TakeFailure() => Interlocked.Exchange(ref _hasFailedChange, false);
 
     /// <summary>What the client may do now: its token may have been revoked since it authenticated.</summary>
     /// <exception cref="CommandException">It may do nothing, or that cannot be checked.</exception>
@@ -89,7 +102,7 @@ internal sealed class RedisSession(
     public async Task ResetAsync()
     {
         await Subscriptions.EndAllAsync();
-        (_login, IsResp3, Name, IsInTransaction) = (null, false, null, false);
+        (_login, IsResp3, Name, IsInTransaction, _hasFailedChange) = (null, false, null, false, false);
     }
 
     private async ValueTask<Login?> LoginAsync(string secret)

@@ -25,7 +25,7 @@ internal static class ScanCommands
     /// <summary>The options of SCAN, or of HSCAN.</summary>
     public static (GlobPattern Pattern, int Count, string? Type, bool HasValues) OptionsOf(RedisCall call, int first)
     {
-        var (pattern, count, type, hasValues) = (GlobPattern.All, (long)DefaultCount, (string?)null, true);
+        var (pattern, count, type, hasValues) = (new GlobPattern([(byte)'*']), (long)DefaultCount, (string?)null, true);
         var isOfHash = call.Keys.Length > 0;
         for (var i = first; i < call.Count; i++)
             switch (call.Word(i), i + 1 < call.Count)
@@ -46,7 +46,7 @@ internal static class ScanCommands
         var (pattern, count, type, _) = OptionsOf(call, 2);
         var page = await PageAsync(call, new(pattern.Prefix, cursors.After(cursor), count));
         var keys = page.Keys.Where(listed => pattern.Matches(listed.Key.Text)
-            && (type is null || type == KeyCommands.NameOf(CollectionJson.TypeOf(listed.Entry.Value))));
+            && (type is null || type == KeyCommands.NameOf(CollectionJson.TypeOf(listed.Entry.Value)))).ToArray();
         return RespReply.Array(
             RespReply.Bulk(cursors.Next(cursor, page.Cursor).ToString(CultureInfo.InvariantCulture)),
             RespReply.Array(keys.Select(listed => RespReply.Bulk(listed.Key.Text))));

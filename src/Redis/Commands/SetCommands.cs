@@ -24,7 +24,7 @@ internal static class SetCommands
     private static async ValueTask<RespReply> SetAsync(RedisCall call, Value value, Options options)
     {
         if (options.Get || options.KeepsExpiry || options.Comparison is not null || options.Expiry == KeyExpiry.Past)
-            return await call.EditAsync(key => Set(key, value, options));
+            return await call.EditAsync(key => Set(call, key, value, options));
         // The store's own condition also holds for a value that is overdue; a read lets that expire.
         if (options.If == "XX" && await call.Node.Keys.ReadAsync(call.Key) is null) return RespReply.Null;
         var condition = options.If switch { "NX" => Condition.Absent, "XX" => Condition.Exists, _ => default };
@@ -32,9 +32,9 @@ internal static class SetCommands
         return await call.WriteAsync(call.Key, change) ? RespReply.Ok : RespReply.Null;
     }
 
-    private static RespReply Set(KeyDraft key, Value value, Options options)
+    private static RespReply Set(RedisCall call, KeyDraft key, Value value, Options options)
     {
-        var before = options.Get ? RespReply.Bulk(key.String) : null;
+        var before = options.Get ? call.Afford(RespReply.Bulk(key.String)) : null;
         var holds = (options.If is null || key.Exists == (options.If == "XX"))
             && (options.Comparison is null || key.Has(options.Operand!) == (options.Comparison == "IFEQ"));
         if (!holds) return before ?? RespReply.Null;
@@ -65,7 +65,7 @@ internal static class SetCommands
         }
         return call.EditAsync(key =>
         {
-            var value = RespReply.Bulk(key.String);
+            var value = call.Afford(RespReply.Bulk(key.String));
             if (key.Exists && unit is not null) key.Expire(at == 0 ? default : ExpiryOf(call, at, unit));
             return value;
         });

@@ -19,7 +19,7 @@ internal static class StringCommands
         new("strlen", 2, Role.Read, call => call.ViewAsync(key => BytesOf(key).Length)),
         new("getrange", 4, Role.Read, GetRangeAsync),
         new("substr", 4, Role.Read, GetRangeAsync),
-        new("getdel", 2, Role.Write, call => call.EditAsync(GetAndDelete)),
+        new("getdel", 2, Role.Write, call => call.EditAsync(key => GetAndDelete(call, key))),
         new("append", 3, Role.Write, call => call.EditAsync(key => Splice(call, key, BytesOf(key).Length, call[2]))),
         new("setrange", 4, Role.Write, SetRangeAsync),
         new("incr", 2, Role.Write, call => IncrementAsync(call, 1)),
@@ -66,11 +66,11 @@ internal static class StringCommands
             return call.Hold(RespReply.Bulk(isString ? value : null), "ask for fewer keys");
         }));
 
-    private static RespReply GetAndDelete(KeyDraft key)
+    private static RespReply GetAndDelete(RedisCall call, KeyDraft key)
     {
-        var value = key.String;
-        if (value is not null) key.Delete();
-        return RespReply.Bulk(value);
+        var value = call.Afford(RespReply.Bulk(key.String));
+        if (key.Exists) key.Delete();
+        return value;
     }
 
     private static ValueTask<RespReply> GetRangeAsync(RedisCall call)

@@ -4,10 +4,25 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Keys;
 
-/// <summary>A pattern of KEYS, SCAN and PSUBSCRIBE, over bytes: *, ?, [a-z], [^a] and \ as an escape.</summary>
-internal sealed class GlobPattern(byte[] pattern)
+/// <summary>The steps that are left to the patterns of one command or subscription.</summary>
+internal sealed class MatchBudget
 {
-    public static readonly GlobPattern All = new("*"u8.ToArray());
+    private long _steps = RedisLimits.MatchSteps;
+
+    public void Allow(int bytes) => _steps += (long)bytes * RedisLimits.MatchStepsPerByte;
+
+    public void Spend(int steps)
+    {
+        if ((_steps -= steps) < 0)
+            throw new CommandException("ERR the pattern takes too many steps to match: use a shorter or simpler one");
+    }
+}
+
+/// <summary>A pattern of KEYS, SCAN and PSUBSCRIBE, over bytes: *, ?, [a-z], [^a] and \ as an escape.</summary>
+/// <param name="budget">Shared with the other patterns of its command, if there are any.</param>
+internal sealed class GlobPattern(byte[] pattern, MatchBudget? budget = null)
+{
+    private readonly MatchBudget _budget = budget ?? new();
 
     private readonly byte[] _pattern = pattern.Length <= RedisLimits.PatternBytes
         ? pattern
@@ -31,11 +46,14 @@ internal sealed class GlobPattern(byte[] pattern)
     public bool Matches(string text) => Matches(Encoding.UTF8.GetBytes(text));
 
     /// <summary>Only the last star ever takes more, so no pattern takes exponential time.</summary>
+    /// <exception cref="CommandException">The budget is used up.</exception>
     public bool Matches(ReadOnlySpan<byte> text)
     {
         var (at, afterStar, starEnd) = (0, -1, 0);
+        _budget.Allow(text.Length);
         for (var i = 0; i < text.Length;)
         {
+            _budget.Spend(1);
             if (at < _pattern.Length && _pattern[at] == '*') (afterStar, starEnd) = (++at, i);
             else if (at < _pattern.Length && MatchesOne(ref at, text[i])) i++;
             else if (afterStar < 0) return false;
@@ -65,6 +83,7 @@ internal sealed class GlobPattern(byte[] pattern)
                 [var first, (byte)'-', var last, ..] => (Math.Min(first, last), Math.Max(first, last), 3),
                 _ => (rest[0], rest[0], 1),
             };
+            _budget.Spend(1);
             isIn |= one >= from && one <= to;
             rest = rest[length..];
         }

@@ -101,7 +101,8 @@ internal sealed class Keyspace(
     {
         WriteResult.NotApplied refused => throw CommandException.NotDone(refused.Reason),
         WriteResult.InsufficientStorage full =>
-            throw new CommandException($"OOM The disks are full, and nothing was changed. {full.Reason}"),
+            throw new CommandException(
+                $"{CommandException.Full} The disks are full, and nothing was changed. {full.Reason}"),
         WriteResult.Unknown unknown => throw new CommandException(
             $"{CommandException.Unknown} The change may or may not have taken effect: read the key to find out."
             + $" {unknown.Reason}"),

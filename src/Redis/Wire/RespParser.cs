@@ -7,7 +7,9 @@ namespace OrleansKv.Redis.Wire;
 /// <param name="Arguments">The name of the command comes first. Empty if the request is refused.</param>
 /// <param name="Size">The memory that it holds, in bytes.</param>
 /// <param name="Refusal">Why it was skipped; the next request can be read.</param>
-internal readonly record struct RespRequest(byte[][] Arguments, long Size, CommandException? Refusal = null);
+/// <param name="IsInline">It came as a plain line.</param>
+internal readonly record struct RespRequest(
+    byte[][] Arguments, long Size, CommandException? Refusal = null, bool IsInline = false);
 
 /// <summary>What follows in the stream cannot be understood: the connection must be closed.</summary>
 internal sealed class RespException(string problem) : Exception($"ERR Protocol error: {problem}");
@@ -80,7 +82,7 @@ internal sealed class RespParser(int longestArgument, int longestRequest)
             }
             if (!TryReadLine(ref reader, "too big inline request", out var line)) return false;
             if (InlineRequest.Split(line) is not { Length: > 0 } words) continue;
-            request = new(words, line.Length + (words.Length * Overhead));
+            request = new(words, line.Length + (words.Length * Overhead), IsInline: true);
             return true;
         }
         for (; _missing > 0; _missing--)

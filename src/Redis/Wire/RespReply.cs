@@ -72,6 +72,9 @@ internal sealed class RespReply
     public static RespReply Array(params IEnumerable<RespReply> items) => Of(RespType.Array, items);
 
     public static RespReply Of(RespType type, params IEnumerable<RespReply> items) => new(type, items: [.. items]);
+
+    public bool IsError(string code) => Type == RespType.Error && Bytes.Length > code.Length
+        && Bytes.Span[code.Length] == ' ' && Ascii.Equals(Bytes.Span[..code.Length], code);
 }
 
 /// <summary>Ends a command with an error reply.</summary>
@@ -83,6 +86,9 @@ internal sealed class CommandException(string message) : Exception(message)
 
     /// <summary>The code for "the change may or may not have taken effect".</summary>
     public const string Unknown = "UNKNOWN";
+
+    /// <summary>The code for "the disks are full".</summary>
+    public const string Full = "OOM";
 
     public RespReply Reply => RespReply.Error(Message);
 

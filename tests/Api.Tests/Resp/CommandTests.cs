@@ -77,7 +77,9 @@ public sealed partial class CommandTests : RespTest
     [InlineData("EVAL 'return 1' 0", "this script is not supported")]
     [InlineData("SUBSCRIBE news", "subscribe to __keyspace@0__:KEY")]
     [InlineData("CONFIG SET maxmemory 1", "cluster file")]
-    [InlineData("CONFIG SET notify-keyspace-events ''", "cluster file")]
+    [InlineData("CONFIG SET notify-keyspace-events ''", "always g$xKE")]
+    [InlineData("CONFIG SET notify-keyspace-events Ex", "always g$xKE")]
+    [InlineData("CONFIG SET notify-keyspace-events KEA", "always g$xKE")]
     [InlineData("SET \"\\xff\" v", "The key is not valid UTF-8")]
     [InlineData("SET '' v", "The key is empty")]
     [InlineData("MSET a 1 _/tokens v", "_/")]
@@ -85,6 +87,11 @@ public sealed partial class CommandTests : RespTest
     [InlineData("SET k v EXAT 253402300800", "invalid expire time")]
     public async Task What_cannot_be_done_is_refused_in_one_line(string command, string reason) => Assert.Matches(
         $"^-ERR .*{Regex.Escape(reason)}.* \\| :0$", await (await ConnectAsync()).AskAsync(command, "DBSIZE"));
+
+    [Fact]
+    public async Task The_flags_of_notifications_are_those_of_the_events_that_come() => Assert.Equal(
+        "*2 $22 notify-keyspace-events $5 g$xKE | +OK",
+        await (await ConnectAsync()).AskAsync("CONFIG GET notify*", "CONFIG SET notify-keyspace-events KEx$g"));
 
     [Fact]
     public async Task No_change_of_a_refused_transaction_is_applied() => Assert.Matches(
@@ -103,6 +110,8 @@ public sealed partial class CommandTests : RespTest
         Assert.Equal("""{"name":"Zoë","photo":"base64:/w=="}""", await http.GetStringAsync("h"));
         Assert.Equal("""["a","b"]""", await http.GetStringAsync("l"));
 
+        await http.PutAsync("raw", new ByteArrayContent([255, 0]) { Headers = { ContentType = new(Value.Binary) } });
+        Assert.Equal(@"$2 \xff\x00", await redis.AskAsync("GET raw"));
         await http.PutAsync("json", new StringContent("""{"value":{"a":1}}""", new MediaTypeHeaderValue(Value.Json)));
         var listType = new MediaTypeHeaderValue("application/vnd.orleanskv.list+json");
         await http.PutAsync("l", new StringContent("""[ "base64:YQ==", "a" ]""", listType));

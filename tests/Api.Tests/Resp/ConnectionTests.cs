@@ -70,12 +70,21 @@ public sealed class ConnectionTests : RespTest
     [InlineData("SET k \"v\r\n", "-ERR Protocol error: unbalanced quotes in request | ")]
     [InlineData("QUIT\r\n", "+OK | ")]
     [InlineData("POST / HTTP/1.1\r\nHost: localhost\r\n\r\n", "")]
+    [InlineData("SET /x HTTP/1.1\r\nHost: localhost\r\n\r\n", "")]
     public async Task Nothing_is_carried_out_after_what_ends_a_connection(string bytes, string reply)
     {
         var client = await ConnectAsync(await StartAsync(_store));
         await client.SendAsync($"PING\r\n{bytes}SET k v\r\n");
         Assert.Equal($"+PONG | {reply}closed", await client.ReadAsync(3));
         Assert.Empty(_begun);
+    }
+
+    [Fact]
+    public async Task An_array_is_never_taken_for_HTTP()
+    {
+        var client = await ConnectAsync();
+        await client.SendAsync(RespClient.Frame("SET", "k", "HTTP/1.1"));
+        Assert.Equal("+OK", await client.ReadAsync());
     }
 
     [Fact]
@@ -165,16 +174,6 @@ public sealed class ConnectionTests : RespTest
         var client = await ConnectAsync(await StartAsync(store));
         var replies = await client.AskAsync("GET k", "MGET a b", "DEL a b", "LPOP l");
         Assert.All(replies.Split(" | "), reply => Assert.StartsWith("-TRYAGAIN", reply));
-    }
-
-    private static async Task<T> WhileTimePassesAsync<T>(FakeTimeProvider time, Task<T> task)
-    {
-        await Poll.UntilAsync("it ends", () =>
-        {
-            time.Advance(TimeSpan.FromSeconds(2));
-            return task.IsCompleted;
-        });
-        return await task;
     }
 
     private Task<TimeSpan> BegunAsync(string key) => Poll.UntilAsync($"{key} has begun", () => _begun.Contains(key));

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Api.Security;
 using OrleansKv.Api.Tests.Support;
 using OrleansKv.Redis;
@@ -40,6 +41,16 @@ public abstract class RespTest : IAsyncLifetime
             Assert.Empty(node.Log.Errors);
             await node.App.DisposeAsync();
         }
+    }
+
+    protected static async Task<T> WhileTimePassesAsync<T>(FakeTimeProvider time, Task<T> task)
+    {
+        await Poll.UntilAsync("it ends", () =>
+        {
+            time.Advance(TimeSpan.FromSeconds(2));
+            return task.IsCompleted;
+        });
+        return await task;
     }
 
     protected async Task<RespNode> StartAsync(
@@ -90,8 +101,14 @@ public sealed class HookedStore(IKeyValueStore inner) : IKeyValueStore
     public Func<string, Change, Func<Task<WriteResult>>, Task<WriteResult>> Change { get; set; } =
         (_, _, apply) => apply();
 
-    public ValueTask<ReadResult> GetAsync(Key key, Consistency consistency, CancellationToken cancellationToken) =>
-        inner.GetAsync(key, consistency, cancellationToken);
+    /// <summary>Reads wait for it.</summary>
+    public Task Readable { get; set; } = Task.CompletedTask;
+
+    public async ValueTask<ReadResult> GetAsync(Key key, Consistency consistency, CancellationToken cancellationToken)
+    {
+        await Readable;
+        return await inner.GetAsync(key, consistency, cancellationToken);
+    }
 
     public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
         new(Change(key.Text, change, () => inner.ChangeAsync(key, change, cancellationToken).AsTask()));
