@@ -8,6 +8,7 @@ internal static class Idempotency
 {
     public const string Header = "Idempotency-Key";
     public const string AgeHeader = "Idempotency-Age";
+    public const string ReceivedHeader = "Idempotency-Received";
 
     /// <returns>The id, always the same for this key and header; null without a header.</returns>
     public static Parsed<OperationId?> IdOf(Key key, StringValues header) => header.Count switch
@@ -33,6 +34,16 @@ internal static class Idempotency
             && seconds <= ApiLimits.TtlSeconds => Math.Max(1, (long)Math.Ceiling(seconds * 1000)),
         _ => Problems.BadRequest(
             $"The {AgeHeader} must be the seconds since the request was first sent, such as 2.5, given once."),
+    };
+
+    /// <summary>When a node received the first attempt, as its answer said: more exact than the age.</summary>
+    /// <returns>Unix milliseconds by the clocks of the store; 0 without the header.</returns>
+    public static Parsed<long> ReceivedOf(StringValues header) => header switch
+    {
+        [] => 0,
+        [{ } text] when long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var time)
+            && time <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds() => time,
+        _ => Problems.BadRequest($"The {ReceivedHeader} must be that of the answer to the first attempt, given once."),
     };
 
     public static uint Fingerprint(ChangeDraft draft) =>

@@ -5,7 +5,8 @@ using Microsoft.Extensions.Options;
 namespace OrleansKv.Api;
 
 /// <summary>PUT and DELETE of a key, POST of an increment or a touch, and POST /clear.</summary>
-internal sealed class WriteEndpoint(IKeyValueStore store, ChangeFactory changes, IOptions<ApiOptions> options)
+internal sealed class WriteEndpoint(
+    IKeyValueStore store, ChangeFactory changes, IOptions<ApiOptions> options, TimeProvider clock)
 {
     private const string Floor = "floor";
 
@@ -82,8 +83,18 @@ internal sealed class WriteEndpoint(IKeyValueStore store, ChangeFactory changes,
         if (id.Problem is { } noId) return noId;
         var age = Idempotency.AgeOf(context.Request.Headers[Idempotency.AgeHeader]);
         if (age.Problem is { } noAge) return noAge;
-        var change = changes.Make(draft, id.Value) with { Age = id.Value is null ? 0 : age.Value };
+        var first = Idempotency.ReceivedOf(context.Request.Headers[Idempotency.ReceivedHeader]);
+        if (first.Problem is { } noTime) return noTime;
+        var isRepeat = id.Value is not null && age.Value != 0;
+        var change = changes.Make(draft, id.Value) with
+        {
+            Age = isRepeat ? age.Value : 0,
+            SentAfter = isRepeat ? first.Value : 0,
+        };
+        var received = id.Value is null || isRepeat ? 0 : clock.GetUtcNow().ToUnixTimeMilliseconds();
         var result = await Reservation.ChangeAsync(context, store, key, change, context.RequestAborted);
+        if (result is WriteResult.Unknown && received > 0)
+            context.Response.Headers[Idempotency.ReceivedHeader] = received.ToString(CultureInfo.InvariantCulture);
         if (result is WriteResult.ConditionFailed && isMissing) return Problems.NoSuchKey(key);
         if (result is not WriteResult.Committed committed) return ResultMap.ProblemOf(result);
         if (change is { Kind: ChangeKind.Write, Value: null })

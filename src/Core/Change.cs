@@ -43,7 +43,8 @@ public sealed record Change(
 
     /// <summary>
     /// Its first attempt was sent after this time, in Unix milliseconds by the clocks of a majority (rule R60). The
-    /// node that receives it sets this. 0: not known.
+    /// node that receives it sets this, from the age or from the time at which a node received that attempt. 0: not
+    /// known.
     /// </summary>
     public long SentAfter { get; init; }
 

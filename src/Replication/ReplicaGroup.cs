@@ -29,7 +29,8 @@ public sealed record ReplicaGroup(
     /// In milliseconds: the longest time for which a request may wait between its client and this node, which refuses
     /// what it finds after a longer pause, and a second by which the time of the store may be set back meanwhile.
     /// </summary>
-    private const long AgeSlack = 6000;
+    private const long AgeSlack = 5000 + ClockSlack;
+    private const long ClockSlack = 1000;
 
     private readonly long _started = Time.GetTimestamp();
     private volatile ShareTerm? _share;
@@ -113,14 +114,17 @@ public sealed record ReplicaGroup(
 
     /// <summary>
     /// Turns the age of a repeat that has just arrived into the time after which its first attempt was sent, by the
-    /// clocks of a majority (rule R60).
+    /// clocks of a majority (rule R60). If it says when a node received that attempt, no delay has to be assumed.
     /// </summary>
     public Change Dated(Change change)
     {
-        if (change.Age == 0 || Level() < FeatureLevel.Times) return change;
+        if (change.Age == 0) return change;
+        if (Level() < FeatureLevel.Times) return change with { SentAfter = 0 };
         var age = change.Age + AgeSlack;
         // The ids of an entry are lost with its tombstone, which is erased when it is that old.
-        var sentAfter = age < Timing.Grace ? Clock.Earliest - age : Change.LongAgo;
+        var sentAfter = age < Timing.Grace
+            ? Math.Max(Clock.Earliest - age, change.SentAfter - ClockSlack)
+            : Change.LongAgo;
         return change with { SentAfter = Math.Max(sentAfter, Change.LongAgo) };
     }
 

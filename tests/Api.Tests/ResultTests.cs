@@ -65,6 +65,19 @@ public sealed class ResultTests : ApiTest
     }
 
     [Fact]
+    public async Task An_unknown_outcome_says_when_the_change_was_received_and_a_repeat_passes_that_on()
+    {
+        const string Received = "Idempotency-Received";
+        var (id, age) = (("Idempotency-Key", "x"), ("Idempotency-Age", "1"));
+        _store.Write = new WriteResult.Unknown("No answer.");
+        var received = (await PutAsync("/k", "1", id)).Is(504).Header(Received)!;
+        Assert.Equal($"{Clock.GetUtcNow().ToUnixTimeMilliseconds()}", received);
+        Assert.Null((await PutAsync("/k", "1", id, age, (Received, received))).Is(504).Header(Received));
+        Assert.Equal(received, $"{_store.LastChange!.SentAfter}");
+        (await PutAsync("/k", "1", id, age, (Received, "noon"))).IsProblem(400, "bad-request");
+    }
+
+    [Fact]
     public async Task A_repeat_says_how_old_it_is()
     {
         var id = ("Idempotency-Key", "x");

@@ -24,6 +24,20 @@ public sealed class RepeatTests
         double Age(int sent) => double.Parse(_net.Ages[sent]!, System.Globalization.CultureInfo.InvariantCulture);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_repeat_says_when_the_first_attempt_was_received_and_never_when_a_later_one_was(bool isSaid)
+    {
+        if (isSaid) _net.Then(504, "Idempotency-Received", "1");
+        else _net.Then(504);
+        _net.Then(504, "Idempotency-Received", "2").Then(200, "ETag", "\"7\"");
+        using var client = _net.Client();
+        Assert.IsType<WriteResult.Committed>(await _net.RunAsync(client.TrySetAsync("k", Text)));
+        var first = isSaid ? "1" : null;
+        Assert.Equal([null, first, first], _net.Received);
+    }
+
     /// <summary>The store would take a repeat for a new change.</summary>
     [Fact]
     public async Task A_change_whose_id_is_forgotten_is_not_repeated()

@@ -27,6 +27,9 @@ internal abstract record Attempt<TReply>
     /// <param name="RetryAfter">How long to wait before the next round; null: as usual.</param>
     public sealed record Lost(string Reason, TimeSpan? RetryAfter = null) : Attempt<TReply>
     {
+        /// <summary>When the node received it, for the repeats; null if it did not say.</summary>
+        public string? Received { get; init; }
+
         /// <inheritdoc cref="Refused.IsByStranger"/>
         public bool IsByStranger { get; init; }
     }

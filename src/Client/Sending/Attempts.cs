@@ -79,7 +79,7 @@ internal sealed class Attempts : IDisposable
     private static Attempt<KvReply> Classify(KvReply reply) => reply.Status switch
     {
         503 or 429 => new Attempt<KvReply>.Busy(ProblemText.Describe(reply), reply.RetryAfter),
-        504 => new Attempt<KvReply>.Lost(ProblemText.Describe(reply)),
+        504 => new Attempt<KvReply>.Lost(ProblemText.Describe(reply)) { Received = reply.Received },
         _ => new Attempt<KvReply>.Answered(reply, reply.Succeeded),
     };
 
@@ -104,6 +104,7 @@ internal sealed class Attempts : IDisposable
             NodeSigns.RevisionIn(response.Headers.ETag?.Tag), RetryAfter(response.Headers.RetryAfter))
         {
             ExpiresAt = ExpiryOf(response),
+            Received = response.Headers.NonValidated.TryGetValues("Idempotency-Received", out var at) ? $"{at}" : null,
             IsMarked = NodeSigns.AreMarked(response.Headers),
             Location = response.Headers.Location is { } target ? new(new Uri(server.Address), target) : null,
         };

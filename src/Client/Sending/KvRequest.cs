@@ -28,6 +28,9 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
     /// <summary>How long ago the first attempt was sent, if its answer was lost.</summary>
     public TimeSpan? Age { get; init; }
 
+    /// <summary>When a node received the first attempt, if its answer said so.</summary>
+    public string? Received { get; init; }
+
     /// <summary>The answer is the stored bytes.</summary>
     public bool IsRaw { get; init; }
 
@@ -78,6 +81,7 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
         Add(message, "Idempotency-Key", IdempotencyKey);
         if (Age is { } age)
             Add(message, "Idempotency-Age", string.Create(CultureInfo.InvariantCulture, $"{age.TotalSeconds:0.###}"));
+        Add(message, "Idempotency-Received", Received);
         Add(message, "Last-Event-ID", LastEventId);
         if (Method == HttpMethod.Get) return message;
         // Even if it is empty: a request without content is sent again by SocketsHttpHandler itself when its connection
@@ -104,6 +108,9 @@ internal sealed record KvReply(
 
     /// <summary>Whether it has a header that only nodes send.</summary>
     public bool IsMarked { get; init; }
+
+    /// <inheritdoc cref="KvRequest.Received"/>
+    public string? Received { get; init; }
 
     /// <summary>Where a redirect leads.</summary>
     public Uri? Location { get; init; }

@@ -16,7 +16,8 @@ internal sealed class Sender(RetryLoop<Server> loop, Attempts attempts) : IDispo
             new(name, request.Repetition, deadline), servers,
             (server, patience, stop) => request.Repetition == Repetition.Read
                 ? attempts.TryAsync(server, request, patience, stop)
-                : age.TryAsync(since => attempts.TryAsync(server, request with { Age = since }, patience, stop)),
+                : age.TryAsync(since => attempts.TryAsync(
+                    server, request with { Age = since, Received = age.Received }, patience, stop)),
             cancellation).ConfigureAwait(false);
         return ending is Ending<KvReply>.Answered(var reply, { } lost)
             ? new Ending<KvReply>.Answered(reply with { Lost = lost })

@@ -21,6 +21,8 @@ internal sealed class Scripted : HttpMessageHandler
     /// <summary>How old each request said that its first attempt is; null: it did not say.</summary>
     public List<string?> Ages { get; } = [];
 
+    public List<string?> Received { get; } = [];
+
     public static HttpRequestException Refused() =>
         new(HttpRequestError.ConnectionError, "connection refused");
 
@@ -74,6 +76,7 @@ internal sealed class Scripted : HttpMessageHandler
         HttpRequestMessage request, CancellationToken cancellationToken)
     {
         var id = request.Headers.TryGetValues("Idempotency-Key", out var ids) ? ids.Single() : null;
+        Received.Add(request.Headers.TryGetValues("Idempotency-Received", out var at) ? at.Single() : null);
         Ages.Add(request.Headers.TryGetValues("Idempotency-Age", out var ages) ? ages.Single() : null);
         Sent.Add((request.RequestUri!.Host, id, Time.GetUtcNow() - Time.Start));
         return _script.Count > 0

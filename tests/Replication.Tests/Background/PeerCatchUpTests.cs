@@ -251,16 +251,14 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
     public async Task A_new_disk_is_filled_even_if_clients_write_faster_than_the_bounded_rate()
     {
         const int Rate = 500, Written = 600;
-        var (keys, seconds, seen) = (2000, 0, -1);
+        var (keys, seconds) = (2000, 0);
         Theirs.PutAll(Samples.Keys(keys), 1, "x");
         _catchUp = Make(Rate);
         var copying = _catchUp.TryCopyAsync(1, _stop.Token);
         await Poll.UntilAsync("the copy ends", () =>
         {
             if (copying.IsCompleted) return true;
-            var isWaiting = Fetched == seen;
-            seen = Fetched;
-            if (!isWaiting) return false;
+            if (_bench.Time.Pending <= 0) return false; // only its pauses take time, however slow this machine is
             Assert.True(++seconds < 60, "clients are faster than the copy");
             Theirs.PutAll(Enumerable.Range(keys, Written).Select(Samples.Key), 1, "x");
             keys += Written;

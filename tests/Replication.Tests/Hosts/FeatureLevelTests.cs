@@ -22,6 +22,7 @@ public sealed class FeatureLevelTests
         await Poll.UntilAsync("C has raised it", () => cluster.Disks["C"].Level == FeatureLevel.Latest);
         await cluster.SetAsync("A", "k", "old");
         Assert.Equal(FeatureLevel.First, cluster.Disks["A"].Level);
+        await Poll.UntilAsync("A has stored it", () => cluster.Disks["A"].Read(Key.From("k"))?.Entry is not null);
         Assert.False(cluster.Disks["A"].Read(Key.From("k"))!.Entry!.HasTimes);
 
         machine.Old = null;
@@ -29,8 +30,9 @@ public sealed class FeatureLevelTests
         foreach (var name in new[] { "A", "B", "C" }) await cluster.StartAsync(name);
         await Poll.UntilAsync(
             "all have raised it", () => cluster.Disks.Values.All(disk => disk.Level == FeatureLevel.Latest));
+        await cluster.ReadyAsync("A", "B", "C");
         await cluster.SetAsync("B", "k", "new");
-        Assert.True(cluster.Disks["B"].Read(Key.From("k"))!.Entry!.HasTimes);
+        await Poll.UntilAsync("B has the times", () => cluster.Disks["B"].Read(Key.From("k"))?.Entry?.HasTimes == true);
         Assert.Equal("new", await cluster.GetAsync("C", "k"));
     }
 

@@ -20,7 +20,7 @@ internal sealed class Bench : ITermSource
 
     public static NodeId A { get; } = NodeId.Parse("A");
 
-    public FakeTimeProvider Time { get; } = new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
+    public WatchedTime Time { get; } = new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
 
     public ImmutableArray<InstantLink> Links { get; }
 
@@ -62,5 +62,27 @@ internal sealed class Bench : ITermSource
     public void Forget()
     {
         foreach (var link in Links) link.Requests.Clear();
+    }
+}
+
+/// <summary>A clock that knows whether something waits for it.</summary>
+internal sealed class WatchedTime(DateTimeOffset start) : FakeTimeProvider(start)
+{
+    private int _pending;
+
+    /// <summary>The timers that were created and have not fired, disposed ones included.</summary>
+    public int Pending => Volatile.Read(ref _pending);
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+    {
+        var timer = base.CreateTimer(
+            given =>
+            {
+                Interlocked.Decrement(ref _pending);
+                callback(given);
+            },
+            state, dueTime, period);
+        Interlocked.Increment(ref _pending);
+        return timer;
     }
 }

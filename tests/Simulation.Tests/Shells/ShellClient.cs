@@ -55,6 +55,7 @@ internal sealed class ShellClient(ShellWorld world, int number)
                 return;
             }
             if (!world.Plan.HasTimes) world.Witness.Retried(change);
+            else if (change.Age == 0) change = change with { SentAfter = _ask.Received };
             // Until no node works on it any more: what arrives late is the other way round.
             var pause = world.Plan.HasTimes ? _ask.Limit : 0;
             world.Loop.After(pause + world.Dice.Around(world.Plan.ThinkTime), () =>

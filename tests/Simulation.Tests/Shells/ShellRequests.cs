@@ -13,20 +13,29 @@ internal sealed class ShellRequests(ShellWorld world)
     /// <summary>After it, no node works on an operation any more.</summary>
     public long Limit => world.Plan.Timing.Operation + world.Plan.Timing.Round + Slack;
 
+    /// <summary>When its node received the change that was answered last; 0 if there was no answer.</summary>
+    public long Received { get; private set; }
+
     /// <param name="then">True: the client knows how it ended.</param>
     public void Change(ShellNode node, Key key, Change change, Action<WriteResult> then)
     {
+        var received = 0L;
         var attempt = world.History.Begin(key, change);
         world.Witness.Asked(change);
         var isRouted = IsRouted(key);
         var call = new ShellCall<WriteResult>(
-            world, attempt, End, () => End(new WriteResult.Unknown("No answer.")));
-        call.Send(node, Patience(), isRouted ? null : Limit, host => isRouted
-            ? host.Store.ChangeAsync(key, change, CancellationToken.None).AsTask()
-            : host.Store.Quorum.ChangeAsync(key, host.Group.Dated(change), host.Group.Deadline));
-
-        void End(WriteResult result)
+            world, attempt, result => End(result, received), () => End(new WriteResult.Unknown("No answer."), 0));
+        call.Send(node, Patience(), isRouted ? null : Limit, host =>
         {
+            received = host.Group.Clock.Earliest;
+            return isRouted
+                ? host.Store.ChangeAsync(key, change, CancellationToken.None).AsTask()
+                : host.Store.Quorum.ChangeAsync(key, host.Group.Dated(change), host.Group.Deadline);
+        });
+
+        void End(WriteResult result, long at)
+        {
+            Received = at;
             // Another request has used the id before: this one did nothing.
             var told = result is WriteResult.IdempotencyMismatch && world.IsShared(change.Id)
                 ? new WriteResult.NotApplied("Another request.")

@@ -1,0 +1,28 @@
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Support;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <remarks>docs/protocol.md, rule R60.</remarks>
+public sealed class RepeatTimeTests
+{
+    /// <param name="quiet">Milliseconds between the last id that the key has lost and the first attempt.</param>
+    [Theory]
+    [InlineData(3000, true, true)]
+    [InlineData(3000, false, false)]
+    [InlineData(500, true, false)]
+    [InlineData(7000, false, true)]
+    public async Task A_busy_key_takes_more_repeats_that_say_when_their_first_attempt_was_received(
+        int quiet, bool isSaid, bool isApplied)
+    {
+        var (bench, key) = (new Bench(), Key.From("busy"));
+        var group = bench.Group with { Level = () => FeatureLevel.Times };
+        using var proposer = new KeyProposer(key, group);
+        var store = new KeyOperations(group, proposer);
+        for (var i = 0; i <= Limits.AppliedChanges; i++) await store.ChangeAsync(key, bench.Set("v"), group.Deadline);
+        bench.Pass(quiet);
+        var repeat = bench.Set("v") with { Age = 1, SentAfter = isSaid ? group.Clock.Earliest : 0 };
+        var result = await store.ChangeAsync(key, group.Dated(repeat), group.Deadline);
+        Assert.Equal(isApplied, result is WriteResult.Committed);
+    }
+}
