@@ -178,7 +178,7 @@ rm -f "$logs"/*.count
 nodes=(Faults.Tests Process.Tests)
 rest=(Core.Tests Api.Tests Style.Tests Replication.Tests Client.Tests Cli.Tests Cluster.Tests Orleans.Tests)
 # These do not depend on real time and leave the processor to the others.
-patient=' Simulation.Tests Core.Tests Api.Tests Style.Tests '
+patient=' Simulation.Tests Core.Tests Style.Tests '
 lane() {
   local project
   for project in "$@"; do

@@ -42,7 +42,7 @@ public sealed class ClientGoneTests : ApiTest
     {
         for (var i = 0; i < 6; i++)
         {
-            (await PutAsync($"/k{i}", Bytes(new byte[Limits.ValueBytes]))).Is(201);
+            (await PutAsync($"/k{i}", Text(new string('v', Limits.ValueBytes)))).Is(201);
             await Node.Ended.WaitAsync(Patience);
         }
         for (var i = 0; i < Attempts; i++)

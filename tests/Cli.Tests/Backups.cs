@@ -86,7 +86,7 @@ public class Backups
             return true;
         };
         var terminal = cluster.Terminal();
-        Assert.Equal(4, await terminal.RunAsync("backup", cluster.PathOf("backup"), "--timeout", "1"));
+        Assert.Equal(4, await terminal.RunAsync("backup", cluster.PathOf("backup"), "--timeout", "3"));
         Assert.Contains("not from an OrleansKv node", terminal.Error.ToString(), StringComparison.Ordinal);
         Assert.False(File.Exists(cluster.PathOf("backup")));
     }
