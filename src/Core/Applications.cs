@@ -16,6 +16,9 @@ internal static class Applications
     /// <summary>What the keys begin with that <see cref="IsTransient"/> means.</summary>
     public const string Transient = "cluster/";
 
+    /// <summary>What the keys of reminders begin with. A restore creates them last.</summary>
+    public const string Reminders = "reminders/";
+
     public const string NameRule =
         "The name of an application has 1 to 63 ASCII letters, digits, hyphens, underscores and dots, and begins with "
         + "a letter or a digit.";

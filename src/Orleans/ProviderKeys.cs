@@ -12,7 +12,7 @@ internal static class ProviderKeys
     /// <summary>Is read to find out whether the store answers, and never written.</summary>
     public const string Probe = "probe";
 
-    public const string Reminders = "reminders/";
+    public const string Reminders = Applications.Reminders;
 
     /// <summary>No key has more than three parts of this size, so it fits the limit of an application.</summary>
     private const int PartBytes = 256;

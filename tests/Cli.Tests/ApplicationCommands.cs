@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using Microsoft.AspNetCore.Http;
 using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests;
@@ -27,16 +29,94 @@ public class ApplicationCommands
         await cluster.RunAsync("backup", file);
         await cluster.RunAsync("del", "a", "--application", "shop");
         await cluster.RunAsync("clear", "--yes");
-        var said = (await cluster.RunAsync("restore", file)).Error.ToString();
+        var said = await FailAsync(cluster.Terminal(), ExitCode.ConditionFailed, "restore", file);
         Assert.Contains("the application shop, so its 2 keys were left out", said, StringComparison.Ordinal);
         Assert.Equal(["b", Member], await KeysAsync(cluster, "--application", "shop"));
 
         await cluster.RunAsync("del", "c", "--application", "bank");
-        await cluster.RunAsync("restore", file, "--application", "shop");
+        said = await FailAsync(cluster.Terminal(), ExitCode.ConditionFailed, "restore", file, "--application", "shop");
+        Assert.Contains("1 keys of applications were not restored", said, StringComparison.Ordinal);
+        Assert.Contains("floor was not raised (the cluster has ordinary keys)", said, StringComparison.Ordinal);
         Assert.Equal(["a", "b", Member], await KeysAsync(cluster, "--application", "shop"));
         Assert.Empty(await KeysAsync(cluster, "--application", "bank"));
         Assert.Equal(["plain"], await KeysAsync(cluster));
         Assert.Equal(ExitCode.Usage, await cluster.Terminal().RunAsync("restore", file, "--application", "other"));
+    }
+
+    [Fact]
+    public async Task No_reminder_is_sent_before_all_state_is_restored()
+    {
+        await using var from = await StoreCluster.StartAsync();
+        foreach (var key in new[] { "reminders/r", "state/s" })
+            await from.RunAsync("set", key, "1", "--application", "shop");
+        var file = from.PathOf("backup");
+        await from.RunAsync("backup", file);
+        await using var to = await StoreCluster.StartAsync();
+        var parts = new ConcurrentQueue<string>();
+        to.Fault = async context =>
+        {
+            if (!IsPart(context)) return false;
+            context.Request.EnableBuffering();
+            var body = await new StreamReader(context.Request.Body).ReadToEndAsync();
+            context.Request.Body.Position = 0;
+            parts.Enqueue(body.Contains("reminders/r", StringComparison.Ordinal) ? "reminder" : "state");
+            if (parts.Count > 1) return false;
+            await Retries.Busy(context);
+            return true;
+        };
+        await to.RunAsync("restore", file, "--application", "shop");
+        Assert.Equal(["state", "state", "reminder"], parts);
+        Assert.Equal(["reminders/r", "state/s"], await KeysAsync(to, "--application", "shop"));
+    }
+
+    [Fact]
+    public async Task The_restore_of_one_application_raises_the_floor_unless_the_token_may_not()
+    {
+        await using var from = await FilledAsync();
+        for (var i = 0; i < 5; i++) await from.RunAsync("set", "a", "1", "--application", "shop");
+        var file = from.PathOf("backup");
+        await from.RunAsync("backup", file);
+        await using var to = await StoreCluster.StartAsync();
+        to.Fault = async context =>
+        {
+            if (context.Request.Path != "/_/keys") return false;
+            await FakeApi.ProblemAsync(context, 403, "The token is limited.");
+            return true;
+        };
+        var said = (await to.RunAsync("restore", file, "--application", "bank")).Error.ToString();
+        Assert.Matches("floor was not raised .*The token is limited", said);
+
+        to.Fault = _ => Task.FromResult(false);
+        await to.RunAsync("restore", file, "--application", "shop");
+        var read = await to.Store.GetAsync(Applications.Stored("shop", Key.From("a")), default, default);
+        Assert.True(Assert.IsType<ReadResult.Found>(read).Revision > 6);
+        Assert.Equal(["c"], await KeysAsync(to, "--application", "bank"));
+    }
+
+    [Fact]
+    public async Task The_advice_after_an_interrupted_restore_from_a_pipe_leads_to_a_whole_one()
+    {
+        await using var from = await FilledAsync();
+        var file = from.PathOf("backup");
+        await from.RunAsync("backup", file);
+        await using var to = await StoreCluster.StartAsync();
+        await to.RunAsync("set", "own", "1", "--application", "bank");
+        to.Fault = async context =>
+        {
+            if (context.Request.Path != "/_/restore") return false;
+            await Poll.UntilAsync("shop", async () => (await KeysAsync(to, "--application", "shop")).Length == 2);
+            await FakeApi.ProblemAsync(context, 400, "Refused.");
+            return true;
+        };
+        var terminal = to.Terminal();
+        terminal.RawInput = await File.ReadAllBytesAsync(file);
+        var said = await FailAsync(terminal, ExitCode.Usage, "restore", "-");
+        Assert.Contains("with 'kv clear' and 'kv clear --application shop'.", said, StringComparison.Ordinal);
+
+        to.Fault = _ => Task.FromResult(false);
+        await to.RunAsync("clear", "--yes", "--application", "shop");
+        await to.RunAsync("restore", file, "--application", "shop");
+        Assert.Equal(["a", "b"], await KeysAsync(to, "--application", "shop"));
     }
 
     [Fact]
@@ -49,6 +129,15 @@ public class ApplicationCommands
         Assert.Equal(["c"], await KeysAsync(cluster, "--application", "bank"));
         Assert.Equal(["plain"], await KeysAsync(cluster));
         Assert.Equal(ExitCode.Usage, await cluster.Terminal().RunAsync("clear", "--yes", "--application", ""));
+    }
+
+    private static bool IsPart(HttpContext context) => context.Request.Path == "/_/apps/shop/_/restore";
+
+    /// <returns>The messages of the command.</returns>
+    private static async Task<string> FailAsync(FakeTerminal terminal, int code, params string[] arguments)
+    {
+        Assert.Equal(code, await terminal.RunAsync(arguments));
+        return terminal.Error.ToString();
     }
 
     private static async Task<StoreCluster> FilledAsync()

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Security.Cryptography;
 using System.Text.Json;
 using OrleansKv.Backups;
 using OrleansKv.Cli.Bulk;
@@ -34,8 +35,13 @@ internal sealed class Restore(
     /// <summary>How many keys of each application were left out because the cluster has the application.</summary>
     private readonly SortedDictionary<string, long> _leftAlone = new(StringComparer.Ordinal);
 
+    /// <summary>The applications that have keys in the file.</summary>
+    private readonly string[] _applications = reader.Header.Version == BackupHeader.WithApplications
+        ? [.. reader.Entries().Select(entry => Applications.NameOf(entry.Key)).OfType<string>().Distinct()]
+        : [];
+
     /// <param name="Entries">How many entries of the file it settles, with those that are left out.</param>
-    private sealed record Part(long Entries, string? Application, ReadOnlyMemory<byte> Records);
+    private sealed record Part(long Entries, string? Application, bool HasReminders, ReadOnlyMemory<byte> Records);
 
     /// <summary>The only application to restore; null: the ordinary keys, and the applications that are new.</summary>
     private string? Named => client.Access.Application;
@@ -51,8 +57,12 @@ internal sealed class Restore(
         }
         if (!reader.IsPipe) ProgressFile.Delete(RestoreProgress.PathFor(file));
         Report(_progress.Done);
-        return ExitCode.Ok;
+        var isWhole = _leftAlone.Count == 0 && _progress.Done.ExistingInApplications == 0;
+        return isWhole ? ExitCode.Ok : ExitCode.ConditionFailed;
     }
+
+    private static bool IsReminder(BackupItem.Entry entry) => Applications.TrySplit(entry.Key.Text, out _, out var key)
+        && key.StartsWith(Applications.Reminders, StringComparison.Ordinal);
 
     /// <summary>Resumes an earlier run of the same file into the same cluster, or prepares an empty cluster.</summary>
     private async Task<RestoreProgress> BeginAsync(CancellationToken cancellation)
@@ -67,36 +77,41 @@ internal sealed class Restore(
             return saved;
         }
         IReadOnlyList<string>? present = null;
+        var floor = reader.Header.Totals.HighestRevision;
         if (Named is null)
         {
             await target.RefuseKeysAsync(cancellation);
-            if (reader.Header.Version == BackupHeader.WithApplications)
-                present = await new ApplicationKeys(client, servers).NamesAsync(cancellation);
-            var floor = reader.Header.Totals.HighestRevision;
+            if (_applications.Length > 0) present = await new ApplicationKeys(client, servers).NamesAsync(cancellation);
             if (floor > 0) epoch = await target.RaiseFloorAsync(floor, epoch, cancellation);
         }
-        else if (!reader.Entries().Any(entry => Applications.NameOf(entry.Key) == Named))
+        else
         {
-            throw CliException.Usage($"'{file}' has no keys of the application {Named}.");
+            if (!_applications.Contains(Named))
+                throw CliException.Usage($"'{file}' has no keys of the application {Named}.");
+            if (floor > 0) epoch = await target.TryRaiseFloorAsync(floor, epoch, cancellation);
         }
-        var begun = new RestoreProgress(digest, clusterId, epoch, default) { Present = present };
+        var run = RandomNumberGenerator.GetHexString(16);
+        var begun = new RestoreProgress(digest, clusterId, epoch, default) { Present = present, Run = run };
         Save(begun);
         return begun;
     }
 
     /// <summary>
-    /// Several requests are on their way; they are awaited in the order of the file, so that everything before the
-    /// oldest one is settled.
+    /// Several requests are on their way; they are awaited in the order of sending, so that everything before the
+    /// oldest one is settled. Reminders wait for all other keys: in a running silo, one could activate a grain whose
+    /// state is still missing, and what that grain writes would take the place of the saved state.
     /// </summary>
     private async Task SendAllAsync(CancellationToken cancellation)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var sent = new Queue<Task<RestoreCounts>>();
-        var number = 0;
+        var (number, isAtReminders) = (0, false);
         try
         {
             foreach (var part in Parts(_progress!.Done.Entries))
             {
+                while (part.HasReminders && !isAtReminders && sent.Count > 0) await SettleAsync(sent);
+                isAtReminders |= part.HasReminders;
                 sent.Enqueue(SendAsync(part, number++, stop.Token));
                 if (sent.Count == Requests) await SettleAsync(sent);
             }
@@ -126,19 +141,24 @@ internal sealed class Restore(
         if (terminal.Time.GetElapsedTime(_saved) > SaveEvery) Save(_progress);
     }
 
+    /// <summary>The entries in the order of the file, but the reminders last.</summary>
+    private IEnumerable<BackupItem.Entry> Entries() => _applications.Length == 0
+        ? reader.Entries()
+        : reader.Entries().Where(entry => !IsReminder(entry)).Concat(reader.Entries().Where(IsReminder));
+
     private IEnumerable<Part> Parts(long skip)
     {
         var (records, totals, entries) = (new ArrayBufferWriter<byte>(), new BackupTotals(), 0L);
-        string? application = null;
-        foreach (var entry in reader.Entries())
+        (string? Application, bool IsReminder) kind = default;
+        foreach (var entry in Entries())
         {
             var owner = Applications.NameOf(entry.Key);
             var isWanted = IsWanted(entry.Key, owner);
             if (skip-- > 0) continue;
-            if (isWanted && owner != application && totals.Keys > 0) yield return End();
+            if (isWanted && (owner, IsReminder(entry)) != kind && totals.Keys > 0) yield return End();
             entries++;
             if (!isWanted) continue;
-            application = owner;
+            kind = (owner, IsReminder(entry));
             BackupCodec.Write(records, entry with { Key = Applications.Plain(entry.Key) });
             totals = totals.With(entry);
             if (totals.Keys < PartKeys && records.WrittenCount < PartBytes) continue;
@@ -149,7 +169,7 @@ internal sealed class Restore(
         Part End()
         {
             BackupCodec.Write(records, new BackupItem.End(totals, 0));
-            var part = new Part(entries, application, records.WrittenMemory);
+            var part = new Part(entries, kind.Application, kind.IsReminder, records.WrittenMemory);
             (records, totals, entries) = (new(), new(), 0);
             return part;
         }
@@ -176,13 +196,14 @@ internal sealed class Restore(
         {
             Body = part.Records,
             ContentType = Value.Binary,
-            IdempotencyKey = _id,
+            IdempotencyKey = part.Application is null ? _id : _id + _progress!.Run,
             Application = part.Application,
         };
         var order = servers.StartingAt(servers.Servers[number % servers.Servers.Count]);
         var reply = await client.SendAndCheckAsync(order, request, cancellation);
         var counts = JsonSerializer.Deserialize(reply.Body.Span, RestoreJson.Default.RestoreCounts);
-        return counts with { Entries = part.Entries };
+        var inApplications = part.Application is null ? 0 : counts.Existing;
+        return counts with { Entries = part.Entries, ExistingInApplications = inApplications };
     }
 
     /// <summary>A restore works without it: only an interrupted one cannot be resumed.</summary>
@@ -198,8 +219,8 @@ internal sealed class Restore(
         {
             _isSaving = false;
             terminal.Error.WriteLine(
-                $"The progress cannot be saved ({e.Message.TrimEnd('.')}): after an interruption, clear the cluster "
-                + "and restore again.");
+                $"The progress cannot be saved ({e.Message.TrimEnd('.')}): after an interruption, "
+                + $"{HowToClear(progress)} and restore again.");
         }
     }
 
@@ -207,8 +228,16 @@ internal sealed class Restore(
     {
         var again = _isSaving
             ? " Run the same command again to resume there."
-            : " Clear the cluster before you restore again.";
+            : $" Before you restore again, {HowToClear(_progress!)}.";
         return new(code, $"{why}, after {_progress!.Done.Entries:N0} of {reader.Header.Totals.Keys:N0} keys.{again}");
+    }
+
+    /// <summary>A clear of the cluster keeps applications. Those that were left alone must not be named.</summary>
+    private string HowToClear(RestoreProgress progress)
+    {
+        if (Named is not null) return $"delete every key of the application with 'kv clear --application {Named}'";
+        var commands = _applications.Except(progress.Present ?? []).Select(name => $"'kv clear --application {name}'");
+        return $"clear the cluster with {string.Join(" and ", commands.Prepend("'kv clear'"))}";
     }
 
     private void Report(RestoreCounts done)
@@ -217,6 +246,11 @@ internal sealed class Restore(
             terminal.Error.WriteLine(
                 $"The cluster already has the application {name}, so its {keys:N0} keys were left out: "
                 + $"'kv restore {file} --application {name}' creates those that are missing.");
+        if (done.ExistingInApplications > 0)
+            terminal.Error.WriteLine(
+                $"{done.ExistingInApplications:N0} keys of applications were not restored, because they exist. To get "
+                + "their saved values, restore into a new cluster, or after 'kv clear --application "
+                + $"{Named ?? "NAME"}', while no client uses the application.");
         if (json)
         {
             Print.Json(terminal.Out, writer =>
@@ -234,7 +268,7 @@ internal sealed class Restore(
             terminal.Error.WriteLine(
                 $"{_transient:N0} below '{Applications.Transient}' in applications describe silos and were left out.");
         if (done.Expired > 0) terminal.Error.WriteLine($"{done.Expired:N0} had expired and were left out.");
-        if (done.Existing > 0)
-            terminal.Error.WriteLine($"{done.Existing:N0} had been written meanwhile and were left alone.");
+        if (done.Existing - done.ExistingInApplications is > 0 and var ordinary)
+            terminal.Error.WriteLine($"{ordinary:N0} had been written meanwhile and were left alone.");
     }
 }

@@ -7,10 +7,13 @@ namespace OrleansKv.Cli.Backups;
 /// <summary>What became of the first entries of a backup.</summary>
 /// <param name="Entries">All entries up to this one are settled, counted from 1.</param>
 /// <param name="Existing">Left alone, because another client had written the key by then.</param>
-internal readonly record struct RestoreCounts(long Entries, long Restored, long Existing, long Expired)
+/// <param name="ExistingInApplications">Those of the existing keys that belong to applications.</param>
+internal readonly record struct RestoreCounts(
+    long Entries, long Restored, long Existing, long Expired, long ExistingInApplications = 0)
 {
     public static RestoreCounts operator +(RestoreCounts a, RestoreCounts b) => new(
-        a.Entries + b.Entries, a.Restored + b.Restored, a.Existing + b.Existing, a.Expired + b.Expired);
+        a.Entries + b.Entries, a.Restored + b.Restored, a.Existing + b.Existing, a.Expired + b.Expired,
+        a.ExistingInApplications + b.ExistingInApplications);
 }
 
 /// <summary>How far a restore has come, of which file, and into which cluster: FILE.kv-restore.</summary>
@@ -20,6 +23,12 @@ internal sealed record RestoreProgress(string Digest, string ClusterId, long Cle
 {
     /// <summary>The applications that had keys in the cluster when the restore began, and are left alone.</summary>
     public IReadOnlyList<string>? Present { get; init; }
+
+    /// <summary>
+    /// Part of the Idempotency-Key for the keys of applications. Their tombstones remember an earlier restore of the
+    /// same file, so without it a key that was deleted since would count as restored and stay deleted.
+    /// </summary>
+    public string? Run { get; init; }
 
     public static string PathFor(string file) => file + ".kv-restore";
 

@@ -17,13 +17,33 @@ internal sealed class RestoreTarget(Terminal terminal, StoreClient client, Serve
     /// <exception cref="CliException">The cluster has keys.</exception>
     public async Task RefuseKeysAsync(CancellationToken cancellation)
     {
-        await foreach (var page in client.PagesAsync(servers, new("", null, 1), values: false, cancellation))
-            if (KeyListing.EntriesOf(page).ToArray() is [var first, ..])
-                throw new CliException(
-                    ExitCode.ConditionFailed,
-                    "A backup can be restored only into an empty cluster, and this one has keys, such as "
-                    + $"'{first.GetProperty("key").GetString()}'. Start a new cluster, or delete every key with 'kv"
-                    + " clear'.");
+        if (await FirstKeyAsync(cancellation) is { } first)
+            throw new CliException(
+                ExitCode.ConditionFailed,
+                $"A backup can be restored only into an empty cluster, and this one has keys, such as '{first}'. "
+                + "Start a new cluster, or delete every key with 'kv clear'.");
+    }
+
+    /// <summary>For one application. Only a clear raises the floor, so there must be no ordinary keys.</summary>
+    /// <returns>The clear epoch afterwards.</returns>
+    public async Task<long> TryRaiseFloorAsync(long revision, long epochBefore, CancellationToken cancellation)
+    {
+        using var ordinary = client.WithoutApplication();
+        var whole = new RestoreTarget(terminal, ordinary, servers);
+        var why = "the cluster has ordinary keys";
+        try
+        {
+            if (await whole.FirstKeyAsync(cancellation) is null)
+                return await whole.RaiseFloorAsync(revision, epochBefore, cancellation);
+        }
+        catch (CliException e) when (e.Code == ExitCode.Usage) // as for a token that is limited to the application
+        {
+            why = e.Message.TrimEnd('.');
+        }
+        terminal.Error.WriteLine(
+            $"The revision floor was not raised ({why}): revisions, ETags and fencing tokens from before the backup "
+            + "may be issued again.");
+        return epochBefore;
     }
 
     /// <summary>
@@ -43,5 +63,13 @@ internal sealed class RestoreTarget(Terminal terminal, StoreClient client, Serve
         }
         throw new CliException(
             ExitCode.Unavailable, "The named servers have not seen the clear yet: name more servers.");
+    }
+
+    private async Task<string?> FirstKeyAsync(CancellationToken cancellation)
+    {
+        await foreach (var page in client.PagesAsync(servers, new("", null, 1), values: false, cancellation))
+            if (KeyListing.EntriesOf(page).ToArray() is [var first, ..])
+                return first.GetProperty("key").GetString();
+        return null;
     }
 }

@@ -8,11 +8,13 @@ namespace OrleansKv.Cli.Http;
 internal sealed class StoreClient : IDisposable
 {
     private readonly Sender _sender;
+    private readonly Func<Access, StoreClient> _with;
 
     public StoreClient(
         RetryPolicy policy, TimeProvider time, Random random, FailoverNotices notices, Access? access = null)
     {
         Access = access ?? Access.None;
+        _with = other => new(policy, time, random, notices, other);
         _sender = new(
             new(policy, time, random)
             {
@@ -24,6 +26,9 @@ internal sealed class StoreClient : IDisposable
     }
 
     public Access Access { get; }
+
+    /// <summary>A new client like this one for the ordinary keys; the caller disposes it.</summary>
+    public StoreClient WithoutApplication() => _with(Access with { Application = null });
 
     /// <returns>The final answer, success or not; never 503 or 504.</returns>
     /// <exception cref="CliException">Unavailable (definitely not applied) or unknown.</exception>
