@@ -26,9 +26,9 @@ internal sealed class EmbeddedLifecycle(
 
     private bool _isSiloUp;
 
-    /// <summary>The nodes that are up and are not stopping.</summary>
+    /// <summary>The nodes that are up, have a vote and are not stopping.</summary>
     private int Staying =>
-        node.Host.Group.Links.Count(link => link.IsReachable && !node.Host.Yielding.Contains(link.Node));
+        node.Host.Group.Links.Count(link => link.IsVoting && !node.Host.Yielding.Contains(link.Node));
 
     private bool IsDispensable => Staying >= Tally.Quorum(node.Host.Group.Voters);
 
@@ -50,16 +50,15 @@ internal sealed class EmbeddedLifecycle(
     /// <summary>Runs before the silo's, which Orleans registers before its builder is configured.</summary>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        if (!_isSiloUp) return;
-        await node.PrepareToStopAsync();
-        if (node.HasReplica && node.Host.Group.ReachesMajority && !IsDispensable)
+        await node.PrepareToStopAsync(cancellationToken);
+        if (_isSiloUp && node.HasReplica && node.HasMajority && !IsDispensable)
             await DeactivateOthersAsync(cancellationToken);
     }
 
     /// <exception cref="IOException">The replica has failed, which is why the host stops.</exception>
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
-        if (_isSiloUp && node.HasReplica && node.Failure is null) await OutliveOthersAsync(cancellationToken);
+        if (_isSiloUp && node.HasReplica && !node.HasFailed) await OutliveOthersAsync(cancellationToken);
         _isSiloUp = false;
         await node.DisposeAsync();
         if (node.Failure is { } failure)
@@ -81,7 +80,7 @@ internal sealed class EmbeddedLifecycle(
                 .Where(silo => silo.Status == SiloStatus.Active && !silo.SiloAddress.Equals(Self))
                 .Select(silo => silo.SiloAddress),
         ];
-        if (Staying == 0 && others.Length < group.Links.Count(link => link.IsReachable)) return; // all are stopping
+        if (Staying == 0 && others.Length < group.Links.Count(link => link.IsVoting)) return; // all are stopping
         if (others.Length == 0) return;
         var management = services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0);
         await management.ForceActivationCollection(others, TimeSpan.Zero, cancellation)
@@ -97,7 +96,7 @@ internal sealed class EmbeddedLifecycle(
         var (table, since) = (services.GetRequiredService<IMembershipTable>(), time.GetTimestamp());
         try
         {
-            while (node.Host.Group.ReachesMajority && !IsDispensable)
+            while (node.HasMajority && !IsDispensable)
             {
                 var others = (await table.ReadAllAsync(cancellation)).Members.Select(member => member.Item1)
                     .Where(silo => silo.Status != SiloStatus.Dead && !silo.SiloAddress.Equals(Self)).ToArray();

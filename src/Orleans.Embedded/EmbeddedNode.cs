@@ -11,6 +11,7 @@ using OrleansKv.Client;
 using OrleansKv.Hosting;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Consensus;
 using OrleansKv.Replication.Options;
 using OrleansKv.Replication.Storage;
 
@@ -30,6 +31,12 @@ internal sealed class EmbeddedNode(
 
     /// <summary>How long a stopping silo waits for a majority: a broken stream is usually back sooner.</summary>
     private static readonly TimeSpan MajorityPatience = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long after the host's timeout a silo may still try to record its stop.</summary>
+    private static readonly TimeSpan Overtime = TimeSpan.FromSeconds(3);
+
+    /// <summary>HTTP clients get 4 s of it. A disk that hangs would never let the replica close.</summary>
+    private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(10);
 
     private readonly OrleansKvEmbeddedOptions _options = given.Value;
     private readonly ILogger _log = logs.CreateLogger<EmbeddedNode>();
@@ -51,8 +58,16 @@ internal sealed class EmbeddedNode(
     public ReplicaHost Host => _host ?? throw new InvalidOperationException(
         "The replica of this silo has not started: it starts with the host.");
 
-    /// <summary>The silo is stopping and no majority is left: a retry would only delay the stop.</summary>
+    /// <summary>The silo is stopping, and no majority or no time is left: a request would only delay it.</summary>
     public bool IsStranded => _isStranded;
+
+    /// <summary>The replica stores nothing more, although its link still counts as voting.</summary>
+    public bool HasFailed => Volatile.Read(ref _failure) is not null;
+
+    /// <summary>Whether the replicas that have a vote and work are a majority, as far as this node knows.</summary>
+    public bool HasMajority =>
+        Host.Group.Links.Count(link => link.IsVoting && !(HasFailed && link.Node == Host.Group.Self))
+        >= Tally.Quorum(Host.Group.Voters);
 
     /// <summary>What ended the host; null if nothing did.</summary>
     public Exception? Failure => EndsHost ? Volatile.Read(ref _failure) : null;
@@ -96,21 +111,26 @@ internal sealed class EmbeddedNode(
     }
 
     /// <summary>Announces to the other nodes that this one is about to stop. It still serves.</summary>
-    public Task PrepareToStopAsync()
+    /// <param name="timeout">
+    /// The host's. Orleans ignores it while it records the stop, which a full or hanging disk prevents for minutes.
+    /// </param>
+    public Task PrepareToStopAsync(CancellationToken timeout)
     {
-        if (!HasReplica)
+        if (!HasReplica || Volatile.Read(ref _disposed) != 0)
         {
             _isStranded = true; // whenever its client gives up, which has tried all nodes by then
             return Task.CompletedTask;
         }
-        var reached = time.GetTimestamp();
-        _majorityWatch = time.CreateTimer(_ => Look(), null, TimeSpan.Zero, 2 * Pause);
+        var (reached, inTime) = (time.GetTimestamp(), time.GetTimestamp());
+        _majorityWatch ??= time.CreateTimer(_ => Look(), null, TimeSpan.Zero, 2 * Pause);
         return Host.PrepareToStopAsync();
 
         void Look()
         {
-            if (Host.Group.ReachesMajority) reached = time.GetTimestamp();
-            var isStranded = time.GetElapsedTime(reached) >= MajorityPatience;
+            if (HasMajority) reached = time.GetTimestamp();
+            if (!timeout.IsCancellationRequested) inTime = time.GetTimestamp();
+            var isStranded =
+                time.GetElapsedTime(reached) >= MajorityPatience || time.GetElapsedTime(inTime) >= Overtime;
             if (isStranded && !_isStranded) Log.Stranded(_log);
             _isStranded = isStranded;
         }
@@ -121,6 +141,18 @@ internal sealed class EmbeddedNode(
         if (Interlocked.Exchange(ref _disposed, 1) != 0) return;
         if (_majorityWatch is not null) await _majorityWatch.DisposeAsync();
         _isStranded = true;
+        try
+        {
+            await Task.Run(CloseAsync).WaitAsync(ClosePatience, time); // it blocks while it waits for the disk
+        }
+        catch (TimeoutException)
+        {
+            Log.NotClosed(_log, (int)ClosePatience.TotalSeconds);
+        }
+    }
+
+    private async Task CloseAsync()
+    {
         await _stop.CancelAsync();
         _certificates?.Dispose();
         if (_server is not null)
@@ -140,7 +172,13 @@ internal sealed class EmbeddedNode(
         if (_options.HttpPort is not null) _http = new(options, new(), hosts, inner, _log, time);
         peer.EnsureFree();
         var (disk, noVote) = await NodeDisk.OpenAsync(options);
-        _host = new(options, disk, inner, time, Fail, noVote);
+        if (noVote is not null)
+        {
+            // The store is one in memory. As a replacement it would never be filled, and the real disk would be void.
+            disk.Dispose();
+            throw new StartException($"{noVote}.");
+        }
+        _host = new(options, disk, inner, time, Fail);
         Log.Starting(_log, options.Node, peer.Text, Path.GetFullPath(options.DataFolder));
         if (options.Certificates is { } own) _certificates = new(options.Node, own, _log, time);
         else if (!IPAddress.IsLoopback(peer.EndPoint.Address)) Log.WithoutTls(_log, options.Node, peer.Text);
@@ -206,7 +244,7 @@ internal sealed class EmbeddedNode(
     }
 
     /// <summary>The replica writes nothing more. Whether the host ends is as for a background service.</summary>
-    internal void Fail(Exception e)
+    private void Fail(Exception e)
     {
         if (Interlocked.CompareExchange(ref _failure, e, null) is not null) return;
         Log.ReplicaFailed(_log, e, e.Message);

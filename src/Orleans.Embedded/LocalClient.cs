@@ -15,6 +15,8 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
     /// <summary>Concurrent operations of a batch.</summary>
     private const int Concurrent = 32;
 
+    private const string Stranded = "The silo is stopping, and the store is unavailable.";
+
     private static readonly string[] Here = ["the replica of this silo"];
     private static readonly TimeSpan WatchPause = TimeSpan.FromMilliseconds(200);
 
@@ -31,11 +33,13 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
         var (valid, given) = (Key.From(key, nameof(key)), options.Checked());
         var ending = await RunAsync<ReadResult>(
             new("get", Repetition.Read, given.Deadline),
-            async stop => await Store.GetAsync(valid, given.Consistency, stop) switch
-            {
-                ReadResult.Unavailable(var reason) when !node.IsStranded => Busy<ReadResult>(reason),
-                var read => new Attempt<ReadResult>.Answered(read, true),
-            },
+            async stop => node.IsStranded
+                ? new Attempt<ReadResult>.Answered(new ReadResult.Unavailable(Stranded), true)
+                : await Store.GetAsync(valid, given.Consistency, stop) switch
+                {
+                    ReadResult.Unavailable(var reason) => Busy<ReadResult>(reason),
+                    var read => new Attempt<ReadResult>.Answered(read, true),
+                },
             cancellationToken).ConfigureAwait(false);
         return ending is Ending<ReadResult>.Answered(var result, _)
             ? result
@@ -159,10 +163,11 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
     /// <param name="age">Of a repeat after an unknown outcome.</param>
     private async Task<Attempt<WriteResult>> AttemptAsync(Key key, Change change, TimeSpan? age, CancellationToken stop)
     {
+        if (node.IsStranded) return new Attempt<WriteResult>.Answered(new WriteResult.NotApplied(Stranded), false);
         if (age is { } since) change = change with { Age = Math.Max(1, (long)Math.Ceiling(since.TotalMilliseconds)) };
         return await Store.ChangeAsync(key, change, stop) switch
         {
-            WriteResult.NotApplied(var reason) when !node.IsStranded => Busy<WriteResult>(reason),
+            WriteResult.NotApplied(var reason) => Busy<WriteResult>(reason),
             WriteResult.Unknown { IsForgotten: false, Reason: var reason } => new Attempt<WriteResult>.Lost(reason),
             var result => new Attempt<WriteResult>.Answered(result, result is WriteResult.Committed),
         };

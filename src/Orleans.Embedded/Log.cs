@@ -26,10 +26,14 @@ internal static partial class Log
     public static partial void ReplicaFailed(ILogger log, Exception error, string reason);
 
     [LoggerMessage(755, LogLevel.Warning,
-        "The silo stops without a majority of the replicas: its grains cannot write their state any more")]
+        "The silo stops while the store is unavailable: its grains cannot write their state any more")]
     public static partial void Stranded(ILogger log);
 
     [LoggerMessage(756, LogLevel.Warning,
         "The store is unavailable once this replica has stopped, and {Silos} other silos have not stopped")]
     public static partial void EndsMajority(ILogger log, int silos);
+
+    [LoggerMessage(757, LogLevel.Warning,
+        "The replica of this silo has not closed within {Seconds} s, and the host stops without it: check its disk")]
+    public static partial void NotClosed(ILogger log, int seconds);
 }

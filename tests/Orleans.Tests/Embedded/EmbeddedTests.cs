@@ -149,14 +149,80 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
     }
 
     [Fact]
+    public async Task A_revision_floor_applies_to_new_keys_of_an_application()
+    {
+        var silo = Build(0, 1, o => o.HttpPort = _ports + 3);
+        await silo.StartAsync().Soon();
+        var client = silo.Services.GetRequiredService<EmbeddedNode>().ClientOf("shop");
+        Assert.IsNotType<ReadResult.Found>(await client.TryGetAsync("read"));
+        using var http = new HttpClient();
+        (await http.PostAsync(new Uri($"http://127.0.0.1:{_ports + 3}/clear?floor=5000"), null))
+            .EnsureSuccessStatusCode();
+        foreach (var key in new[] { "read", "new" })
+            Assert.True(await client.TryIncrementAsync(key) is WriteResult.Committed { Revision: > 5000 });
+    }
+
+    [Fact]
+    public async Task The_folder_of_another_node_fails_the_start_even_if_a_disk_is_to_be_replaced()
+    {
+        using var stop = new CancellationTokenSource();
+        var starting = Build(0, 3).StartAsync(stop.Token);
+        await LoggedAsync("The replica of this silo is node A");
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => starting.Soon());
+        var error = await Assert.ThrowsAsync<OrleansConfigurationException>(
+            () => Build(1, 3, o => (o.DataFolder, o.ReplaceLostDisk) = (_folder["0"], true)).StartAsync().Soon());
+        Assert.Contains("the data folder is node A's: give B its own", error.Message);
+    }
+
+    [LongFact]
+    public async Task A_node_without_a_vote_does_not_count_when_silos_stop()
+    {
+        IHost[] silos = [Build(0, 3), Build(1, 3), Build(2, 3)];
+        await Task.WhenAll(silos.Select(silo => silo.StartAsync())).Soon();
+        await silos[2].StopAsync().Soon();
+        Directory.Delete(_folder["2"], recursive: true);
+        using var stop = new CancellationTokenSource();
+        var waiting = Build(2, 3).StartAsync(stop.Token);
+        await LoggedAsync("start this silo once with the option ReplaceLostDisk");
+
+        await silos[0].StopAsync().Soon();
+        Assert.Contains(_log.Lines, line => line.Contains("1 other silos have not stopped"));
+        await silos[1].StopAsync().WaitAsync(TimeSpan.FromSeconds(25)); // before the host's timeout
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.Soon());
+    }
+
+    [LongFact]
+    public async Task A_disk_that_hangs_does_not_keep_the_host_from_stopping()
+    {
+        var silo = Build(0, 1);
+        await silo.StartAsync().Soon();
+        var disk = new TaskCompletionSource();
+        _ = silo.Services.GetRequiredService<EmbeddedNode>().Host.Replica.AmendAsync(_ => disk.Task.Wait());
+        try
+        {
+            using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1));
+            await silo.StopAsync(timeout.Token).WaitAsync(TimeSpan.FromSeconds(40));
+            Assert.Contains(_log.Lines, line => line.Contains("has not closed within"));
+        }
+        finally
+        {
+            disk.SetResult();
+        }
+    }
+
+    [Fact]
     public async Task A_replica_that_fails_stops_the_host_with_the_reason()
     {
         var silo = Build(0, 1);
         var running = silo.RunAsync();
         await Poll.UntilAsync("it runs", () => IsRunning(silo));
         _hosts.Remove(silo);
-        silo.Services.GetRequiredService<EmbeddedNode>().Fail(new IOException("The sync failed."));
-        Assert.Contains("The sync failed.", (await Assert.ThrowsAsync<IOException>(() => running.Soon())).Message);
+        silo.Services.GetRequiredService<EmbeddedNode>().Host.Replica
+            .TryRead<object>(_ => throw new IOException("The read failed.")); // it stores nothing from now on
+        var stopped = running.WaitAsync(TimeSpan.FromSeconds(25)); // before the host's timeout
+        Assert.Contains("The read failed.", (await Assert.ThrowsAsync<IOException>(() => stopped)).Message);
     }
 
     public Task InitializeAsync() => Task.CompletedTask;
