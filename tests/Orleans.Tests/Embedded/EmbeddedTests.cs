@@ -181,10 +181,12 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         IHost[] silos = [Build(0, 3), Build(1, 3), Build(2, 3)];
         await Task.WhenAll(silos.Select(silo => silo.StartAsync())).Soon();
         await silos[2].StopAsync().Soon();
-        Directory.Delete(_folder["2"], recursive: true);
         using var stop = new CancellationTokenSource();
-        var waiting = Build(2, 3).StartAsync(stop.Token);
-        await LoggedAsync("start this silo once with the option ReplaceLostDisk");
+        // The others reach it, but it has wrong addresses for them, and no vote before they have answered it.
+        var unused = ($"127.0.0.1:{_ports + 3}", $"127.0.0.1:{_ports + 4}");
+        var waiting = Build(2, 3, o => (o.Nodes[0], o.Nodes[1]) = unused).StartAsync(stop.Token);
+        foreach (var link in silos[..2].Select(silo => NodeOf(silo).Host.Group.Links[2]))
+            await Poll.UntilAsync("C is up", () => link is { IsReachable: true, IsVoting: false });
 
         await silos[0].StopAsync().Soon();
         Assert.Contains(_log.Lines, line => line.Contains("1 other silos have not stopped"));
@@ -199,7 +201,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         var silo = Build(0, 1);
         await silo.StartAsync().Soon();
         var disk = new TaskCompletionSource();
-        _ = silo.Services.GetRequiredService<EmbeddedNode>().Host.Replica.AmendAsync(_ => disk.Task.Wait());
+        _ = NodeOf(silo).Host.Replica.AmendAsync(_ => disk.Task.Wait());
         try
         {
             using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1));
@@ -219,7 +221,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         var running = silo.RunAsync();
         await Poll.UntilAsync("it runs", () => IsRunning(silo));
         _hosts.Remove(silo);
-        silo.Services.GetRequiredService<EmbeddedNode>().Host.Replica
+        NodeOf(silo).Host.Replica
             .TryRead<object>(_ => throw new IOException("The read failed.")); // it stores nothing from now on
         var stopped = running.WaitAsync(TimeSpan.FromSeconds(25)); // before the host's timeout
         Assert.Contains("The read failed.", (await Assert.ThrowsAsync<IOException>(() => stopped)).Message);
@@ -246,6 +248,8 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
 
     private static bool IsRunning(IHost host) => host.Services.GetRequiredService<IHostApplicationLifetime>() is
     { ApplicationStarted.IsCancellationRequested: true, ApplicationStopping.IsCancellationRequested: false };
+
+    private static EmbeddedNode NodeOf(IHost silo) => silo.Services.GetRequiredService<EmbeddedNode>();
 
     private static ISavingsGrain Savings(IHost silo, string key) =>
         silo.Services.GetRequiredService<IGrainFactory>().GetGrain<ISavingsGrain>(key);
