@@ -100,6 +100,8 @@ internal sealed class GrainKeyValueClient : IKeyValueClient
         OptionChecks.Check(operations);
         OptionChecks.CheckDeadline(deadline, nameof(deadline));
         var (start, within) = (_time.GetTimestamp(), deadline ?? _options.Retry.Deadline);
+        // Timers fire a few milliseconds early. What began in that rest would end as unknown, not as not applied.
+        var least = TimeSpan.FromMilliseconds(Math.Min(10, within.TotalMilliseconds / 2));
         var prepared = operations.Select(Prepare).ToArray();
         var results = new BatchResult[prepared.Length];
         using var slots = new SemaphoreSlim(Parallel);
@@ -116,7 +118,7 @@ internal sealed class GrainKeyValueClient : IKeyValueClient
                 try
                 {
                     var left = within - _time.GetElapsedTime(start);
-                    results[i] = left > TimeSpan.Zero
+                    results[i] = left > least
                         ? await RunAsync(prepared[i], left, cancellationToken).ConfigureAwait(false)
                         : NotBegun(prepared[i]);
                 }
