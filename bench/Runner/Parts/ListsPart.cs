@@ -42,16 +42,17 @@ internal sealed class ListsPart(Cluster cluster) : IDisposable
     {
         await BatchesAsync(keys + 1, i => Put($"d/{i:d8}"));
         await ShowListAsync("a prefix without keys", "prefix=c/");
-        await ShowListAsync("count, first page", "prefix=d/&count=true", times: 3);
+        await ShowCountAsync(keys + 1);
         await BatchesAsync(keys, i => $$"""{"op":"delete","key":"d/{{i:d8}}"}""");
         await ShowListAsync("limit=1 behind the deleted keys", "prefix=d/&limit=1");
         await BatchesAsync(keys, i => Put($"e/{i:d8}"));
-        var before = Megabytes();
+        var before = Megabytes(".sst", ".blob");
         await SendAsync(0, HttpMethod.Post, "/clear");
         await ShowListAsync("all keys, right after a clear", "");
         await Task.Delay(TimeSpan.FromSeconds(10));
         await ShowListAsync("all keys, 10 s after it", "");
-        Show("files of one store without its logs, before and 10 s after it", $"{before} MB, {Megabytes()} MB");
+        Show("data files of one store, before and 10 s after it", $"{before} MB, {Megabytes(".sst", ".blob")} MB");
+        Show("its write-ahead logs", $"{Megabytes(".log")} MB");
         await BatchesAsync(keys / 10, i => Put($"e/{i:d8}"));
         await SendAsync(0, HttpMethod.Post, "/clear");
     }
@@ -90,16 +91,31 @@ internal sealed class ListsPart(Cluster cluster) : IDisposable
         Show($"{Expiring:N0} keys expire together: last event", $"{(DateTime.UtcNow - at).TotalSeconds:F1} s");
     }
 
-    private async Task ShowListAsync(string what, string query, int times = 21)
+    private async Task ShowCountAsync(int expected)
     {
+        var (count, watch) = (0L, Stopwatch.StartNew());
+        for (var cursor = ""; cursor is not null;)
+        {
+            using var page = JsonDocument.Parse(
+                await SendAsync(0, HttpMethod.Get, $"/_/keys?prefix=d/&count=true&cursor={cursor}"));
+            count += page.RootElement.GetProperty("count").GetInt64();
+            cursor = page.RootElement.GetProperty("cursor").GetString();
+        }
+        if (count != expected) throw new BenchException($"{count} keys were counted, and {expected} written");
+        Show("count of all keys", $"{watch.Elapsed.TotalSeconds:F2} s");
+    }
+
+    private async Task ShowListAsync(string what, string query)
+    {
+        const int Times = 21;
         var taken = new List<double>();
-        for (var i = 0; i < times; i++)
+        for (var i = 0; i < Times; i++)
         {
             var start = Stopwatch.GetTimestamp();
             await SendAsync(i, HttpMethod.Get, $"/_/keys?{query}");
             taken.Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);
         }
-        Show($"{what}: first, median", $"{taken[0]:F1} ms, {taken.Order().ElementAt(times / 2):F1} ms");
+        Show($"{what}: first, median", $"{taken[0]:F1} ms, {taken.Order().ElementAt(Times / 2):F1} ms");
     }
 
     private static string Put(string key, string more = "") =>
@@ -147,6 +163,6 @@ internal sealed class ListsPart(Cluster cluster) : IDisposable
     private Uri Address(int client, string target) =>
         new($"http://{cluster.Nodes[client % cluster.Nodes.Count]}{target}");
 
-    private long Megabytes() => new DirectoryInfo(cluster.Home).EnumerateFiles("*", SearchOption.AllDirectories)
-        .Where(file => file.Extension is ".sst" or ".blob").Sum(file => file.Length) / cluster.Nodes.Count / 1_000_000;
+    private long Megabytes(params string[] kinds) => new DirectoryInfo(Path.Combine(cluster.Home, "A", "store"))
+        .EnumerateFiles().Where(file => kinds.Contains(file.Extension)).Sum(file => file.Length) / 1_000_000;
 }
