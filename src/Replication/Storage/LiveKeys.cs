@@ -25,6 +25,7 @@ internal sealed class LiveKeys(bool isComplete)
 
     /// <summary>The rows that were added while a page is read.</summary>
     private readonly List<StoredRow> _added = [];
+    private PreparedCommit? _writing;
     private bool _isReading;
     private long _epoch;
     private long _count;
@@ -65,11 +66,18 @@ internal sealed class LiveKeys(bool isComplete)
         lock (_lock) return IsComplete && erasures == _erasures && _cleared == 0 && Slot(key) == 0;
     }
 
+    /// <summary>Called before the commit is written.</summary>
+    public void Begin(PreparedCommit commit)
+    {
+        lock (_lock) _writing = commit;
+    }
+
     /// <summary>Called after the commit was written, and before it is published.</summary>
     public void Add(PreparedCommit commit)
     {
         lock (_lock)
         {
+            _writing = null;
             SetEpoch(commit.State.State.Epoch);
             if (commit.Survivors is not null || commit.After.Any(row => row.Register is null)) _erasures++;
             if (commit.Survivors is { } survivors)
@@ -102,9 +110,13 @@ internal sealed class LiveKeys(bool isComplete)
         lock (_lock)
         {
             if (page.Count < Page) rows.AddRange(_added); // some may have come after the page was read
+            // A commit that is being written may have removed rows from the page, and is about to subtract them.
+            var end = page.Count < Page ? long.MaxValue : page[^1].Change;
+            var leaving = _writing?.Before.Values.OfType<StoredRow>() ?? [];
+            rows.AddRange(leaving.Where(row => row.Change > _counted && row.Change <= end));
             foreach (var row in rows.DistinctBy(row => row.Change).Where(row => !_replaced.Contains(row.Change)))
                 Tally(row, +1);
-            _counted = page.Count < Page ? long.MaxValue : page[^1].Change;
+            _counted = end;
             _isReading = false;
             _replaced.Clear();
             _added.Clear();

@@ -125,6 +125,7 @@ public sealed class RocksStore : IAcceptorStore
         {
             var prepared = _writer.Prepare(_committed, batch, RowForWriter);
             Begin(prepared);
+            _keys.Begin(prepared);
             var began = _options.Time.GetTimestamp();
             _writer.Write(prepared);
             Metrics?.Synced(_options.Time.GetElapsedTime(began));
