@@ -51,6 +51,8 @@ internal sealed class NodePool : IDisposable
         var ending =
             await _sender.SendAsync(name, _choice.Servers, request, deadline, cancellation).ConfigureAwait(false);
         if (ending is Ending<KvReply>.Unknown(var reason)) _logger.OutcomeUnknown(name, reason);
+        // A request that meets the last moment of a stopping node would have an unknown outcome.
+        if (ending is Ending<KvReply>.Answered({ Succeeded: true, IsLast: true } reply, _)) Leave(reply.Server);
         return ending;
     }
 

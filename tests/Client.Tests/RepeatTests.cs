@@ -38,6 +38,18 @@ public sealed class RepeatTests
         Assert.Equal([null, first, first], _net.Received);
     }
 
+    [Fact]
+    public async Task A_client_leaves_a_node_that_is_stopping_before_an_answer_is_lost()
+    {
+        _net.Then(204).ThenBody(200, """{"key":"k","revision":1}""", "Connection", "close").Then(204);
+        using var client = _net.Client(nodes: 3);
+        await _net.RunAsync(client.TryDeleteAsync("k"));
+        await _net.RunAsync(client.TrySetAsync("k", Text));
+        await _net.RunAsync(client.TryDeleteAsync("k"));
+        Assert.Equal(_net.Sent[0].Host, _net.Sent[1].Host);
+        Assert.NotEqual(_net.Sent[1].Host, _net.Sent[2].Host);
+    }
+
     /// <summary>The store would take a repeat for a new change.</summary>
     [Fact]
     public async Task A_change_whose_id_is_forgotten_is_not_repeated()

@@ -105,6 +105,7 @@ internal sealed class Attempts : IDisposable
         {
             ExpiresAt = ExpiryOf(response),
             Received = response.Headers.NonValidated.TryGetValues("Idempotency-Received", out var at) ? $"{at}" : null,
+            IsLast = response.Headers.ConnectionClose == true,
             IsMarked = NodeSigns.AreMarked(response.Headers),
             Location = response.Headers.Location is { } target ? new(new Uri(server.Address), target) : null,
         };

@@ -112,6 +112,9 @@ internal sealed record KvReply(
     /// <inheritdoc cref="KvRequest.Received"/>
     public string? Received { get; init; }
 
+    /// <summary>The node closes the connection after it, as it does while it stops.</summary>
+    public bool IsLast { get; init; }
+
     /// <summary>Where a redirect leads.</summary>
     public Uri? Location { get; init; }
 
