@@ -175,8 +175,9 @@ run() {
 
 rm -f "$logs"/*.count
 # Three lanes, which take about the same time.
-nodes=(Faults.Tests Process.Tests)
-rest=(Core.Tests Api.Tests Style.Tests Replication.Tests Client.Tests Cli.Tests Cluster.Tests Orleans.Tests)
+nodes=(Faults.Tests Process.Tests Orleans.Tests)
+simulated=(Cluster.Tests Simulation.Tests)
+rest=(Core.Tests Api.Tests Style.Tests Replication.Tests Client.Tests Cli.Tests)
 # These do not depend on real time and leave the processor to the others.
 patient=' Simulation.Tests Core.Tests Style.Tests '
 lane() {
@@ -193,9 +194,9 @@ if [[ -n $coverage ]]; then
   dotnet reportgenerator -reports:"$coverage/*/*/coverage.cobertura.xml" -targetdir:"$coverage" \
     -reporttypes:'Html;MarkdownSummaryGithub' -verbosity:Error && show_coverage
 elif [[ -z $filter && -n $in_turn ]]; then
-  lane "${rest[@]}" Simulation.Tests "${nodes[@]}"
+  lane "${rest[@]}" "${simulated[@]}" "${nodes[@]}"
 elif [[ -z $filter ]]; then
-  lane Simulation.Tests & lanes=($!)
+  lane "${simulated[@]}" & lanes=($!)
   lane "${rest[@]}" & lanes+=($!)
   lane "${nodes[@]}"
   wait "${lanes[@]}"

@@ -33,9 +33,9 @@ internal static class CrossSite
         if (!hosts.Lists(page.Host)) return false;
         // No page can add this header to a request to another site without a CORS permission.
         if (AreSame(page, new(headers["X-Forwarded-Host"].ToString()))) return true;
+        // A proxy has removed the port, or has named a loopback address, to which browsers would send Sec-Fetch-Site.
         return page.Host.Equals(called.Host, StringComparison.OrdinalIgnoreCase)
-            ? PortOf(called) is null // the proxy has removed it
-            // Browsers send Sec-Fetch-Site to it, so this is a proxy.
+            ? PortOf(called) is null
             : IsLoopback(called.Host) && hosts.ListsExactly(page.Host);
     }
 

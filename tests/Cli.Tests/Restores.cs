@@ -105,7 +105,7 @@ public class Restores
     public async Task A_dry_run_needs_no_cluster_and_shows_what_the_file_holds()
     {
         await using var cluster = await StoreCluster.StartAsync();
-        var soon = DateTimeOffset.UtcNow.AddSeconds(1);
+        var soon = DateTimeOffset.UtcNow.AddSeconds(10); // the backup must find it, also on a busy machine
         await cluster.SetAsync("k", Values[0]);
         await cluster.SetAsync("short", Values[0], soon.ToUnixTimeMilliseconds());
         var file = cluster.PathOf("backup");

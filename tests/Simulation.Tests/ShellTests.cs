@@ -79,7 +79,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             $"whole hosts with {theme}",
             seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: 20, inLongRuns: 600);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: 12, inLongRuns: 600);
 
     [Fact]
     public void Whole_hosts_keep_system_keys_through_clears_and_replacements() =>

@@ -18,7 +18,7 @@ internal sealed class BatchEndpoint(
                 + "\"ifMatch\", \"ifNoneMatch\" and \"idempotencyKey\".");
         var type = MediaTypes.OfBody(request.ContentType);
         if (type.Problem is { } noType) return noType;
-        if (type.Value != Value.Json) 
+        if (type.Value != Value.Json)
             return Problems.UnsupportedType("A batch is JSON: send it with 'Content-Type: application/json'.");
         var age = Idempotency.AgeOf(request.Headers[Idempotency.AgeHeader]);
         if (age.Problem is { } noAge) return noAge;

@@ -22,7 +22,7 @@ internal sealed class SimulatedWire(
     public async Task<IPeerStream> OpenAsync(FrameSender sender, CancellationToken cancellation)
     {
         var connection = await world.Network.CallAsync(_self, peer, there => Task.FromResult(there.Accept(_self)));
-        return new OpenStream(connection, process, sender) 
+        return new OpenStream(connection, process, sender)
         {
             TakesShareTerms = world.Plan.HasShareTerms,
             Level = world.Plan.HasTimes || world.Plan.HasRanges ? FeatureLevel.Latest : FeatureLevel.First,
