@@ -59,10 +59,15 @@ internal sealed class KeyEditor(Keyspace keys, TimeProvider time)
             if (LastWin(key) is { } win && win.Pause - time.GetElapsedTime(win.At) is { Ticks: > 0 } pause)
                 await Task.Delay(TimeSpan.FromMilliseconds(Math.Ceiling(pause.TotalMilliseconds)), time);
             var edits = new List<Edit>();
+            var round = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             lock (_gate)
+            {
                 while (edits.Count < RedisLimits.EditsTogether && lane.Waiting.TryDequeue(out var edit))
                     edits.Add(edit);
-            await (lane.Round = RoundAsync(key, edits));
+                lane.Round = round.Task; // before its read, or a plain write would not wait for it
+            }
+            await RoundAsync(key, edits);
+            round.SetResult();
             lock (_gate)
                 if (lane.Waiting.Count == 0 && _lanes.Remove(key))
                     return;
