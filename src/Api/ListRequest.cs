@@ -45,7 +45,7 @@ internal sealed record ListRequest(ListQuery Query, bool WithValues)
         return range.Problem is { } contradiction ? Problems.BadRequest(contradiction) : range;
     }
 
-    /// <summary>An empty one is none: that is what a form or a script sends for a field that is not set.</summary>
+    /// <summary>An empty bound is ignored, because forms and scripts send one for an unset field.</summary>
     private static Parsed<string?> BoundOf(QueryText query, string name)
     {
         var bound = query.Find(name);

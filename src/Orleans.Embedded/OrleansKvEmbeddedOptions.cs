@@ -29,7 +29,7 @@ public sealed class OrleansKvEmbeddedOptions
 
     /// <summary>
     /// The port of the HTTP API and the console on the first node. On the others it is as far from their port in
-    /// <see cref="Nodes"/> as on the first. Null: there is none.
+    /// <see cref="Nodes"/> as on the first. Null turns HTTP off.
     /// </summary>
     public int? HttpPort { get; set; }
 

@@ -10,7 +10,7 @@ internal sealed class LockReport(Terminal terminal, IKeyValueClient client, bool
 {
     private const string None = "-";
 
-    /// <param name="holder">Null: there is none.</param>
+    /// <param name="holder">Null if the lock is free.</param>
     public static void PrintJson(
         Terminal terminal, string name, LockHolder? holder, Action<Utf8JsonWriter>? more = null) =>
         Print.Json(terminal.Out, w =>

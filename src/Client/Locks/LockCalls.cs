@@ -80,7 +80,7 @@ public static class LockCalls
     }
 
     /// <summary>Reads the leader of an election, or the holder of a lock, linearizably.</summary>
-    /// <returns>Null if there is none.</returns>
+    /// <returns>Null if nobody leads or holds it.</returns>
     /// <exception cref="StoreUnavailableException">No majority answered in time.</exception>
     public static async Task<LockHolder?> GetLeaderAsync(
         this IKeyValueClient client, string name, CancellationToken cancellationToken = default)
@@ -91,7 +91,7 @@ public static class LockCalls
     }
 
     /// <summary>
-    /// Yields the current leader and then each change, until canceled; null while there is none. A short term or
+    /// Yields the current leader and then each change, until canceled; null while nobody leads. A short term or
     /// vacancy may be skipped, the last state never. It yields nothing while the store is unavailable.
     /// </summary>
     public static IAsyncEnumerable<LockHolder?> WatchLeaderAsync(

@@ -28,7 +28,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
     private string? _place;
     private long? _placedAt;
 
-    /// <summary>The place before this one, or the holder's key if there is none; null: not known.</summary>
+    /// <summary>The place before this one, or the holder's key for the first waiter; null if unknown.</summary>
     private string? _ahead;
     private KeySignal? _signal;
     private KeySignal.News _news;
