@@ -23,6 +23,15 @@ internal static class Sources
             .Select(p => new SourceFile(Path.GetRelativePath(Root, p), File.ReadAllText(p)))];
     }
 
+    /// <summary>What a project of src/ has built, in the configuration of these tests.</summary>
+    public static string Assembly(string project)
+    {
+        var bin = Path.Combine(Root, "tests", "Style.Tests", "bin");
+        var configuration = Path.GetRelativePath(bin, AppContext.BaseDirectory);
+        var file = project == "Cli" ? "kv.dll" : $"OrleansKv.{project}.dll";
+        return Path.Combine(Root, "src", project, "bin", configuration, file);
+    }
+
     private static bool IsBuilt(string path) =>
         path.Split(Path.DirectorySeparatorChar).Any(p => p is "obj" or "bin");
 }

@@ -24,7 +24,7 @@ public class Unused
     [Fact]
     public void Every_method_and_property_of_the_product_is_used_by_the_product()
     {
-        var files = Published.Concat(Programs).Select(Built).ToArray();
+        var files = Published.Concat(Programs).Select(Sources.Assembly).ToArray();
         var unused = new DeadCode(files, [.. Published.Select(name => $"OrleansKv.{name}")]).Unused();
         Offenders.None(unused.Except(Exceptions.Keys));
         Offenders.None(Exceptions.Keys.Except(unused).Select(name => $"{name} is used or gone: no exception."));
@@ -44,15 +44,6 @@ public class Unused
     public void What_a_package_shows_to_its_users_is_not_unused() => Assert.DoesNotContain(
         new DeadCode([typeof(Unused).Assembly.Location], [typeof(Unused).Assembly.GetName().Name!]).Unused(),
         name => name.StartsWith($"{typeof(Unused).FullName}.", StringComparison.Ordinal));
-
-    /// <summary>In the configuration of these tests, which are built after the programs.</summary>
-    private static string Built(string project)
-    {
-        var bin = Path.Combine(Sources.Root, "tests", "Style.Tests", "bin");
-        var configuration = Path.GetRelativePath(bin, AppContext.BaseDirectory);
-        var file = project == "Cli" ? "kv.dll" : $"OrleansKv.{project}.dll";
-        return Path.Combine(Sources.Root, "src", project, "bin", configuration, file);
-    }
 
     private sealed class Specimen
     {
