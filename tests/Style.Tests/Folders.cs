@@ -11,7 +11,7 @@ public partial class Folders
     [
         "Api", "Cli", "Client", "Orleans", "Redis",
 
-        "Replication", "Silo",
+        "Grains", "Replication", "Silo",
     ];
 
     [Fact]
