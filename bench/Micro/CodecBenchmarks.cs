@@ -1,6 +1,7 @@
 using BenchmarkDotNet.Attributes;
-using OrleansKv.Replication.Codec;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Micro;
 

@@ -1,5 +1,5 @@
 using BenchmarkDotNet.Attributes;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Micro;
 

@@ -1,6 +1,6 @@
 using BenchmarkDotNet.Attributes;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Micro;
 

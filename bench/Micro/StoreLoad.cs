@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Security.Cryptography;
+using OrleansKv.Consensus;
 using OrleansKv.Load;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Micro;
 

@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using BenchmarkDotNet.Attributes;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
+using OrleansKv.Replication;
 using OrleansKv.Replication.Diagnostics;
 
 namespace OrleansKv.Micro;

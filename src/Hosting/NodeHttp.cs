@@ -6,10 +6,11 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Api;
 using OrleansKv.Api.Security;
+using OrleansKv.Hosting.Network;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Security;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Hosting;
 

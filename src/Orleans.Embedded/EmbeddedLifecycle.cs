@@ -1,7 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Embedded;
 

@@ -8,12 +8,14 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using OrleansKv.Api;
 using OrleansKv.Client;
+using OrleansKv.Consensus;
 using OrleansKv.Hosting;
+using OrleansKv.Hosting.Network;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Embedded;
 
@@ -178,7 +180,7 @@ internal sealed class EmbeddedNode(
             disk.Dispose();
             throw new StartException($"{noVote}.");
         }
-        _host = new(options, disk, inner, time, Fail);
+        _host = NodeEnvironment.NewReplica(options, disk, inner, time, Fail);
         Log.Starting(_log, options.Node, peer.Text, Path.GetFullPath(options.DataFolder));
         if (options.Certificates is { } own) _certificates = new(options.Node, own, _log, time);
         else if (!IPAddress.IsLoopback(peer.EndPoint.Address)) Log.WithoutTls(_log, options.Node, peer.Text);

@@ -1,9 +1,9 @@
 using System.Net;
 using OrleansKv;
 using OrleansKv.Client;
+using OrleansKv.Hosting.Network;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Security;
 
 namespace Orleans.Configuration;
 

@@ -1,16 +1,15 @@
 using System.Collections.Immutable;
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Consensus;
 using OrleansKv.Replication.Diagnostics;
-using OrleansKv.Replication.Listing;
 using OrleansKv.Replication.Operations;
-using OrleansKv.Replication.Options;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Watching;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication;
 
@@ -25,8 +24,9 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
-    private readonly NodeOptions _options;
+    private readonly ReplicaOptions _options;
     private readonly IAcceptorStore _disk;
+    private readonly INodeEnvironment _machine;
     private readonly TermAllocator _terms;
     private readonly NodeMembership _membership;
     private readonly IPeerServer _server;
@@ -50,35 +50,24 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
     /// The node must end: its disk failed, or it is in the wrong cluster. One line for the operator.
     /// </param>
     /// <param name="noVote">Why this store must not vote, whatever the peers say; null if it may.</param>
-    /// <param name="seed">The seed of the back-offs; null: a random one.</param>
-    public ReplicaHost(
-        NodeOptions options, IAcceptorStore disk, ILoggerFactory logs, TimeProvider time,
-        Action<Exception> fatal, string? noVote = null, int? seed = null)
-#pragma warning disable RS0030 // the default of the parameter; the simulation gives a seed
-        : this(
-            options, disk, logs, time, fatal, noVote, seed ?? Random.Shared.Next(),
-            new NodeEnvironment(options.Certificates))
-#pragma warning restore RS0030
-    {
-    }
-
+    /// <param name="seed">The seed of the back-offs.</param>
     internal ReplicaHost(
-        NodeOptions options, IAcceptorStore disk, ILoggerFactory logs, TimeProvider time,
+        ReplicaOptions options, IAcceptorStore disk, ILoggerFactory logs, TimeProvider time,
         Action<Exception> fatal, string? noVote, int seed, INodeEnvironment machine)
     {
-        (_options, _disk) = (options, disk);
+        (_options, _disk, _machine) = (options, disk, machine);
         var log = logs.CreateLogger<ReplicaHost>();
         Ids = new(options.Node, disk.Identity.Starts.Current.Id);
         _commits = new(options.Node, time, TimeSpan.FromMilliseconds(options.Timing.Suspicion), log);
-        Replica = new(disk, fatal, machine) { Watch = _commits };
+        Replica = new(disk, fatal, machine.Thread) { Watch = _commits };
         _membership = new(options, Replica, log, fatal, time, noVote);
         _terms = new(options.Node, () => _membership.BallotBoot);
-        var node = new LocalNode(_membership, Replica, () => Store!, machine, () => Facts, () => CopyPoint, Take,
-            new(options.Node, time, log), () => _catchUp!.IsCaughtUp);
+        var node = new LocalNode(_membership, Replica, () => Store!, machine.Offload, () => Facts, () => CopyPoint,
+            Take, new(options.Node, time, log), () => _catchUp!.IsCaughtUp);
         _links = [.. options.Nodes.Where(n => n.Key != options.Node).OrderBy(n => n.Key)
             .Select(n => new PeerLink(
                 n.Key, n.Value.Peer, machine.Transport(n.Key, n.Value.Peer), node, options.Timing, time, log))];
-        _server = machine.Server(options.Self.PeerListener, node, logs);
+        _server = machine.Server(node, logs);
         Group = new(
             options.Node, [machine.Local(new LocalLink(options.Node, Replica, () => _membership.HasVote)), .. _links],
             this, Ids, options.Timing, time, Seeds(seed), () => _membership.HasVote)
@@ -152,7 +141,7 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
     /// <summary>The status as known to the replica, without the silo's.</summary>
     public ClusterStatus Status => _clocks.AddTo(WithDisk(
         new StatusReport(_options, _disk, _membership, _links, _catchUp, _learner, _scrubber, _verifier).Make(
-            IsReady, _isStopping, _commits.HangsFor, Group.NoRoom?.Reason)));
+            IsReady, _isStopping, _commits.HangsFor, Group.NoRoom?.Reason, _machine.CertificateExpires)));
 
     private ClusterStatus WithDisk(ClusterStatus status)
     {
@@ -203,7 +192,7 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
         NodeMetrics.Observe(meter, Group, Replica, Watches, _links);
         if (_disk is RocksStore store)
         {
-            store.Metrics = commits;
+            store.Synced = commits.Synced;
             NodeMetrics.Observe(meter, store, () => _scrubber?.Tombstones);
         }
         _ = new StatusMetrics(meter, view, Group.Time);

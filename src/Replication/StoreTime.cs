@@ -1,3 +1,5 @@
+using OrleansKv.Replication.Operations;
+
 namespace OrleansKv.Replication;
 
 /// <summary>

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using OrleansKv.Api;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Options;
 
 namespace OrleansKv.Silo;
 

@@ -7,10 +7,9 @@ using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Api;
 using OrleansKv.Hosting;
-using OrleansKv.Replication;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Security;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Hosting.Network;
+using OrleansKv.Hosting.Options;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Silo;
 

@@ -1,5 +1,5 @@
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Silo;
 

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Console;
-using OrleansKv.Replication.Options;
+using OrleansKv.Hosting.Options;
 
 namespace OrleansKv.Silo;
 

@@ -3,12 +3,12 @@ using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Api;
 using OrleansKv.Hosting;
-using OrleansKv.Replication;
+using OrleansKv.Hosting.Network;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Storage;
 using OrleansKv.Silo.Recovery;
 using OrleansKv.Silo.Telemetry;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Silo;
 
@@ -94,7 +94,7 @@ internal static class NodeProgram
         stop.ThrowIfCancellationRequested();
         var (disk, noVote) = await ConversionNotice.OpenDiskAsync(options, log, stop);
         Action<Exception> fatal = e => End(options.Node, e, format);
-        await using var host = new ReplicaHost(options, disk, logs, TimeProvider.System, fatal, noVote);
+        await using var host = NodeEnvironment.NewReplica(options, disk, logs, TimeProvider.System, fatal, noVote);
         await using var runner = new SiloRunner(host, options, silo, logs, TimeProvider.System, fatal);
         RedisPort.Add(http, options.Self, host);
         var view = new NodeView(host, runner, http.Requests, TimeProvider.System);

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using OrleansKv.Replication;
+using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Silo;
 

@@ -1,10 +1,11 @@
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Hosting;
+using OrleansKv.Hosting.Network;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Redis;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Options;
 
 namespace OrleansKv.Silo;
 

@@ -8,8 +8,9 @@ using Orleans.Hosting;
 using Orleans.Runtime;
 using OrleansKv.Grains;
 using OrleansKv.Grains.Placement;
+using OrleansKv.Hosting.Network;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Options;
 using OrleansKv.Silo.Membership;
 
 namespace OrleansKv.Silo;

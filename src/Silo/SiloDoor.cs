@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Configuration;
 using Orleans.Hosting;
-using OrleansKv.Replication.Cluster;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Silo;
 

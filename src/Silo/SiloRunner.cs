@@ -5,11 +5,12 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans;
+using OrleansKv.Consensus;
 using OrleansKv.Grains.Placement;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Options;
+using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Silo.Membership;
 
 namespace OrleansKv.Silo;

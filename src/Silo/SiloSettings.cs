@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
-using OrleansKv.Replication;
+using OrleansKv.Hosting.Network;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Options;
 using OrleansKv.Silo.Membership;
 
 namespace OrleansKv.Silo;

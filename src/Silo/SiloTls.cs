@@ -4,7 +4,7 @@ using Orleans;
 using Orleans.Configuration;
 using Orleans.Connections.Security;
 using Orleans.Hosting;
-using OrleansKv.Replication.Security;
+using OrleansKv.Hosting.Network;
 
 namespace OrleansKv.Silo;
 

@@ -1,4 +1,4 @@
-using OrleansKv.Replication.Options;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Silo.Membership;
 
 namespace OrleansKv.Silo;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using OrleansKv.Api.Tests.Support;
-using OrleansKv.Replication.Options;
+using OrleansKv.Hosting.Options;
 using OrleansKv.TestKit.HttpContract;
 
 namespace OrleansKv.Api.Tests;

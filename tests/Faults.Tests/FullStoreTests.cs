@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Faults;

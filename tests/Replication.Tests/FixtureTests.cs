@@ -1,9 +1,9 @@
 using System.IO.Pipelines;
 using System.Text;
-using OrleansKv.Replication.Codec;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication;
 

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
+using OrleansKv.Replication.Diagnostics;
 
 namespace OrleansKv.Replication;
 

@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication;
 

@@ -11,7 +11,6 @@ public partial class Folders
     [
         "Api", "Cli", "Client", "Orleans", "Redis",
 
-        "Grains", "Replication", "Silo",
     ];
 
     [Fact]

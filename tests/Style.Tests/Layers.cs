@@ -8,7 +8,9 @@ public partial class Layers
     private static readonly Dictionary<string, string[]> Below = new()
     {
         ["Core"] = [],
-        ["Replication"] = ["Core"],
+        ["Consensus"] = ["Core"],
+        ["Storage"] = ["Consensus"],
+        ["Replication"] = ["Consensus", "Storage"],
         ["Api"] = ["Core"],
         ["Redis"] = ["Core", "Api"],
         ["Client"] = ["Core"],
@@ -21,14 +23,14 @@ public partial class Layers
         ["DistributedLock"] = ["Client"],
         ["Orleans"] = ["Core", "Client"],
         ["Hosting"] = ["Core", "Replication", "Api"],
-        ["Orleans.Embedded"] = ["Core", "Client", "Orleans", "Replication", "Api", "Hosting"],
+        ["Orleans.Embedded"] = ["Core", "Client", "Orleans", "Consensus", "Storage", "Replication", "Api", "Hosting"],
         ["Grains"] = ["Core", "Replication", "Grains.Abstractions"],
         ["Silo"] = ["Core", "Replication", "Api", "Hosting", "Redis", "Grains.Abstractions", "Grains"],
         ["Tool"] = ["Cli", "Silo"],
     };
 
     private static readonly string[] WithoutOrleans =
-        ["Core", "Replication", "Api", "Hosting", "Redis", "Client", "Cli"];
+        ["Core", "Consensus", "Storage", "Replication", "Api", "Hosting", "Redis", "Client", "Cli"];
 
     [Fact]
     public void References_point_downwards_only() => Offenders.None(
@@ -47,7 +49,7 @@ public partial class Layers
 
     [Fact]
     public void The_consensus_has_no_clock_no_chance_no_io_and_no_async() => Offenders.None(
-        from file in Sources.Under("src/Replication/Consensus")
+        from file in Sources.Under("src/Consensus")
         from Match word in Impure().Matches(Code(file))
         select $"{file}: {word.Value}");
 

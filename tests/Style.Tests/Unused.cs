@@ -5,7 +5,8 @@ public class Unused
     private static readonly string[] Published =
         ["Core", "Client", "Client.Orleans", "Grains.Abstractions", "Orleans", "Orleans.Embedded"];
 
-    private static readonly string[] Programs = ["Replication", "Api", "Hosting", "Redis", "Grains", "Silo", "Cli"];
+    private static readonly string[] Programs =
+        ["Consensus", "Storage", "Replication", "Api", "Hosting", "Redis", "Grains", "Silo", "Cli"];
 
     /// <summary>Members that only tests use, and why they need them.</summary>
     private static readonly Dictionary<string, string> Exceptions = new()
@@ -13,12 +14,12 @@ public class Unused
         ["OrleansKv.Api.WorkLimit.Limit"] = "shows that the limit of the work in progress recovers",
         ["OrleansKv.Replication.Background.ExpiryQueue.Count"] = "shows that the queue stays within its bound",
         ["OrleansKv.Replication.Operations.ProposerPool.Count"] = "shows that idle proposers are removed",
-        ["OrleansKv.Replication.Storage.MemoryStore.Copy"] = "a copy of a simulated node's folder",
-        ["OrleansKv.Replication.Storage.MemoryStore.Damage"] = "alters an entry below every checksum",
-        ["OrleansKv.Replication.Storage.RocksStore.Database"] = "alters an entry below the caches",
-        ["OrleansKv.Replication.Storage.RowCache.Bytes"] = "shows that the cache stays within its bound",
-        ["OrleansKv.Replication.Storage.RocksStore.Open"] = "opens a folder in one step, without asking the peers",
-        ["OrleansKv.Replication.Storage.RocksStore.Flush"] = "moves rows from memory to files",
+        ["OrleansKv.Storage.MemoryStore.Copy"] = "a copy of a simulated node's folder",
+        ["OrleansKv.Storage.MemoryStore.Damage"] = "alters an entry below every checksum",
+        ["OrleansKv.Storage.RocksStore.Database"] = "alters an entry below the caches",
+        ["OrleansKv.Storage.RowCache.Bytes"] = "shows that the cache stays within its bound",
+        ["OrleansKv.Storage.RocksStore.Open"] = "opens a folder in one step, without asking the peers",
+        ["OrleansKv.Storage.RocksStore.Flush"] = "moves rows from memory to files",
     };
 
     [Fact]

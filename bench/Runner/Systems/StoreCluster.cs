@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json;
+using OrleansKv.Consensus;
 using OrleansKv.Load;
-using OrleansKv.Replication.Consensus;
 
 namespace OrleansKv.Runner.Systems;
 

@@ -1,5 +1,5 @@
 using Orleans.Runtime;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Grains.Placement;
 

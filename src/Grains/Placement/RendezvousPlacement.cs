@@ -1,7 +1,6 @@
 using Orleans.Placement;
 using Orleans.Runtime;
 using Orleans.Runtime.Placement;
-using OrleansKv.Replication.Consensus;
 
 namespace OrleansKv.Grains.Placement;
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Background;
 

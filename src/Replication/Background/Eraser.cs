@@ -1,6 +1,8 @@
 using Microsoft.Extensions.Logging;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Consensus;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 

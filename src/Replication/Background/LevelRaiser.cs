@@ -1,7 +1,11 @@
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Background;
 

@@ -1,5 +1,7 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 
@@ -93,7 +95,7 @@ internal sealed class ReplicaComparison(
     private async Task CompareAsync(string? after, string? end, CancellationToken cancellation)
     {
         var keys = new HashSet<Key>();
-        string[] prefixes = group.Level() < Cluster.FeatureLevel.Applications ? [""] : ["", Applications.Prefix];
+        string[] prefixes = group.Level() < FeatureLevel.Applications ? [""] : ["", Applications.Prefix];
         foreach (var link in group.Links)
             foreach (var prefix in prefixes)
                 await AddKeysAsync(keys, link, prefix, after, end, cancellation);

@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Logging;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Background;

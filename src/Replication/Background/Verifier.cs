@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Logging;
+using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Background;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Cluster;

@@ -1,8 +1,9 @@
 using Microsoft.Extensions.Logging;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Options;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Cluster;
 
@@ -11,7 +12,7 @@ namespace OrleansKv.Replication.Cluster;
 /// </summary>
 internal sealed class NodeMembership
 {
-    private readonly NodeOptions _options;
+    private readonly ReplicaOptions _options;
     private readonly Replica _replica;
     private readonly ILogger _log;
     private readonly Action<Exception> _fatal;
@@ -41,7 +42,7 @@ internal sealed class NodeMembership
 
     /// <param name="noVote">Why this store must not vote in any case; null if it may.</param>
     public NodeMembership(
-        NodeOptions options, Replica replica, ILogger log, Action<Exception> fatal, TimeProvider time,
+        ReplicaOptions options, Replica replica, ILogger log, Action<Exception> fatal, TimeProvider time,
         string? noVote = null)
     {
         (_options, _replica, _log, _fatal, _time) = (options, replica, log, fatal, time);

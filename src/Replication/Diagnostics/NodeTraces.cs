@@ -1,6 +1,5 @@
 using System.Diagnostics;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Peers;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Diagnostics;
 
@@ -50,18 +49,6 @@ public static class NodeTraces
         var span = Source.StartActivity(name, kind, parent.Context)?.SetTag(Node, node.ToString());
         Activity.Current = current;
         return span is null ? null : new(span, answers);
-    }
-
-    /// <summary>The span of a replica, from a request until its reply: a change is synced by then.</summary>
-    internal static Action<PeerReply> Until(Action<PeerReply> reply, PeerRequest request, NodeId node)
-    {
-        if (request is not PeerRequest.Protocol { Request: var asked, Trace: { } parent }) return reply;
-        if (Begin(NameOf(asked), ActivityKind.Server, parent, node) is not { } span) return reply;
-        return answer =>
-        {
-            span.Answered();
-            reply(answer);
-        };
     }
 
     internal static string NameOf(Request request) => request switch

@@ -1,5 +1,5 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Diagnostics;
 

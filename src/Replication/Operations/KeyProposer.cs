@@ -1,8 +1,9 @@
 using System.Diagnostics;
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Operations;
 

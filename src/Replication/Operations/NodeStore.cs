@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using OrleansKv.Replication.Cluster;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
-using OrleansKv.Replication.Listing;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Operations;
 
@@ -158,7 +158,7 @@ public sealed class NodeStore : IKeyValueStore
     }
 
     /// <summary>Deletes an overdue value where the key's term is, if this node owns the key (rule R25).</summary>
-    internal Task<WriteResult> ExpireAsync(Key key, Consensus.Entry overdue) =>
+    internal Task<WriteResult> ExpireAsync(Key key, Entry overdue) =>
         OwnAsync(key, KeyOperations.Expiry(_group, overdue), _group.Deadline);
 
     /// <summary>Carries out a forwarded operation, and calls back exactly once.</summary>
@@ -280,5 +280,5 @@ public sealed class NodeStore : IKeyValueStore
     }
 
     /// <param name="Entry">Null: this replica has none.</param>
-    private sealed record LocalEntry(Consensus.Entry? Entry);
+    private sealed record LocalEntry(Entry? Entry);
 }

@@ -1,5 +1,3 @@
-using OrleansKv.Replication.Listing;
-
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>

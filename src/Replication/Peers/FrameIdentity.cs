@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Codec;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Peers;
 

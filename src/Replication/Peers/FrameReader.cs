@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
-using OrleansKv.Replication.Codec;
+using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Peers;
 

@@ -1,5 +1,5 @@
 using System.Threading.Channels;
-using OrleansKv.Replication.Codec;
+using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Peers;
 

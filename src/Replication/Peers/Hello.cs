@@ -1,6 +1,7 @@
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Codec;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;
 
@@ -30,6 +31,10 @@ public sealed record Hello(
 
     /// <summary>What the sender has seen of the disk of the receiver; null if it never met it.</summary>
     public PeerStart? Seen { get; init; }
+
+    /// <summary>Why nothing is exchanged with a node whose program cannot read what the cluster writes.</summary>
+    public static CodecException OlderProgram(string who, int known, int needed) => new(
+        $"{who} runs an older program, which knows feature level {known}, and the cluster uses {needed}: upgrade it.");
 
     public byte[] Encode()
     {

@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
-using OrleansKv.Replication.Cluster;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Peers;
 
@@ -10,7 +11,7 @@ internal interface IPeerTransport : IDisposable
     /// <exception cref="IOException">
     /// The peer does not answer, or not as a node; or an HttpRequestException.
     /// </exception>
-    /// <exception cref="Codec.CodecException">The answer is not a hello, or is the hello of another node.</exception>
+    /// <exception cref="CodecException">The answer is not a hello, or is the hello of another node.</exception>
     Task<Hello> IntroduceAsync(Hello mine, CancellationToken cancellation);
 
     /// <summary>Opens a stream, which sends the frames of the sender.</summary>
@@ -36,8 +37,6 @@ internal interface IPeerStream : IAsyncDisposable
 /// <summary>The server that peers connect to.</summary>
 internal interface IPeerServer : IAsyncDisposable
 {
-    /// <exception cref="StartException">
-    /// The port is in use, or the address does not belong to this machine.
-    /// </exception>
+    /// <summary>Fails if the port is in use, or the address does not belong to this machine.</summary>
     Task StartAsync();
 }

@@ -2,7 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Microsoft.Extensions.Logging;
-using OrleansKv.Replication.Codec;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Replication.Diagnostics;
 
 namespace OrleansKv.Replication.Peers;
 

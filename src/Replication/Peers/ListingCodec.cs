@@ -1,5 +1,6 @@
-using OrleansKv.Replication.Codec;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;
 

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
 
 namespace OrleansKv.Replication.Peers;
 

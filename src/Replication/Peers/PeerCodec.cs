@@ -1,5 +1,7 @@
-using OrleansKv.Replication.Codec;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;
 

@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Codec;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Options;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Diagnostics;
 
 namespace OrleansKv.Replication.Peers;
 
@@ -207,7 +207,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     {
         var sender = new FrameSender(identity, () => _self.Stamp);
         await using var stream = await _transport.OpenAsync(sender, _stop.Token);
-        if (stream.Level < _self.Level) throw PeerServer.OlderProgram($"{Node}", stream.Level, _self.Level);
+        if (stream.Level < _self.Level) throw Hello.OlderProgram($"{Node}", stream.Level, _self.Level);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         Heard();
         (_hasVote, _isYielding) = (false, false);

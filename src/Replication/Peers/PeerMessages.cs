@@ -1,5 +1,6 @@
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;
 

@@ -1,7 +1,8 @@
 using System.IO.Pipelines;
 using Microsoft.Extensions.Logging;
-using OrleansKv.Replication.Codec;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Replication.Diagnostics;
 
 namespace OrleansKv.Replication.Peers;
 

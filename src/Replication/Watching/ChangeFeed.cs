@@ -1,5 +1,8 @@
 using Microsoft.Extensions.Logging;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Watching;
 

@@ -1,5 +1,6 @@
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Watching;
 

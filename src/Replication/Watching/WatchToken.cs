@@ -1,6 +1,6 @@
 using System.Buffers.Text;
 using System.Collections.Immutable;
-using OrleansKv.Replication.Codec;
+using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Watching;
 

@@ -1,8 +1,9 @@
 using System.Runtime.CompilerServices;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Listing;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Watching;
 
@@ -199,7 +200,7 @@ internal sealed class Watcher
     /// <summary>System keys are hidden (rule R51), except from the application that they belong to.</summary>
     private bool IsWanted(Key key) =>
         (IsOfApplication || !key.IsSystem) && key.Text.StartsWith(_prefix, StringComparison.Ordinal)
-        && !Cluster.FeatureLevel.Hides(_context.Store.Level, key);
+        && !FeatureLevel.Hides(_context.Store.Level, key);
 
     /// <summary>Whether the entry must be delivered. An entry from before the delivered clear must not.</summary>
     private bool IsNews(Key key, Entry entry) =>
@@ -250,7 +251,7 @@ internal sealed class Watcher
 internal sealed record WatchContext(
     Replica Replica, ReplicaGroup Group, ChangeFeed Feed, CoalescedReads Reads, KeyLister Lister)
 {
-    public Storage.IAcceptorStore Store => Replica.Store;
+    public IAcceptorStore Store => Replica.Store;
 }
 
 /// <summary>

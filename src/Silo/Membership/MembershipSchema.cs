@@ -1,9 +1,8 @@
 using System.Data.Common;
 using Microsoft.Data.Sqlite;
 using Npgsql;
-using OrleansKv.Replication;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Options;
 
 namespace OrleansKv.Silo.Membership;
 

@@ -1,4 +1,4 @@
-using OrleansKv.Replication;
+using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Silo.Membership;
 

@@ -2,7 +2,7 @@ using System.Data.Common;
 using Orleans;
 using Orleans.Runtime;
 using OrleansKv.Grains;
-using OrleansKv.Replication.Options;
+using OrleansKv.Hosting.Options;
 
 namespace OrleansKv.Silo.Membership;
 

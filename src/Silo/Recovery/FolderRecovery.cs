@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.Text.Json;
 using OrleansKv.Backups;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Silo.Recovery;
 

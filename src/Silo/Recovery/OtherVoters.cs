@@ -1,10 +1,10 @@
 using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text.Json;
+using OrleansKv.Hosting.Network;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Security;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Silo.Recovery;
 

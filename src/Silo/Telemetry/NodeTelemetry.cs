@@ -10,8 +10,7 @@ using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
 using OrleansKv.Api;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Diagnostics;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Silo.Telemetry;
 

@@ -1,5 +1,3 @@
-using OrleansKv.Replication.Consensus;
-
 namespace OrleansKv.Api.Tests.Support;
 
 /// <summary>Ends every call as the test says, and records the calls.</summary>

@@ -1,10 +1,10 @@
 using System.Net;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Storage;
 using OrleansKv.Silo;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Cluster.Tests.Configuration;
 

@@ -1,6 +1,6 @@
 using k8s;
 using k8s.Models;
-using OrleansKv.Replication.Options;
+using OrleansKv.Hosting.Options;
 using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Cluster.Tests.Deployment;

@@ -2,8 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Orleans.Runtime;
 using OrleansKv.Cluster.Tests.Support;
-using OrleansKv.Replication.Options;
-using OrleansKv.Silo;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Silo.Membership;
 
 namespace OrleansKv.Cluster.Tests.Membership;

@@ -1,6 +1,5 @@
 using OrleansKv.Cluster.Tests.Support;
-using OrleansKv.Replication;
-using OrleansKv.Replication.Options;
+using OrleansKv.Hosting.Options;
 
 namespace OrleansKv.Cluster.Tests.Membership;
 

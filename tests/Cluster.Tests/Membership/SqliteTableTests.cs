@@ -1,7 +1,6 @@
 using Microsoft.Data.Sqlite;
 using OrleansKv.Cluster.Tests.Support;
-using OrleansKv.Replication;
-using OrleansKv.Replication.Options;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Silo.Membership;
 
 namespace OrleansKv.Cluster.Tests.Membership;

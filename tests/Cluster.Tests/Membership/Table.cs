@@ -2,8 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 using Orleans.Hosting;
-using OrleansKv.Replication;
-using OrleansKv.Replication.Options;
+using OrleansKv.Hosting.Options;
 
 namespace OrleansKv.Cluster.Tests.Membership;
 

@@ -1,9 +1,7 @@
 using System.Net;
 using Microsoft.Data.Sqlite;
 using OrleansKv.Cluster.Tests.Support;
-using OrleansKv.Replication;
-using OrleansKv.Replication.Options;
-using OrleansKv.Silo;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Silo.Membership;
 
 namespace OrleansKv.Cluster.Tests.Membership;

@@ -5,8 +5,8 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OpenTelemetry.Resources;
-using OrleansKv.Replication.Storage;
 using OrleansKv.Silo.Telemetry;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Cluster.Tests.Metrics;
 

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Cluster.Tests.Support;
-using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication;
 using OrleansKv.Silo.Telemetry;
 
 namespace OrleansKv.Cluster.Tests.Metrics;

@@ -6,11 +6,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Runtime;
 using Orleans.Runtime.Diagnostics;
 using OrleansKv.Cluster.Tests.Support;
-using OrleansKv.Replication;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Hosting;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Membership;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Cluster.Tests.Silos;
 
@@ -88,7 +88,7 @@ public sealed class AbandonedSiloTests : IDisposable
     private async Task RunSiloAsync(MembershipOptions membership, SiloState state)
     {
         var node = new NodeOptions(A, _folder.Path, _nodes, new());
-        await using var host = new ReplicaHost(
+        await using var host = NodeEnvironment.NewReplica(
             node, RocksStore.Open(_folder["A"], A), NullLoggerFactory.Instance, TimeProvider.System, Fail);
         await host.StartAsync();
         var nodes = new Dictionary<NodeId, NodeAddress>(_nodes)

@@ -1,7 +1,6 @@
 using OrleansKv.Cluster.Tests.Support;
+using OrleansKv.Consensus;
 using OrleansKv.Grains;
-using OrleansKv.Grains.Placement;
-using OrleansKv.Replication.Consensus;
 
 namespace OrleansKv.Cluster.Tests.Silos;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using Orleans.Runtime;
 using OrleansKv.Cluster.Tests.Support;
-using OrleansKv.Replication.Options;
-using OrleansKv.Silo;
+using OrleansKv.Hosting.Options;
+using OrleansKv.Silo.Membership;
 
 namespace OrleansKv.Cluster.Tests.Silos;
 

@@ -5,8 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Runtime;
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Grains;
-using OrleansKv.Replication;
-using OrleansKv.Replication.Options;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Membership;
 

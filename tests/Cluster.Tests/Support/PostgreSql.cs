@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Npgsql;
-using OrleansKv.Replication;
-using OrleansKv.Replication.Options;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Silo.Membership;
 using OrleansKv.TestKit.Processes;
 

@@ -1,5 +1,4 @@
-using OrleansKv.Replication;
-using OrleansKv.Replication.Options;
+using OrleansKv.Hosting.Options;
 using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Cluster.Tests.Support;

@@ -5,11 +5,10 @@ using Orleans.Configuration;
 using Orleans.Hosting;
 using Orleans.Runtime;
 using Orleans.TestingHost;
+using OrleansKv.Consensus;
 using OrleansKv.Grains;
 using OrleansKv.Grains.Placement;
-using OrleansKv.Replication;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Options;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Membership;
 

@@ -2,9 +2,10 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.TestingHost;
 using OrleansKv.Grains.Placement;
+using OrleansKv.Hosting;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Cluster.Tests.Support;
 
@@ -56,7 +57,7 @@ public sealed class SiloNode(NodeId id, IReadOnlyDictionary<NodeId, NodeAddress>
     {
         _disk = RocksStore.Open(folder, id);
         var options = new NodeOptions(id, folder, nodes, new());
-        _host = new(options, _disk, NullLoggerFactory.Instance, Steady, OnFatal);
+        _host = NodeEnvironment.NewReplica(options, _disk, NullLoggerFactory.Instance, Steady, OnFatal);
         await _host.StartAsync();
     }
 

@@ -1,5 +1,4 @@
-using OrleansKv.Grains.Placement;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Faults.Load;
 

@@ -6,10 +6,11 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Api;
+using OrleansKv.Consensus;
+using OrleansKv.Hosting;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Storage;
 
 // Silos and replicas share one machine, and tests put faults into the one store: one test at a time.
 [assembly: CollectionBehavior(DisableTestParallelization = true)]
@@ -57,7 +58,7 @@ public sealed class StoreCluster : IAsyncLifetime
         foreach (var id in addresses.Keys)
         {
             var folder = _folder[id.ToString()];
-            var host = new ReplicaHost(
+            var host = NodeEnvironment.NewReplica(
                 new(id, folder, addresses, new()), RocksStore.Open(folder, id), NullLoggerFactory.Instance,
                 TimeProvider.System, e => Environment.FailFast("A replica failed.", e));
             await host.StartAsync();

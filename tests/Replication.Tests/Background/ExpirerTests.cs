@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Hosts;
 using OrleansKv.Replication.Support;
 
@@ -77,7 +78,7 @@ public sealed class ExpirerTests : IAsyncLifetime
         await running.Soon();
     }
 
-    private Consensus.Register? Row(string name, string key) =>
+    private Register? Row(string name, string key) =>
         _cluster[name].Replica.Store.Read(Key.From(key));
 
     private bool IsDeletedEverywhere(string key) =>

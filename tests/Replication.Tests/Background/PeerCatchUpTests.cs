@@ -1,7 +1,9 @@
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Storage;
 using OrleansKv.Replication.Support;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 

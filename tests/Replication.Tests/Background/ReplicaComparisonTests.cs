@@ -1,6 +1,6 @@
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Storage;
 using OrleansKv.Replication.Support;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Replication.Storage;
 using OrleansKv.Replication.Support;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 

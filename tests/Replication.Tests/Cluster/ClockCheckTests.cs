@@ -1,3 +1,4 @@
+using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Cluster;

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Hosting.Options;
+using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Replication.Cluster;
 

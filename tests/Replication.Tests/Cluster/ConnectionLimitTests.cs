@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using OrleansKv.Hosting.Network;
 
 namespace OrleansKv.Replication.Cluster;
 

@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Cluster;

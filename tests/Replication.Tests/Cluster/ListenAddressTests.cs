@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using OrleansKv.Replication.Hosts;
+using OrleansKv.Hosting.Network;
 
 namespace OrleansKv.Replication.Cluster;
 

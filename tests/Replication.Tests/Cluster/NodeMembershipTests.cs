@@ -1,11 +1,12 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.Replication.Operations;
-using OrleansKv.Replication.Options;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Cluster;
 
@@ -130,12 +131,12 @@ public sealed class NodeMembershipTests : IDisposable
         var membership = Make("it is only in memory");
         var node = new LocalNode(
             membership, _replica, () => throw new InvalidOperationException("It has no vote."),
-            NodeEnvironment.Real, () => new(false, 1, 2, 3, 4, 5, false), () => new(1, 0, true), _ => { },
+            work => work(), () => new(false, 1, 2, 3, 4, 5, false), () => new(1, 0, true), _ => { },
             new(A, _time, NullLogger.Instance), () => true);
         Assert.IsType<PeerReply.Pong>(Ask(PeerRequest.Ping.Instance));
         Assert.IsType<PeerReply.Unreachable>(Ask(new PeerRequest.Changes(0, 1)));
         Assert.IsType<PeerReply.Unreachable>(
-            Ask(new PeerRequest.Protocol(new Consensus.Request.InstallEpoch(9))));
+            Ask(new PeerRequest.Protocol(new Request.InstallEpoch(9))));
         Assert.Equal(1, _disk.State.Epoch);
         var change = OrleansKv.Change.Delete(new(1, 2));
         var written = Assert.IsType<PeerReply.Written>(
@@ -296,8 +297,8 @@ public sealed class NodeMembershipTests : IDisposable
 
     private NodeMembership Make(string? noVote = null, Replica? replica = null, string names = "A,B")
     {
-        var nodes = names.Split(',').ToDictionary(NodeId.Parse, name => new NodeAddress($"{name}:1", $"{name}:2"));
-        var options = new NodeOptions(A, "", nodes, new());
+        var nodes = names.Split(',').ToDictionary(NodeId.Parse, name => ($"{name}:1", $"{name}:2"));
+        var options = new ReplicaOptions(A, nodes, new());
         return new(options, replica ?? _replica, NullLogger.Instance, _fatal.Enqueue, _time, noVote);
     }
 

@@ -1,4 +1,4 @@
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Codec;
 
@@ -56,8 +56,8 @@ public sealed class Samples(int seed)
         0 => _random.Next(2) == 0
             ? new Reply.Promise(default, null, Number())
             : new Reply.Promise(Used(), Entry(Number()), Number()),
-        1 => Consensus.Reply.Acceptance.Instance,
-        2 => Consensus.Reply.Confirmed.Instance,
+        1 => OrleansKv.Consensus.Reply.Acceptance.Instance,
+        2 => OrleansKv.Consensus.Reply.Confirmed.Instance,
         3 => new Reply.Rejected(Ballot()),
         4 => new Reply.StaleEpoch(Number()),
         5 => _random.Next(2) == 0

@@ -1,3 +1,5 @@
+using OrleansKv.Storage;
+
 namespace OrleansKv.Replication.Codec;
 
 /// <summary>The vectors of the reference implementation: key 00 01 .. 0f, messages 00 01 ..</summary>

@@ -1,3 +1,4 @@
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Replication.Options;

@@ -1,5 +1,5 @@
 using System.Net;
-using OrleansKv.Replication.Options;
+using OrleansKv.Hosting.Options;
 
 namespace OrleansKv.Replication.Options;
 

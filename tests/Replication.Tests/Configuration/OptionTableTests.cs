@@ -1,3 +1,4 @@
+using OrleansKv.Hosting.Options;
 using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Replication.Options;

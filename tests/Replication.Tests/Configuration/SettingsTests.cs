@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
+using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Options;
 
 namespace OrleansKv.Replication.Options;
 

@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+
 namespace OrleansKv.Replication.Consensus;
 
 /// <remarks>CASPaxos, section 2.2; docs/protocol.md, rules R2 to R4, R10, R22 and R23.</remarks>

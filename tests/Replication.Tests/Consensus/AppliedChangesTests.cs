@@ -1,4 +1,5 @@
-using OrleansKv.Replication.Codec;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Consensus;
 

@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+
 namespace OrleansKv.Replication.Consensus;
 
 /// <remarks>CASPaxos, section 2.2; docs/protocol.md, rule R1.</remarks>

@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Scripting;
 
 namespace OrleansKv.Replication.Consensus;

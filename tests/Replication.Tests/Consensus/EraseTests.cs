@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+
 namespace OrleansKv.Replication.Consensus;
 
 /// <remarks>CASPaxos, section 3; docs/protocol.md, rules R27, R29 and R30.</remarks>

@@ -1,4 +1,5 @@
 using System.Text;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Consensus;
 

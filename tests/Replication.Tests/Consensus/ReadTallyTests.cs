@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+
 namespace OrleansKv.Replication.Consensus;
 
 /// <remarks>docs/protocol.md, rules R20 and R21.</remarks>

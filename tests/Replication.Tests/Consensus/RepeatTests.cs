@@ -1,4 +1,6 @@
-using OrleansKv.Replication.Codec;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
 using OrleansKv.Replication.Scripting;
 
 namespace OrleansKv.Replication.Consensus;
@@ -64,7 +66,7 @@ public sealed class RepeatTests
     }
 
     /// <summary>Feature level 2, byte by byte.</summary>
-    /// <remarks>src/Replication/Codec/FORMAT.md.</remarks>
+    /// <remarks>src/Consensus/Codec/FORMAT.md.</remarks>
     [Fact]
     public void The_times_have_these_bytes()
     {

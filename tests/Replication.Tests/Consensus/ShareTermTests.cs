@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+
 namespace OrleansKv.Replication.Consensus;
 
 /// <remarks>docs/protocol.md, New keys: rules R56 and R57.</remarks>

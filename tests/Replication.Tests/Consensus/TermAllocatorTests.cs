@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+
 namespace OrleansKv.Replication.Consensus;
 
 /// <remarks>docs/protocol.md, rule R1.</remarks>

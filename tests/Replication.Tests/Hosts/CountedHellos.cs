@@ -1,27 +1,19 @@
 using System.Collections.Concurrent;
-using Microsoft.Extensions.Logging;
-using OrleansKv.Replication.Cluster;
+using OrleansKv.Hosting.Network;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Hosts;
 
 /// <summary>The environment of a real process; it counts the hellos that peers have answered.</summary>
-internal sealed class CountedHellos : INodeEnvironment
+internal sealed class CountedHellos
 {
     private readonly ConcurrentDictionary<NodeId, int> _answered = [];
 
     /// <summary>Hellos of other nodes that this one has answered.</summary>
     public int AnsweredBy(string node) => _answered.GetValueOrDefault(NodeId.Parse(node));
 
-    public IWriterThread Thread(string name) => NodeEnvironment.Real.Thread(name);
-
-    public void Offload(Action work) => NodeEnvironment.Real.Offload(work);
-
-    public IPeerServer Server(ListenAddress address, ILocalNode self, ILoggerFactory logs) =>
-        NodeEnvironment.Real.Server(address, self, logs);
-
-    public IPeerTransport Transport(NodeId peer, string address) => new Counting(
-        NodeEnvironment.Real.Transport(peer, address), () => _answered.AddOrUpdate(peer, 1, (_, count) => count + 1));
+    public IPeerTransport Transport(NodeId peer, IPeerTransport real) => new Counting(
+        real, () => _answered.AddOrUpdate(peer, 1, (_, count) => count + 1));
 
     private sealed class Counting(IPeerTransport transport, Action count) : IPeerTransport
     {

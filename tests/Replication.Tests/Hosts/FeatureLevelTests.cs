@@ -1,9 +1,9 @@
 using System.IO.Pipelines;
-using Microsoft.Extensions.Logging;
-using OrleansKv.Replication.Cluster;
+using OrleansKv.Consensus;
+using OrleansKv.Hosting.Network;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Storage;
-using OrleansKv.Replication.Support;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Hosts;
 
@@ -15,7 +15,7 @@ public sealed class FeatureLevelTests
     public async Task The_level_is_raised_once_all_nodes_run_a_program_that_knows_it()
     {
         var machine = new MixedVersions { Old = NodeId.Parse("C") };
-        await using var cluster = new TestCluster("A", "B", "C") { Machine = machine };
+        await using var cluster = new TestCluster("A", "B", "C") { Wire = machine.Transport };
         foreach (var name in new[] { "A", "B", "C" }) await cluster.StartAsync(name);
         await cluster.ReadyAsync("A", "B", "C");
         // C itself sees two nodes that know the next level, so it shows when the others have decided as well.
@@ -73,19 +73,12 @@ public sealed class FeatureLevelTests
     }
 
     /// <summary>A real environment, in which one peer announces no level.</summary>
-    private sealed class MixedVersions : INodeEnvironment
+    private sealed class MixedVersions
     {
         public NodeId? Old { get; set; }
 
-        public IWriterThread Thread(string name) => NodeEnvironment.Real.Thread(name);
-
-        public void Offload(Action work) => NodeEnvironment.Real.Offload(work);
-
-        public IPeerServer Server(ListenAddress address, ILocalNode self, ILoggerFactory logs) =>
-            NodeEnvironment.Real.Server(address, self, logs);
-
-        public IPeerTransport Transport(NodeId peer, string address) =>
-            new Wire(NodeEnvironment.Real.Transport(peer, address), this, peer);
+        public IPeerTransport Transport(NodeId peer, IPeerTransport real) =>
+            new Wire(real, this, peer);
 
         private sealed class Wire(IPeerTransport real, MixedVersions machine, NodeId peer) : IPeerTransport
         {

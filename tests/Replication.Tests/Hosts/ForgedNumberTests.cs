@@ -1,4 +1,5 @@
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Support;
 

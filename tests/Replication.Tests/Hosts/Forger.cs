@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Hosting.Network;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Hosts;
@@ -60,7 +62,7 @@ internal sealed class Forger : IAsyncDisposable
         foreach (var waiting in _waiting.Values) waiting.TrySetCanceled(); // or its timeout would keep all of this
     }
 
-    private void OnReply(long id, ref Codec.ByteReader body)
+    private void OnReply(long id, ref ByteReader body)
     {
         var reply = PeerCodec.ReadReply(ref body);
         if (_waiting.TryRemove(id, out var waiting)) waiting.SetResult(reply);

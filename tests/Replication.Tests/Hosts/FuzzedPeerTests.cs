@@ -1,3 +1,4 @@
+using OrleansKv.Consensus.Binary;
 using OrleansKv.Replication.Codec;
 using OrleansKv.Replication.Peers;
 

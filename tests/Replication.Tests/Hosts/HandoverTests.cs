@@ -1,5 +1,5 @@
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Options;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Hosts;

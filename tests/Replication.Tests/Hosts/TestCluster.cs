@@ -1,10 +1,15 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Hosting;
+using OrleansKv.Hosting.Options;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Hosts;
 
@@ -30,7 +35,8 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public DiskOptions? Disk { get; set; }
 
-    public INodeEnvironment Machine { get; init; } = NodeEnvironment.Real;
+    /// <summary>Wraps the transport of each node to each peer.</summary>
+    public Func<NodeId, IPeerTransport, IPeerTransport> Wire { get; init; } = (_, transport) => transport;
 
     public Dictionary<string, MemoryStore> Disks { get; } = [];
 
@@ -60,8 +66,8 @@ internal sealed class TestCluster : IAsyncDisposable
         var options = new NodeOptions(NodeId.Parse(name), "", _addresses, Timing, Disk);
         IAcceptorStore disk = Gates.TryGetValue(name, out var gate) ? gate : Disks[name];
         var host = new ReplicaHost(
-            options, disk, NullLoggerFactory.Instance, TimeProvider.System, Fatal.Enqueue,
-            noVote, seed: 1, Machine);
+            options.Replica, disk, NullLoggerFactory.Instance, TimeProvider.System, Fatal.Enqueue,
+            noVote, seed: 1, new Wired(new NodeEnvironment(options), Wire));
         Hosts[name] = host;
         await host.StartAsync();
     }
@@ -117,5 +123,17 @@ internal sealed class TestCluster : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         foreach (var host in Hosts.Values) await host.DisposeAsync();
+    }
+
+    private sealed class Wired(INodeEnvironment real, Func<NodeId, IPeerTransport, IPeerTransport> wire)
+        : INodeEnvironment
+    {
+        public IWriterThread Thread(string name) => real.Thread(name);
+
+        public void Offload(Action work) => real.Offload(work);
+
+        public IPeerServer Server(ILocalNode self, ILoggerFactory logs) => real.Server(self, logs);
+
+        public IPeerTransport Transport(NodeId peer, string address) => wire(peer, real.Transport(peer, address));
     }
 }

@@ -1,6 +1,5 @@
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Hosts;
 
@@ -213,7 +212,7 @@ public sealed class ThreeHostsTests
     public async Task A_node_that_must_not_vote_keeps_an_empty_cluster_from_forming()
     {
         var hellos = new CountedHellos();
-        await using var cluster = new TestCluster("A", "B") { Machine = hellos };
+        await using var cluster = new TestCluster("A", "B") { Wire = hellos.Transport };
         await cluster.StartAsync("A", noVote: "it is only in memory");
         await cluster.StartAsync("B");
         // Two empty nodes form a cluster by the second or third hello, and send no more.

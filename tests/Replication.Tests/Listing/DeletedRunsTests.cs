@@ -1,4 +1,7 @@
+using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Storage;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Listing;
 

@@ -1,3 +1,4 @@
+using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Storage;
 using OrleansKv.Replication.Support;
 

@@ -1,8 +1,8 @@
-using OrleansKv.Replication.Cluster;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Hosts;
-using OrleansKv.Replication.Storage;
 using OrleansKv.Replication.Support;
 using OrleansKv.Replication.Watching;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Operations;
 

@@ -1,5 +1,6 @@
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Operations;

@@ -1,9 +1,9 @@
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Hosts;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Operations;
 

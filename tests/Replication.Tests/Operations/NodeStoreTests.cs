@@ -1,10 +1,12 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
+using OrleansKv.Hosting;
+using OrleansKv.Hosting.Options;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Hosts;
-using OrleansKv.Replication.Options;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Storage;
 using OrleansKv.Replication.Support;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Operations;
 
@@ -162,7 +164,7 @@ public sealed class NodeStoreTests
         var fatal = new List<Exception>();
         var disk = new GatedStore(new MemoryStore(A, Guid.NewGuid())) { FailsReads = true };
         var addresses = new Dictionary<NodeId, NodeAddress> { [A] = new("127.0.0.1:1", FreePorts.NextAddress()) };
-        await using var host = new ReplicaHost(
+        await using var host = NodeEnvironment.NewReplica(
             new(A, "", addresses, TestCluster.Quick), disk, NullLoggerFactory.Instance, TimeProvider.System, fatal.Add);
         for (var i = 0; i < 2; i++)
         {

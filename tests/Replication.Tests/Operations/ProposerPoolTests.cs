@@ -1,4 +1,5 @@
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Operations;

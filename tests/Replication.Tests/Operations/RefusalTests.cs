@@ -1,5 +1,5 @@
-using OrleansKv.Replication.Storage;
 using OrleansKv.Replication.Support;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Operations;
 

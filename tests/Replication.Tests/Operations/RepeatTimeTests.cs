@@ -1,4 +1,4 @@
-using OrleansKv.Replication.Cluster;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Operations;

@@ -1,7 +1,7 @@
 using OrleansKv.Replication.Hosts;
-using OrleansKv.Replication.Storage;
 using OrleansKv.Replication.Support;
 using OrleansKv.Replication.Watching;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Operations;
 

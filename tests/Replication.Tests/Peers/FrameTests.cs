@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using OrleansKv.Replication.Codec;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Peers;
 
@@ -92,7 +92,7 @@ public sealed class FrameTests
         static void Take(long id, ref ByteReader body) => PeerCodec.ReadRequest(ref body, 0);
     }
 
-    /// <remarks>src/Replication/Codec/FORMAT.md, Example: an accept.</remarks>
+    /// <remarks>src/Consensus/Codec/FORMAT.md, Example: an accept.</remarks>
     [Fact]
     public async Task The_frame_of_the_example_has_its_bytes()
     {

@@ -1,7 +1,6 @@
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Codec;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;
 
@@ -9,7 +8,7 @@ namespace OrleansKv.Replication.Peers;
 /// What nodes exchange, byte by byte; Codec/GoldenTests.cs has the messages of the protocol. If one fails, an upgraded
 /// node does not understand the others.
 /// </summary>
-/// <remarks>src/Replication/Codec/FORMAT.md.</remarks>
+/// <remarks>src/Consensus/Codec/FORMAT.md.</remarks>
 public sealed class GoldenTests
 {
     private const string KeyHex = "046BC3A979";

@@ -1,6 +1,6 @@
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Codec;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;
 

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using OrleansKv.Replication.Codec;
-using OrleansKv.Replication.Support;
+using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Peers;
 

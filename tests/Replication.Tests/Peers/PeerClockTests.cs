@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Replication.Peers;
 

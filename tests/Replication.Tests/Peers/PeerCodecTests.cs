@@ -1,7 +1,8 @@
 using System.Diagnostics;
-using OrleansKv.Replication.Codec;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;
 
@@ -13,7 +14,7 @@ public sealed class PeerCodecTests
         ActivityTraceId.CreateFromString("0af7651916cd43dd8448eb211c80319c"),
         ActivitySpanId.CreateFromString("b7ad6b7169203331"));
 
-    /// <remarks>src/Replication/Codec/FORMAT.md, Peer requests.</remarks>
+    /// <remarks>src/Consensus/Codec/FORMAT.md, Peer requests.</remarks>
     [Fact]
     public void The_trace_of_a_request_is_before_it_and_there_is_only_one()
     {

@@ -7,9 +7,10 @@ using System.Text;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Support;
+using OrleansKv.Consensus;
+using OrleansKv.Hosting.Network;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Diagnostics;
 
 namespace OrleansKv.Replication.Peers;
 
@@ -199,7 +200,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
         Assert.IsType<PeerReply.Unreachable>(await asked.Soon());
     }
 
-    /// <remarks>src/Replication/Codec/FORMAT.md, Peer requests.</remarks>
+    /// <remarks>src/Consensus/Codec/FORMAT.md, Peer requests.</remarks>
     [Fact]
     public async Task A_request_arrives_with_its_trace_but_at_a_node_of_an_older_version_without()
     {

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using OrleansKv.Hosting.Network;
 using OrleansKv.Replication.Hosts;
 
 namespace OrleansKv.Replication.Peers;

@@ -1,5 +1,5 @@
 using System.Text;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Scripting;
 

@@ -1,4 +1,5 @@
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Storage;
 

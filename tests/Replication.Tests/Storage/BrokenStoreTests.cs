@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Time.Testing;
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Storage;
 
@@ -179,6 +181,6 @@ public sealed class BrokenStoreTests : IDisposable
         }
     }
 
-    private static Consensus.Register Large(long revision) =>
+    private static Register Large(long revision) =>
         Samples.Accepted(revision + 1, new string('x', 1000));
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Storage;
 

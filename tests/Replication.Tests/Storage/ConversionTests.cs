@@ -1,6 +1,6 @@
 using Microsoft.Data.Sqlite;
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Storage;
 

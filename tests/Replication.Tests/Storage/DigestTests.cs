@@ -1,3 +1,6 @@
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
+
 namespace OrleansKv.Replication.Storage;
 
 /// <remarks>docs/protocol.md, rule R53.</remarks>
@@ -33,7 +36,7 @@ public sealed class DigestTests : IDisposable
         store.Put(Samples.Key(101), Samples.PromisedOnly(5));
         Assert.Equal((before.Keys, before.Hash), (store.Digest(null, null).Keys, store.Digest(null, null).Hash));
         var row = store.Read(Samples.Key(3))!;
-        Consensus.Register[] others =
+        Register[] others =
         [
             row with { Entry = row.Entry! with { Revision = 99 } },
             row with { Entry = row.Entry! with { ExpiresAt = 99 } },

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Storage;
 

@@ -1,3 +1,5 @@
+using OrleansKv.Storage;
+
 namespace OrleansKv.Replication.Storage;
 
 public sealed class EndedStoreTests

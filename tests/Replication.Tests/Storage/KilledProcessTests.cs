@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Storage;
 

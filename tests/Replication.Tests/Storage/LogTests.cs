@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Storage;
 

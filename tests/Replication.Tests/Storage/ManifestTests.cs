@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Storage;
 

@@ -1,9 +1,11 @@
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Codec;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Storage;
 
-/// <remarks>src/Replication/Storage/FORMAT.md, Meta.</remarks>
+/// <remarks>src/Storage/FORMAT.md, Meta.</remarks>
 public sealed class MetaCodecTests
 {
     private static readonly Guid Disk = Guid.Parse("7b9a3a52-6b0e-4c56-8c3b-0d7f3a6c1e11");

@@ -1,3 +1,5 @@
+using OrleansKv.Storage;
+
 namespace OrleansKv.Replication.Storage;
 
 /// <summary>Random batches, reads and reopenings, with the store in memory as the model.</summary>

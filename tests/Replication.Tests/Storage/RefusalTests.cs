@@ -1,3 +1,5 @@
+using OrleansKv.Storage;
+
 namespace OrleansKv.Replication.Storage;
 
 /// <summary>A store that cannot be opened: the error says what to do in one line, and no byte is altered.</summary>

@@ -1,3 +1,6 @@
+using OrleansKv.Hosting.Network;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Storage;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Replication.Storage;

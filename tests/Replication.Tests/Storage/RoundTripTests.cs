@@ -1,5 +1,5 @@
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Storage;
 

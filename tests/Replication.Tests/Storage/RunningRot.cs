@@ -1,3 +1,5 @@
+using OrleansKv.Storage;
+
 namespace OrleansKv.Replication.Storage;
 
 /// <summary>One case of rot under an open store.</summary>

@@ -1,3 +1,6 @@
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
+
 namespace OrleansKv.Replication.Storage;
 
 /// <summary>Damage that an open store meets is an error, and a loss of the disk for good.</summary>
@@ -84,7 +87,7 @@ public sealed class RuntimeDamageTests : IDisposable
         }
     }
 
-    private static Consensus.Register Row(int i) => Samples.Accepted(i + 1, new string('v', 50 + i));
+    private static Register Row(int i) => Samples.Accepted(i + 1, new string('v', 50 + i));
 
     /// <summary>A store with its rows in files; the next one that opens it has nothing of them in memory.</summary>
     private void Fill()

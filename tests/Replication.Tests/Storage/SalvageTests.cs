@@ -1,5 +1,6 @@
 using System.Text;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Replication.Storage;

@@ -1,4 +1,5 @@
 using System.Text;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Storage;
 

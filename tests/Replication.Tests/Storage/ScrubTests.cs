@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Storage;
 
@@ -142,12 +144,12 @@ public sealed class ScrubTests : IDisposable
     {
         var store = RocksStore.Open(_folder.Path, Samples.A, StoreOptions.Default with { BlobBytes = 400 });
         foreach (var keys in Samples.Keys(Rows).Chunk(100))
-            store.Put([.. keys.Select(key => (key, (Consensus.Register?)Row(int.Parse(key.Text[4..]))))]);
+            store.Put([.. keys.Select(key => (key, (Register?)Row(int.Parse(key.Text[4..]))))]);
         store.Flush();
         return store;
     }
 
     /// <summary>Some in the levels, some in files of their own.</summary>
-    private static Consensus.Register Row(int i) =>
+    private static Register Row(int i) =>
         Samples.Accepted(i + 1, new string((char)('a' + (i % 20)), i % 10 == 0 ? 1000 : 250));
 }

@@ -1,4 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Storage;
 
@@ -83,7 +85,7 @@ public sealed class SpaceTests : IDisposable
         long superseded, long stored, DiskRoom room, bool isWorthwhile) =>
         Assert.Equal(isWorthwhile, SpaceReclaimer.IsWorthwhile(superseded * MiB, stored * MiB, room));
 
-    private static Consensus.Register Large(long revision)
+    private static Register Large(long revision)
     {
         var bytes = new byte[100_000];
         new Random((int)revision).NextBytes(bytes);

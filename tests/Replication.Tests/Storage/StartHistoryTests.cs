@@ -1,4 +1,5 @@
-using OrleansKv.Replication.Codec;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Storage;
 

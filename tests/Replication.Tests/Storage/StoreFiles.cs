@@ -1,3 +1,5 @@
+using OrleansKv.Storage;
+
 namespace OrleansKv.Replication.Storage;
 
 /// <summary>The files of a store in a test's folder.</summary>

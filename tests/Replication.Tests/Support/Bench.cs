@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Support;
 

@@ -1,6 +1,7 @@
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Support;
 
@@ -60,8 +61,8 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
         PeerRequest.Protocol m => new PeerReply.Protocol(Apply(m.Request)),
         PeerRequest.Changes m => new PeerReply.Changes(Store.Changes(m.Since, m.Limit)),
         PeerRequest.Scan m => new PeerReply.Scan(Store.Scan(m.Prefix, m.After, m.Limit)),
-        PeerRequest.Rows m => Listing.ReplicaScan.Rows(Store, new(), m),
-        PeerRequest.Ballots m => Listing.ReplicaScan.Ballots(Store, m.Keys),
+        PeerRequest.Rows m => ReplicaScan.Rows(Store, new(), m),
+        PeerRequest.Ballots m => ReplicaScan.Ballots(Store, m.Keys),
         _ => throw new InvalidOperationException(),
     };
 

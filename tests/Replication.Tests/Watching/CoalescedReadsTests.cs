@@ -1,5 +1,4 @@
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Support;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Watching;
 

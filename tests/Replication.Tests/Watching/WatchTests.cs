@@ -1,5 +1,7 @@
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Hosts;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Watching;

@@ -1,5 +1,5 @@
 using System.Numerics;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Simulation;
 

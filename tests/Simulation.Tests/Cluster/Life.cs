@@ -1,5 +1,6 @@
-using OrleansKv.Replication.Codec;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Simulation;
 

@@ -1,4 +1,4 @@
-using OrleansKv.Replication;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Peers;
 

@@ -1,6 +1,4 @@
-using OrleansKv.Replication;
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Simulation;
 

@@ -1,6 +1,5 @@
 using System.Numerics;
-using OrleansKv.Replication;
-using OrleansKv.Replication.Cluster;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Simulation;
 

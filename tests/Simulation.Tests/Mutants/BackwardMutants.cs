@@ -5,7 +5,7 @@ namespace OrleansKv.Simulation.Mutants;
 /// </summary>
 internal static class BackwardMutants
 {
-    private const string History = "Replication/Storage/StartHistory.cs";
+    private const string History = "Storage/StartHistory.cs";
     private const string Seen = "Replication/Cluster/SeenDisks.cs";
     private const string Membership = "Replication/Cluster/NodeMembership.cs";
 

@@ -3,9 +3,9 @@ namespace OrleansKv.Simulation.Mutants;
 /// <summary>Wrong readings of whose clock decides about expiry (rules R46 to R48).</summary>
 internal static class ClockMutants
 {
-    private const string Group = "Replication/ReplicaGroup.cs";
+    private const string Group = "Replication/Operations/ReplicaGroup.cs";
     private const string Operations = "Replication/Operations/KeyOperations.cs";
-    private const string Clock = "Replication/Peers/PeerClock.cs";
+    private const string Clock = "Replication/Clocks/PeerClock.cs";
 
     public static IEnumerable<Mutant> All =>
     [
@@ -22,7 +22,7 @@ internal static class ClockMutants
         new("a batch that expires and writes in one accept asks no other clock", 200,
             new Edit(Operations, "AsOf = group.Clock.Earliest", "AsOf = group.UnixNow"),
             new Edit(
-                "Replication/Consensus/Batch.cs",
+                "Consensus/Batch.cs",
                 "if (!change.Condition.Holds(Entry) || change.BuildsOnOverdueValue(Entry))",
                 """
                 if (change.BuildsOnOverdueValue(Entry)) Entry = Entry with { Value = null, ExpiresAt = 0 };

@@ -3,15 +3,15 @@ namespace OrleansKv.Simulation.Mutants;
 /// <summary>Wrong readings of the protocol itself: acceptor, quorums, adoption, terms, reads.</summary>
 internal static class CoreMutants
 {
-    private const string Acceptor = "Replication/Consensus/Acceptor.cs";
+    private const string Acceptor = "Consensus/Acceptor.cs";
     private const string NewerEpoch = "{ Epoch = Math.Max(state.Epoch, request.Epoch) }";
-    private const string Adopted = "Replication/Consensus/AdoptedEntry.cs";
-    private const string Proposer = "Replication/Consensus/Proposer.cs";
-    private const string Reads = "Replication/Consensus/ReadTally.cs";
+    private const string Adopted = "Consensus/AdoptedEntry.cs";
+    private const string Proposer = "Consensus/Proposer.cs";
+    private const string Reads = "Consensus/ReadTally.cs";
 
     public static IEnumerable<Mutant> All =>
     [
-        new("a quorum of one", 50, new Edit("Replication/Consensus/Tally.cs", "(voters / 2) + 1", "1")),
+        new("a quorum of one", 50, new Edit("Consensus/Tally.cs", "(voters / 2) + 1", "1")),
         new("an accept lowers the promise", 100, new Edit(
             Acceptor,
             """
@@ -25,14 +25,14 @@ internal static class CoreMutants
         new("the base revision comes from the adopted entry only", 1000, new Edit(
             Adopted, "promise.Revision)", "promise.Entry?.Revision ?? 0)")),
         new("two proposers resume one parked term", 1000, new Edit(
-            "Replication/Consensus/ParkedTerms.cs",
+            "Consensus/ParkedTerms.cs",
             "_newer.Remove(term) || _older.Remove(term)",
             "_newer.Contains(term) || _older.Contains(term)"))
         {
             Theme = "handovers",
         },
         new("a term is resumed although its last accept may not be chosen", 1000, new Edit(
-            "Replication/Consensus/ParkedTerms.cs", "return TryTake(last, configuration) ?",
+            "Consensus/ParkedTerms.cs", "return TryTake(last, configuration) ?",
             "return TryTake(last, configuration) || true ?")),
         new("a busy proposer parks its term", 1000, new Edit(
             Proposer,

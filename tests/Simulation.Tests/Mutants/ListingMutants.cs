@@ -3,8 +3,8 @@ namespace OrleansKv.Simulation.Mutants;
 /// <summary>Wrong readings of what a listing may skip, and what a clear may erase (rules R63 to R65).</summary>
 internal static class ListingMutants
 {
-    private const string Scan = "Replication/Listing/QuorumScan.cs";
-    private const string Sweep = "Replication/Storage/Sweep.cs";
+    private const string Scan = "Replication/Operations/QuorumScan.cs";
+    private const string Sweep = "Storage/Sweep.cs";
 
     public static IEnumerable<Mutant> All =>
     [
@@ -19,17 +19,17 @@ internal static class ListingMutants
             Theme = "cleared-lists",
         },
         new("a new value stays in a run of deleted keys", 100, new Edit(
-            "Replication/Listing/DeletedRuns.cs", "if (_runs.Count > 0) Split(key.Text);", ""))
+            "Replication/Replicas/DeletedRuns.cs", "if (_runs.Count > 0) Split(key.Text);", ""))
         {
             Theme = "lists",
         },
         new("a value that is stored during a proof is skipped", 1000, new Edit(
-            "Replication/Listing/DeletedRuns.cs", "unproven.Concat(stored)", "unproven"))
+            "Replication/Replicas/DeletedRuns.cs", "unproven.Concat(stored)", "unproven"))
         {
             Theme = "lists",
         },
         new("a range shows system keys", 50, new Edit(
-            "Replication/Listing/ReplicaScan.cs", "if (key.IsSystem && !showsSystem) continue;", ""))
+            "Replication/Replicas/ReplicaScan.cs", "if (key.IsSystem && !showsSystem) continue;", ""))
         {
             Theme = "lists",
         },

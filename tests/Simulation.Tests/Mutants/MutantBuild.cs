@@ -7,7 +7,7 @@ using Microsoft.CodeAnalysis.Text;
 namespace OrleansKv.Simulation.Mutants;
 
 /// <summary>
-/// Core, Replication and the simulation in an assembly of their own, with the edits of all mutants
+/// The replica and the simulation in an assembly of their own, with the edits of all mutants
 /// (<see cref="Switched"/>): it is compiled once, by Roslyn and by the runtime, not once for each mutant.
 /// </summary>
 /// <remarks>An instance has one switch: its mutants must run one after the other.</remarks>

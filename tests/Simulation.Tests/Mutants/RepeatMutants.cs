@@ -3,8 +3,8 @@ namespace OrleansKv.Simulation.Mutants;
 /// <summary>Wrong readings of when a repeat may be applied although its id is not found (rule R60).</summary>
 internal static class RepeatMutants
 {
-    private const string Group = "Replication/ReplicaGroup.cs";
-    private const string Batch = "Replication/Consensus/Batch.cs";
+    private const string Group = "Replication/Operations/ReplicaGroup.cs";
+    private const string Batch = "Consensus/Batch.cs";
 
     public static IEnumerable<Mutant> All =>
     [

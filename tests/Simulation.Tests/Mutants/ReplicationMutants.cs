@@ -3,7 +3,7 @@ namespace OrleansKv.Simulation.Mutants;
 /// <summary>Wrong readings in the product's own shells; simulated as whole hosts.</summary>
 internal static class ReplicationMutants
 {
-    private const string Replica = "Replication/Replica.cs";
+    private const string Replica = "Replication/Replicas/Replica.cs";
     private const string Clearing = "Replication/Operations/Clearing.cs";
     private const string CatchUp = "Replication/Background/PeerCatchUp.cs";
     private const string Operations = "Replication/Operations/KeyOperations.cs";
@@ -99,7 +99,7 @@ internal static class ReplicationMutants
             Theme = "floors",
         },
         new("a promise reports the floor only for an absent key", 200, new Edit(
-            "Replication/Consensus/Acceptor.cs",
+            "Consensus/Acceptor.cs",
             "Math.Max(row?.Entry?.Revision ?? 0, state.Floor.Revision)",
             "row?.Entry?.Revision ?? state.Floor.Revision"))
         {

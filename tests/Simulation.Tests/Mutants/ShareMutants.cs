@@ -5,10 +5,10 @@ namespace OrleansKv.Simulation.Mutants;
 /// <summary>Wrong readings of rules R56 to R58: a new key begins although something may be known of it.</summary>
 internal static class ShareMutants
 {
-    private const string Acceptor = "Replication/Consensus/Acceptor.cs";
-    private const string Proposer = "Replication/Consensus/Proposer.cs";
-    private const string Promises = "Replication/Consensus/SharePromises.cs";
-    private const string Term = "Replication/Consensus/ShareTerm.cs";
+    private const string Acceptor = "Consensus/Acceptor.cs";
+    private const string Proposer = "Consensus/Proposer.cs";
+    private const string Promises = "Consensus/SharePromises.cs";
+    private const string Term = "Consensus/ShareTerm.cs";
 
     /// <summary>Simulated step by step.</summary>
     public static IEnumerable<Mutant> All => Written.Select(m => m with { Check = typeof(ShareWalk).FullName! });

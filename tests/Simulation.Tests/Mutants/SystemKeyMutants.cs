@@ -3,7 +3,7 @@ namespace OrleansKv.Simulation.Mutants;
 /// <summary>Wrong readings of rules R50 and R51: clears and listings that reach system keys.</summary>
 internal static class SystemKeyMutants
 {
-    private const string Acceptor = "Replication/Consensus/Acceptor.cs";
+    private const string Acceptor = "Consensus/Acceptor.cs";
 
     /// <summary>Simulated as the protocol alone.</summary>
     public static IEnumerable<Mutant> OfProtocol =>
@@ -13,7 +13,7 @@ internal static class SystemKeyMutants
                 Acceptor,
                 "if (request is Request.OfKey { Key.IsSystem: true }) return OnSystemKey(state, row, request);",
                 ""),
-            new Edit("Replication/Consensus/ClearEpochs.cs", "key.IsSystem ? OfSystemKeys : epoch", "epoch"))
+            new Edit("Consensus/ClearEpochs.cs", "key.IsSystem ? OfSystemKeys : epoch", "epoch"))
         {
             Theme = "system-keys",
         },
@@ -40,7 +40,7 @@ internal static class SystemKeyMutants
             Theme = "system-keys",
         },
         new("a listing shows system keys", 50, new Edit(
-            "Replication/ReplicaService.cs", "|| !page.Any(IsHidden)", "|| page.Count >= 0"))
+            "Replication/Replicas/ReplicaService.cs", "|| !page.Any(IsHidden)", "|| page.Count >= 0"))
         {
             Theme = "system-keys",
         },

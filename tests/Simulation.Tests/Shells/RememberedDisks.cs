@@ -1,6 +1,6 @@
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Shells;
 

@@ -1,6 +1,6 @@
 using OrleansKv.Replication;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Shells;
 
@@ -46,8 +46,7 @@ internal sealed class ShellNode
         process.Run(() =>
         {
             // The simulation itself asks for comparisons: see ShellVerifier.
-            var disk = new DiskOptions(VerifyMiBPerSecond: 0);
-            var options = new NodeOptions(Id, "", _world.Addresses, _world.Plan.Timing, disk);
+            var options = new ReplicaOptions(Id, _world.Addresses, _world.Plan.Timing) { VerifyBytes = 0 };
             var time = new SimulatedTime(_world.Loop, process, () => ClockError);
             Host = new(
                 options, store, new NotedLogs(_world), time, e => Died(process, e), null,

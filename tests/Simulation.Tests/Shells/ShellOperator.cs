@@ -1,4 +1,4 @@
-using OrleansKv.Replication.Storage;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Shells;
 

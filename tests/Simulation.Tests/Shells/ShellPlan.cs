@@ -1,5 +1,4 @@
-using OrleansKv.Replication;
-using OrleansKv.Replication.Options;
+using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Simulation.Shells;
 

@@ -1,7 +1,5 @@
-using OrleansKv.Replication;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Options;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Shells;
 
@@ -28,7 +26,7 @@ internal sealed class ShellWorld : IChronicle
         Watchers = new(this);
         Nodes = [.. Enumerable.Range(1, plan.Voters).Select(i => new ShellNode(this, new((byte)i)))];
         _nodes = [.. Nodes.Select(n => n.Id)];
-        Addresses = Nodes.ToDictionary(n => n.Id, n => new NodeAddress("http", $"{n.Id}"));
+        Addresses = Nodes.ToDictionary(n => n.Id, n => ("http", $"{n.Id}"));
     }
 
     public ShellPlan Plan { get; }
@@ -46,7 +44,7 @@ internal sealed class ShellWorld : IChronicle
     public ShellVerifier Verifier { get; }
     public ShellWatchers Watchers { get; }
     public IReadOnlyList<ShellNode> Nodes { get; }
-    public IReadOnlyDictionary<NodeId, NodeAddress> Addresses { get; }
+    public IReadOnlyDictionary<NodeId, (string Http, string Peer)> Addresses { get; }
     /// <summary>
     /// Nodes on copies of another's folder, under its name: they reach the others and are not reached.
     /// </summary>

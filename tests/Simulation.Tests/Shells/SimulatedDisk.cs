@@ -1,7 +1,6 @@
-using OrleansKv.Replication;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Consensus;
-using OrleansKv.Replication.Storage;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Shells;
 

@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
+using OrleansKv.Consensus;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Consensus;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Simulation.Shells;
 
@@ -24,7 +24,7 @@ internal sealed class SimulatedMachine(ShellWorld world, ShellNode node, Process
     public IPeerTransport Transport(NodeId peer, string address) =>
         new SimulatedWire(world, node, process, world.Node(peer));
 
-    public IPeerServer Server(ListenAddress address, ILocalNode self, ILoggerFactory logs) =>
+    public IPeerServer Server(ILocalNode self, ILoggerFactory logs) =>
         new SimulatedServer(world, node, process, self, logs);
 
     /// <summary>Of two accepts of a key in one commit, the disk shows only the later: the answers show both.</summary>

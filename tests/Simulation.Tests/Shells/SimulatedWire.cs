@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
 using Microsoft.Extensions.Logging;
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Codec;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Simulation.Shells;

@@ -1,4 +1,4 @@
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Simulation.Shells;

@@ -1,4 +1,4 @@
-using OrleansKv.Replication.Consensus;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Simulation.Shells;
 

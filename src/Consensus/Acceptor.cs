@@ -1,0 +1,172 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>The durable state of one key on one replica.</summary>
+/// <param name="Promised">Lower ballots are rejected. Never decreases.</param>
+/// <param name="Accepted">The ballot of the entry; never above promised. None: the register is only promised.</param>
+public sealed record Register(Ballot Promised, Ballot Accepted, Entry? Entry)
+{
+    /// <summary>Whether the entry was accepted under this ballot and clear epoch.</summary>
+    public bool Holds(Ballot accepted, long epoch) => Accepted == accepted && Entry?.Epoch == epoch;
+}
+
+/// <summary>
+/// The highest ballot and revision of all erased rows: an absent key counts as promised at the ballot, so that
+/// erasing forgets no promise and no revision (rules R2 and R27). A clear may raise the revision further (rule R42).
+/// </summary>
+public readonly record struct Floor(Ballot Ballot, long Revision);
+
+/// <summary>A replica's durable state besides its registers.</summary>
+/// <param name="Epoch">The clear epoch; never decreases.</param>
+public readonly record struct ReplicaState(long Epoch, Floor Floor)
+{
+    private readonly SharePromises? _shares;
+
+    public SharePromises Shares
+    {
+        get => _shares ?? SharePromises.None;
+        init => _shares = value.Terms.IsEmpty ? null : value;
+    }
+
+    public static readonly ReplicaState Initial = new(1, default);
+}
+
+/// <summary>A new state and a reply. The shell makes the state durable before it sends the reply (rule R5).</summary>
+/// <param name="Row">The register after the step; null when the key is absent.</param>
+public readonly record struct Step(ReplicaState State, Register? Row, Reply Reply);
+
+/// <summary>
+/// The acceptor of CASPaxos (D. Rystsov, 2018) with term ballots, clear epochs and a floor for erased rows: a
+/// pure function of the durable state and a request. Rules R2 to R4, R10, R22, R23, R27, R30, R42, R50 and R56.
+/// </summary>
+public static class Acceptor
+{
+    public static Step On(ReplicaState state, Register? row, Request request)
+    {
+        if (request is Request.AskEpoch) return new(state, row, new Reply.CurrentEpoch(state.Epoch));
+        if (request is Request.RaiseFloor raise) return Raise(state, row, raise.Revision);
+        if (request is Request.OfKey { Key.IsSystem: true }) return OnSystemKey(state, row, request);
+        if (request.Epoch < state.Epoch) return new(state, row, new Reply.StaleEpoch(state.Epoch));
+        return Answer(state with { Epoch = request.Epoch }, row, request);
+    }
+
+    /// <summary>
+    /// Judges the request as if the replica were in the epoch of system keys, which neither a clear nor a request
+    /// changes (rule R50).
+    /// </summary>
+    private static Step OnSystemKey(ReplicaState state, Register? row, Request request)
+    {
+        if (request.Epoch != ClearEpochs.OfSystemKeys)
+            return new(state, row, new Reply.StaleEpoch(ClearEpochs.OfSystemKeys));
+        var step = Answer(state with { Epoch = ClearEpochs.OfSystemKeys }, row, request);
+        return step with { State = step.State with { Epoch = state.Epoch } };
+    }
+
+    /// <param name="state">In the epoch of the request.</param>
+    private static Step Answer(ReplicaState state, Register? row, Request request) =>
+        request switch
+        {
+            Request.Prepare prepare => OnPrepare(state, row, prepare),
+            Request.Accept accept => OnAccept(state, row, accept),
+            Request.Confirm confirm => new(state, row, OnConfirm(state, row, confirm)),
+            Request.Read read => new(state, row, OnRead(state, row, read)),
+            Request.Erase erase => OnErase(state, row, erase),
+            Request.InstallEpoch => new(state, row, new Reply.CurrentEpoch(state.Epoch)),
+            Request.PrepareShare prepare => OnPrepareShare(state, row, prepare),
+            _ => throw new InvalidOperationException($"Request {request.GetType().Name} is unknown."),
+        };
+
+    /// <summary>
+    /// Removes a row and raises the floor to everything the row knew (rule R27). If the row has changed since the
+    /// decision to erase it, it is kept.
+    /// </summary>
+    /// <param name="accepted">The accepted ballot on which the decision was based.</param>
+    public static Step Erase(ReplicaState state, Register row, Ballot accepted)
+    {
+        if (row.Accepted != accepted) return new(state, row, new Reply.Rejected(row.Promised));
+        var floor = new Floor(
+            Ballot.Max(state.Floor.Ballot, Ballot.Max(row.Promised, row.Accepted)),
+            Math.Max(state.Floor.Revision, row.Entry?.Revision ?? 0));
+        return new(state with { Floor = floor }, null, Reply.Acceptance.Instance);
+    }
+
+    /// <summary>
+    /// The floor and the epoch that is reported are of one moment: what this replica promised before, it promised in
+    /// an epoch up to that one (rule R42). The ballot of the floor is kept: nothing was erased.
+    /// </summary>
+    private static Step Raise(ReplicaState state, Register? row, long revision)
+    {
+        var floor = state.Floor with { Revision = Math.Max(state.Floor.Revision, revision) };
+        return new(state with { Floor = floor }, row, new Reply.CurrentEpoch(state.Epoch));
+    }
+
+    /// <summary>A live value is never erased (rule R30). An absent row is already erased.</summary>
+    private static Step OnErase(ReplicaState state, Register? row, Request.Erase m)
+    {
+        if (row is not { } held) return new(state, row, Reply.Acceptance.Instance);
+        var isLive = held.Entry is { IsTombstone: false } entry && entry.Epoch == state.Epoch;
+        return isLive ? new(state, row, new Reply.Rejected(held.Promised)) : Erase(state, held, m.Accepted);
+    }
+
+    private static Step OnPrepareShare(ReplicaState state, Register? row, Request.PrepareShare m)
+    {
+        var promised = Ballot.Max(state.Floor.Ballot, state.Shares.Of(m.Ballot.Node));
+        // Other voters divide the keys in another way. If both divisions counted, a key could have two owners.
+        var isDivided = !state.Shares.Terms.IsEmpty && state.Shares.Voters != m.Voters;
+        if (isDivided || m.Ballot < promised) return new(state, row, new Reply.Rejected(promised));
+        var shares = state.Shares.With(m.Voters, m.Ballot);
+        return new(state with { Shares = shares }, row, new Reply.CurrentEpoch(state.Epoch));
+    }
+
+    private static Step OnPrepare(ReplicaState state, Register? row, Request.Prepare m)
+    {
+        var promised = Promised(state, row, m.Key);
+        if (m.Ballot < promised) return new(state, row, new Reply.Rejected(promised));
+        var (accepted, entry) = Current(state, row);
+        var revision = Math.Max(row?.Entry?.Revision ?? 0, state.Floor.Revision);
+        var reply = new Reply.Promise(accepted, entry, revision);
+        if (m.Ballot == promised) return new(state, row, reply);
+        return new(state, new Register(m.Ballot, row?.Accepted ?? Ballot.None, row?.Entry), reply);
+    }
+
+    private static Step OnAccept(ReplicaState state, Register? row, Request.Accept m)
+    {
+        if (m.Entry.Epoch != m.Epoch)
+            throw new InvalidOperationException("An accept must carry the epoch of its entry.");
+        if (row is { } held && held.Accepted == m.Ballot) return new(state, row, Reply.Acceptance.Instance);
+        var promised = Promised(state, row, m.Key);
+        if (m.Ballot < promised) return new(state, row, new Reply.Rejected(promised));
+        return new(state, new Register(m.Ballot, m.Ballot, m.Entry), Reply.Acceptance.Instance);
+    }
+
+    private static Reply OnConfirm(ReplicaState state, Register? row, Request.Confirm m)
+    {
+        var promised = Promised(state, row, m.Key);
+        return promised.Term == m.Term ? Reply.Confirmed.Instance : new Reply.Rejected(promised);
+    }
+
+    private static Reply.ReadAnswer OnRead(ReplicaState state, Register? row, Request.Read m)
+    {
+        var (accepted, entry) = Current(state, row);
+        return new(accepted, accepted == m.Known ? null : entry);
+    }
+
+    /// <summary>
+    /// A key that has no value here is also promised to the owner of its share (rule R56): whether it is absent, only
+    /// promised, a tombstone, or of an older epoch.
+    /// </summary>
+    private static Ballot Promised(ReplicaState state, Register? row, Key key)
+    {
+        var promised = row?.Promised ?? state.Floor.Ballot;
+        return row?.Entry is { IsTombstone: false } entry && entry.Epoch == state.Epoch
+            ? promised
+            : Ballot.Max(promised, state.Shares.Of(key));
+    }
+
+    /// <summary>
+    /// An entry of an older epoch reads as absent (rule R23). A floor never counts as an accepted ballot (rule R2).
+    /// </summary>
+    private static (Ballot Accepted, Entry? Entry) Current(ReplicaState state, Register? row) =>
+        row is { Entry: { } entry } held && entry.Epoch == state.Epoch
+            ? (held.Accepted, entry)
+            : (Ballot.None, null);
+}

@@ -1,0 +1,150 @@
+using System.Collections;
+using System.Runtime.CompilerServices;
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Consensus;
+
+/// <summary>
+/// The last changes of an entry, oldest first (rule R15). They are kept encoded, as on the wire and on disk: most
+/// replicas never decode them, and the bytes take a third of the memory of objects.
+/// </summary>
+[CollectionBuilder(typeof(AppliedChanges), nameof(Create))]
+public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<AppliedChanges>
+{
+    public static readonly AppliedChanges None = new(0, 0, default);
+
+    private const byte Created = 1;
+    private const byte HasFingerprint = 2;
+    private const byte HasNumber = 4;
+    private const byte HasTime = 8;
+    private const int LongestChange = 56;
+
+    private readonly ReadOnlyMemory<byte> _bytes;
+
+    private AppliedChanges(int count, long highestRevision, ReadOnlyMemory<byte> bytes, bool haveTimes = false) =>
+        (Count, HighestRevision, _bytes, HaveTimes) = (count, highestRevision, bytes, haveTimes);
+
+    public int Count { get; }
+
+    /// <summary>The size of the encoded changes.</summary>
+    public int Bytes => _bytes.Length;
+
+    /// <summary>The highest revision among the changes, or 0 without changes.</summary>
+    public long HighestRevision { get; }
+
+    /// <summary>At least one says when it was proposed.</summary>
+    public bool HaveTimes { get; }
+
+    public static AppliedChanges Create(ReadOnlySpan<AppliedChange> changes)
+    {
+        var all = None;
+        foreach (var change in changes) all = all.Add(change);
+        return all;
+    }
+
+    public AppliedChanges Add(AppliedChange change) =>
+        new(Count + 1, Math.Max(HighestRevision, change.Revision), Join(_bytes.Span, change),
+            HaveTimes || change.SentBy != 0);
+
+    /// <param name="change">Newer than all others.</param>
+    /// <param name="pushedOut">The oldest change, which is dropped.</param>
+    public AppliedChanges Replace(AppliedChange change, out AppliedChange pushedOut)
+    {
+        var rest = new ByteReader(_bytes.Span);
+        pushedOut = ReadOne(ref rest);
+        return new(Count, change.Revision, Join(_bytes.Span[^rest.Remaining..], change),
+            HaveTimes || change.SentBy != 0);
+    }
+
+    public AppliedChange? Find(OperationId id)
+    {
+        var from = new ByteReader(_bytes.Span);
+        while (from.Remaining > 0)
+        {
+            var change = ReadOne(ref from);
+            if (change.Id == id) return change;
+        }
+        return null;
+    }
+
+    public void Write(ByteWriter to)
+    {
+        to.Byte((byte)Count);
+        to.Raw(_bytes.Span);
+    }
+
+    /// <summary>Each is looked at, and none is kept apart.</summary>
+    /// <exception cref="CodecException">They are not in the format.</exception>
+    public static AppliedChanges Read(ref ByteReader from)
+    {
+        var count = from.Byte();
+        if (count > Limits.AppliedChanges) throw new CodecException($"An entry has {count} operation ids.");
+        if (count == 0) return None;
+        var all = from;
+        var (highest, haveTimes) = (0L, false);
+        for (var i = 0; i < count; i++)
+        {
+            var change = ReadOne(ref from);
+            highest = Math.Max(highest, change.Revision);
+            haveTimes |= change.SentBy != 0;
+        }
+        return new(count, highest, all.Take(all.Remaining - from.Remaining).ToArray(), haveTimes);
+    }
+
+    public bool Equals(AppliedChanges? other) =>
+        other is not null && Count == other.Count && _bytes.Span.SequenceEqual(other._bytes.Span);
+
+    public override bool Equals(object? obj) => Equals(obj as AppliedChanges);
+
+    public override int GetHashCode() => HashCode.Combine(Count, _bytes.Length);
+
+    public IEnumerator<AppliedChange> GetEnumerator()
+    {
+        foreach (var change in ToArray()) yield return change;
+    }
+
+    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+    private AppliedChange[] ToArray()
+    {
+        var changes = new AppliedChange[Count];
+        var from = new ByteReader(_bytes.Span);
+        for (var i = 0; i < Count; i++) changes[i] = ReadOne(ref from);
+        return changes;
+    }
+
+    private static ReadOnlyMemory<byte> Join(ReadOnlySpan<byte> before, AppliedChange last)
+    {
+        var to = new ByteWriter(before.Length + LongestChange);
+        to.Raw(before);
+        WriteOne(to, last);
+        return to.WrittenMemory;
+    }
+
+    private static void WriteOne(ByteWriter to, AppliedChange change)
+    {
+        to.Byte((byte)((change.Created ? Created : 0)
+            | (change.Fingerprint != 0 ? HasFingerprint : 0)
+            | (change.Number is null ? 0 : HasNumber)
+            | (change.SentBy == 0 ? 0 : HasTime)));
+        to.Number(change.Id.High);
+        to.Number(change.Id.Low);
+        to.Number(change.Revision);
+        if (change.Fingerprint != 0) to.UInt32(change.Fingerprint);
+        if (change.Number is { } number) to.Signed(number);
+        if (change.SentBy != 0) to.Number(change.SentBy);
+    }
+
+    private static AppliedChange ReadOne(ref ByteReader from)
+    {
+        var flags = from.Byte();
+        if (flags > (Created | HasFingerprint | HasNumber | HasTime))
+            throw new CodecException("An operation id has unknown flags.");
+        var id = new OperationId(from.UnsignedNumber(), from.UnsignedNumber());
+        var revision = from.Number();
+        var fingerprint = (flags & HasFingerprint) != 0 ? from.UInt32() : 0;
+        long? number = (flags & HasNumber) != 0 ? from.Signed() : null;
+        var sentBy = (flags & HasTime) != 0 ? from.Number() : 0;
+        return new(id, revision, (flags & Created) != 0, fingerprint, number, sentBy);
+    }
+}

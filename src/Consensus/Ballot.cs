@@ -1,0 +1,55 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>
+/// The number of a proposal, ordered lexicographically (rule R1). Counter, node and boot are its term: no two
+/// proposers, and no two lives of one node, ever share a term.
+/// </summary>
+/// <param name="Boot">Incremented and synced at every start of the node.</param>
+/// <param name="Seq">
+/// 0 for the prepare, 1 and up for the accepts of the term. A share term (rule R56) is divided among the keys that it
+/// creates: each gets the next <see cref="TermLength"/> numbers as a term of its own.
+/// </param>
+public readonly record struct Ballot(long Counter, NodeId Node, long Boot, long Seq) : IComparable<Ballot>
+{
+    /// <summary>The numbers of one term: its prepare, and at most one fewer accepts.</summary>
+    public const long TermLength = 1 << 20;
+
+    /// <summary>Lower than every ballot of a proposer: nothing is accepted or promised.</summary>
+    public static readonly Ballot None;
+
+    public bool IsNone => Counter == 0;
+
+    /// <summary>The ballot of this term's prepare.</summary>
+    public Ballot Term => this with { Seq = Seq - (Seq % TermLength) };
+
+    /// <summary>Nothing can follow under this term: the next number belongs to another key.</summary>
+    public bool IsLastOfTerm => Seq % TermLength == TermLength - 1;
+
+    /// <summary>Whether the term is a part of a share term, and something was sent under it.</summary>
+    public bool IsOfNewKey => Seq > TermLength && Seq % TermLength > 0;
+
+    public Ballot Next() => this with { Seq = Seq + 1 };
+
+    /// <summary>The term that new key number n gets under this share term; n counts from 1.</summary>
+    public Ballot TermOfKey(long n) => this with { Seq = n * TermLength };
+
+    public int CompareTo(Ballot other)
+    {
+        var order = Counter.CompareTo(other.Counter);
+        if (order == 0) order = Node.CompareTo(other.Node);
+        if (order == 0) order = Boot.CompareTo(other.Boot);
+        return order == 0 ? Seq.CompareTo(other.Seq) : order;
+    }
+
+    public static Ballot Max(Ballot a, Ballot b) => a >= b ? a : b;
+
+    public static bool operator <(Ballot a, Ballot b) => a.CompareTo(b) < 0;
+
+    public static bool operator >(Ballot a, Ballot b) => a.CompareTo(b) > 0;
+
+    public static bool operator <=(Ballot a, Ballot b) => a.CompareTo(b) <= 0;
+
+    public static bool operator >=(Ballot a, Ballot b) => a.CompareTo(b) >= 0;
+
+    public override string ToString() => IsNone ? "none" : $"{Counter}.{Node}.{Boot}.{Seq}";
+}

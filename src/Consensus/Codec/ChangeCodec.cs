@@ -1,0 +1,53 @@
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Consensus.Codec;
+
+/// <summary>Changes as bytes, for forwarding to the owner of the key.</summary>
+/// <remarks>
+/// <see cref="Change.AsOf"/> and <see cref="Change.SentBy"/> are left out: the node that proposes the change sets
+/// them.
+/// </remarks>
+public static class ChangeCodec
+{
+    /// <summary>In the byte of the kind: the time of the first attempt follows.</summary>
+    private const byte IsRepeat = 0x80;
+
+    public static void Write(ByteWriter to, Change change)
+    {
+        to.Number(change.Id.High);
+        to.Number(change.Id.Low);
+        to.Byte((byte)((byte)change.Kind | (change.SentAfter == 0 ? 0 : IsRepeat)));
+        if (change.SentAfter != 0) to.Number(change.SentAfter);
+        to.Byte((byte)change.Condition.Kind);
+        to.Number(change.Condition.Revision);
+        to.Number(change.ExpiresAt);
+        to.UInt32(change.Fingerprint);
+        to.Signed(change.By);
+        to.Number(change.Ttl);
+        to.Flag(change.Value is not null);
+        if (change.Value is { } value) EntryCodec.Write(to, value);
+    }
+
+    public static Change Read(ref ByteReader from)
+    {
+        var id = new OperationId(from.UnsignedNumber(), from.UnsignedNumber());
+        var first = from.Byte();
+        var kind = (ChangeKind)(first & ~IsRepeat);
+        if (kind > ChangeKind.Touch) throw new CodecException($"Change kind {(byte)kind} is unknown.");
+        var sentAfter = (first & IsRepeat) != 0 ? from.Number() : 0;
+        var condition = ReadCondition(ref from);
+        var (expires, fingerprint, by, ttl) = (from.Number(), from.UInt32(), from.Signed(), from.Number());
+        if (ttl > Limits.TimeToLive.TotalMilliseconds)
+            throw new CodecException($"A time to live of {ttl} ms is too long.");
+        var value = from.Flag() ? EntryCodec.ReadValue(ref from) : null;
+        return new(id, value, condition, expires, fingerprint, kind, by) { Ttl = ttl, SentAfter = sentAfter };
+    }
+
+    private static Condition ReadCondition(ref ByteReader from)
+    {
+        var kind = (ConditionKind)from.Byte();
+        return kind <= ConditionKind.Revision
+            ? new(kind, from.Number())
+            : throw new CodecException($"Condition {(byte)kind} is unknown.");
+    }
+}

@@ -1,0 +1,116 @@
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Consensus.Codec;
+
+/// <summary>The requests to acceptors as bytes.</summary>
+public static class RequestCodec
+{
+    private enum Kind : byte
+    {
+        Prepare = 1,
+        Accept = 2,
+        Confirm = 3,
+        Read = 4,
+        AskEpoch = 5,
+        InstallEpoch = 6,
+        Erase = 7,
+        RaiseFloor = 8,
+        PrepareShare = 9,
+    }
+
+    public static void Write(ByteWriter to, Request request)
+    {
+        switch (request)
+        {
+            case Request.Prepare m:
+                Head(to, Kind.Prepare, m, m.Ballot);
+                break;
+            case Request.Accept m:
+                Head(to, Kind.Accept, m, m.Ballot);
+                EntryCodec.Write(to, m.Entry);
+                break;
+            case Request.Confirm m:
+                Head(to, Kind.Confirm, m, m.Term);
+                break;
+            case Request.Read m:
+                Head(to, Kind.Read, m, m.Known);
+                break;
+            case Request.Erase m:
+                Head(to, Kind.Erase, m, m.Accepted);
+                break;
+            case Request.AskEpoch:
+                to.Byte((byte)Kind.AskEpoch);
+                break;
+            case Request.InstallEpoch m:
+                to.Byte((byte)Kind.InstallEpoch);
+                to.Number(m.Epoch);
+                break;
+            case Request.RaiseFloor m:
+                to.Byte((byte)Kind.RaiseFloor);
+                to.Number(m.Revision);
+                break;
+            case Request.PrepareShare m:
+                to.Byte((byte)Kind.PrepareShare);
+                to.Number(m.Epoch);
+                EntryCodec.Write(to, m.Ballot);
+                to.UInt32(m.Voters.Bits);
+                break;
+            default:
+                throw new InvalidOperationException($"Request {request.GetType().Name} has no format.");
+        }
+    }
+
+    public static Request Read(ref ByteReader from)
+    {
+        var kind = (Kind)from.Byte();
+        if (kind == Kind.AskEpoch) return new Request.AskEpoch();
+        if (kind == Kind.InstallEpoch) return new Request.InstallEpoch(from.Number());
+        if (kind == Kind.RaiseFloor) return new Request.RaiseFloor(ReadFloor(ref from));
+        if (kind == Kind.PrepareShare) return ReadPrepareShare(ref from);
+        var (epoch, key) = (from.Number(), EntryCodec.ReadKey(ref from));
+        var ballot = EntryCodec.ReadBallot(ref from);
+        if (ballot.IsNone && kind is not (Kind.Read or Kind.Erase))
+            throw new CodecException("A request has no ballot.");
+        return kind switch
+        {
+            Kind.Prepare => new Request.Prepare(key, epoch, ballot),
+            Kind.Accept => ReadAccept(ref from, key, epoch, ballot),
+            Kind.Confirm => new Request.Confirm(key, epoch, ballot),
+            Kind.Read => new Request.Read(key, epoch, ballot),
+            Kind.Erase => new Request.Erase(key, epoch, ballot),
+            _ => throw new CodecException($"Request kind {(byte)kind} is unknown."),
+        };
+    }
+
+    private static Request.PrepareShare ReadPrepareShare(ref ByteReader from)
+    {
+        var (epoch, ballot) = (from.Number(), EntryCodec.ReadBallot(ref from));
+        var voters = new NodeSet(from.UInt32());
+        return !ballot.IsNone && voters.Contains(ballot.Node)
+            ? new(epoch, ballot, voters)
+            : throw new CodecException("A share is prepared by a node that has none.");
+    }
+
+    private static long ReadFloor(ref ByteReader from)
+    {
+        var revision = from.Number();
+        return revision <= Limits.RevisionFloor
+            ? revision
+            : throw new CodecException($"A revision floor of {revision} is above {Limits.RevisionFloor}.");
+    }
+
+    private static Request.Accept ReadAccept(ref ByteReader from, Key key, long epoch, Ballot ballot)
+    {
+        var entry = EntryCodec.Read(ref from);
+        if (entry.Epoch != epoch) throw new CodecException("An accept and its entry have different epochs.");
+        return new(key, epoch, ballot, entry);
+    }
+
+    private static void Head(ByteWriter to, Kind kind, Request.OfKey request, Ballot ballot)
+    {
+        to.Byte((byte)kind);
+        to.Number(request.Epoch);
+        EntryCodec.Write(to, request.Key);
+        EntryCodec.Write(to, ballot);
+    }
+}

@@ -1,0 +1,34 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>
+/// What the nodes of a cluster may send and store. A program reads every level that it knows, and writes nothing above
+/// the level of its cluster, so nodes of neighboring versions work together (rule R59).
+/// </summary>
+public static class FeatureLevel
+{
+    /// <summary>The level of a program that announces none.</summary>
+    public const int First = 1;
+
+    /// <summary>
+    /// Entries keep the times of their last changes, and a repeat says when it was first sent (rule R60).
+    /// </summary>
+    public const int Times = 2;
+
+    /// <summary>Applications have keys of their own (rule R61).</summary>
+    public const int Applications = 2;
+
+    /// <summary>Listings ask for ranges (rule R63). They store nothing, so any peer that knows it is asked.</summary>
+    public const int Ranges = 2;
+
+    /// <summary>
+    /// Only the ranges that the store uses are system keys (rule R50). Older programs take every key that begins with
+    /// "_/" for one, and would judge it in another clear epoch.
+    /// </summary>
+    public const int LegacyKeys = 2;
+
+    /// <summary>The highest level that this program knows.</summary>
+    public const int Latest = Times;
+
+    /// <summary>Whether the key is out of reach at this level, although it is no system key.</summary>
+    public static bool Hides(int level, Key key) => level < LegacyKeys && key.IsLegacy;
+}

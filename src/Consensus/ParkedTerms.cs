@@ -1,0 +1,78 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>
+/// The ballots of the last accepts of idle proposers that were evicted (rule R12). Each is known to be chosen, and
+/// nothing was sent above it under its term. A new proposer that finds the ballot in this node's own row of the key
+/// resumes the term without a prepare.
+/// </summary>
+/// <remarks>
+/// Thread-safe. In memory only: the next process has another boot number and other terms. Bounded, evicted in two
+/// generations: when the newer half is full, the older half is dropped, which costs its keys a prepare. All of them
+/// belong to one boot and one configuration, because the terms of earlier ones are void (rule R45).
+/// </remarks>
+public sealed class ParkedTerms
+{
+    private const int Many = 10_000;
+
+    private readonly Lock _gate = new();
+    private readonly int _half;
+    private HashSet<Parked> _newer = [];
+    private HashSet<Parked> _older = [];
+    private long _boot;
+    private long _configuration;
+
+    /// <param name="capacity">The most terms that are kept; each takes about 30 bytes.</param>
+    public ParkedTerms(int capacity = Limits.ParkedTerms) => _half = Math.Max(1, capacity / 2);
+
+    public bool IsEmpty
+    {
+        get
+        {
+            lock (_gate) return _newer.Count + _older.Count == 0;
+        }
+    }
+
+    /// <param name="term">
+    /// From <see cref="Proposer.Park"/>: a ballot of this process, and the configuration epoch of its term. None is
+    /// ignored.
+    /// </param>
+    public void Add((Ballot Last, long ConfigurationEpoch) term)
+    {
+        if (term.Last.IsNone) return;
+        lock (_gate)
+        {
+            if (term.ConfigurationEpoch < _configuration) return;
+            if ((term.Last.Boot, term.ConfigurationEpoch) != (_boot, _configuration))
+                (_boot, _configuration, _newer, _older) = (term.Last.Boot, term.ConfigurationEpoch, [], []);
+            if (_newer.Count >= _half) (_older, _newer) = (_newer, []);
+            // By itself a full set doubles. The sets that it outgrows would be holes in the heap as large as itself;
+            // the end of a new one takes no memory until it is used.
+            if (_newer.Count == Many) _newer.EnsureCapacity(_half);
+            _newer.Add(Parked.Of(term.Last));
+        }
+    }
+
+    /// <summary>Takes a term out, so that no two proposers resume it.</summary>
+    /// <param name="row">The row of the key in this node's own replica, as it is on disk.</param>
+    /// <param name="configuration">The configuration epoch: a term of another one is void (rule R45).</param>
+    /// <returns>What <see cref="Proposer.Resume"/> needs; null when the proposer must prepare.</returns>
+    public (Ballot Last, Entry Chosen)? TryTake(Register? row, NodeId node, long configuration)
+    {
+        if (row is not { Accepted: var last, Entry: { } chosen, Promised: var promised }) return null;
+        if (last.Node != node || promised.Term > last.Term) return null;
+        return TryTake(last, configuration) ? (last, chosen) : null;
+    }
+
+    private bool TryTake(Ballot last, long configuration)
+    {
+        var term = Parked.Of(last);
+        lock (_gate)
+            return (last.Boot, configuration) == (_boot, _configuration)
+                && (_newer.Remove(term) || _older.Remove(term));
+    }
+
+    private readonly record struct Parked(long Counter, long Seq)
+    {
+        public static Parked Of(Ballot last) => new(last.Counter, last.Seq);
+    }
+}

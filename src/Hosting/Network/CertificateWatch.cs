@@ -1,0 +1,54 @@
+using Microsoft.Extensions.Logging;
+
+namespace OrleansKv.Hosting.Network;
+
+/// <summary>Picks up new certificates while the node runs, and warns before the one in use expires.</summary>
+internal sealed class CertificateWatch : IDisposable
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Warning = TimeSpan.FromDays(30);
+    private static readonly TimeSpan WarningPause = TimeSpan.FromDays(1);
+
+    private readonly NodeId _node;
+    private readonly ClusterCertificates _certificates;
+    private readonly ILogger _log;
+    private readonly TimeProvider _time;
+    private readonly ITimer _timer;
+    private string? _problem;
+    private DateTimeOffset _nextWarning;
+
+    public CertificateWatch(NodeId node, ClusterCertificates certificates, ILogger log, TimeProvider time)
+    {
+        (_node, _certificates, _log, _time) = (node, certificates, log, time);
+        WarnOfExpiry();
+        _timer = time.CreateTimer(_ => Look(), null, Interval, Interval);
+    }
+
+    public void Dispose() => _timer.Dispose();
+
+    internal void Look()
+    {
+        try
+        {
+            if (_certificates.Refresh())
+            {
+                _nextWarning = default;
+                Log.CertificateChanged(_log, _node, _certificates.Expires);
+            }
+            _problem = null;
+        }
+        catch (IOException e)
+        {
+            if (e.Message != _problem) Log.CertificateRejected(_log, _node, _problem = e.Message);
+        }
+        WarnOfExpiry();
+    }
+
+    private void WarnOfExpiry()
+    {
+        var now = _time.GetUtcNow();
+        if (_certificates.Expires - now > Warning || now < _nextWarning) return;
+        _nextWarning = now + WarningPause;
+        Log.CertificateExpires(_log, _node, _certificates.Expires);
+    }
+}

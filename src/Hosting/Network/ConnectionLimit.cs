@@ -1,0 +1,137 @@
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace OrleansKv.Hosting.Network;
+
+/// <summary>
+/// Bounds the open connections of a port. When there are too many, the one that has been idle longest is closed, not
+/// the new one: so no number of idle connections shuts out a health check, an operator or another node.
+/// </summary>
+/// <param name="most">Open connections. A busy one is never closed, so there may be more if all are busy.</param>
+/// <param name="reserve">How many more; then new ones are closed.</param>
+public sealed class ConnectionLimit(int most, int reserve = ConnectionLimit.Reserve)
+{
+    private const int Reserve = 64;
+
+    private readonly Lock _gate = new();
+
+    /// <summary>Without a request in progress; the one that has been idle longest comes first.</summary>
+    private readonly LinkedList<Use> _idle = new();
+    private int _open;
+
+    /// <param name="most">As configured.</param>
+    /// <param name="files">What the limit of open files leaves for these connections, the reserve included.</param>
+    public static ConnectionLimit Within(int most, int files) => most + Reserve <= files
+        ? new(most)
+        : new(Math.Min(most, files - (files / 8)), Math.Min(Reserve, files / 8));
+
+    /// <summary>For the listener, before anything else that takes memory.</summary>
+    public ConnectionDelegate Count(ConnectionDelegate next) => async connection =>
+    {
+        var use = new Use(connection);
+        if (!TryOpen(use, out var idle))
+        {
+            connection.Abort();
+            return;
+        }
+        idle?.Connection.Abort();
+        connection.Features.Set(use);
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            Close(use);
+        }
+    };
+
+    /// <summary>For every request.</summary>
+    public RequestDelegate Before(RequestDelegate next) => async context =>
+    {
+        var use = context.Features.Get<Use>();
+        if (use is not null) Begin(use);
+        try
+        {
+            await next(context);
+        }
+        finally
+        {
+            if (use is not null) End(use);
+        }
+    };
+
+    /// <summary>For a protocol other than HTTP.</summary>
+    /// <returns>What to call with true when the connection becomes busy, and with false when it is idle.</returns>
+    public Action<bool> ActivityOf(ConnectionContext connection)
+    {
+        var use = connection.Features.GetRequiredFeature<Use>();
+        return isBusy =>
+        {
+            if (isBusy) Begin(use);
+            else End(use);
+        };
+    }
+
+    /// <param name="idle">The connection to close for it.</param>
+    private bool TryOpen(Use use, out Use? idle)
+    {
+        idle = null;
+        lock (_gate)
+        {
+            if (_open >= most)
+            {
+                idle = _idle.First?.Value;
+                if (idle is not null) Leave(idle);
+                else if (_open >= most + reserve) return false;
+            }
+            _open++;
+            _idle.AddLast(use.Place);
+            return true;
+        }
+    }
+
+    private void Begin(Use use)
+    {
+        lock (_gate)
+            if (use.Requests++ == 0 && use.IsOpen)
+                _idle.Remove(use.Place);
+    }
+
+    private void End(Use use)
+    {
+        lock (_gate)
+            if (--use.Requests == 0 && use.IsOpen)
+                _idle.AddLast(use.Place);
+    }
+
+    private void Close(Use use)
+    {
+        lock (_gate)
+            if (use.IsOpen)
+                Leave(use);
+    }
+
+    /// <summary>It no longer counts, although closing it takes a moment.</summary>
+    private void Leave(Use use)
+    {
+        use.IsOpen = false;
+        _open--;
+        if (use.Requests == 0) _idle.Remove(use.Place);
+    }
+
+    /// <summary>A connection; its fields are guarded by the lock.</summary>
+    private sealed class Use
+    {
+        public Use(ConnectionContext connection) => (Connection, Place) = (connection, new(this));
+
+        public ConnectionContext Connection { get; }
+
+        public LinkedListNode<Use> Place { get; }
+
+        public int Requests { get; set; }
+
+        public bool IsOpen { get; set; } = true;
+    }
+}

@@ -1,0 +1,55 @@
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http;
+
+namespace OrleansKv.Hosting.Network;
+
+/// <summary>
+/// The connections of clients. Before the node stops, every answer asks its client to close the connection: a request
+/// that is sent while the server closes it would have an unknown outcome.
+/// </summary>
+internal sealed class Connections(TimeProvider time)
+{
+    private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(100);
+
+    private volatile bool _isDraining;
+    private int _open;
+    private int _opened;
+
+    /// <summary>For the listener.</summary>
+    public ConnectionDelegate Count(ConnectionDelegate next) => async connection =>
+    {
+        Interlocked.Increment(ref _open);
+        Interlocked.Increment(ref _opened);
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _open);
+        }
+    };
+
+    /// <summary>For every request.</summary>
+    public RequestDelegate Before(RequestDelegate next) => context =>
+    {
+        if (_isDraining) context.Response.Headers.Connection = "close";
+        return next(context);
+    };
+
+    /// <returns>
+    /// When no connection is open and none was opened for a moment, or after this time: idle clients do not close
+    /// theirs.
+    /// </returns>
+    public async Task DrainAsync(TimeSpan patience)
+    {
+        var start = time.GetTimestamp();
+        _isDraining = true;
+        while (time.GetElapsedTime(start) < patience)
+        {
+            var before = Volatile.Read(ref _opened);
+            await Task.Delay(Turn, time);
+            if (Volatile.Read(ref _open) == 0 && Volatile.Read(ref _opened) == before) return;
+        }
+    }
+}

@@ -1,0 +1,126 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using OrleansKv.Replication.Cluster;
+
+namespace OrleansKv.Hosting.Network;
+
+/// <summary>
+/// An address on which this node listens. An IP address and a port: exactly there. localhost: on both loopback
+/// addresses, since some clients try only the one to which localhost resolves first. Any other name: on all addresses
+/// of the machine, because a name may move, and may not resolve before the node is up.
+/// </summary>
+/// <param name="What">The purpose of the address, for messages: "HTTP" or "peer".</param>
+public sealed record ListenAddress(string What, string Text)
+{
+    private const string Localhost = "localhost";
+
+    /// <summary>Where it listens; 127.0.0.1 for localhost.</summary>
+    /// <exception cref="StartException">The text is not a host and a port.</exception>
+    public IPEndPoint EndPoint
+    {
+        get
+        {
+            var (host, port) = Parts;
+            if (IsLocalhost) return new(IPAddress.Loopback, port);
+            // IPv6Any listens on the IPv4 addresses, too.
+            var all = Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
+            return new(IPAddress.TryParse(host, out var address) ? address : all, port);
+        }
+    }
+
+    /// <summary>The port at the end of the text.</summary>
+    public int Port => Parts.Port;
+
+    private bool IsLocalhost => Parts.Host.Equals(Localhost, StringComparison.OrdinalIgnoreCase);
+
+    private (string Host, int Port) Parts => TryParse(Text, out var host, out var port)
+        ? (host, port)
+        : throw new StartException($"the {What} address '{Text}' is not a host and a port");
+
+    /// <summary>Whether the text is an IP address or localhost; otherwise it is a name.</summary>
+    public bool IsFixed => IsLocalhost || IPAddress.TryParse(Host, out _);
+
+    /// <summary>The text without its port.</summary>
+    public string Host => Parts.Host;
+
+    /// <exception cref="StartException">The text is not an address.</exception>
+    public void Listen(KestrelServerOptions kestrel) => Listen(kestrel, _ => { });
+
+    /// <inheritdoc cref="Listen(KestrelServerOptions)"/>
+    public void Listen(KestrelServerOptions kestrel, Action<ListenOptions> configure)
+    {
+        if (IsLocalhost) kestrel.ListenLocalhost(Port, configure);
+        else if (IsFixed) kestrel.Listen(EndPoint, configure);
+        else kestrel.ListenAnyIP(Port, configure);
+    }
+
+    /// <summary>
+    /// Listens for a moment. Called before the disk is opened, so that a node that cannot listen does not modify the
+    /// disk.
+    /// </summary>
+    /// <exception cref="StartException">The address is in use, or does not belong to this machine.</exception>
+    public void EnsureFree()
+    {
+        Probe(EndPoint);
+        if (!IsLocalhost || !Socket.OSSupportsIPv6) return;
+        try
+        {
+            Probe(new(IPAddress.IPv6Loopback, EndPoint.Port));
+        }
+        catch (StartException e) when (
+            e.InnerException is SocketException { SocketErrorCode: SocketError.AddressNotAvailable })
+        {
+            // Without ::1, as in many containers, localhost is only 127.0.0.1.
+        }
+    }
+
+    private void Probe(IPEndPoint point)
+    {
+        using var probe = new TcpListener(point);
+        try
+        {
+            probe.Start();
+        }
+        catch (SocketException e)
+        {
+            throw Unusable(e);
+        }
+    }
+
+    /// <param name="host">An IPv6 address is in brackets.</param>
+    /// <returns>False if the text is not a host and a port.</returns>
+    public static bool TryParse(string text, out string host, out int port)
+    {
+        var colon = text.LastIndexOf(':');
+        host = text[..Math.Max(0, colon)];
+        var isPort = ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, null, out var number) && number > 0;
+        port = number;
+        return isPort && Uri.CheckHostName(host) switch
+        {
+            UriHostNameType.IPv4 => true,
+            UriHostNameType.IPv6 => host[0] == '[',
+            // No name ends in a number: it is an address with a mistake.
+            UriHostNameType.Dns => !host[(host.LastIndexOf('.') + 1)..].All(char.IsAsciiDigit),
+            _ => false,
+        };
+    }
+
+    public StartException Unusable(Exception why) => new(
+        $"cannot listen on the {What} address {Text} ({why.Message});"
+        + " free it, or change the cluster file"
+        + (OutgoingPorts.Include(Port) && IsTaken(why) ? $". {OutgoingPorts.Warning(Port)}" : ""),
+        why)
+    {
+        MayPass = true,
+    };
+
+    /// <param name="why">Of a socket, or of Kestrel, which wraps it.</param>
+    private static bool IsTaken(Exception? why) => why switch
+    {
+        null => false,
+        SocketException socket => socket.SocketErrorCode == SocketError.AddressAlreadyInUse,
+        _ => IsTaken(why.InnerException),
+    };
+}

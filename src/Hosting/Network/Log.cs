@@ -1,0 +1,39 @@
+using Microsoft.Extensions.Logging;
+
+namespace OrleansKv.Hosting.Network;
+
+/// <summary>
+/// All log messages of this project. It shares the event ids from 20 to 29 with the replica, and those from 100 to 199
+/// with the node program.
+/// </summary>
+internal static partial class Log
+{
+    [LoggerMessage(20, LogLevel.Warning,
+        "Refused a connection from {Remote} on the peer port: {Reason} Only nodes of this cluster, of the same"
+        + " version, may connect to it")]
+    public static partial void PeerRefused(ILogger log, string remote, string reason);
+
+    [LoggerMessage(107, LogLevel.Information, "{Node} uses a new certificate, valid until {Expires:yyyy-MM-dd HH:mm}")]
+    public static partial void CertificateChanged(ILogger log, NodeId node, DateTimeOffset expires);
+
+    [LoggerMessage(108, LogLevel.Error,
+        "{Node} keeps its old certificate, because the new files cannot be used: {Reason}")]
+    public static partial void CertificateRejected(ILogger log, NodeId node, string reason);
+
+    [LoggerMessage(109, LogLevel.Warning,
+        "The certificate of {Node} expires at {Expires:yyyy-MM-dd HH:mm}; './kv certs renew {Node}' creates a new one")]
+    public static partial void CertificateExpires(ILogger log, NodeId node, DateTimeOffset expires);
+
+    [LoggerMessage(116, LogLevel.Information, "The token '{Token}' was created from the configuration")]
+    public static partial void FirstTokenCreated(ILogger log, string token);
+
+    [LoggerMessage(117, LogLevel.Error,
+        "The token '{Token}' was not created from the configuration: {Reason}. Restart the node to try again, or create"
+        + " the token with 'kv token bootstrap'")]
+    public static partial void FirstTokenFailed(ILogger log, Exception error, string token, string reason);
+
+    [LoggerMessage(119, LogLevel.Warning,
+        "{Node} may open only {Files} files, so it accepts {Connections} connections of clients instead of {Wanted}:"
+        + " raise the limit ('ulimit -n', or LimitNOFILE of systemd)")]
+    public static partial void FewFiles(ILogger log, NodeId node, int? files, int connections, int wanted);
+}

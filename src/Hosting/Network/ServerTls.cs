@@ -1,0 +1,59 @@
+using System.Net;
+using System.Net.Security;
+using System.Security.Authentication;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+
+namespace OrleansKv.Hosting.Network;
+
+/// <summary>TLS for a listener of Kestrel, with the newest certificate for each connection.</summary>
+public static class ServerTls
+{
+    public const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
+
+    /// <summary>A client that is slower holds a socket for nothing.</summary>
+    public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Only nodes of the cluster may connect.</summary>
+    /// <param name="refused">Is called with the address and the reason when a certificate is refused.</param>
+    internal static void UseTlsForNodes(
+        this ListenOptions listen, ClusterCertificates certificates, Action<IPAddress?, string> refused) =>
+        listen.UseHttps(Callback(certificates, (connection, owner) =>
+        {
+            if (owner?.Node is not null) return true;
+            var remote = (connection.RemoteEndPoint as IPEndPoint)?.Address;
+            refused(remote, "It has no valid certificate of a node of this cluster.");
+            return false;
+        }));
+
+    /// <summary>
+    /// Everyone may connect. A certificate of the cluster is noted as a feature, <see cref="CertificateOwner"/>; others
+    /// are ignored.
+    /// </summary>
+    public static void UseTlsForClients(this ListenOptions listen, ClusterCertificates certificates)
+    {
+        listen.Protocols = HttpProtocols.Http1; // the limits of connections and requests are those without TLS
+        listen.UseHttps(Callback(certificates, (connection, owner) =>
+        {
+            if (owner is not null) connection.Features.Set(owner);
+            return true;
+        }));
+    }
+
+    private static TlsHandshakeCallbackOptions Callback(
+        ClusterCertificates certificates, Func<ConnectionContext, CertificateOwner?, bool> isAccepted) => new()
+        {
+            HandshakeTimeout = HandshakeTimeout,
+            OnConnection = handshake => new(new SslServerAuthenticationOptions
+            {
+                ServerCertificateContext = certificates.Current.Context,
+                ClientCertificateRequired = true, // asked for; the callback decides
+                CertificateChainPolicy = ClusterCertificates.Trust([]),
+                EnabledSslProtocols = Protocols,
+                RemoteCertificateValidationCallback = (_, remote, _, _) =>
+                    isAccepted(handshake.Connection, certificates.OwnerOf(remote)),
+            }),
+        };
+}

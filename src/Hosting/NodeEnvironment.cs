@@ -1,0 +1,37 @@
+using Microsoft.Extensions.Logging;
+using OrleansKv.Hosting.Network;
+using OrleansKv.Hosting.Options;
+using OrleansKv.Replication;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Hosting;
+
+/// <summary>The threads and sockets of a real process, for its replica.</summary>
+public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
+{
+    public DateTimeOffset? CertificateExpires => options.Certificates?.Expires;
+
+    /// <summary>The replica of a node in this process; it is not started yet.</summary>
+    /// <param name="fatal">
+    /// The node must end: its disk failed, or it is in the wrong cluster. One line for the operator.
+    /// </param>
+    /// <param name="noVote">Why this store must not vote, whatever the peers say; null if it may.</param>
+    public static ReplicaHost NewReplica(
+        NodeOptions options, IAcceptorStore disk, ILoggerFactory logs, TimeProvider time, Action<Exception> fatal,
+        string? noVote = null) =>
+#pragma warning disable RS0030 // the simulation gives a seed
+        new(options.Replica, disk, logs, time, fatal, noVote, Random.Shared.Next(), new NodeEnvironment(options));
+#pragma warning restore RS0030
+
+    IWriterThread INodeEnvironment.Thread(string name) => new WriterThread(name);
+
+    void INodeEnvironment.Offload(Action work) => ThreadPool.QueueUserWorkItem(_ => work());
+
+    IPeerTransport INodeEnvironment.Transport(NodeId peer, string address) =>
+        new HttpPeerTransport(peer, address, options.Certificates);
+
+    IPeerServer INodeEnvironment.Server(ILocalNode self, ILoggerFactory logs) =>
+        new PeerServer(options.Self.PeerListener, self, logs, options.Certificates);
+}

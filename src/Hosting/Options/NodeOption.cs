@@ -1,0 +1,109 @@
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
+using System.Globalization;
+using System.Reflection;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace OrleansKv.Hosting.Options;
+
+/// <summary>What the value of an option is.</summary>
+public enum OptionKind
+{
+    Text,
+    Number,
+    Switch,
+
+    /// <summary>Several texts; in a variable they are separated by commas.</summary>
+    List,
+
+    /// <summary>"nodes", in one of its forms; in a variable, hosts that are separated by commas.</summary>
+    Nodes,
+
+    /// <summary>A section that is checked later.</summary>
+    Section,
+}
+
+/// <summary>An option of a node.</summary>
+/// <param name="Name">Its name in the cluster file, such as "disk.quotaMiB".</param>
+/// <param name="Allowed">The allowed values, in words.</param>
+/// <param name="Default">The default, in words.</param>
+public sealed record NodeOption(string Name, OptionKind Kind, string Allowed, string Default)
+{
+    /// <summary>The names of all environment variables begin with it.</summary>
+    public const string Prefix = "ORLEANSKV_";
+
+    /// <summary>On the command line, such as "--log-level"; null if it cannot be given there.</summary>
+    public string? Flag { get; init; }
+
+    /// <summary>False: only the command line and the environment can have it.</summary>
+    public bool IsInFile { get; init; } = true;
+
+    /// <summary>Its value is never shown, and a variable may name a file that has it.</summary>
+    public bool IsSecret { get; init; }
+
+    /// <summary>The only texts that are allowed; empty: all.</summary>
+    public IReadOnlyList<string> Words { get; init; } = [];
+
+    /// <summary>Of a number.</summary>
+    public OptionRangeAttribute? Range { get; init; }
+
+    /// <summary>The environment variable that the documentation names.</summary>
+    public string Variable => Flag is null ? VariableOfName : Prefix + Flag[2..].Replace('-', '_').ToUpperInvariant();
+
+    /// <summary>A section and a name are separated by two underscores, as usual in .NET.</summary>
+    public string VariableOfName => Prefix + Name.Replace(".", "__", StringComparison.Ordinal).ToUpperInvariant();
+
+    /// <summary>The option that a property of a section stands for.</summary>
+    /// <param name="defaults">The section with its defaults.</param>
+    public static NodeOption Of(string section, PropertyInfo property, object defaults)
+    {
+        var range = property.GetCustomAttribute<OptionRangeAttribute>();
+        var words = property.GetCustomAttribute<AllowedValuesAttribute>()?.Values.OfType<string>().ToArray() ?? [];
+        var absent = property.GetCustomAttribute<DisplayFormatAttribute>()?.NullDisplayText;
+        var byDefault = property.GetValue(defaults) switch
+        {
+            null => absent ?? "",
+            0 when range?.Zero is { } zero => zero,
+            string text => text,
+            var number => InUnits(Convert.ToDouble(number, CultureInfo.InvariantCulture), range!),
+        };
+        var name = $"{section}.{JsonNamingPolicy.CamelCase.ConvertName(property.Name)}";
+        var allowed = range?.Allowed ?? property.GetCustomAttribute<DescriptionAttribute>()?.Description
+            ?? string.Join(", ", words);
+        return new(name, range is null ? OptionKind.Text : OptionKind.Number, allowed, byDefault)
+        {
+            Range = range,
+            Words = words,
+            IsSecret = property.GetCustomAttribute<PasswordPropertyTextAttribute>() is { Password: true },
+        };
+    }
+
+    /// <summary>A number with its unit, as people read it.</summary>
+    public static string InUnits(double number, OptionRangeAttribute range) =>
+        $"{OptionRangeAttribute.Text(number)} {range.Unit}";
+
+    /// <summary>The value in a variable or an argument, as it would be in the cluster file.</summary>
+    public JsonNode Parse(string text) => Kind switch
+    {
+        OptionKind.Number when long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) =>
+            JsonValue.Create(number),
+        OptionKind.Switch when bool.TryParse(text, out var isOn) => JsonValue.Create(isOn),
+        OptionKind.List or OptionKind.Nodes => new JsonArray(
+            [.. text.Split(',', StringSplitOptions.TrimEntries).Select(part => (JsonNode)JsonValue.Create(part))]),
+        _ => JsonValue.Create(text),
+    };
+
+    public bool Allows(JsonNode value) => (Kind, value.GetValueKind()) switch
+    {
+        (OptionKind.Nodes or OptionKind.Section, _) => true,
+        (OptionKind.Number, JsonValueKind.Number) =>
+            value.AsValue().TryGetValue(out long number) && Range!.Allows(number),
+        (OptionKind.Switch, JsonValueKind.True or JsonValueKind.False) => true,
+        (OptionKind.List, JsonValueKind.Array) =>
+            value.AsArray().All(part => part?.GetValueKind() == JsonValueKind.String),
+        (OptionKind.Text, JsonValueKind.String) =>
+            Words.Count == 0 || Words.Contains(value.GetValue<string>(), StringComparer.OrdinalIgnoreCase),
+        _ => false,
+    };
+}

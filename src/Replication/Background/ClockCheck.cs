@@ -1,0 +1,106 @@
+using System.Globalization;
+using Microsoft.Extensions.Logging;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations;
+
+namespace OrleansKv.Replication.Background;
+
+/// <summary>Finds clocks that are off, for the log and the status (rule R49).</summary>
+internal sealed class ClockCheck(ReplicaGroup group, ILogger log)
+{
+    /// <summary>In milliseconds. NTP keeps clocks within a few of them.</summary>
+    internal const long Tolerance = 1000;
+
+    private bool _isLogged;
+
+    /// <summary>
+    /// Adds the offset of each reachable node, and what is wrong with the clocks unless there is another problem.
+    /// </summary>
+    public ClusterStatus AddTo(ClusterStatus status)
+    {
+        var offsets = Offsets().ToDictionary(o => o.Node.ToString(), o => o.Lead / 1000.0);
+        return status with
+        {
+            Problem = status.Problem ?? Find()?.Text,
+            Nodes = [.. status.Nodes.Select(node => node with
+            {
+                ClockOffsetSeconds = offsets.TryGetValue(node.Node, out var seconds) ? seconds : null,
+            })],
+        };
+    }
+
+    /// <summary>
+    /// Called every second. One line when the clock of this node starts to be off, and one when it is right again. If
+    /// too many are off to tell which, every node says so.
+    /// </summary>
+    public void Report()
+    {
+        if (IsMeasuring) return;
+        var found = Find();
+        var concerns = found is { } problem && (problem.IsAlarm || problem.Nodes.Contains(group.Self));
+        if (concerns == _isLogged) return;
+        _isLogged = concerns;
+        if (concerns) Log.ClockOff(log, group.Self, found!.Text);
+        else Log.ClockRight(log, group.Self);
+    }
+
+    /// <summary>After a start, or after the clock of this node was set, until the next pings.</summary>
+    private bool IsMeasuring => group.Links.Any(link => link.IsReachable && link.Clock is { IsKnown: false });
+
+    private Finding? Find()
+    {
+        if (IsMeasuring) return null;
+        var offsets = Offsets();
+        var off = offsets.Where(o => Math.Abs(o.Lead) > Tolerance).ToArray();
+        if (off.Length > group.Voters - Tally.Quorum(group.Voters))
+            return Alarm(
+                $"the clocks of {string.Join(" and ", off.Select(o => o.Node))} differ from each other and from the"
+                + " rest",
+                off);
+        if (off is [var one, ..])
+            return new(
+                $"the clock of {one.Node} is {Seconds(one.Lead)} s {(one.Lead > 0 ? "ahead of" : "behind")} the clocks"
+                + " of the other nodes: synchronize it, for example by NTP. Keys expire by the other clocks",
+                [.. off.Select(o => o.Node)], IsAlarm: false);
+        var median = group.Clock;
+        if (offsets.Length < 2 || median.Latest - median.Earliest <= Tolerance) return null;
+        // Of two clocks alone, none is the median: nothing shows which one is wrong.
+        var (fast, slow) = (offsets.MaxBy(o => o.Clock.Earliest), offsets.MinBy(o => o.Clock.Latest));
+        return fast.Clock.Earliest - slow.Clock.Latest is > Tolerance and var apart
+            ? Alarm($"the clock of {fast.Node} is {Seconds(apart)} s ahead of that of {slow.Node}", [fast, slow])
+            : null;
+    }
+
+    private static Finding Alarm(string what, Offset[] off) => new(
+        $"{what}, and no majority agrees on the time: synchronize the clocks, for example by NTP. Until then keys"
+        + " may not expire on time",
+        [.. off.Select(o => o.Node)], IsAlarm: true);
+
+    private static string Seconds(long milliseconds) =>
+        (Math.Abs(milliseconds) / 1000.0).ToString("N1", CultureInfo.InvariantCulture);
+
+    private Offset[] Offsets()
+    {
+        var (median, own) = (group.Clock, group.UnixNow);
+        return
+        [
+            .. group.Links
+                .Where(link => link.IsReachable)
+                .Select(link => (link.Node, Clock: link.Clock ?? new ClockReading(own, own)))
+                .Where(node => node.Clock.IsKnown)
+                .Select(node => new Offset(node.Node, node.Clock, Lead(node.Clock, median))),
+        ];
+    }
+
+    private static long Lead(ClockReading clock, ClockReading median)
+    {
+        if (clock.Earliest > median.Latest) return clock.Earliest - median.Latest;
+        return clock.Latest < median.Earliest ? clock.Latest - median.Earliest : 0;
+    }
+
+    private readonly record struct Offset(NodeId Node, ClockReading Clock, long Lead);
+
+    /// <param name="IsAlarm">Expiry may be wrong.</param>
+    private sealed record Finding(string Text, NodeId[] Nodes, bool IsAlarm);
+}

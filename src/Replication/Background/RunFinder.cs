@@ -1,0 +1,65 @@
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Background;
+
+/// <summary>
+/// Looks around deleted keys for runs of them, and proves that their deletions are chosen (rule R64), so that the next
+/// listing need not.
+/// </summary>
+internal sealed class RunFinder(Replica replica, ReplicaGroup group)
+{
+    /// <summary>In milliseconds: a listing passes the keys that were deleted within about this time.</summary>
+    private const int BusyPause = 20;
+
+    /// <summary>After so many turns without a hint an idle node sleeps for longer.</summary>
+    private const int BusyTurns = 50;
+    private const int IdlePause = 500;
+
+    private readonly QuorumScan _scan = new(group);
+
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        for (var idle = BusyTurns; !cancellation.IsCancellationRequested;)
+        {
+            idle = await TurnAsync(cancellation) ? 0 : Math.Min(idle + 1, BusyTurns);
+            await group.PauseAsync(idle < BusyTurns ? BusyPause : IdlePause, cancellation);
+        }
+    }
+
+    /// <returns>False if there was no hint.</returns>
+    internal async Task<bool> TurnAsync(CancellationToken cancellation)
+    {
+        if (!group.MayPropose() || !group.ReachesMajority || _scan.NeedsOlderProgram) return false;
+        var hints = replica.Runs.TakeHints();
+        foreach (var hint in hints.Where(hint => !replica.Runs.Contains(hint)))
+        {
+            await ExtendAsync(new(new(hint.Text, null), Descending: false, ShowsSystem: true), cancellation);
+            await ExtendAsync(new(new("", KeySpan.Above(hint.Text)), Descending: true, true), cancellation);
+        }
+        return hints.Length > 0;
+    }
+
+    /// <summary>Passes the runs that are known, up to the first key with a value.</summary>
+    private async Task ExtendAsync(KeySelection keys, CancellationToken cancellation)
+    {
+        var runs = replica.Runs;
+        while (!cancellation.IsCancellationRequested)
+        {
+            runs.BeginProof();
+            var request = new PeerRequest.Rows(keys, Values: 1);
+            var page = replica.TryRead(store => ReplicaScan.Rows(store, runs, request, DeletedRuns.LongestRun));
+            if (page is null) return;
+            var span = keys.Span.UpTo(page.End, keys.Descending);
+            var deleted = page.Keys.Where(row => !row.HasValue).Select(row => row.Key).ToList();
+            if (deleted.Count < runs.ShortestRun && !runs.Touches(span)) return;
+            var absent = await _scan.ProveAbsentAsync(deleted);
+            runs.EndProof(span, deleted, page.Keys.Select(row => row.Key).Where(key => !absent.Contains(key)));
+            if (page.End is not { } end || deleted.Count < page.Keys.Count) return;
+            if (absent.Count == 0 && deleted.Count > 0) return; // the other replicas are behind, or do not answer
+            keys = keys with { Span = keys.Span.Beyond(end, keys.Descending) };
+        }
+    }
+}

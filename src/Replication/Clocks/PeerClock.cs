@@ -1,0 +1,60 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Clocks;
+
+/// <summary>
+/// The clock of a peer, as measured by pings against the monotonic clock of this process. So a jump of this node's own
+/// time of day changes nothing that is known of the others (rule R46).
+/// </summary>
+/// <remarks>
+/// A ping was sent at s, and its answer with the time t arrived at r: the clock is between t - r and t - s ahead of the
+/// monotonic one. Two measurements hold together, unless the clock of the peer has jumped: then the last one does.
+/// </remarks>
+internal sealed class PeerClock(TimeProvider time)
+{
+    /// <summary>
+    /// In milliseconds. If the two clocks of this machine move apart by more, one was set or stood still, as in a
+    /// machine that slept: what was measured before is void until the next ping.
+    /// </summary>
+    private const long MaxShift = 250;
+
+    private readonly long _started = time.GetTimestamp();
+    private volatile Measurement? _last;
+
+    /// <summary>Called when a ping is sent.</summary>
+    public Sent Start() => new(Steady, OwnLead);
+
+    /// <param name="unixTime">What the clock of the peer showed between the ping and now.</param>
+    public void Measure(Sent ping, long unixTime)
+    {
+        var (steady, lead) = (Steady, OwnLead);
+        if (HasShifted(ping.OwnLead, lead)) return;
+        var (least, most) = (unixTime - steady, unixTime - ping.Steady);
+        if (_last is { } last && !HasShifted(last.OwnLead, lead) && last.Least <= most && least <= last.Most)
+            (least, most) = (Math.Max(least, last.Least), Math.Min(most, last.Most));
+        _last = new(least, most, lead);
+    }
+
+    /// <param name="isAnswering">
+    /// The peer will soon be measured again. If it will not, the last measurement is better than none.
+    /// </param>
+    public ClockReading Read(bool isAnswering)
+    {
+        if (_last is not { } last || (isAnswering && HasShifted(last.OwnLead, OwnLead))) return ClockReading.Unknown;
+        var steady = Steady;
+        return new(Math.Max(0, steady + last.Least), steady + last.Most);
+    }
+
+    private long Steady => (long)time.GetElapsedTime(_started).TotalMilliseconds;
+
+    private long OwnLead => time.GetUtcNow().ToUnixTimeMilliseconds() - Steady;
+
+    private static bool HasShifted(long before, long now) => Math.Abs(now - before) > MaxShift;
+
+    /// <param name="Steady">The monotonic clock when the ping was sent.</param>
+    /// <param name="OwnLead">By how much this node's time of day was ahead of it.</param>
+    public readonly record struct Sent(long Steady, long OwnLead);
+
+    /// <summary>The clock of the peer is at least and at most this far ahead of the monotonic one.</summary>
+    private sealed record Measurement(long Least, long Most, long OwnLead);
+}

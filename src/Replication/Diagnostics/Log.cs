@@ -1,0 +1,115 @@
+using Microsoft.Extensions.Logging;
+
+namespace OrleansKv.Replication.Diagnostics;
+
+/// <summary>
+/// All log messages of this project, with event ids from 1 to 99: 1 to 9 formation, 10 to 19 links, 20 to 29 the peer
+/// port, from 30 on background work. One line for each change of state: reads and writes of keys are not logged.
+/// </summary>
+internal static partial class Log
+{
+    [LoggerMessage(1, LogLevel.Information, "{Node} belongs to cluster {Cluster:N}")]
+    public static partial void Formed(ILogger log, NodeId node, Guid cluster);
+
+    [LoggerMessage(2, LogLevel.Warning,
+        "{Node} could not store the configuration of its cluster and will retry: {Reason}")]
+    public static partial void NotFormed(ILogger log, NodeId node, string reason);
+
+    [LoggerMessage(3, LogLevel.Warning, "{Node} has no vote: {Reason}")]
+    public static partial void NoVote(ILogger log, NodeId node, string reason);
+
+    [LoggerMessage(4, LogLevel.Warning, "{Node} ignores the answers of {Peer}: {Reason}")]
+    public static partial void PeerWentBackward(ILogger log, NodeId node, NodeId peer, string reason);
+
+    [LoggerMessage(5, LogLevel.Warning,
+        "{Node} could not record that it has no vote; the other nodes will report it again at its next start:"
+        + " {Reason}")]
+    public static partial void LossNotStored(ILogger log, NodeId node, string reason);
+
+    [LoggerMessage(6, LogLevel.Information,
+        "{Node} is in configuration {Epoch}: the voters are {Voters}, and the new disk of {Joining} is being filled")]
+    public static partial void Filling(ILogger log, NodeId node, long epoch, NodeId joining, string voters);
+
+    [LoggerMessage(7, LogLevel.Information, "{Node} is in configuration {Epoch}: the voters are {Voters}")]
+    public static partial void Reconfigured(ILogger log, NodeId node, long epoch, string voters);
+
+    [LoggerMessage(10, LogLevel.Information, "{Node} is connected to {Peer} ({Address})")]
+    public static partial void Connected(ILogger log, NodeId node, NodeId peer, string address);
+
+    [LoggerMessage(11, LogLevel.Information, "{Node} is waiting for {Peer}: {Reason} ({Address})")]
+    public static partial void Waiting(ILogger log, NodeId node, NodeId peer, string reason, string address);
+
+    [LoggerMessage(12, LogLevel.Warning, "{Node} lost contact with {Peer}: {Reason} ({Address}); reconnecting")]
+    public static partial void Lost(ILogger log, NodeId node, NodeId peer, string reason, string address);
+
+    [LoggerMessage(13, LogLevel.Information, "{Node} is back in contact with {Peer} ({Address})")]
+    public static partial void Recovered(ILogger log, NodeId node, NodeId peer, string address);
+
+    [LoggerMessage(14, LogLevel.Error,
+        "{Node} could not talk to {Peer} ({Address}) because of an unexpected error; it will retry")]
+    public static partial void LinkFailed(
+        ILogger log, Exception error, NodeId node, NodeId peer, string address);
+
+    [LoggerMessage(15, LogLevel.Error, "A request to {Peer} was dropped: it could not be encoded")]
+    public static partial void RequestDropped(ILogger log, Exception error, NodeId peer);
+
+    [LoggerMessage(16, LogLevel.Error, "A reply from {Peer} was dropped: handling it failed")]
+    public static partial void ReplyDropped(ILogger log, Exception error, NodeId peer);
+
+    [LoggerMessage(17, LogLevel.Error, "A reply to a peer was dropped: it could not be encoded")]
+    public static partial void OwnReplyDropped(ILogger log, Exception error);
+
+    [LoggerMessage(21, LogLevel.Warning,
+        "{Node} refused a message from another node: {Reason} Nodes never send such a number: check what can reach the"
+        + " peer port, and the clocks of the nodes")]
+    public static partial void NumberRefused(ILogger log, NodeId node, string reason);
+
+    [LoggerMessage(30, LogLevel.Warning, "{Node} could not erase deleted keys and will retry: {Reason}")]
+    public static partial void ErasingFailed(ILogger log, NodeId node, string reason);
+
+    [LoggerMessage(31, LogLevel.Warning, "{Node} could not delete expired keys and will retry: {Reason}")]
+    public static partial void ExpiringFailed(ILogger log, NodeId node, string reason);
+
+    [LoggerMessage(32, LogLevel.Error, "{Node} could not read its changes for watchers and stops: {Reason}")]
+    public static partial void WatchingFailed(ILogger log, NodeId node, string reason);
+
+    [LoggerMessage(33, LogLevel.Warning,
+        "{Node} has a slow disk: in the last second {Count} commits took longer than {Limit} ms, the longest"
+        + " {Longest} ms")]
+    public static partial void CommitsSlow(ILogger log, NodeId node, int count, long limit, long longest);
+
+    [LoggerMessage(34, LogLevel.Warning,
+        "The disk of {Node} hangs: a commit has not completed for {Seconds:0.0} s; the other nodes serve its keys"
+        + " until it does")]
+    public static partial void DiskHangs(ILogger log, NodeId node, double seconds);
+
+    [LoggerMessage(35, LogLevel.Information,
+        "{Node} has scrubbed its disk: {Rows} keys in {Seconds:f0} s, no damage")]
+    public static partial void Scrubbed(ILogger log, NodeId node, long rows, double seconds);
+
+    [LoggerMessage(36, LogLevel.Warning, "{Node} could not complete a scrub of its disk: {Reason}")]
+    public static partial void NotScrubbed(ILogger log, NodeId node, string reason);
+
+    [LoggerMessage(37, LogLevel.Warning, "{Node} reports a clock problem: {Problem}")]
+    public static partial void ClockOff(ILogger log, NodeId node, string problem);
+
+    [LoggerMessage(38, LogLevel.Information, "The clock of {Node} agrees with the other nodes again")]
+    public static partial void ClockRight(ILogger log, NodeId node);
+
+    [LoggerMessage(39, LogLevel.Information,
+        "{Node} has compared all replicas: {Keys} keys in {Seconds:f0} s, no differences")]
+    public static partial void Verified(ILogger log, NodeId node, long keys, double seconds);
+
+    [LoggerMessage(40, LogLevel.Warning,
+        "{Node} has compared all replicas: {Keys} keys in {Seconds:f0} s; {Differences}")]
+    public static partial void ReplicasDiffer(
+        ILogger log, NodeId node, long keys, double seconds, string differences);
+
+    [LoggerMessage(41, LogLevel.Warning, "{Node} could not compare all replicas: {Reason}")]
+    public static partial void NotVerified(ILogger log, NodeId node, string reason);
+
+    [LoggerMessage(42, LogLevel.Information,
+        "{Node} uses feature level {Level} from now on, which the programs of all nodes know; older ones can no longer"
+        + " read its disk")]
+    public static partial void LevelRaised(ILogger log, NodeId node, int level);
+}

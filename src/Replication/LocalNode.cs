@@ -1,0 +1,76 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication;
+
+/// <summary>This node as its peers see it.</summary>
+internal sealed class LocalNode(
+    NodeMembership membership, Replica replica, Func<NodeStore> store, Action<Action> offload,
+    Func<PeerStatus> status, Func<PeerReply.CopyPoint> copyPoint, Action<PeerRequest.News> news, NumberRange range,
+    Func<bool> isCaughtUp)
+    : ILocalNode
+{
+    /// <summary>It would refuse late records of new keys, and each of them would need a repair.</summary>
+    private static readonly PeerReply.Unreachable CatchingUp = new("The replica is catching up.");
+
+    public FrameIdentity? Identity => membership.Configuration is { } mine ? FrameIdentity.Of(mine) : null;
+
+    public int Level => replica.Store.Level;
+
+    public Hello Hello => membership.Hello;
+
+    public FrameStamp Stamp => membership.Stamp;
+
+    public Hello HelloTo(NodeId peer) => membership.HelloTo(peer);
+
+    public Task MeetAsync(Hello theirs, bool isAnswer) => membership.MeetAsync(theirs, isAnswer);
+
+    public FrameIdentity? IdentityFor(NodeId peer) => membership.IdentityFor(peer);
+
+    public NodeId? Saw(FrameStamp stamp) => membership.Seen.Saw(stamp);
+
+    /// <summary>
+    /// Requests that scan the disk are answered on another thread, or pings on the same stream would have to wait. The
+    /// read of one key is answered here.
+    /// </summary>
+    public void Answer(PeerRequest request, Action<PeerReply> reply)
+    {
+        if (range.ProblemOf(request) is { } problem) reply(new PeerReply.Unreachable(problem));
+        else if (request is PeerRequest.Ping) reply(new PeerReply.Pong(status()));
+        else if (request is PeerRequest.News announced) Answer(announced, reply);
+        else if (request is PeerRequest.Forward forward) Answer(forward, reply);
+        else if (request is PeerRequest.Reconfigure reconfigure) _ = AnswerAsync(reconfigure, reply);
+        else if (!membership.HasVote) reply(new PeerReply.Unreachable("The disk of this node has no vote."));
+        else if (request is PeerRequest.Next next) offload(() => _ = AnswerAsync(next, reply));
+        else if (request is PeerRequest.AskCopyPoint) reply(copyPoint());
+        else if (request is PeerRequest.Protocol { Request: Request.PrepareShare } && !isCaughtUp()) reply(CatchingUp);
+        else if (request is PeerRequest.Protocol) ReplicaService.Answer(replica, request, reply);
+        else offload(() => ReplicaService.Answer(replica, request, reply));
+    }
+
+    private async Task AnswerAsync(PeerRequest.Reconfigure request, Action<PeerReply> reply) => reply(
+        new PeerReply.Reconfigured(await (request.Disk == Guid.Empty
+            ? membership.ReplaceAsync(request.Node)
+            : membership.AdmitAsync(request.Node, request.Disk))));
+
+    private async Task AnswerAsync(PeerRequest.Next request, Action<PeerReply> reply) =>
+        reply(new PeerReply.Next(await store().Next.OfferAsync(request.Keys)));
+
+    private void Answer(PeerRequest.News announced, Action<PeerReply> reply)
+    {
+        news(announced);
+        reply(new PeerReply.Pong(status()));
+    }
+
+    /// <summary>Without a vote the operation is not started, and the reply says so.</summary>
+    private void Answer(PeerRequest.Forward request, Action<PeerReply> reply)
+    {
+        const string NoVote = "The owner of the key is starting, or its disk has no vote.";
+        if (membership.HasVote) _ = store().AnswerAsync(request, reply);
+        else if (request.Change is null) reply(new PeerReply.Shown(new ReadResult.Unavailable(NoVote)));
+        else reply(new PeerReply.Written(new WriteResult.NotApplied(NoVote)));
+    }
+}

@@ -1,0 +1,125 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Gives the workers of a queue different keys, so that they do not all compete for the first one. One node hands out
+/// the keys of a range, and callers that wait together share one scan. Nothing depends on it but speed: a key belongs
+/// to the worker that deletes it.
+/// </summary>
+/// <param name="read">Reads one key linearizably.</param>
+internal sealed class NextKeys(ReplicaGroup group, Replica replica, KeyLister lister, Func<Key, Task<ReadResult>> read)
+{
+    /// <summary>In milliseconds: after it, a key whose worker has not deleted it is handed out again.</summary>
+    private const int Lease = 1000;
+
+    /// <summary>Of scans for one group of callers, and of keys for one caller that turn out to be gone.</summary>
+    private const int MostTries = 4;
+
+    /// <summary>Rows that a scan asks for beyond those it needs: they are being deleted by other workers.</summary>
+    private const int InProgress = 64;
+
+    private readonly Lock _gate = new();
+
+    /// <summary>The callers that wait for the next scan of each range for which one is in progress.</summary>
+    private readonly Dictionary<KeySelection, Queue<TaskCompletionSource<Key?>>> _waiting = [];
+
+    /// <summary>The keys handed out within the lease: bounded by the rate of requests.</summary>
+    private readonly Dictionary<Key, Offer> _offers = [];
+    private readonly Queue<(Key Key, long Until)> _ending = new();
+
+    public async ValueTask<ListResult> RunAsync(ListQuery query, CancellationToken cancellation)
+    {
+        var keys = KeySelection.Of(query);
+        for (var tries = 0; tries < MostTries && await AskAsync(keys).WaitAsync(cancellation) is { } key; tries++)
+        {
+            var result = await read(key).WaitAsync(cancellation);
+            if (result is ReadResult.Found found) return new([new(key, found)], key.Text);
+            if (result is ReadResult.Unavailable lost) return new([], null, lost.Reason);
+        }
+        // Only a listing can tell that there is no key.
+        return await lister.RunAsync(query with { Limit = 1 }, cancellation);
+    }
+
+    /// <returns>Null if no key was found that is not handed out already.</returns>
+    public Task<Key?> OfferAsync(KeySelection keys)
+    {
+        var caller = new TaskCompletionSource<Key?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        bool isFirst;
+        lock (_gate)
+        {
+            isFirst = _waiting.TryAdd(keys, new());
+            _waiting[keys].Enqueue(caller);
+        }
+        if (isFirst) _ = ServeAsync(keys);
+        return caller.Task;
+    }
+
+    private async Task<Key?> AskAsync(KeySelection keys)
+    {
+        var nodes = group.Links.Where(link => link is { IsVoting: true, TakesRanges: true }).ToArray();
+        var chosen = Rendezvous.Owner(keys.Span.From, [.. nodes.Select(link => link.Node)]);
+        if (chosen is null || chosen == group.Self) return await OfferAsync(keys);
+        var reply = await nodes.First(link => link.Node == chosen).AskAsync(new PeerRequest.Next(keys), group);
+        return reply is PeerReply.Next next ? next.Key : await OfferAsync(keys);
+    }
+
+    /// <summary>A scan serves only callers that came before it began, so it sees what they have written.</summary>
+    private async Task ServeAsync(KeySelection keys)
+    {
+        while (TakeCallers(keys) is { } callers)
+        {
+            try
+            {
+                KeySelection? rest = keys;
+                for (var tries = 0; tries < MostTries && callers.Count > 0 && rest is { } range; tries++)
+                {
+                    var values = Math.Min((callers.Count + InProgress) << tries, Limits.PageKeys);
+                    var page = await lister.Scan.NextAsync(range, values);
+                    foreach (var candidate in page?.Keys ?? [])
+                        if (callers.Count > 0 && candidate.IsHeld && TryOffer(candidate.Key))
+                            callers.Dequeue().SetResult(candidate.Key);
+                    rest = page?.Rest;
+                }
+            }
+            finally
+            {
+                foreach (var caller in callers) caller.SetResult(null);
+            }
+        }
+    }
+
+    private Queue<TaskCompletionSource<Key?>>? TakeCallers(KeySelection keys)
+    {
+        lock (_gate)
+        {
+            for (var now = group.Now; _ending.TryPeek(out var old) && old.Until <= now; _ending.Dequeue())
+                if (_offers.GetValueOrDefault(old.Key).Until == old.Until)
+                    _offers.Remove(old.Key);
+            _waiting.Remove(keys, out var callers);
+            if (callers!.Count == 0) return null;
+            _waiting[keys] = new();
+            return callers;
+        }
+    }
+
+    /// <summary>A key that was written again since it was handed out is a new entry of the queue.</summary>
+    private bool TryOffer(Key key)
+    {
+        var revision = replica.TryReadRow(key, out var row) && row?.Entry is { IsTombstone: false } entry
+            ? entry.Revision
+            : 0;
+        lock (_gate)
+        {
+            if (_offers.TryGetValue(key, out var offer) && revision <= offer.Revision) return false;
+            offer = _offers[key] = new(revision, group.Now + Lease);
+            _ending.Enqueue((key, offer.Until));
+            return true;
+        }
+    }
+
+    /// <param name="Revision">Of the value that this node's replica held; 0: none.</param>
+    private readonly record struct Offer(long Revision, long Until);
+}

@@ -1,0 +1,110 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Asks a majority of the replicas which keys may have a value (rule R63).</summary>
+internal sealed class QuorumScan(ReplicaGroup group)
+{
+    /// <summary>Only with the help of a node that runs an older program is there a majority.</summary>
+    public bool NeedsOlderProgram =>
+        group.Links.Any(link => link is { IsReachable: true, TakesRanges: false })
+        && group.Links.Count(link => link is { IsVoting: true, TakesRanges: true }) < Tally.Quorum(group.Voters);
+
+    /// <summary>The union of the next rows of a majority, as far as all of them have come.</summary>
+    /// <param name="values">Each replica stops after so many rows with a value.</param>
+    /// <returns>Null if no majority answered in time.</returns>
+    public async Task<CandidatePage?> NextAsync(KeySelection keys, int values)
+    {
+        if (keys.Span.IsEmpty) return new([], null);
+        var pages = NeedsOlderProgram ? await AskOlderAsync(keys, values) : await AskAsync(keys, values);
+        if (pages is null) return null;
+        var covered = pages.Aggregate(keys.Span, (span, page) => span.UpTo(page.End, keys.Descending));
+        var rows = pages.SelectMany(page => page.Keys).Where(row => covered.Contains(row.Key.Text));
+        var found = rows.AggregateBy(row => row.Key, 0, (holders, row) => holders + (row.HasValue ? 1 : 0))
+            .Select(pair => new Candidate(pair.Key, IsHeld: pair.Value > 0, IsHeldByAll: pair.Value == pages.Count))
+            .OrderBy(candidate => candidate.Key.Text, KeyOrder.Instance)
+            .ToArray();
+        if (keys.Descending) Array.Reverse(found);
+        if (covered == keys.Span) return new(found, null);
+        var rest = keys.Span.Beyond(keys.Descending ? covered.From : covered.To!, keys.Descending);
+        return new(found, keys with { Span = rest });
+    }
+
+    /// <summary>The same, without the keys that one more round proves absent.</summary>
+    public async Task<CandidatePage?> NextPresentAsync(KeySelection keys, int values)
+    {
+        if (await NextAsync(keys, values) is not { } page) return null;
+        var absent = await ProveAbsentAsync([.. page.Keys.Where(key => !key.IsHeld).Select(key => key.Key)]);
+        return page with { Keys = [.. page.Keys.Where(key => !absent.Contains(key.Key))] };
+    }
+
+    /// <summary>
+    /// Reads many keys in one round (rule R20). This replica must be one of the majority: its own deletion is then the
+    /// one that is chosen (rule R64).
+    /// </summary>
+    /// <returns>The keys of which a majority holds the same tombstone, or nothing.</returns>
+    public async Task<HashSet<Key>> ProveAbsentAsync(IEnumerable<Key> keys)
+    {
+        var absent = new HashSet<Key>();
+        if (NeedsOlderProgram) return absent;
+        foreach (var chunk in keys.Chunk(Limits.PageKeys))
+        {
+            var ask = new PeerRequest.Ballots(chunk) { ConfigurationEpoch = group.Terms.ConfigurationEpoch };
+            if (await group.Links[0].AskAsync(ask) is not PeerReply.Ballots own) break;
+            var others = await Majority.AskAsync(
+                group, ask, reply => Comparable(reply, own), group.Now + group.Timing.Round, own);
+            if (others is null) break;
+            absent.UnionWith(chunk.Where((_, i) =>
+                !own.Held[i].HasValue && others.All(other => other.Held[i] == own.Held[i])));
+        }
+        return absent;
+
+        static PeerReply.Ballots? Comparable(PeerReply reply, PeerReply.Ballots own) =>
+            reply is PeerReply.Ballots other && other.Epoch == own.Epoch && other.Held.Count == own.Held.Count
+                ? other
+                : null;
+    }
+
+    /// <summary>A replica may lack rows because of a clear that no majority knows yet: it is completed first.</summary>
+    private async Task<IReadOnlyList<PeerReply.Rows>?> AskAsync(KeySelection keys, int values)
+    {
+        var ask = new PeerRequest.Rows(keys, values) { ConfigurationEpoch = group.Terms.ConfigurationEpoch };
+        var pages = await Majority.AskAsync(group, ask, reply => reply as PeerReply.Rows, group.Deadline);
+        if (pages is null) return null;
+        var epoch = pages.Max(page => page.Epoch);
+        return pages.All(page => page.Epoch == epoch) || await Majority.InstallAsync(group, epoch) ? pages : null;
+    }
+
+    /// <summary>Older programs name all their rows after a key, and only in ascending order.</summary>
+    private async Task<IReadOnlyList<PeerReply.Rows>?> AskOlderAsync(KeySelection keys, int values)
+    {
+        if (keys.Descending) return null;
+        var (span, limit) = (keys.Span, Math.Max(values, DeletedRuns.LongestRun));
+        var after = Key.TryCreateAny(span.From, out var first, out _) || span.From == "" ? span.From : span.From[..^1];
+        var ask = new PeerRequest.Scan(keys.ShowsSystem ? Key.SystemPrefix : "", after == "" ? null : after, limit)
+        {
+            ConfigurationEpoch = group.Terms.ConfigurationEpoch,
+        };
+        var pages = await Majority.AskAsync(group, ask, reply => (reply as PeerReply.Scan)?.Keys, group.Deadline);
+        Key[] skipped =
+            first.Text is not null && (keys.ShowsSystem || Key.TryCreate(first.Text, out _, out _)) ? [first] : [];
+        return pages?.Select(page => new PeerReply.Rows(
+            0, [.. skipped.Concat(page).Select(key => new ScannedKey(key, HasValue: false))],
+            page.Count < limit ? null : KeySpan.Above(page[^1].Text))).ToList();
+    }
+}
+
+/// <summary>Keys that may have a value, in the order of the listing.</summary>
+/// <param name="Rest">What was not covered; null: nothing.</param>
+internal sealed record CandidatePage(Candidate[] Keys, KeySelection? Rest)
+{
+    /// <summary>The last row that was passed, even if it was left out of the keys; null if there was none.</summary>
+    public string? Last { get; } = Keys.Length == 0 ? null : Keys[^1].Key.Text;
+}
+
+/// <param name="IsHeld">Some replica of the majority has a value for it.</param>
+/// <param name="IsHeldByAll">All of them have one.</param>
+internal readonly record struct Candidate(Key Key, bool IsHeld, bool IsHeldByAll);

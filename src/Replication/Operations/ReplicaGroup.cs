@@ -1,0 +1,176 @@
+using System.Collections.Immutable;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// What the proposers and readers of one process share: the links to all voters, the terms, the clock.
+/// </summary>
+/// <param name="Links">One for each voter; the link to the replica of this process comes first.</param>
+/// <param name="MayPropose">
+/// False while this disk has no vote: its boot numbers may have been used before (rule R36).
+/// </param>
+public sealed record ReplicaGroup(
+    NodeId Self,
+    ImmutableArray<IReplicaLink> Links,
+    ITermSource Terms,
+    OperationIdAllocator Ids,
+    ReplicationTiming Timing,
+    TimeProvider Time,
+    Func<int> Seed,
+    Func<bool> MayPropose)
+{
+    /// <summary>
+    /// In milliseconds: the longest time for which a request may wait between its client and this node, which refuses
+    /// what it finds after a longer pause, and a second by which the time of the store may be set back meanwhile.
+    /// </summary>
+    private const long AgeSlack = 5000 + ClockSlack;
+    private const long ClockSlack = 1000;
+
+    private readonly long _started = Time.GetTimestamp();
+    private volatile ShareTerm? _share;
+
+    /// <summary>The operations that wait at the proposers of this process.</summary>
+    public WaitingOperations Waiting { get; } = new();
+
+    public PauseWatch Pauses { get; } = new(Time);
+
+    /// <summary>The parked terms of evicted proposers (rule R12).</summary>
+    public ParkedTerms Parked { get; init; } = new();
+
+    /// <summary>The term under which this node creates the keys of its share; null until one is prepared.</summary>
+    public ShareTerm? Share
+    {
+        get => _share;
+        internal set => _share = value;
+    }
+
+    public RoundCounts Rounds { get; } = new();
+
+    public int Voters => Links.Length;
+
+    /// <summary>Whether a majority is reachable, as far as this node knows.</summary>
+    public bool ReachesMajority
+    {
+        get
+        {
+            var reachable = 0;
+            foreach (var link in Links)
+                if (link.IsReachable)
+                    reachable++;
+            return reachable >= Tally.Quorum(Voters);
+        }
+    }
+
+    /// <summary>Why a value cannot be stored on a majority; null when it can, as far as this node knows.</summary>
+    public WriteResult.InsufficientStorage? NoRoom
+    {
+        get
+        {
+            var roomy = 0;
+            foreach (var link in Links)
+                if (link.IsReachable && link.HasRoom)
+                    roomy++;
+            if (roomy >= Tally.Quorum(Voters)) return null;
+            var full = string.Join(", ", Links.Where(link => !link.HasRoom).Select(link => link.Node).Order());
+            return full.Length == 0
+                ? null
+                : new($"The disk of {full} is nearly full, or its quota is used up: delete keys or free disk space.");
+        }
+    }
+
+    /// <summary>Milliseconds on the monotonic clock of this process.</summary>
+    public long Now => (long)Time.GetElapsedTime(_started).TotalMilliseconds;
+
+    /// <summary>The deadline of an operation that starts now.</summary>
+    public long Deadline => Now + Timing.Operation;
+
+    /// <summary>By the clock of this node alone: it decides about no expiry. Never before 1970.</summary>
+    public long UnixNow => Math.Max(0, Time.GetUtcNow().ToUnixTimeMilliseconds());
+
+    /// <summary>The time by which keys expire: the median of the clocks of all voters (rule R46).</summary>
+    public ClockReading Clock
+    {
+        get
+        {
+            Span<ClockReading> clocks = stackalloc ClockReading[Links.Length];
+            for (var i = 0; i < clocks.Length; i++)
+                clocks[i] = Links[i].Clock ?? new(UnixNow, UnixNow);
+            return ClockReading.Median(clocks);
+        }
+    }
+
+    /// <summary>The feature level of the cluster, as this node knows it (rule R59).</summary>
+    public Func<int> Level { get; init; } = () => FeatureLevel.First;
+
+    /// <summary>Notes in a change that it has been sent by now (rule R60).</summary>
+    public Change Timed(Change change) =>
+        Level() < FeatureLevel.Times ? change : change with { SentBy = Clock.Latest };
+
+    /// <summary>
+    /// Turns the age of a repeat that has just arrived into the time after which its first attempt was sent, by the
+    /// clocks of a majority (rule R60). If it says when a node received that attempt, no delay has to be assumed.
+    /// </summary>
+    public Change Dated(Change change)
+    {
+        if (change.Age == 0) return change;
+        if (Level() < FeatureLevel.Times) return change with { SentAfter = 0 };
+        var age = change.Age + AgeSlack;
+        // The ids of an entry are lost with its tombstone, which is erased when it is that old.
+        var sentAfter = age < Timing.Grace
+            ? Math.Max(Clock.Earliest - age, change.SentAfter - ClockSlack)
+            : Change.LongAgo;
+        return change with { SentAfter = Math.Max(sentAfter, Change.LongAgo) };
+    }
+
+    /// <summary>Whether the entry has expired by the clocks of a majority (rule R48).</summary>
+    public bool IsDue(Entry entry) => entry.ExpiresAt != 0 && entry.IsOverdue(Clock.Earliest);
+
+    /// <summary>A request whose answer counts in the current configuration only (rule R45).</summary>
+    internal PeerRequest Ask(Request request) =>
+        new PeerRequest.Protocol(request) { ConfigurationEpoch = Terms.ConfigurationEpoch };
+
+    /// <summary>
+    /// Waits. Returns immediately, without an exception, when canceled. Long pauses end together
+    /// (<see cref="SharedTick"/>).
+    /// </summary>
+    internal async Task PauseAsync(int milliseconds, CancellationToken cancellation) => await Task
+        .Delay(SharedTick.Align(milliseconds, Time), Time, cancellation)
+        .ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+}
+
+/// <summary>Single requests to one replica, for background work.</summary>
+internal static class ReplicaLinkExtensions
+{
+    private static readonly PeerReply TooLate = new PeerReply.Unreachable("The replica did not answer in time.");
+
+    /// <returns>The reply; Unreachable when none arrives within the timeout of a round.</returns>
+    public static async Task<Reply> AskAsync(this IReplicaLink link, Request request, ReplicaGroup group) =>
+        Content(await link.AskAsync(group.Ask(request), group));
+
+    /// <inheritdoc cref="AskAsync(IReplicaLink, Request, ReplicaGroup)"/>
+    public static async Task<PeerReply> AskAsync(this IReplicaLink link, PeerRequest request, ReplicaGroup group)
+    {
+        var done = new TaskCompletionSource<PeerReply>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var limit = group.Time.CreateTimer(
+            _ => done.TrySetResult(TooLate), null, TimeSpan.FromMilliseconds(group.Timing.Round),
+            Timeout.InfiniteTimeSpan);
+        link.Send(request, reply => done.TrySetResult(reply));
+        return await done.Task;
+    }
+
+    /// <returns>The reply, whenever it arrives; Unreachable when none will.</returns>
+    public static async Task<PeerReply> AskAsync(this IReplicaLink link, PeerRequest request)
+    {
+        var done = new TaskCompletionSource<PeerReply>(TaskCreationOptions.RunContinuationsAsynchronously);
+        link.Send(request, reply => done.TrySetResult(reply));
+        return await done.Task;
+    }
+
+    private static Reply Content(PeerReply reply) =>
+        (reply as PeerReply.Protocol)?.Reply ?? new Reply.Unreachable("The replica is not reachable.");
+}

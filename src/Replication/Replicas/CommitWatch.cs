@@ -1,0 +1,93 @@
+using Microsoft.Extensions.Logging;
+using OrleansKv.Replication.Diagnostics;
+
+namespace OrleansKv.Replication.Replicas;
+
+/// <summary>
+/// Times the commits of a replica. Slow ones are logged, at most once a second; while one does not complete, the disk
+/// hangs, and the node asks the others to own its keys.
+/// </summary>
+/// <param name="patience">A commit in progress for longer means that the disk hangs.</param>
+internal sealed class CommitWatch(NodeId node, TimeProvider time, TimeSpan patience, ILogger log)
+{
+    /// <summary>A sync of a healthy disk takes a few milliseconds; etcd warns from the same time.</summary>
+    internal static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(100);
+
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
+
+    private readonly Lock _gate = new();
+    private volatile CommitMetrics? _metrics;
+    private long _began;
+    private int _count;
+    private TimeSpan _longest;
+    private bool _isHangLogged;
+    private readonly Queue<SlowCommits> _lastMinute = [];
+
+    /// <summary>Null: nothing is measured.</summary>
+    public CommitMetrics? Metrics
+    {
+        set => _metrics = value;
+    }
+
+    /// <summary>How long the commit in progress has been running, if the disk hangs; otherwise null.</summary>
+    public TimeSpan? HangsFor
+    {
+        get
+        {
+            var began = Volatile.Read(ref _began);
+            return began != 0 && time.GetElapsedTime(began) is var running && running >= patience ? running : null;
+        }
+    }
+
+    /// <summary>How many commits of the last minute were slow, and the longest of them.</summary>
+    public (int Count, TimeSpan Longest) Recent
+    {
+        get
+        {
+            lock (_gate)
+            {
+                while (_lastMinute.TryPeek(out var oldest) && time.GetElapsedTime(oldest.At) > Minute)
+                    _lastMinute.Dequeue();
+                return _lastMinute.Count == 0
+                    ? default
+                    : (_lastMinute.Sum(second => second.Count), _lastMinute.Max(second => second.Longest));
+            }
+        }
+    }
+
+    /// <summary>Called by the thread of the writer around each commit.</summary>
+    public void Run(Action commit)
+    {
+        var began = time.GetTimestamp();
+        Volatile.Write(ref _began, began);
+        commit();
+        Volatile.Write(ref _began, 0);
+        var took = time.GetElapsedTime(began);
+        _metrics?.Committed(took);
+        if (took < Slow) return;
+        lock (_gate) (_count, _longest) = (_count + 1, took > _longest ? took : _longest);
+    }
+
+    /// <summary>Logs what was slow since the last call, and once that the disk hangs. Called once a second.</summary>
+    public void Report()
+    {
+        int count;
+        TimeSpan longest;
+        lock (_gate)
+        {
+            (count, longest) = (_count, _longest);
+            (_count, _longest) = (0, TimeSpan.Zero);
+        }
+        if (count > 0)
+        {
+            lock (_gate) _lastMinute.Enqueue(new(time.GetTimestamp(), count, longest));
+            Log.CommitsSlow(log, node, count, (long)Slow.TotalMilliseconds, (long)longest.TotalMilliseconds);
+        }
+        var hangs = HangsFor;
+        if (hangs is { } since && !_isHangLogged) Log.DiskHangs(log, node, since.TotalSeconds);
+        _isHangLogged = hangs is not null;
+    }
+
+    /// <summary>Those of one second.</summary>
+    private readonly record struct SlowCommits(long At, int Count, TimeSpan Longest);
+}

@@ -1,0 +1,220 @@
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Replicas;
+
+/// <summary>
+/// Spans of keys that scans of this replica skip: no row in them has a value, and every deletion in them is chosen
+/// (rule R64). They are in memory only, and forgetting one costs nothing but time. Thread-safe.
+/// </summary>
+/// <remarks>
+/// A new value splits its run, and each half is assumed to have half of the rows; short runs are dropped. Runs are
+/// merged only up to <see cref="LongestRun"/> rows, which bounds what has to be proven again after that.
+/// </remarks>
+internal sealed class DeletedRuns
+{
+    /// <summary>In rows.</summary>
+    public const int LongestRun = 256;
+
+    /// <summary>Four million deleted keys: ten minutes at the highest rate. The oldest are evicted.</summary>
+    private const int MostRuns = 16_384;
+
+    /// <summary>Hints that wait, and values stored during one proof.</summary>
+    private const int MostKeys = 4096;
+
+    private readonly Lock _gate = new();
+
+    /// <summary>Disjoint, in the order of their keys.</summary>
+    private readonly List<Run> _runs = [];
+    private readonly List<Key> _hints = [];
+
+    /// <summary>The keys that get a value in the commit in progress.</summary>
+    private readonly List<Key> _storing = [];
+
+    /// <summary>The same for all commits since a proof began; null: there is no proof that could be used.</summary>
+    private List<Key>? _storedMeanwhile;
+    private Key? _lastDeleted;
+    private long _deleted;
+    private long _added;
+
+    /// <summary>Fewer rows are scanned faster than they are proven. Tests and the simulation use fewer.</summary>
+    public int ShortestRun { get; set; } = 8;
+
+    /// <summary>Called by the writer before it commits a value for a key that has none.</summary>
+    public void Storing(Key key)
+    {
+        lock (_gate)
+        {
+            _storing.Add(key);
+            _storedMeanwhile?.Add(key);
+            if (_storedMeanwhile?.Count > MostKeys) _storedMeanwhile = null;
+            if (_runs.Count > 0) Split(key.Text);
+        }
+    }
+
+    /// <summary>Called by the writer after each commit.</summary>
+    public void Committed(StoreBatch batch)
+    {
+        lock (_gate)
+        {
+            _storing.Clear();
+            foreach (var (key, row) in batch.Rows)
+            {
+                if (row?.Entry is not { IsTombstone: true }) continue;
+                _lastDeleted = key;
+                if (++_deleted % (2 * ShortestRun) == 0) Hint(key);
+            }
+        }
+    }
+
+    /// <summary>Notes that there may be many deleted keys around this one.</summary>
+    public void Hint(Key key)
+    {
+        lock (_gate)
+            if (_hints.Count < MostKeys)
+                _hints.Add(key);
+    }
+
+    /// <summary>A sample of the keys deleted since the last call, with the last of them.</summary>
+    public Key[] TakeHints()
+    {
+        lock (_gate)
+        {
+            if (_lastDeleted is { } last) _hints.Add(last);
+            var hints = _hints.ToArray();
+            _hints.Clear();
+            _lastDeleted = null;
+            return hints;
+        }
+    }
+
+    /// <summary>Called before the rows of a run are read. One proof at a time.</summary>
+    public void BeginProof()
+    {
+        lock (_gate) _storedMeanwhile = [.. _storing];
+    }
+
+    /// <summary>Adds a span, except for keys that have got a value since the proof began.</summary>
+    /// <param name="rows">The rows in it that are in no run yet.</param>
+    /// <param name="unproven">Those of them that must not be skipped.</param>
+    public void EndProof(KeySpan span, IReadOnlyList<Key> rows, IEnumerable<Key> unproven)
+    {
+        lock (_gate)
+        {
+            if (_storedMeanwhile is not { } stored) return;
+            _storedMeanwhile = null;
+            var holes = unproven.Concat(stored).Select(key => key.Text).Where(span.Contains).Order(KeyOrder.Instance);
+            var rest = span;
+            foreach (var hole in holes)
+            {
+                Cover(rest.UpTo(hole, descending: false), rows);
+                rest = rest.After(hole, descending: false);
+            }
+            Cover(rest, rows);
+            if (_runs.Count <= MostRuns) return;
+            var oldest = _runs.Select(run => run.Added).Order().ElementAt(MostRuns / 4);
+            _runs.RemoveAll(run => run.Added <= oldest);
+        }
+    }
+
+    /// <summary>Whether the key is in a run.</summary>
+    public bool Contains(Key key)
+    {
+        lock (_gate) return IndexOf(key.Text) >= 0;
+    }
+
+    /// <summary>Whether a run overlaps the span, or is next to it.</summary>
+    public bool Touches(KeySpan span)
+    {
+        lock (_gate)
+        {
+            var next = EndingAbove(span.From);
+            return (next > 0 && _runs[next - 1].Span.To == span.From)
+                || (next < _runs.Count && (span.To is null || !KeySpan.IsBelow(span.To, _runs[next].Span.From)));
+        }
+    }
+
+    /// <summary>The first part of a span that is in no run; empty if there is none.</summary>
+    public KeySpan FirstGap(KeySpan span, bool descending)
+    {
+        lock (_gate) return descending ? HighestGap(span) : LowestGap(span);
+    }
+
+    private KeySpan LowestGap(KeySpan span)
+    {
+        var (from, next) = (span.From, EndingAbove(span.From));
+        for (; next < _runs.Count && !KeySpan.IsBelow(from, _runs[next].Span.From); next++)
+        {
+            if (_runs[next].Span.To is not { } end) return new(from, from);
+            from = end;
+        }
+        return span.Within(new(from, next < _runs.Count ? _runs[next].Span.From : null));
+    }
+
+    private KeySpan HighestGap(KeySpan span)
+    {
+        var (to, next) = (span.To, span.To is null ? _runs.Count : EndingAbove(span.To));
+        if (next == _runs.Count || !KeySpan.IsBelow(_runs[next].Span.From, to)) next--;
+        for (; next >= 0 && (_runs[next].Span.To is not { } end || !KeySpan.IsBelow(end, to)); next--)
+            to = _runs[next].Span.From;
+        return span.Within(new(next >= 0 ? _runs[next].Span.To! : "", to));
+    }
+
+    private void Cover(KeySpan span, IReadOnlyList<Key> rows)
+    {
+        for (var gap = LowestGap(span); !gap.IsEmpty; gap = LowestGap(span))
+        {
+            Insert(new(gap, rows.Count(row => gap.Contains(row.Text)), ++_added));
+            if (gap.To is null) return;
+            span = span.Beyond(gap.To, descending: false);
+        }
+    }
+
+    private void Insert(Run run)
+    {
+        var at = EndingAbove(run.Span.From);
+        var hasLeft = at > 0 && _runs[at - 1].Span.To == run.Span.From;
+        var hasRight = at < _runs.Count && _runs[at].Span.From == run.Span.To;
+        if (!hasLeft && !hasRight && run.Rows < ShortestRun) return;
+        _runs.Insert(at, run);
+        if (hasRight) Merge(at);
+        if (hasLeft) Merge(at - 1);
+    }
+
+    /// <summary>Joins a run with the next one.</summary>
+    private void Merge(int at)
+    {
+        var (left, right) = (_runs[at], _runs[at + 1]);
+        if (left.Rows + right.Rows > LongestRun) return;
+        _runs[at] = new(new(left.Span.From, right.Span.To), left.Rows + right.Rows, _added);
+        _runs.RemoveAt(at + 1);
+    }
+
+    private void Split(string key)
+    {
+        if (IndexOf(key) is not (>= 0 and var at)) return;
+        var half = _runs[at] with { Rows = _runs[at].Rows / 2 };
+        _runs.RemoveAt(at);
+        if (half.Rows < ShortestRun) return;
+        KeySpan[] sides = [half.Span.UpTo(key, descending: false), half.Span.After(key, descending: false)];
+        _runs.InsertRange(at, sides.Where(side => !side.IsEmpty).Select(side => half with { Span = side }));
+    }
+
+    private int IndexOf(string key) =>
+        EndingAbove(key) is var at && at < _runs.Count && _runs[at].Span.Contains(key) ? at : -1;
+
+    /// <summary>The index of the first run that ends above the text.</summary>
+    private int EndingAbove(string text)
+    {
+        var (low, high) = (0, _runs.Count);
+        while (low < high)
+        {
+            var middle = (low + high) / 2;
+            if (KeySpan.IsBelow(text, _runs[middle].Span.To)) high = middle;
+            else low = middle + 1;
+        }
+        return low;
+    }
+
+    /// <param name="Added">Grows with every run that is added.</param>
+    private readonly record struct Run(KeySpan Span, int Rows, long Added);
+}

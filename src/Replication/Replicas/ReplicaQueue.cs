@@ -1,0 +1,107 @@
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Replicas;
+
+/// <summary>
+/// Work for the writer: a request, or an addition to the commit. Its reply is called exactly once.
+/// </summary>
+/// <param name="ConfigurationEpoch">The configuration epoch of the sender of the request.</param>
+internal readonly record struct ReplicaWork(
+    Request? Request, long ConfigurationEpoch, Action<Reply> Reply, Action<StoreBatch>? Amend)
+{
+    private const int Envelope = 256;
+
+    public long Bytes => Envelope + ((Request as Request.Accept)?.Entry.Value?.Bytes.Length ?? 0);
+}
+
+/// <summary>The queue of the writer thread of a replica, bounded in number and in bytes.</summary>
+internal sealed class ReplicaQueue(IWriterThread writer)
+{
+    private readonly Lock _gate = new();
+    private Queue<ReplicaWork> _waiting = new();
+    private Queue<ReplicaWork> _taken = new();
+    private long _bytes;
+
+    /// <summary>Waking a thread that is already running would cost more than adding the work.</summary>
+    private bool _isWriterAsleep;
+
+    public bool IsClosed { get; private set; }
+
+    /// <summary>Without the work that the writer has taken.</summary>
+    public int Length
+    {
+        get
+        {
+            lock (_gate) return _waiting.Count;
+        }
+    }
+
+    private bool IsFull => _waiting.Count >= Limits.ReplicaQueue || _bytes >= Limits.ReplicaQueueBytes;
+
+    /// <returns>False when the queue is full or closed.</returns>
+    public bool TryAdd(ReplicaWork work)
+    {
+        lock (_gate)
+        {
+            if (IsClosed || IsFull) return false;
+            _waiting.Enqueue(work);
+            _bytes += work.Bytes;
+            WakeWriter();
+            return true;
+        }
+    }
+
+    /// <summary>Waits for work and takes all of it. The queue returned by the previous call must be empty.</summary>
+    /// <returns>Null when the queue is closed and empty.</returns>
+    public Queue<ReplicaWork>? Take()
+    {
+        while (true)
+        {
+            lock (_gate)
+            {
+                if (_waiting.Count > 0)
+                {
+                    (_waiting, _taken) = (_taken, _waiting);
+                    return _taken;
+                }
+                if (IsClosed) return null;
+                _isWriterAsleep = true;
+            }
+            writer.Sleep();
+        }
+    }
+
+    /// <summary>Subtracts the bytes of committed work.</summary>
+    public void Release(long bytes)
+    {
+        lock (_gate) _bytes -= bytes;
+    }
+
+    /// <summary>Refuses further work; waiting work can still be taken.</summary>
+    public void Close()
+    {
+        lock (_gate)
+        {
+            IsClosed = true;
+            WakeWriter();
+        }
+    }
+
+    /// <summary>Called when the writer has ended.</summary>
+    /// <returns>The work that will not be done.</returns>
+    public IReadOnlyList<ReplicaWork> End()
+    {
+        lock (_gate)
+        {
+            IsClosed = true;
+            return [.. _taken, .. _waiting];
+        }
+    }
+    private void WakeWriter()
+    {
+        if (!_isWriterAsleep) return;
+        _isWriterAsleep = false;
+        writer.Wake();
+    }
+}

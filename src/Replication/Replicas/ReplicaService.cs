@@ -1,0 +1,134 @@
+using System.Diagnostics;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Replicas;
+
+/// <summary>Answers requests to a replica, from its own node and from peers.</summary>
+internal static class ReplicaService
+{
+    public static void Answer(Replica replica, PeerRequest request, Action<PeerReply> reply)
+    {
+        switch (request)
+        {
+            case PeerRequest.Protocol m:
+                if (m.Trace is not null) reply = Traced(reply, m, replica.Store.Identity.Node);
+                replica.Handle(m.Request, m.ConfigurationEpoch, answer => reply(Wrap(answer)));
+                break;
+            case PeerRequest.Changes m:
+                reply(Page(replica, m, store => new PeerReply.Changes(store.Changes(m.Since, m.Limit))));
+                break;
+            case PeerRequest.Scan m:
+                reply(Page(replica, m, store => new PeerReply.Scan(Scan(store, m))));
+                break;
+            case PeerRequest.Rows m:
+                reply(Page(replica, m, store => Rows(store, replica.Runs, m)));
+                break;
+            case PeerRequest.Ballots m:
+                reply(Page(replica, m, store => ReplicaScan.Ballots(store, m.Keys)));
+                break;
+            case PeerRequest.Digest m:
+                reply(Page(
+                    replica, m, store => new PeerReply.Digest(store.State.Epoch, store.Digest(m.After, m.UpTo))));
+                break;
+            case PeerRequest.Copies m:
+                reply(Page(replica, m, store => Copies(store, m.Keys)));
+                break;
+            default:
+                throw new InvalidOperationException($"{request.GetType().Name} is not a request to a replica.");
+        }
+    }
+
+    /// <summary>The span of a replica, from a request until its reply: a change is synced by then.</summary>
+    private static Action<PeerReply> Traced(Action<PeerReply> reply, PeerRequest request, NodeId node)
+    {
+        if (request is not PeerRequest.Protocol { Request: var asked, Trace: { } parent }) return reply;
+        if (NodeTraces.Begin(NodeTraces.NameOf(asked), ActivityKind.Server, parent, node) is not { } span) return reply;
+        return answer =>
+        {
+            span.Answered();
+            reply(answer);
+        };
+    }
+
+    /// <summary>After a start no run of deleted keys is known: listings show where to look for them.</summary>
+    private static PeerReply.Rows Rows(IAcceptorStore store, DeletedRuns runs, PeerRequest.Rows m)
+    {
+        var page = ReplicaScan.Rows(store, runs, m);
+        var deleted = 0;
+        foreach (var row in page.Keys)
+            if ((deleted = row.HasValue ? 0 : deleted + 1) == runs.ShortestRun)
+                runs.Hint(row.Key);
+        return page;
+    }
+
+    /// <summary>System keys are hidden from a scan, unless it asks for nothing else (rule R51).</summary>
+    private static IReadOnlyList<Key> Scan(IAcceptorStore store, PeerRequest.Scan m)
+    {
+        bool IsHidden(Key key) => key.IsSystem || FeatureLevel.Hides(store.Level, key);
+        var page = store.Scan(m.Prefix, m.After, m.Limit);
+        if (m.Prefix.StartsWith(Key.SystemPrefix, StringComparison.Ordinal) || !page.Any(IsHidden))
+            return page;
+        var found = new List<Key>();
+        while (true)
+        {
+            found.AddRange(page.Where(key => !IsHidden(key)).Take(m.Limit - found.Count));
+            if (found.Count == m.Limit || page.Count == 0) return found;
+            page = store.Scan(m.Prefix, page[^1].Text, Limits.PageKeys);
+        }
+    }
+
+    private static PeerReply Page(Replica replica, PeerRequest request, Func<IAcceptorStore, PeerReply> read)
+    {
+        var page = replica.TryRead(read) ?? new PeerReply.Unreachable("The replica has stopped.");
+        return replica.Store.ConfigurationEpoch == request.ConfigurationEpoch
+            ? page
+            : new PeerReply.Unreachable("The replica is in another configuration of the cluster.");
+    }
+
+    /// <summary>
+    /// What was examined of the peers is read first, so that the copies cover at least that much (rule R53). The clear
+    /// epoch must not move meanwhile.
+    /// </summary>
+    private static PeerReply.Copies Copies(IAcceptorStore store, IReadOnlyList<Key> keys)
+    {
+        while (true)
+        {
+            var epoch = store.State.Epoch;
+            var examined = store.Configuration is { } configuration
+                ? configuration.Voters.ToDictionary(
+                    voter => voter.Node, voter => store.Progress(voter.Node, voter.DiskId))
+                : [];
+            var held = keys.Select(store.ReadCopy).ToArray();
+            if (store.State.Epoch != epoch || held.Any(copy => copy.Epoch > epoch)) continue;
+            var current = keys.Zip(held, (key, copy) => copy.Epoch == ClearEpochs.Visible(key, epoch) ? copy : default);
+            return new(epoch, examined, [.. current]);
+        }
+    }
+
+    private static PeerReply Wrap(Reply answer) => answer is Reply.Unreachable lost
+        ? new PeerReply.Unreachable(lost.Reason)
+        : new PeerReply.Protocol(answer);
+}
+
+/// <summary>
+/// The link to the replica of this process. It is unreachable while the disk has no vote (rule R36).
+/// </summary>
+internal sealed class LocalLink(NodeId node, Replica replica, Func<bool> hasVote) : IReplicaLink
+{
+    private static readonly PeerReply.Unreachable NoVote = new("The disk of this node has no vote.");
+
+    public NodeId Node => node;
+
+    public bool IsReachable => hasVote();
+
+    public bool HasRoom => replica.Store.Room == DiskRoom.Ample;
+
+    public void Send(PeerRequest request, Action<PeerReply> reply)
+    {
+        if (!hasVote()) reply(NoVote);
+        else ReplicaService.Answer(replica, request, reply);
+    }
+}

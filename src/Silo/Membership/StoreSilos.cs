@@ -1,0 +1,88 @@
+using System.Net;
+using System.Net.Sockets;
+using Orleans;
+using Orleans.Runtime;
+using OrleansKv.Grains.Placement;
+using OrleansKv.Hosting.Network;
+using OrleansKv.Hosting.Options;
+
+namespace OrleansKv.Silo.Membership;
+
+/// <summary>
+/// The silos of this store are those at the addresses in its cluster file. Neither the names of silos nor the id of the
+/// cluster tell: a copy of a cluster has the same ones.
+/// </summary>
+/// <remarks>
+/// A host name is resolved when a silo is met at an address that is not known for it, since a node may move to another
+/// IP address under its name. While it cannot be resolved, its port decides.
+/// </remarks>
+internal sealed class StoreSilos : IStoreSilos
+{
+    /// <summary>Between two look-ups of the same names.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
+
+    private readonly Dictionary<NodeId, ListenAddress> _addresses;
+    private readonly TimeProvider _time;
+    private readonly Func<string, Task<IPAddress[]>> _resolve;
+    private volatile IReadOnlyDictionary<NodeId, IPAddress[]> _found = new Dictionary<NodeId, IPAddress[]>();
+    private int _version;
+    private int _isLooking;
+
+    /// <param name="resolve">Resolves a host name; null: as the system does.</param>
+    public StoreSilos(NodeOptions options, TimeProvider time, Func<string, Task<IPAddress[]>>? resolve = null)
+    {
+        _addresses = options.Nodes.Where(node => node.Value.Silo is not null)
+            .ToDictionary(node => node.Key, node => new ListenAddress("silo", node.Value.Silo!));
+        (_time, _resolve) = (time, resolve ?? Dns.GetHostAddressesAsync);
+        Text = string.Join(", ", _addresses.OrderBy(node => node.Key).Select(node => node.Value.Text));
+    }
+
+    public int Version => Volatile.Read(ref _version);
+
+    /// <summary>The addresses of all nodes, by which people recognize the cluster.</summary>
+    public string Text { get; }
+
+    public bool Contains(NodeId node, SiloAddress silo)
+    {
+        var (ip, port) = (silo.Endpoint.Address, silo.Endpoint.Port);
+        if (!_addresses.TryGetValue(node, out var address) || address.Port != port) return false;
+        if (address.IsFixed) return address.EndPoint.Address.Equals(ip);
+        var found = _found.GetValueOrDefault(node);
+        if (found?.Contains(ip) == true) return true;
+        if (Interlocked.Exchange(ref _isLooking, 1) == 0) _ = LookUpAsync();
+        return found is null;
+    }
+
+    public bool Contains(MembershipEntry silo) =>
+        NodeId.TryParse(silo.SiloName, out var node) && Contains(node, silo.SiloAddress);
+
+    /// <summary>Resolves the host names now.</summary>
+    public async Task ResolveAsync()
+    {
+        var names = _addresses.Where(node => !node.Value.IsFixed).ToArray();
+        var all = await Task.WhenAll(names.Select(node => ResolveAsync(node.Value.Host)));
+        _found = names.Zip(all).Where(found => found.Second.Length > 0)
+            .ToDictionary(found => found.First.Key, found => found.Second);
+        Interlocked.Increment(ref _version);
+    }
+
+    private async Task LookUpAsync()
+    {
+        await ResolveAsync();
+        await Task.Delay(Pause, _time);
+        Volatile.Write(ref _isLooking, 0);
+        Interlocked.Increment(ref _version); // whoever meets the same silo again starts the next look-up
+    }
+
+    private async Task<IPAddress[]> ResolveAsync(string host)
+    {
+        try
+        {
+            return await _resolve(host);
+        }
+        catch (SocketException)
+        {
+            return [];
+        }
+    }
+}

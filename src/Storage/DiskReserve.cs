@@ -1,0 +1,115 @@
+namespace OrleansKv.Storage;
+
+/// <summary>How much a store may still grow.</summary>
+public enum DiskRoom
+{
+    /// <summary>There is room.</summary>
+    Ample,
+
+    /// <summary>The reserve has been reached: this node reports it, and clients' values are refused.</summary>
+    Low,
+
+    /// <summary>A quarter of the reserve is used: the acceptor refuses new values too.</summary>
+    Full,
+
+    /// <summary>
+    /// Three quarters of the reserve are used: the acceptor refuses deletes too, until compaction has made room. What
+    /// is left is for that, for clears and for promises.
+    /// </summary>
+    Exhausted,
+}
+
+/// <summary>
+/// Watches the free space of the disk under a store, and the size of the store. Below the reserve, or above the quota,
+/// values are refused while deletes are still accepted, so that an operator can always make room. A quota refuses
+/// nothing but values: the space that deletes and compactions need is on the disk.
+/// </summary>
+/// <param name="use">The size of the store, and the free space and size of its disk, in bytes.</param>
+/// <param name="ballast">Null: the reserve is not protected from other programs.</param>
+internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Ballast? ballast = null)
+{
+    private const long LargestDefault = 256 << 20;
+    private const int DefaultShare = 20; // of the disk: 5%
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
+    private readonly Lock _lock = new();
+    private volatile int _room;
+    private long _reserve;
+    private long _spare;
+    private long _measuredAt;
+    private volatile bool _isMeasured;
+    private long _writtenSince;
+
+    /// <summary>Measured at most a tenth of a second, or a sixteenth of the reserve in commits, ago.</summary>
+    /// <remarks>
+    /// It does not throw, because requests and pings ask for it. If the folder is gone, the next commit measures again,
+    /// and its failure stops the node.
+    /// </remarks>
+    public DiskRoom Room
+    {
+        get
+        {
+            try
+            {
+                if (!_isMeasured || options.Time.GetElapsedTime(Volatile.Read(ref _measuredAt)) >= Pause) Measure();
+            }
+            catch (StoreException)
+            {
+                Volatile.Write(ref _writtenSince, Volatile.Read(ref _reserve));
+            }
+            return (DiskRoom)_room;
+        }
+    }
+
+    /// <summary>
+    /// Bytes that a compaction may use on the disk for a while. It leaves the reserve free or, on a nearly full disk,
+    /// an eighth of it for commits.
+    /// </summary>
+    public long Spare
+    {
+        get
+        {
+            Measure();
+            return Volatile.Read(ref _spare);
+        }
+    }
+
+    /// <summary>The reserve on a disk of this size.</summary>
+    public static long Of(StoreOptions options, long diskBytes) =>
+        options.ReserveBytes ?? Math.Min(LargestDefault, diskBytes / DefaultShare);
+
+    /// <summary>Counts what a commit wrote.</summary>
+    public void Wrote(long bytes)
+    {
+        if (Interlocked.Add(ref _writtenSince, bytes) > Volatile.Read(ref _reserve) / 16) Measure();
+    }
+
+    private void Measure()
+    {
+        lock (_lock)
+        {
+            _isMeasured = true;
+            Volatile.Write(ref _measuredAt, options.Time.GetTimestamp());
+            Volatile.Write(ref _writtenSince, 0);
+            var now = use();
+            _reserve = Of(options, now.DiskBytes);
+            if (ballast?.Adjust(now.FreeBytes, _reserve) == true) now = use();
+            var free = now.FreeBytes;
+            var left = options.QuotaBytes is { } quota ? Math.Min(free, _reserve + quota - now.StoreBytes) : free;
+            _room = (int)(IsBelow(free, 2, DiskRoom.Exhausted) ? DiskRoom.Exhausted
+                : IsBelow(left, 6, DiskRoom.Full) ? DiskRoom.Full
+                : IsBelow(left, 8, DiskRoom.Low) ? DiskRoom.Low
+                : DiskRoom.Ample);
+            var kept = _room == (int)DiskRoom.Ample ? _reserve : _reserve / 8;
+            Volatile.Write(ref _spare, Math.Max(0, Math.Min(free, Math.Max(left, _reserve)) - kept));
+
+            // What was refused is accepted again only with an eighth more, or it would change at every commit.
+            bool IsBelow(long bytes, int eighths, DiskRoom room) =>
+                bytes < _reserve * (eighths + (_room >= (int)room ? 1 : 0)) / 8;
+        }
+    }
+}
+
+/// <summary>The use of a disk, in bytes.</summary>
+public readonly record struct DiskUse(long StoreBytes, long FreeBytes, long DiskBytes);

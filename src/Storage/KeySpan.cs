@@ -1,0 +1,55 @@
+using System.Buffers;
+using System.Text;
+
+namespace OrleansKv.Storage;
+
+/// <summary>The texts from one bound up to another, in <see cref="KeyOrder"/>.</summary>
+/// <param name="From">Included.</param>
+/// <param name="To">Excluded; null: there is no end.</param>
+public readonly record struct KeySpan(string From, string? To)
+{
+    /// <summary>A bound may be one byte longer than a key.</summary>
+    public const int BoundBytes = Limits.KeyBytes + 1;
+
+    public static readonly KeySpan All = new("", null);
+
+    public bool IsEmpty => !IsBelow(From, To);
+
+    /// <summary>The smallest text above a key.</summary>
+    public static string Above(string key) => key + '\0';
+
+    /// <param name="bound">Null is above every text.</param>
+    public static bool IsBelow(string text, string? bound) =>
+        bound is null || KeyOrder.Instance.Compare(text, bound) < 0;
+
+    public static KeySpan OfPrefix(string prefix)
+    {
+        for (var rest = prefix.AsSpan(); Rune.DecodeLastFromUtf16(rest, out var last, out var length) is
+            OperationStatus.Done; rest = rest[..^length])
+        {
+            var next = last.Value == 0xD7FF ? 0xE000 : last.Value + 1; // surrogates are not characters
+            if (Rune.IsValid(next)) return new(prefix, $"{rest[..^length]}{new Rune(next)}");
+        }
+        return new(prefix, null);
+    }
+
+    public static KeySpan Of(ListQuery query)
+    {
+        var span = OfPrefix(query.Prefix).Within(new(query.From ?? "", query.To));
+        return query.After is null ? span : span.After(query.After, query.Descending);
+    }
+
+    public bool Contains(string key) => !IsBelow(key, From) && IsBelow(key, To);
+
+    public KeySpan Within(KeySpan other) =>
+        new(IsBelow(From, other.From) ? other.From : From, To is not null && IsBelow(To, other.To) ? To : other.To);
+
+    /// <summary>What is left for a scan that has passed this key.</summary>
+    public KeySpan After(string key, bool descending) => Beyond(descending ? key : Above(key), descending);
+
+    /// <summary>What is left for a scan that has reached this bound.</summary>
+    public KeySpan Beyond(string bound, bool descending) => Within(descending ? new("", bound) : new(bound, null));
+
+    /// <summary>What a scan has covered when it reaches this bound; null: it has reached the end.</summary>
+    public KeySpan UpTo(string? bound, bool descending) => bound is null ? this : Beyond(bound, !descending);
+}

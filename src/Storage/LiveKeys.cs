@@ -1,0 +1,153 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// What is known of all rows without reading them: how many keys have a value, which ones may have none, and the
+/// highest ballot and revision. After a start the rows are read once, in the order of their changes, and every commit
+/// corrects the result.
+/// </summary>
+/// <param name="isComplete">The store is new: there is nothing to count.</param>
+internal sealed class LiveKeys(bool isComplete)
+{
+    private const int Page = 500;
+
+    private readonly Lock _lock = new();
+
+    /// <summary>
+    /// A counting filter of the rows without a value: 4 MiB, of which only pages that were used take memory. With a
+    /// million tombstones it is wrong about a fifth of the other keys, which are then read.
+    /// </summary>
+    private readonly byte[] _valueless = new byte[1 << 22];
+
+    /// <summary>The change numbers of rows that were replaced while a page is read.</summary>
+    private readonly HashSet<long> _replaced = [];
+
+    /// <summary>The rows that were added while a page is read.</summary>
+    private readonly List<StoredRow> _added = [];
+    private PreparedCommit? _writing;
+    private bool _isReading;
+    private long _epoch;
+    private long _count;
+
+    /// <summary>Rows that have a value of an older clear epoch.</summary>
+    private long _cleared;
+    private long _erasures;
+    private Floor _highest;
+
+    /// <summary>The rows up to this change number are counted. MaxValue: all are, and new ones are added.</summary>
+    private long _counted = isComplete ? long.MaxValue : 0;
+
+    /// <summary>Without system keys. Null: not all rows have been counted yet.</summary>
+    public long? Count
+    {
+        get
+        {
+            lock (_lock) return IsComplete ? _count : null;
+        }
+    }
+
+    /// <inheritdoc cref="IAcceptorStore.Highest"/>
+    public Floor? Highest
+    {
+        get
+        {
+            lock (_lock) return IsComplete ? _highest : null;
+        }
+    }
+
+    public long Erasures => Volatile.Read(ref _erasures);
+
+    private bool IsComplete => _counted == long.MaxValue;
+
+    /// <summary>For a key that had a row after so many erasures. False: it has no value, or it may not.</summary>
+    public bool IsKnownToHaveValue(Key key, long erasures)
+    {
+        lock (_lock) return IsComplete && erasures == _erasures && _cleared == 0 && Slot(key) == 0;
+    }
+
+    /// <summary>Called before the commit is written.</summary>
+    public void Begin(PreparedCommit commit)
+    {
+        lock (_lock) _writing = commit;
+    }
+
+    /// <summary>Called after the commit was written, and before it is published.</summary>
+    public void Add(PreparedCommit commit)
+    {
+        lock (_lock)
+        {
+            _writing = null;
+            SetEpoch(commit.State.State.Epoch);
+            if (commit.Survivors is not null || commit.After.Any(row => row.Register is null)) _erasures++;
+            if (commit.Survivors is { } survivors)
+            {
+                Array.Clear(_valueless);
+                (_count, _cleared) = (0, 0);
+                foreach (var row in survivors) Tally(row, +1);
+            }
+            foreach (var row in commit.After)
+            {
+                if (commit.Before[row.Key] is { } old) Remove(old);
+                if (IsComplete) Tally(row, +1);
+                else if (_isReading) _added.Add(row);
+            }
+        }
+    }
+
+    /// <summary>Counts a page of rows. One call at a time.</summary>
+    /// <returns>False if all rows have been counted.</returns>
+    public bool CountPage(RocksStore store)
+    {
+        lock (_lock)
+        {
+            if (IsComplete) return false;
+            SetEpoch(store.State.Epoch);
+            _isReading = true;
+        }
+        var page = store.Changes(_counted, Page);
+        var rows = page.Select(changed => new StoredRow(changed.Key, store.Read(changed.Key), changed.Change)).ToList();
+        lock (_lock)
+        {
+            if (page.Count < Page) rows.AddRange(_added); // some may have come after the page was read
+            // A commit that is being written may have removed rows from the page, and is about to subtract them.
+            var end = page.Count < Page ? long.MaxValue : page[^1].Change;
+            var leaving = _writing?.Before.Values.OfType<StoredRow>() ?? [];
+            rows.AddRange(leaving.Where(row => row.Change > _counted && row.Change <= end));
+            foreach (var row in rows.DistinctBy(row => row.Change).Where(row => !_replaced.Contains(row.Change)))
+                Tally(row, +1);
+            _counted = end;
+            _isReading = false;
+            _replaced.Clear();
+            _added.Clear();
+            return !IsComplete;
+        }
+    }
+
+    private void Remove(StoredRow old)
+    {
+        if (old.Change <= _counted) Tally(old, -1);
+        else if (_isReading) _replaced.Add(old.Change);
+    }
+
+    private void Tally(StoredRow stored, int sign)
+    {
+        if (stored is not { Key: var key, Register: { } row }) return;
+        if (!key.IsSystem) _highest = _highest.Including(row);
+        if (row.Entry is not { IsTombstone: false } entry)
+        {
+            ref var slot = ref Slot(key);
+            if (slot < byte.MaxValue) slot = (byte)(slot + sign); // one that has overflowed stays set
+        }
+        else if (entry.Epoch != ClearEpochs.Of(key, _epoch)) _cleared += sign;
+        else if (!key.IsSystem) _count += sign;
+    }
+
+    /// <summary>After a clear none of the rows before it has a value.</summary>
+    private void SetEpoch(long epoch)
+    {
+        if (epoch > _epoch) (_epoch, _cleared, _count) = (epoch, _cleared + _count, 0);
+    }
+
+    private ref byte Slot(Key key) => ref _valueless[key.GetHashCode() & (_valueless.Length - 1)];
+}

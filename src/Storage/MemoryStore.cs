@@ -1,0 +1,207 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// The state of a replica in memory, for tests and simulation: atomic batches, no disk.
+/// </summary>
+public sealed class MemoryStore : IAcceptorStore
+{
+    private readonly Dictionary<Key, StoredRow> _rows;
+    private readonly Dictionary<NodeId, PeerProgress> _progress;
+    private readonly Dictionary<NodeId, PeerStart> _peers;
+    private readonly Lock _lock = new();
+    private ReplicaState _state = ReplicaState.Initial;
+    private ClusterConfiguration? _configuration;
+    private int _level = FeatureLevel.First;
+    private long _lastChange;
+    private long _erasedUpTo;
+    private string? _loss;
+    private bool _isClosed;
+
+    public MemoryStore(NodeId node, Guid diskId)
+#pragma warning disable RS0030 // for tests; the simulation passes the id of the start
+        : this(node, diskId, Guid.NewGuid())
+#pragma warning restore RS0030
+    {
+    }
+
+    /// <param name="start">The random id of its first start.</param>
+    public MemoryStore(NodeId node, Guid diskId, Guid start)
+        : this(StoreIdentity.New(diskId, node, start), [], [], [])
+    {
+    }
+
+    private MemoryStore(
+        StoreIdentity identity, Dictionary<Key, StoredRow> rows, Dictionary<NodeId, PeerProgress> progress,
+        Dictionary<NodeId, PeerStart> peers) =>
+        (Identity, _rows, _progress, _peers) = (identity, rows, progress, peers);
+
+    public StoreIdentity Identity { get; }
+
+    public ClusterConfiguration? Configuration => Known(() => _configuration);
+
+    public int Level => Known(() => _level);
+
+    public ReplicaState State => Known(() => _state);
+
+    public long LastChange => Known(() => _lastChange);
+
+    public long ErasedUpTo => Known(() => _erasedUpTo);
+
+    public string? Loss => Known(() => _loss);
+
+    public IReadOnlyCollection<PeerStart> Peers => Known(() => _peers.Values.ToArray());
+
+    public long Count => Known(() => _rows.Count);
+
+    /// <summary>Set by tests and simulation.</summary>
+    public DiskRoom Room { get; set; }
+
+    /// <summary>Whether a clear sweeps the store. Set by tests and simulation.</summary>
+    public bool Sweeps { get; set; }
+
+    public Floor? Highest => Known<Floor?>(() => Sweeps
+        ? _rows.Values.Where(row => !row.Key.IsSystem).Aggregate(default(Floor), (a, row) => a.Including(row.Register!))
+        : null);
+
+    public long DiskBytes => Known(() => _rows.Values.Sum(row => (long)row.Bytes));
+
+    /// <summary>
+    /// Simulates a crash and a restart on the same disk: the new store has everything committed, and this one is
+    /// closed.
+    /// </summary>
+#pragma warning disable RS0030 // for tests; the simulation passes the id of the start
+    public MemoryStore Restart() => Restart(Guid.NewGuid());
+#pragma warning restore RS0030
+
+    /// <param name="start">The random id of the new start.</param>
+    public MemoryStore Restart(Guid start)
+    {
+        lock (_lock)
+        {
+            _isClosed = true;
+            return Clone(Identity.Next(start, _lastChange));
+        }
+    }
+
+    /// <summary>A copy of the folder as it is now; <see cref="Restart()"/> starts a node on it.</summary>
+    public MemoryStore Copy()
+    {
+        lock (_lock) return Clone(Identity);
+    }
+
+    /// <summary>
+    /// Alters a row as a defect of memory or disk does that no checksum shows: it keeps its change number. Null: the
+    /// row is lost.
+    /// </summary>
+    public void Damage(Key key, Register? register)
+    {
+        lock (_lock)
+        {
+            if (register is null) _rows.Remove(key);
+            else _rows[key] = _rows[key] with { Register = register };
+        }
+    }
+
+    public Register? Read(Key key) =>
+        Locked(() => _rows.TryGetValue(key, out var row) ? row.Register : null);
+
+    public bool IsKnownToHold(Key key, Ballot accepted, long epoch) =>
+        Read(key) is { } row && row.Holds(accepted, epoch);
+
+    public void Commit(StoreBatch batch)
+    {
+        lock (_lock)
+        {
+            ObjectDisposedException.ThrowIf(_isClosed, this);
+            _state = batch.State ?? _state;
+            _configuration = batch.Configuration ?? _configuration;
+            _level = Math.Max(_level, batch.Level);
+            _loss = batch.Loss ?? _loss;
+            _lastChange = batch.NumberBeforeRows(_lastChange);
+            foreach (var progress in batch.Progress) _progress[progress.Peer] = progress;
+            foreach (var peer in batch.Peers) _peers[peer.Node] = peer;
+            if (batch.Survivors is { } survivors)
+                foreach (var key in _rows.Keys.Except(survivors).ToList())
+                    _rows.Remove(key);
+            foreach (var (key, register) in batch.Rows)
+            {
+                _lastChange++;
+                if (register is null) Erase(key);
+                else _rows[key] = new(key, register, _lastChange);
+            }
+        }
+    }
+
+    public long Progress(NodeId peer, Guid peerDisk) => Locked(() =>
+        _progress.TryGetValue(peer, out var seen) && seen.PeerDisk == peerDisk ? seen.Change : 0);
+
+    public IReadOnlyList<ChangedKey> Changes(long since, int limit) => Locked(() => _rows.Values
+        .Where(row => row.Change > since)
+        .OrderBy(row => row.Change)
+        .Take(limit)
+        .Select(row => ChangedKey.Of(row.Change, row.Key, row.Register!))
+        .ToList());
+
+    public IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit) => Locked(() =>
+    {
+        var keys = _rows.Keys.Where(key => span.Contains(key.Text)).OrderBy(key => key.Text, KeyOrder.Instance);
+        return (descending ? keys.Reverse() : keys).Take(limit).ToList();
+    });
+
+    public RangeDigest Digest(string? after, string? upTo) => Locked(() =>
+    {
+        var hasher = new RangeHasher(_state.Epoch, hasEnd: upTo is not null);
+        var range = _rows.Values
+            .Where(row => after is null || KeyOrder.Instance.Compare(row.Key.Text, after) > 0)
+            .Where(row => upTo is null || KeyOrder.Instance.Compare(row.Key.Text, upTo) <= 0)
+            .OrderBy(row => row.Key.Text, KeyOrder.Instance);
+        foreach (var row in range)
+        {
+            if (hasher.IsFull) return hasher.Result(more: true);
+            hasher.Add(row.Key, row.Register);
+        }
+        return hasher.Result(more: false);
+    });
+
+    public StoredCopy ReadCopy(Key key) => Locked(() => RangeHasher.CopyOf(_rows.GetValueOrDefault(key)));
+
+    public void Dispose()
+    {
+        lock (_lock) _isClosed = true;
+    }
+
+    private MemoryStore Clone(StoreIdentity identity) => new(identity, new(_rows), new(_progress), new(_peers))
+    {
+        _state = _state,
+        _configuration = _configuration,
+        _level = _level,
+        _lastChange = _lastChange,
+        _erasedUpTo = _erasedUpTo,
+        Room = Room,
+        Sweeps = Sweeps,
+        _loss = _loss,
+    };
+
+    private void Erase(Key key)
+    {
+        if (_rows.Remove(key, out var row) && row.IsTombstoneOf(_state.Epoch))
+            _erasedUpTo = Math.Max(_erasedUpTo, row.Change);
+    }
+
+    /// <summary>Reads the state besides the rows, which stays readable after the store is closed.</summary>
+    private T Known<T>(Func<T> read)
+    {
+        lock (_lock) return read();
+    }
+
+    private T Locked<T>(Func<T> read)
+    {
+        lock (_lock)
+        {
+            ObjectDisposedException.ThrowIf(_isClosed, this);
+            return read();
+        }
+    }
+}

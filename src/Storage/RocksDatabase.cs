@@ -1,0 +1,281 @@
+using System.Runtime.InteropServices;
+using OrleansKv.Consensus.Binary;
+using static OrleansKv.Storage.RocksNative;
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// The RocksDB database of a store, with its three column families. Every block that is read, and every record of the
+/// write-ahead log, is verified against its checksum.
+/// </summary>
+/// <exception cref="StoreException">Thrown by every method: the database is damaged or cannot be read.</exception>
+internal sealed class RocksDatabase : IDisposable
+{
+    /// <summary>Of the registers, the changes and the meta rows.</summary>
+    private static readonly string[] FamilyNames = ["default", "changes", "meta"];
+
+    private const byte ForceOptimized = 3;
+    private const int ForceGarbageCollection = 0;
+
+    // They live as long as the process.
+    private static readonly nint Synced;
+    private static readonly nint WithValues;
+    private static readonly nint Once;
+
+    private readonly string _folder;
+    private readonly string _path;
+    private readonly nint _database;
+    private readonly nint[] _families = new nint[FamilyNames.Length];
+    private readonly CompactionLimit _limit;
+    private readonly long _longestCompaction;
+    private readonly bool _isOpen;
+    private volatile bool _isStopped;
+    private volatile bool _isClosed;
+    private int _uses;
+
+    static RocksDatabase()
+    {
+        Load();
+        Synced = rocksdb_writeoptions_create();
+        rocksdb_writeoptions_set_sync(Synced, 1);
+        WithValues = rocksdb_readoptions_create();
+        Once = rocksdb_readoptions_create();
+        rocksdb_readoptions_set_fill_cache(Once, 0);
+    }
+
+    /// <param name="folder">The data folder, for messages.</param>
+    /// <param name="path">The folder of the database.</param>
+    public RocksDatabase(string folder, string path, StoreOptions options, bool readOnly)
+    {
+        (_folder, _path) = (folder, path);
+        LogCheck.Run(folder, path, options.IsSalvage);
+        _limit = new(kept: options.MemtableBytes);
+        _longestCompaction = options.LongestCompaction;
+        _limit.Adjust(new DriveInfo(folder).AvailableFreeSpace);
+        using var all = new RocksOptions(options, _limit);
+        var logs = options.IsSalvage ? LogCheck.CopyReadable(path) : null;
+        if (logs is not null) rocksdb_options_set_wal_dir(all.Database, logs);
+        var count = FamilyNames.Length;
+        nint error = 0;
+        _database = readOnly
+            ? rocksdb_open_for_read_only_column_families(
+                all.Database, path, count, FamilyNames, all.Families, _families, errorIfLogExists: 0, ref error)
+            : rocksdb_open_column_families(
+                all.Database, path, count, FamilyNames, all.Families, _families, ref error);
+        if (logs is not null) Directory.Delete(logs, recursive: true); // what they have is in memory
+        ThrowIf(error);
+        _isOpen = true;
+        (Registers, Changes, Meta) = (new(this, _families[0]), new(this, _families[1]), new(this, _families[2]));
+    }
+
+    /// <summary>Key in UTF-8 to record.</summary>
+    public Family Registers { get; }
+
+    /// <summary>Change number to key and ballot.</summary>
+    public Family Changes { get; }
+
+    /// <summary>Name to what is stored besides the registers.</summary>
+    public Family Meta { get; }
+
+    /// <summary>Atomic. When the method returns, the batch is synced, and visible to all readers.</summary>
+    public void Write(RocksBatch batch)
+    {
+        using var use = Use();
+        nint error = 0;
+        rocksdb_write(_database, Synced, batch, ref error);
+        ThrowIf(error);
+    }
+
+    /// <summary>Throws if the iterator ended because of an error.</summary>
+    public void Check(RocksIterator iterator) => ThrowIf(iterator.Error());
+
+    /// <summary>Bytes of the files that hold the registers, superseded records included.</summary>
+    public long RegisterBytes => Number("rocksdb.live-blob-file-size") + Number("rocksdb.live-sst-files-size");
+
+    /// <summary>Without the large records that are superseded, as far as compactions have met them.</summary>
+    public long LiveBytes => RegisterBytes - Number("rocksdb.live-blob-file-garbage-size");
+
+    /// <summary>Compactions that would take more than this, in bytes, do not begin.</summary>
+    public void LimitCompactions(long freeBytes)
+    {
+        using var use = Use();
+        _limit.Adjust(freeBytes);
+    }
+
+    /// <summary>
+    /// Rewrites all keys without superseded ones, and copies the live records of the oldest files of large records,
+    /// which are then deleted.
+    /// </summary>
+    /// <param name="share">Of those files, 0 to 1.</param>
+    /// <param name="spare">Bytes of the disk that may be used until it ends: fewer files are copied if need be.</param>
+    /// <param name="withChanges">The changes are rewritten too.</param>
+    /// <returns>
+    /// How many files were copied. Null when it was stopped, failed, or needs more space than there is. Other errors
+    /// are reported by the next write.
+    /// </returns>
+    public int? Compact(double share, long spare, bool withChanges = false)
+    {
+        spare -= Math.Min(Number("rocksdb.live-sst-files-size"), _longestCompaction);
+        if (spare < 0) return null;
+        var options = rocksdb_compactoptions_create();
+        try
+        {
+            Flush();
+            var (old, files) = (TableNames(), BlobSizes());
+            var copied = Math.Min(CountFitting(files, spare), (int)Math.Ceiling(share * files.Count));
+            rocksdb_compactoptions_set_exclusive_manual_compaction(options, 0);
+            rocksdb_compactoptions_set_allow_write_stall(options, 1); // otherwise it waits for other compactions
+            rocksdb_compactoptions_set_bottommost_level_compaction(options, ForceOptimized);
+            rocksdb_compactoptions_set_blob_garbage_collection_policy(options, ForceGarbageCollection);
+            rocksdb_compactoptions_set_blob_garbage_collection_age_cutoff(
+                options, Math.Min(1, (copied + 0.5) / Math.Max(1, files.Count))); // between two: it is rounded down
+            rocksdb_compact_range_cf_opt(_database, Registers.Handle, options, 0, 0, 0, 0);
+            if (withChanges) rocksdb_compact_range_cf_opt(_database, Changes.Handle, options, 0, 0, 0, 0);
+            return _isStopped || old.Overlaps(TableNames()) ? null : copied; // a complete one replaces all tables
+        }
+        catch (Exception e) when (e is StoreException or IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+        finally
+        {
+            rocksdb_compactoptions_destroy(options);
+        }
+    }
+
+    /// <summary>Ends a compaction in progress; no other one begins.</summary>
+    public void StopCompacting()
+    {
+        _isStopped = true;
+        rocksdb_disable_manual_compaction(_database);
+    }
+
+    /// <summary>
+    /// Makes a database of hard links to all files of this one, in a new folder of the same file system. The rows in
+    /// memory are written to files first.
+    /// </summary>
+    public void Link(string path)
+    {
+        using var use = Use();
+        nint error = 0;
+        var checkpoint = rocksdb_checkpoint_object_create(_database, ref error);
+        ThrowIf(error);
+        rocksdb_checkpoint_create(checkpoint, path, 0, ref error);
+        rocksdb_checkpoint_object_destroy(checkpoint);
+        ThrowIf(error);
+    }
+
+    /// <summary>Writes the rows that are only in the log and in memory to files.</summary>
+    public void Flush()
+    {
+        var options = rocksdb_flushoptions_create();
+        nint error = 0;
+        rocksdb_flushoptions_set_allow_write_stall(options, 1); // otherwise it waits for compactions
+        rocksdb_flush_cfs(_database, options, _families, _families.Length, ref error);
+        rocksdb_flushoptions_destroy(options);
+        ThrowIf(error);
+    }
+
+    /// <summary>The files of the keys of the registers.</summary>
+    private HashSet<string> TableNames()
+    {
+        var files = rocksdb_livefiles(_database);
+        try
+        {
+            return [.. Enumerable.Range(0, rocksdb_livefiles_count(files))
+                .Where(i => Marshal.PtrToStringUTF8(rocksdb_livefiles_column_family_name(files, i)) == FamilyNames[0])
+                .Select(i => Marshal.PtrToStringUTF8(rocksdb_livefiles_name(files, i))!)];
+        }
+        finally
+        {
+            rocksdb_livefiles_destroy(files);
+        }
+    }
+
+    /// <summary>Of the files of large records, the oldest first.</summary>
+    private List<long> BlobSizes() =>
+        [.. new DirectoryInfo(_path).GetFiles("*.blob")
+            .OrderBy(file => file.Name.Length).ThenBy(file => file.Name, StringComparer.Ordinal)
+            .Select(file => file.Length)];
+
+    private static int CountFitting(List<long> sizes, long spare) =>
+        sizes.TakeWhile(size => (spare -= size) >= 0).Count();
+
+    private long Number(string property) =>
+        rocksdb_property_int_cf(_database, Registers.Handle, property, out var number) == 0 ? (long)number : 0;
+
+    /// <summary>Keeps the database open until the result is disposed.</summary>
+    /// <exception cref="ObjectDisposedException">The database is closed.</exception>
+    public Usage Use()
+    {
+        Interlocked.Increment(ref _uses);
+        if (!_isClosed) return new(this);
+        Interlocked.Decrement(ref _uses);
+        throw new ObjectDisposedException(nameof(RocksDatabase));
+    }
+
+    /// <summary>Waits for the calls in progress: they use memory that closing frees.</summary>
+    public void Dispose()
+    {
+        if (_isClosed) return;
+        _isClosed = true;
+        SpinWait.SpinUntil(() => Volatile.Read(ref _uses) == 0);
+        foreach (var family in _families) rocksdb_column_family_handle_destroy(family);
+        rocksdb_close(_database);
+        _limit.Dispose();
+    }
+
+    private void ThrowIf(nint error)
+    {
+        if (error != 0) throw StoreErrors.Rocks(_folder, RocksException.Take(error), _isOpen);
+    }
+
+    /// <summary>A use of the database, which must not be closed meanwhile.</summary>
+    internal readonly ref struct Usage(RocksDatabase database)
+    {
+        public void Dispose() => Interlocked.Decrement(ref database._uses);
+    }
+
+    /// <summary>One column family.</summary>
+    internal sealed class Family(RocksDatabase owner, nint handle)
+    {
+        public nint Handle { get; } = handle;
+
+        /// <returns>Null when there is no such row.</returns>
+        public StoredRow? Find(ReadOnlySpan<byte> key)
+        {
+            using var use = owner.Use();
+            nint error = 0;
+            var row = rocksdb_get_pinned_cf(owner._database, WithValues, Handle, key, (nuint)key.Length, ref error);
+            owner.ThrowIf(error);
+            if (row == 0) return null;
+            try
+            {
+                return RecordCodec.Decode(ValueOf(row));
+            }
+            catch (CodecException e)
+            {
+                throw StoreErrors.Damaged(owner._folder, $"a record: {e.Message}", e);
+            }
+            finally
+            {
+                rocksdb_pinnableslice_destroy(row);
+            }
+        }
+
+        /// <summary>A snapshot of all rows.</summary>
+        public RocksIterator Rows() => new(rocksdb_create_iterator_cf(owner._database, WithValues, Handle));
+
+        /// <summary>The same, for a pass over many rows: what it reads does not displace blocks in memory.</summary>
+        public RocksIterator RowsOnce() => new(rocksdb_create_iterator_cf(owner._database, Once, Handle));
+
+        /// <summary>A snapshot of the keys of a span; the values are not read.</summary>
+        public RocksIterator Keys(KeySpan span) => RocksIterator.OfKeys(owner._database, Handle, span);
+
+        private static unsafe ReadOnlySpan<byte> ValueOf(nint row)
+        {
+            var value = rocksdb_pinnableslice_value(row, out var bytes);
+            return new(value, (int)bytes);
+        }
+    }
+}

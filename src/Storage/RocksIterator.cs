@@ -1,0 +1,90 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using static OrleansKv.Storage.RocksNative;
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// A position in a snapshot of a column family. The database must stay open until it is disposed.
+/// </summary>
+/// <param name="iterator">It is owned.</param>
+internal sealed class RocksIterator(nint iterator) : IDisposable
+{
+    private nint _iterator = iterator;
+
+    /// <summary>The options with the bounds, and the bytes of these: RocksDB copies neither.</summary>
+    private (nint Options, nint From, nint To) _bounds;
+
+    /// <summary>Reads no value, and nothing outside the span: there may be millions of erased rows beyond it.</summary>
+    public static RocksIterator OfKeys(nint database, nint family, KeySpan span)
+    {
+        var options = rocksdb_readoptions_create();
+        var (from, to) = (Marshal.StringToCoTaskMemUTF8(span.From), Marshal.StringToCoTaskMemUTF8(span.To));
+        rocksdb_readoptions_set_allow_unprepared_value(options, 1);
+        if (span.From.Length > 0) rocksdb_readoptions_set_iterate_lower_bound(options, from, Bytes(span.From));
+        if (span.To is not null) rocksdb_readoptions_set_iterate_upper_bound(options, to, Bytes(span.To));
+        return new(rocksdb_create_iterator_cf(database, options, family)) { _bounds = (options, from, to) };
+
+        static nuint Bytes(string bound) => (nuint)Encoding.UTF8.GetByteCount(bound);
+    }
+
+    /// <summary>False at the end, and after an error: <see cref="RocksDatabase.Check"/> tells them apart.</summary>
+    public bool IsValid => rocksdb_iter_valid(_iterator) != 0;
+
+    /// <summary>The key of the row, until the position changes.</summary>
+    public unsafe ReadOnlySpan<byte> Key
+    {
+        get
+        {
+            var key = rocksdb_iter_key(_iterator, out var bytes);
+            return new(key, (int)bytes);
+        }
+    }
+
+    /// <summary>The value of the row, until the position changes.</summary>
+    public unsafe ReadOnlySpan<byte> Value
+    {
+        get
+        {
+            var value = rocksdb_iter_value(_iterator, out var bytes);
+            return new(value, (int)bytes);
+        }
+    }
+
+    public void SeekToFirst() => rocksdb_iter_seek_to_first(_iterator);
+
+    /// <summary>To the first row whose key is not less than this one.</summary>
+    public void Seek(ReadOnlySpan<byte> key) => rocksdb_iter_seek(_iterator, key, (nuint)key.Length);
+
+    public void Next() => rocksdb_iter_next(_iterator);
+
+    public void Begin(bool descending)
+    {
+        if (descending) rocksdb_iter_seek_to_last(_iterator);
+        else SeekToFirst();
+    }
+
+    public void Step(bool descending)
+    {
+        if (descending) rocksdb_iter_prev(_iterator);
+        else Next();
+    }
+
+    /// <returns>The error that ended it, for <see cref="RocksException.Take"/>; 0 if there is none.</returns>
+    public nint Error()
+    {
+        nint error = 0;
+        rocksdb_iter_get_error(_iterator, ref error);
+        return error;
+    }
+
+    public void Dispose()
+    {
+        if (Interlocked.Exchange(ref _iterator, 0) is not (not 0 and var open)) return;
+        rocksdb_iter_destroy(open);
+        if (_bounds.Options == 0) return;
+        rocksdb_readoptions_destroy(_bounds.Options);
+        Marshal.FreeCoTaskMem(_bounds.From);
+        Marshal.FreeCoTaskMem(_bounds.To);
+    }
+}

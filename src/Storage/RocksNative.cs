@@ -1,0 +1,387 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+
+[assembly: DisableRuntimeMarshalling] // lets the calls be compiled ahead of time
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// The functions of RocksDB's C interface that the store calls, as in its header rocksdb/c.h. The package supplies the
+/// library; its own bindings look up 2,900 functions by reflection in each process, which takes half a second.
+/// </summary>
+/// <remarks>
+/// Where a function takes an error, it must be 0 before the call. If it is not 0 after it, it must be passed to
+/// <see cref="RocksException.Take"/>. A <c>nint</c> is the address of a C++ object, which its creator must destroy.
+/// </remarks>
+internal static partial class RocksNative
+{
+    private const string Library = "rocksdb";
+
+    /// <summary>To be called before anything else: the package names the library for musl differently.</summary>
+    public static void Load() => NativeLibrary.SetDllImportResolver(typeof(RocksNative).Assembly, Resolve);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial nint rocksdb_open_column_families(
+        nint options, string path, int families, string[] names, ReadOnlySpan<nint> familyOptions,
+        Span<nint> handles, ref nint error);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial nint rocksdb_open_for_read_only_column_families(
+        nint options, string path, int families, string[] names, ReadOnlySpan<nint> familyOptions,
+        Span<nint> handles, byte errorIfLogExists, ref nint error);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_close(nint database);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_column_family_handle_destroy(nint family);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_free(nint memory);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int rocksdb_property_int_cf(nint database, nint family, string name, out ulong value);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_livefiles(nint database);
+
+    [LibraryImport(Library)]
+    public static partial int rocksdb_livefiles_count(nint files);
+
+    /// <returns>Text that belongs to the list.</returns>
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_livefiles_name(nint files, int index);
+
+    /// <returns>Text that belongs to the list.</returns>
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_livefiles_column_family_name(nint files, int index);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_livefiles_destroy(nint files);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_checkpoint_object_create(nint database, ref nint error);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial void rocksdb_checkpoint_create(
+        nint checkpoint, string path, ulong logBytesForFlush, ref nint error);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_checkpoint_object_destroy(nint checkpoint);
+
+    // Reading
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_get_pinned_cf(
+        nint database, nint options, nint family, ReadOnlySpan<byte> key, nuint keyBytes, ref nint error);
+
+    [LibraryImport(Library)]
+    public static unsafe partial byte* rocksdb_pinnableslice_value(nint slice, out nuint bytes);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_pinnableslice_destroy(nint slice);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_readoptions_create();
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_readoptions_set_allow_unprepared_value(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_readoptions_set_fill_cache(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_readoptions_set_iterate_lower_bound(nint options, nint key, nuint keyBytes);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_readoptions_set_iterate_upper_bound(nint options, nint key, nuint keyBytes);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_readoptions_destroy(nint options);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_create_iterator_cf(nint database, nint options, nint family);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_iter_destroy(nint iterator);
+
+    [LibraryImport(Library)]
+    public static partial byte rocksdb_iter_valid(nint iterator);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_iter_seek_to_first(nint iterator);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_iter_seek(nint iterator, ReadOnlySpan<byte> key, nuint keyBytes);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_iter_seek_to_last(nint iterator);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_iter_next(nint iterator);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_iter_prev(nint iterator);
+
+    [LibraryImport(Library)]
+    public static unsafe partial byte* rocksdb_iter_key(nint iterator, out nuint bytes);
+
+    [LibraryImport(Library)]
+    public static unsafe partial byte* rocksdb_iter_value(nint iterator, out nuint bytes);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_iter_get_error(nint iterator, ref nint error);
+
+    // Writing
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_write(nint database, nint options, RocksBatch batch, ref nint error);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_writeoptions_create();
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_writeoptions_set_sync(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_writebatch_create();
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_writebatch_destroy(nint batch);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_writebatch_clear(RocksBatch batch);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_writebatch_put_cf(
+        RocksBatch batch, nint family, ReadOnlySpan<byte> key, nuint keyBytes, ReadOnlySpan<byte> value,
+        nuint valueBytes);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_writebatch_delete_cf(
+        RocksBatch batch, nint family, ReadOnlySpan<byte> key, nuint keyBytes);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_writebatch_delete_range_cf(
+        RocksBatch batch, nint family, ReadOnlySpan<byte> from, nuint fromBytes, ReadOnlySpan<byte> to, nuint toBytes);
+
+    // Flushing and compacting
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_flushoptions_create();
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_flushoptions_destroy(nint options);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_flushoptions_set_allow_write_stall(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_flush_cfs(
+        nint database, nint options, ReadOnlySpan<nint> families, int count, ref nint error);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_compactoptions_create();
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_compactoptions_destroy(nint options);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_compactoptions_set_allow_write_stall(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_compactoptions_set_exclusive_manual_compaction(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_compactoptions_set_bottommost_level_compaction(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_compactoptions_set_blob_garbage_collection_policy(nint options, int value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_compactoptions_set_blob_garbage_collection_age_cutoff(
+        nint options, double value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_compact_range_cf_opt(
+        nint database, nint family, nint options, nint start, nuint startBytes, nint end, nuint endBytes);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_disable_manual_compaction(nint database);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_create_default_env();
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_env_destroy(nint environment);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_sst_file_manager_create(nint environment);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_sst_file_manager_destroy(nint manager);
+
+    [LibraryImport(Library)]
+    public static partial ulong rocksdb_sst_file_manager_get_total_size(nint manager);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_sst_file_manager_set_max_allowed_space_usage(nint manager, ulong value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_sst_file_manager_set_compaction_buffer_size(nint manager, ulong value);
+
+    // Options
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_options_create();
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_destroy(nint options);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_create_if_missing(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_create_missing_column_families(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_use_direct_reads(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_atomic_flush(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_wal_recovery_mode(nint options, int value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_paranoid_checks(nint options, byte value);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial void rocksdb_options_set_wal_dir(nint options, string path);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_track_and_verify_wals(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_allow_concurrent_memtable_write(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_enable_write_thread_adaptive_yield(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_db_write_buffer_size(nint options, nuint value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_max_open_files(nint options, int value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_max_total_wal_size(nint options, ulong value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_recycle_log_file_num(nint options, nuint value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_max_background_jobs(nint options, int value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_allow_fallocate(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_bytes_per_sync(nint options, ulong value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_stats_dump_period_sec(nint options, uint value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_stats_persist_period_sec(nint options, uint value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_info_log_level(nint options, int value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_keep_log_file_num(nint options, nuint value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_max_log_file_size(nint options, nuint value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_write_buffer_size(nint options, nuint value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_max_write_buffer_number(nint options, int value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_level_compaction_dynamic_level_bytes(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_compression(nint options, int value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_target_file_size_base(nint options, ulong value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_max_bytes_for_level_base(nint options, ulong value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_enable_blob_files(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_min_blob_size(nint options, ulong value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_blob_file_size(nint options, ulong value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_max_compaction_bytes(nint options, ulong value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_sst_file_manager(nint options, nint manager);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_block_based_table_factory(nint options, nint table);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_block_based_options_create();
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_block_based_options_destroy(nint table);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_block_based_options_set_block_cache(nint table, nint cache);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_block_based_options_set_block_size(nint table, nuint value);
+
+    /// <param name="policy">The table takes it over.</param>
+    [LibraryImport(Library)]
+    public static partial void rocksdb_block_based_options_set_filter_policy(nint table, nint policy);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_filterpolicy_create_bloom_full(double bitsPerKey);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_cache_create_hyper_clock(nuint bytes, nuint bytesPerEntry);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_cache_destroy(nint cache);
+
+    private static nint Resolve(string name, Assembly assembly, DllImportSearchPath? path)
+    {
+        var isMusl = name == Library
+            && RuntimeInformation.RuntimeIdentifier.StartsWith("linux-musl", StringComparison.Ordinal);
+        return isMusl ? NativeLibrary.Load($"{Library}-musl", assembly, path) : 0;
+    }
+}
+
+/// <summary>An error of RocksDB, in its words.</summary>
+internal sealed class RocksException(string message) : Exception(message)
+{
+    /// <param name="error">What a call left there; it is freed.</param>
+    public static RocksException Take(nint error)
+    {
+        var message = Marshal.PtrToStringUTF8(error)!;
+        RocksNative.rocksdb_free(error);
+        return new(message);
+    }
+}

@@ -1,0 +1,385 @@
+using System.Buffers.Binary;
+using System.Text;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// The state of a replica in a RocksDB database. FORMAT.md beside this file has the bytes, docs/storage.md the reasons.
+/// </summary>
+public sealed class RocksStore : IAcceptorStore
+{
+    private readonly StoreFolder _folder;
+    private readonly StoreOptions _options;
+    private readonly RocksDatabase _database;
+    private readonly SyncMark _mark;
+    private readonly DiskReserve _reserve;
+    private readonly SpaceReclaimer _reclaimer;
+    private readonly RowCache _cache;
+    private readonly StoreWriter _writer;
+    private readonly LiveKeys _keys;
+    private volatile CommittedState _committed;
+    private volatile CommitInFlight _inFlight = CommitInFlight.None();
+    private volatile bool _isBroken;
+    private volatile string? _damage;
+    private volatile bool _isDisposed;
+
+    internal RocksStore(StoreFolder folder, OpenStore open, StoreOptions options, Ballast? ballast = null)
+    {
+        (_folder, _options, _database, _mark, _committed) = (folder, options, open.Database, open.Mark, open.State);
+        Identity = open.Identity;
+        _cache = new(options.CacheBytes, options.BallotFingerprints);
+        _writer = new(_database);
+        _keys = new(isComplete: open.State.Count == 0);
+        _reserve = new(options, Measure, ballast);
+        _reclaimer = new(_database, _reserve, options.Time);
+    }
+
+    public StoreIdentity Identity { get; }
+
+    public ClusterConfiguration? Configuration => _committed.Configuration;
+
+    public int Level => _committed.Level;
+
+    public ReplicaState State => _committed.State;
+
+    public long LastChange => _committed.LastChange;
+
+    public long ErasedUpTo => _committed.ErasedUpTo;
+
+    public string? Loss => _committed.Loss ?? _damage;
+
+    public IReadOnlyCollection<PeerStart> Peers => [.. _committed.Peers.Values];
+
+    public long Count => _committed.Count;
+
+    public long? Keys => _keys.Count;
+
+    public Floor? Highest => Count >= _options.SweptRows ? _keys.Highest : null;
+
+    public long Erasures => _keys.Erasures;
+
+    public long DiskBytes => _folder.DiskBytes;
+
+    public DiskRoom Room => _reserve.Room;
+
+    /// <summary>Measured now.</summary>
+    public DiskUse Use => _folder.MeasureUse(withStore: false);
+
+    /// <summary>Called with the time that each commit took to be written and synced; null: it is not measured.</summary>
+    public Action<TimeSpan>? Synced { get; set; }
+
+    /// <summary>The space that a scrub holds back is needed.</summary>
+    public bool IsShortOfSpace => _reclaimer.IsUrgent;
+
+    /// <summary>
+    /// Opens the store of a folder under an exclusive lock and adds a start to its history; creates the store if there
+    /// is none, and converts one of an older format.
+    /// </summary>
+    /// <exception cref="StoreException">
+    /// The store cannot be opened, or is another node's. Nothing was overwritten.
+    /// </exception>
+    public static RocksStore Open(string folder, NodeId node, StoreOptions? options = null)
+    {
+        using var locked = LockedStore.Lock(folder, options);
+        return locked.Open(node);
+    }
+
+    public Register? Read(Key key)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        try
+        {
+            return Row(key)?.Register;
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw Recorded(e);
+        }
+    }
+
+    public bool IsKnownToHold(Key key, Ballot accepted, long epoch)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        while (true)
+        {
+            var inFlight = _inFlight;
+            bool holds;
+            if (inFlight.TryGet(key, out var row) || _cache.TryGet(key, out row))
+                holds = row?.Register is { } register && register.Holds(accepted, epoch);
+            else
+                holds = _cache.Holds(key, accepted, epoch);
+            if (ReferenceEquals(_inFlight, inFlight)) return holds;
+        }
+    }
+
+    public void Commit(StoreBatch batch)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        if (_isBroken) throw StoreErrors.Broken(_folder.Path);
+        if (batch.IsEmpty) return;
+        try
+        {
+            var prepared = _writer.Prepare(_committed, batch, RowForWriter);
+            Begin(prepared);
+            _keys.Begin(prepared);
+            var began = _options.Time.GetTimestamp();
+            _writer.Write(prepared);
+            Synced?.Invoke(_options.Time.GetElapsedTime(began));
+            _mark.Advance(prepared.State.Commits, prepared.State.LastChange);
+            if (batch.Level != 0) StoreBarrier.Put(_folder.Path);
+            _keys.Add(prepared);
+            Publish(prepared);
+            _reserve.Wrote(prepared.Bytes);
+            _reclaimer.Count(prepared.Bytes, prepared.SupersededBytes);
+            if (batch.Survivors is not null) _reclaimer.Swept();
+        }
+        catch (Exception e)
+        {
+            // It is unknown what is on disk now. A second sync may report success for lost pages; only a restart
+            // reads what is really there.
+            _isBroken = true;
+            if (e is StoreException { IsDamage: true } damage) throw Recorded(damage);
+            throw;
+        }
+    }
+
+    public bool CountKeys() => _keys.CountPage(this);
+
+    public long Progress(NodeId peer, Guid peerDisk) =>
+        _committed.Progress.TryGetValue(peer, out var seen) && seen.PeerDisk == peerDisk ? seen.Change : 0;
+
+    public IReadOnlyList<ChangedKey> Changes(long since, int limit)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        var changes = new List<ChangedKey>();
+        try
+        {
+            using var use = _database.Use();
+            using var rows = _database.Changes.Rows();
+            for (rows.Seek(ChangeRow.Key(since + 1)); changes.Count < limit && rows.IsValid; rows.Next())
+            {
+                var changed = ChangeRow.Read(rows.Key, rows.Value, _folder.Path);
+                AwaitPublished(changed.Change);
+                changes.Add(changed);
+            }
+            _database.Check(rows);
+            return changes;
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw Recorded(e);
+        }
+    }
+
+    public IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        var keys = new List<Key>();
+        if (span.IsEmpty || limit == 0) return keys;
+        try
+        {
+            using var use = _database.Use();
+            using var rows = _database.Registers.Keys(span);
+            for (rows.Begin(descending); rows.IsValid; rows.Step(descending))
+            {
+                keys.Add(DecodeKey(rows.Key));
+                if (keys.Count >= limit) break; // the next step could pass many erased rows
+            }
+            _database.Check(rows);
+            return keys;
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw Recorded(e);
+        }
+    }
+
+    public bool HasValue(Key key, long erasures) =>
+        _keys.IsKnownToHaveValue(key, erasures) || Read(key).HasValueIn(ClearEpochs.Of(key, State.Epoch));
+
+    public RangeDigest Digest(string? after, string? upTo)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        var hasher = new RangeHasher(State.Epoch, hasEnd: upTo is not null);
+        byte[] from = after is null ? [] : [.. Encoding.UTF8.GetBytes(after), 0]; // the smallest text above it
+        var end = upTo is null ? null : Encoding.UTF8.GetBytes(upTo);
+        try
+        {
+            using var use = _database.Use();
+            using var rows = _database.Registers.RowsOnce();
+            for (rows.Seek(from); rows.IsValid; rows.Next())
+            {
+                if (end is not null && rows.Key.SequenceCompareTo(end) > 0) break;
+                if (hasher.IsFull) return hasher.Result(more: true);
+                var row = RecordCodec.Decode(rows.Value);
+                hasher.Add(row.Key, row.Register);
+            }
+            _database.Check(rows);
+            return hasher.Result(more: false);
+        }
+        catch (CodecException e)
+        {
+            throw Recorded(StoreErrors.Damaged(_folder.Path, $"a record: {e.Message}", e));
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw Recorded(e);
+        }
+    }
+
+    public StoredCopy ReadCopy(Key key)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        try
+        {
+            return RangeHasher.CopyOf(Find(key));
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw Recorded(e);
+        }
+    }
+
+    /// <summary>
+    /// Begins to read and verify everything on the disk; one at a time. Dispose the result before the store. Blocks
+    /// while the rows in memory are written to files.
+    /// </summary>
+    /// <exception cref="StoreException">The store is damaged, or cannot be read.</exception>
+    public StoreScrub BeginScrub()
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        return new(_folder.Path, _database, _options, Recorded);
+    }
+
+    /// <summary>Waits for the reads in progress. Everything committed is already on disk.</summary>
+    public void Dispose()
+    {
+        if (_isDisposed) return;
+        _isDisposed = true;
+        _reclaimer.Dispose();
+        _writer.Dispose();
+        _database.Dispose();
+        _mark.Dispose();
+        _folder.Dispose();
+    }
+
+    /// <summary>For tests, which write below the store.</summary>
+    internal RocksDatabase Database => _database;
+
+    /// <summary>Writes the rows that are only in the log and in memory to files. For tests.</summary>
+    internal void Flush()
+    {
+        try
+        {
+            _database.Flush();
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw Recorded(e);
+        }
+    }
+
+    /// <summary>
+    /// The row as of the last published commit. A read that overlaps the beginning or the end of a commit is repeated,
+    /// so that no reader sees a row of a commit while another one still reads the state before it.
+    /// </summary>
+    private StoredRow? Row(Key key)
+    {
+        while (true)
+        {
+            var inFlight = _inFlight;
+            if (inFlight.TryGet(key, out var before)) return before;
+            var isCached = _cache.TryGet(key, out var row);
+            if (!isCached) row = Find(key);
+            if (!ReferenceEquals(_inFlight, inFlight)) continue;
+            if (!isCached) _cache.Install(key, row, () => ReferenceEquals(_inFlight, inFlight));
+            return row;
+        }
+    }
+
+    private DiskUse Measure()
+    {
+        var use = _folder.MeasureUse(withStore: _options.QuotaBytes is not null);
+        if (!_isDisposed) _database.LimitCompactions(use.FreeBytes);
+        return use;
+    }
+
+    /// <summary>For the one thread that commits.</summary>
+    private StoredRow? RowForWriter(Key key) => _cache.TryGet(key, out var row) ? row : Find(key);
+
+    private StoredRow? Find(Key key)
+    {
+        Span<byte> name = stackalloc byte[Limits.KeyBytes];
+        var length = Encoding.UTF8.GetBytes(key.Text, name);
+        var row = _database.Registers.Find(name[..length]);
+        return row is null || row.Key == key
+            ? row
+            : throw StoreErrors.Damaged(_folder.Path, $"the row of {key} has the record of {row.Key}");
+    }
+
+    private Key DecodeKey(ReadOnlySpan<byte> utf8) =>
+        Key.TryCreateAny(Encoding.UTF8.GetString(utf8), out var key, out var error)
+            ? key
+            : throw StoreErrors.Damaged(_folder.Path, $"an invalid key: {error.Message()}");
+
+    /// <summary>
+    /// An iterator may show a commit that is synced and will be published within moments. To leave out its rows would
+    /// leave out keys that it has moved: their older rows are gone.
+    /// </summary>
+    private void AwaitPublished(long change)
+    {
+        for (var wait = new SpinWait(); LastChange < change; wait.SpinOnce())
+            if (_isBroken)
+                throw StoreErrors.Broken(_folder.Path);
+    }
+
+    /// <summary>
+    /// Records damage before anything else can depend on it: this disk has no vote at its next start, even if that does
+    /// not meet the damage.
+    /// </summary>
+    private StoreException Recorded(StoreException damage)
+    {
+        if (Interlocked.CompareExchange(ref _damage, damage.Message, null) is not null) return damage;
+        try
+        {
+            _mark.Lose(damage.Message);
+            return damage;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
+        {
+            return StoreErrors.NotRecorded(_folder.Path, damage, e);
+        }
+    }
+
+    /// <summary>From here to <see cref="Publish"/> the keys of the commit read as before it.</summary>
+    private void Begin(PreparedCommit commit) => _cache.Exclusively(() => _inFlight = new(commit.Before));
+
+    /// <summary>
+    /// The order matters: a floor is visible before its row disappears, and a change number is published once
+    /// everything up to it is visible.
+    /// </summary>
+    private void Publish(PreparedCommit commit)
+    {
+        foreach (var row in commit.After) _cache.Replace(row.Key, row.Register is null ? null : row);
+        _committed = commit.State with { LastChange = _committed.LastChange };
+        _cache.Exclusively(() =>
+        {
+            if (commit.Survivors is not null) _cache.Clear();
+            _inFlight = CommitInFlight.None();
+        });
+        _committed = commit.State;
+    }
+}
+
+/// <summary>The rows that the commit in progress replaces, as they were before it. Null: absent.</summary>
+internal sealed class CommitInFlight(IReadOnlyDictionary<Key, StoredRow?> before)
+{
+    private static readonly Dictionary<Key, StoredRow?> Nothing = [];
+
+    /// <summary>A new object each time: readers notice by it that a commit came between.</summary>
+    public static CommitInFlight None() => new(Nothing);
+
+    public bool TryGet(Key key, out StoredRow? row) => before.TryGetValue(key, out row);
+}

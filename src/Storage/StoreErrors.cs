@@ -1,0 +1,128 @@
+namespace OrleansKv.Storage;
+
+/// <summary>The reasons why a store cannot be opened, read or written, and what the operator can do.</summary>
+internal static class StoreErrors
+{
+    private const string Lost =
+        "Treat this disk as lost: move the folder away, start with an empty one and replace its voter.";
+
+    /// <summary>What is wrong, for someone who has no other disk to turn to.</summary>
+    public static string? WithoutAdvice(string? loss) => loss?.Split(" Treat this disk as lost")[0];
+
+    public static StoreException Locked(string folder) => new(
+        $"{folder} is in use by a running node: stop that node, or name another data folder.");
+
+    public static StoreException NotWritable(string folder, Exception why) => new(
+        $"{folder} cannot be written ({OneLine(why.Message)}): " +
+        "give this user write access, or name another data folder.",
+        why)
+    {
+        // Other errors, such as a full disk, may pass.
+        IsLasting = why is not IOException || File.Exists(folder),
+    };
+
+    public static StoreException Damaged(string folder, string what, Exception? why = null) => new(
+        $"The store in {folder} is damaged ({OneLine(what)}). {Lost}", why)
+    {
+        IsDamage = true,
+    };
+
+    /// <summary>Damage that could not be recorded: the next start may not see it.</summary>
+    public static StoreException NotRecorded(string folder, StoreException damage, Exception why) => new(
+        $"{damage.Message} This could not be recorded in {folder} ({OneLine(why.Message)}): do not start a node on it "
+        + "again.",
+        damage)
+    {
+        IsDamage = true,
+        IsLasting = true,
+    };
+
+    public static StoreException NoStore(string folder) => new(
+        LegacyStore.IsPresent(folder)
+            ? $"The store in {folder} has an older format: start its node once, which converts it, and stop it again."
+            : $"{folder} has no store: name the data folder of a node.");
+
+    public static StoreException NotAStore(string folder) => Lasting(
+        $"store.db in {folder} is not a store of this program: " +
+        "name another data folder, or move the file away.");
+
+    public static StoreException UnknownVersion(string what, long found, long known) => Lasting(
+        $"{what} has format version {found}, but this program knows only {known}: " +
+        "start the program version that wrote it.");
+
+    public static StoreException OtherNode(string folder, NodeId owner) => Lasting(
+        $"{folder} belongs to node {owner} and was left as it is: start node {owner} on it.");
+
+    public static StoreException Broken(string folder) => new(
+        $"The store in {folder} failed before and accepts no more writes: start the node again.");
+
+    /// <param name="why">What is wrong with store.db.</param>
+    public static StoreException TwoStores(string folder, string why, Exception? cause = null) => Lasting(
+        $"{folder} has a store, and beside it store.db of an older format, which {why}. Nothing was changed: "
+        + "move store.db and store.db-wal away, or name another data folder.",
+        cause);
+
+    public static StoreException NotConverted(string folder, string what) => Lasting(
+        $"The store in {folder} could not be converted to the format of this program ({what}). It was left as it is: "
+        + "start the program version that wrote it.");
+
+    public static StoreException ScrubRemoved(string path, Exception why) => new(
+        $"{path} was removed while it was read: leave it to the node.", why);
+
+    public static StoreException LogsNotCopied(string copies, Exception why) => new(
+        $"The write-ahead logs are damaged, and could not be copied to {copies} to be read ({OneLine(why.Message)}): "
+        + "name a folder with more room in TMPDIR.",
+        why);
+
+    public static StoreException Moved(string folder, Exception why) => new(
+        $"{folder} was moved away or deleted while the node ran. Put it back and start the node again.", why)
+    {
+        IsLasting = true, // a start would create an empty store in its place
+    };
+
+    /// <summary>Translates an error of RocksDB into a message for the operator.</summary>
+    /// <param name="isOpen">Whether the database was open: its folder was there then, and is locked.</param>
+    /// <remarks>
+    /// Only what is known to be altered or gone is damage. Other errors of the disk may pass, such as a read that fails
+    /// or a network disk that is gone; if they do not, the next start meets them again.
+    /// </remarks>
+    public static StoreException Rocks(string folder, Exception e, bool isOpen = false) => e.Message switch
+    {
+        var text when Has(text, "No space left") || Has(text, "quota exceeded") => new(
+            $"disk full: free space in {folder} and start the node again", e),
+        var text when Has(text, "Too many open files") => new(
+            $"The node may not open more files in {folder}: raise its limit (ulimit -n, or LimitNOFILE of systemd) and"
+            + " start it again.",
+            e),
+        var text when Has(text, "No such file") => Missing(folder, text, e, isOpen),
+        var text when text.StartsWith("Corruption", StringComparison.Ordinal) => Damaged(folder, text, e),
+        var text when Has(text, "Permission denied") => NotWritable(folder, e),
+        var text => new(
+            $"The disk under {folder} failed ({OneLine(text)}): check it and start the node again.", e),
+    };
+
+    /// <summary>A file is lost only if it is missing in the folder that the node opened.</summary>
+    private static StoreException Missing(string folder, string text, Exception e, bool isOpen)
+    {
+        if (isOpen && !StoreFolder.IsInPlace(folder)) return Moved(folder, e);
+        var parts = text.Split(": ");
+        // The folder may have been put back since. A file that was to be written did not exist.
+        return parts.Any(File.Exists) || parts.Any(IsWriting)
+            ? new($"{folder} was away for a moment ({OneLine(text)}): start the node again.", e)
+            : Damaged(folder, text, e);
+    }
+
+    /// <summary>Whether it says that RocksDB was writing, such as "while reopen file for write".</summary>
+    private static bool IsWriting(string part) =>
+        part.StartsWith("while", StringComparison.OrdinalIgnoreCase)
+        && (Has(part, "for appending") || Has(part, "for write") || Has(part, "renam"));
+
+    private static bool Has(string text, string part) => text.Contains(part, StringComparison.Ordinal);
+
+    private static StoreException Lasting(string message, Exception? why = null) => new(message, why)
+    {
+        IsLasting = true,
+    };
+
+    private static string OneLine(string text) => text.ReplaceLineEndings(" ").TrimEnd('.', ' ');
+}

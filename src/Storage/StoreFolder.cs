@@ -1,0 +1,154 @@
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// The data folder of one replica, with an exclusive lock. The operating system releases the lock when the process
+/// ends, in whatever way. The lock file is never deleted: otherwise two processes could lock two different files.
+/// </summary>
+/// <remarks>
+/// The entry of a new folder in its parent is not synced. If a power failure loses the folder, the next start
+/// creates a store with another disk id, which has no vote: availability suffers, not safety.
+/// </remarks>
+internal sealed class StoreFolder : IDisposable
+{
+    // On Linux, on macOS, on Windows.
+    private static readonly int[] SharingViolations = [11, 35, unchecked((int)0x80070020)];
+
+    private readonly FileStream _lock;
+
+    private StoreFolder(string path, FileStream held)
+    {
+        Path = path;
+        _lock = held;
+    }
+
+    public string Path { get; }
+
+    /// <summary>Of the files of the database; 0 if its folder was deleted.</summary>
+    public long DiskBytes
+    {
+        get
+        {
+            try
+            {
+                return new DirectoryInfo(DatabaseIn(Path)).EnumerateFiles().Sum(LengthOf);
+            }
+            catch (DirectoryNotFoundException)
+            {
+                return 0;
+            }
+        }
+    }
+
+    /// <param name="withStore">Whether the size of the store is wanted; otherwise it is 0.</param>
+    /// <exception cref="StoreException">The folder was moved away.</exception>
+    public DiskUse MeasureUse(bool withStore)
+    {
+        try
+        {
+            var disk = new DriveInfo(Path);
+            return new(withStore ? DiskBytes : 0, disk.AvailableFreeSpace, disk.TotalSize);
+        }
+        catch (DriveNotFoundException e)
+        {
+            throw StoreErrors.Moved(Path, e);
+        }
+    }
+
+    /// <exception cref="StoreException">The folder cannot be written, or another process has locked it.</exception>
+    public static StoreFolder Lock(string path)
+    {
+        path = System.IO.Path.GetFullPath(path);
+        try
+        {
+            MakePrivate(path);
+            return new(path, new(LockIn(path), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
+        }
+        catch (IOException e) when (SharingViolations.Contains(e.HResult))
+        {
+            throw StoreErrors.Locked(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw StoreErrors.NotWritable(path, e);
+        }
+    }
+
+    /// <summary>
+    /// Takes the lock without a change to the folder, which may be on a disk that can only be read. A folder without
+    /// the lock file is used by no process.
+    /// </summary>
+    /// <returns>Null when the folder has no lock file.</returns>
+    /// <exception cref="StoreException">Another process has locked it.</exception>
+    public static StoreFolder? LockForReading(string path)
+    {
+        if (!WasLocked(path)) return null;
+        try
+        {
+            return new(path, new(LockIn(path), FileMode.Open, FileAccess.Read, FileShare.None));
+        }
+        catch (IOException e) when (SharingViolations.Contains(e.HResult))
+        {
+            throw StoreErrors.Locked(path);
+        }
+    }
+
+    /// <summary>Whether a process has ever locked the folder.</summary>
+    public static bool WasLocked(string path) => File.Exists(LockIn(System.IO.Path.GetFullPath(path)));
+
+    /// <summary>
+    /// Whether the folder of a running node is still under its path, and no other one: then its lock file is locked.
+    /// </summary>
+    public static bool IsInPlace(string path)
+    {
+        try
+        {
+            using var free = LockForReading(path);
+            return false;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return Directory.Exists(DatabaseIn(path));
+        }
+    }
+
+    public static string DatabaseIn(string folder) => System.IO.Path.Combine(folder, "store");
+
+    /// <summary>A database that is being created; it is renamed when it is complete.</summary>
+    public static string NewDatabaseIn(string folder) => DatabaseIn(folder) + ".new";
+
+    /// <summary>Hard links to the files of the store while it is scrubbed.</summary>
+    public static string ScrubIn(string folder) => DatabaseIn(folder) + ".scrub";
+
+    /// <summary>Also what RocksDB leaves when it is killed while it makes the links.</summary>
+    public static void DeleteScrub(string folder)
+    {
+        foreach (var links in new[] { ScrubIn(folder), ScrubIn(folder) + ".tmp" })
+            if (Directory.Exists(links))
+                Directory.Delete(links, recursive: true);
+    }
+
+    /// <summary>Values are not encrypted: only the user of the node can read a new folder.</summary>
+    private static void MakePrivate(string path)
+    {
+        const UnixFileMode owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+        if (OperatingSystem.IsWindows()) Directory.CreateDirectory(path);
+        else Directory.CreateDirectory(path, owner);
+    }
+
+    private static string LockIn(string path) => System.IO.Path.Combine(path, "store.lock");
+
+    /// <returns>0 when the file was deleted meanwhile.</returns>
+    private static long LengthOf(FileInfo file)
+    {
+        try
+        {
+            return file.Length;
+        }
+        catch (FileNotFoundException)
+        {
+            return 0;
+        }
+    }
+
+    public void Dispose() => _lock.Dispose();
+}

@@ -1,0 +1,108 @@
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// The bounds of one store. The defaults suit a node with a few hundred MiB of free memory.
+/// </summary>
+public sealed record StoreOptions
+{
+    public static readonly StoreOptions Default = new();
+
+    private const long LeastReserve = 2 << 20;
+    private const long UsualReserve = 64 << 20;
+
+    /// <summary>
+    /// Bytes of cached registers. Rows that were read once take up to a quarter more. Default
+    /// 16 MiB.
+    /// </summary>
+    public long CacheBytes { get; init; } = 16 * 1024 * 1024;
+
+    /// <summary>
+    /// Rows whose ballots are kept in memory as fingerprints, in eight bytes each. Default 2,097,152:
+    /// 16 MiB, allocated page by page; ten thousand keys touch nearly all pages.
+    /// </summary>
+    public int BallotFingerprints { get; init; } = 1 << 21;
+
+    /// <summary>
+    /// Bytes of database blocks in memory. Default 32 MiB; the page cache of the system has the rest.
+    /// </summary>
+    public long BlockCacheBytes { get; init; } = 32 * 1024 * 1024;
+
+    /// <summary>
+    /// Bytes of committed rows that are only in the log and in memory. Default 32 MiB: a start replays them in a
+    /// fraction of a second, and a key that changes often is rarely written again.
+    /// </summary>
+    public long MemtableBytes { get; init; } = 32 * 1024 * 1024;
+
+    /// <summary>Bytes of logs above which the rows in memory are written to files. Default 64 MiB.</summary>
+    public long LogBytes { get; init; } = 64 * 1024 * 1024;
+
+    /// <summary>
+    /// Records from this size are stored in files of their own, which compaction copies only to reclaim space. Default
+    /// 128.
+    /// </summary>
+    public int BlobBytes { get; init; } = 128;
+
+    /// <summary>
+    /// From this number of rows a clear sweeps the store. Default 2,000: fewer are erased within a second, and every
+    /// sweep is followed by a compaction.
+    /// </summary>
+    public long SweptRows { get; init; } = 2000;
+
+    /// <summary>
+    /// Free bytes on the disk below which values are refused, so that deletes can still be committed. Null, the
+    /// default: 256 MiB or 5% of the disk, whichever is less.
+    /// </summary>
+    public long? ReserveBytes { get; init; }
+
+    /// <summary>
+    /// Whether a part of the reserve is allocated in a file, so that other programs cannot use it up. Default: no.
+    /// </summary>
+    public bool HasBallast { get; init; }
+
+    /// <summary>The clock by which the free space is measured. Default: that of the system.</summary>
+#pragma warning disable RS0030 // a disk fills in the time of the machine, whatever the time of the protocol is
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+#pragma warning restore RS0030
+
+    /// <summary>
+    /// Told the percentage while a store of an older format is converted, on the thread that opens it: 0 before the
+    /// first step, 100 after the last. An exception ends the conversion, and the next start begins it again.
+    /// </summary>
+    public Action<int>? Converting { get; init; }
+
+    /// <summary>Bytes of the store's files above which values are refused. Null, the default: no quota.</summary>
+    public long? QuotaBytes { get; init; }
+
+    /// <summary>
+    /// The options on a disk of this size: all that the database writes in the background must fit into the reserve,
+    /// for a full disk gets room only by that. The largest part are four files of rows from memory that are merged with
+    /// the first level. With a small reserve on a large disk they are larger, or there would be too many files.
+    /// </summary>
+    internal StoreOptions On(long diskBytes)
+    {
+        var usual = Math.Min(UsualReserve, DiskReserve.Of(Default, diskBytes));
+        var reserve = Math.Max(Math.Max(LeastReserve, usual), DiskReserve.Of(this, diskBytes));
+        return this with
+        {
+            MemtableBytes = Math.Min(MemtableBytes, reserve / 8),
+            LogBytes = Math.Min(LogBytes, reserve / 4),
+            LevelBytes = Math.Min(LevelBytes, reserve / 4),
+            HasSpareLog = LogBytes <= reserve / 4,
+        };
+    }
+
+    /// <summary>Bytes of the keys, and of small records, in the first sorted level.</summary>
+    internal long LevelBytes { get; private init; } = 64 * 1024 * 1024;
+
+    /// <summary>Bytes of keys, and of small records, that a compaction copies at a time.</summary>
+    internal long LongestCompaction => LevelBytes;
+
+    /// <summary>Whether a log that is no longer needed is kept, to be written over.</summary>
+    internal bool HasSpareLog { get; private init; } = true;
+
+    /// <summary>Whether the disk is read past the page cache of the system.</summary>
+    internal bool HasDirectReads { get; init; }
+
+    /// <summary>Whether damaged files and records are passed over, so that the rest can be read.</summary>
+    internal bool IsSalvage { get; init; }
+}

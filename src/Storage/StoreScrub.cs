@@ -1,0 +1,180 @@
+using System.Text;
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// One pass over everything that a store holds, as it is on the disk: past the caches of RocksDB and, where the file
+/// system allows it, past that of the system. Every block and every record is verified, and the registers are compared
+/// with the changes. Not thread-safe.
+/// </summary>
+/// <remarks>
+/// It reads a snapshot: hard links to the files of the store in a folder beside it, which is deleted at the end. Files
+/// that the store deletes meanwhile take their space until then.
+/// </remarks>
+public sealed class StoreScrub : IDisposable
+{
+    /// <summary>What a step reads, at least.</summary>
+    internal const int StepBytes = 256 * 1024;
+
+    /// <summary>A record outside the levels is a read of its own, of a page.</summary>
+    private const int LeastBlobRead = 4096;
+
+    // No secret: what is compared was written by this program.
+    private static readonly SipHash Hash = new(0x0706050403020100, 0x0f0e0d0c0b0a0908);
+
+    private readonly string _folder;
+    private readonly StoreOptions _options;
+    private readonly Func<StoreException, StoreException> _record;
+    private readonly string _path;
+    private readonly RocksDatabase _snapshot;
+    private readonly ByteWriter _bytes = new(64 * 1024);
+    private readonly long _expected;
+    private RocksIterator _rows;
+    private bool _isInChanges;
+    private Tally _registers;
+    private Tally _changes;
+
+    /// <param name="record">Called with damage; returns what to throw.</param>
+    /// <exception cref="StoreException">The store is damaged, or its snapshot could not be made.</exception>
+    internal StoreScrub(
+        string folder, RocksDatabase database, StoreOptions options, Func<StoreException, StoreException> record)
+    {
+        (_folder, _options, _record, _path) = (folder, options, record, StoreFolder.ScrubIn(folder));
+        StoreFolder.DeleteScrub(folder);
+        try
+        {
+            database.Link(_path);
+            _snapshot = Open();
+            _expected = MetaRow.Load(_snapshot).State.Count;
+            _rows = _snapshot.Registers.Rows();
+            _rows.SeekToFirst();
+        }
+        catch (Exception e)
+        {
+            _snapshot?.Dispose();
+            StoreFolder.DeleteScrub(folder);
+            if (Damage(e) is { } damage) throw damage;
+            throw;
+        }
+    }
+
+    /// <summary>The rows that were read.</summary>
+    public long Rows => _registers.Rows;
+
+    /// <summary>How many of these are deleted keys.</summary>
+    public long Tombstones { get; private set; }
+
+    /// <summary>How much of the pass is done, 0 to 1.</summary>
+    public double Progress => _expected == 0 ? 0 : Math.Min(1, (_registers.Rows + _changes.Rows) / (2.0 * _expected));
+
+    /// <summary>Reads and verifies some more. Blocks while the disk is read.</summary>
+    /// <param name="read">About as many bytes were read from the disk.</param>
+    /// <returns>False when everything was read and is whole.</returns>
+    /// <exception cref="StoreException">The store is damaged, which is recorded; or it cannot be read.</exception>
+    public bool Step(out long read)
+    {
+        read = 0;
+        try
+        {
+            for (; read < StepBytes && _rows.IsValid; _rows.Next())
+                read += _isInChanges ? TakeChange() : TakeRegister();
+            if (_rows.IsValid) return true;
+            _snapshot.Check(_rows);
+            if (_isInChanges) Compare();
+            return !_isInChanges && BeginChanges();
+        }
+        catch (Exception e) when (Damage(e) is { } damage)
+        {
+            throw damage;
+        }
+    }
+
+    public void Dispose()
+    {
+        _rows.Dispose();
+        _snapshot.Dispose();
+        StoreFolder.DeleteScrub(_folder);
+    }
+
+    private RocksDatabase Open()
+    {
+        var small = _options with { BlockCacheBytes = 1 << 20, HasDirectReads = true };
+        try
+        {
+            return new(_folder, _path, small, readOnly: true);
+        }
+        catch (StoreException e) when (!e.IsDamage && IsRefused(e))
+        {
+            return new(_folder, _path, small with { HasDirectReads = false }, readOnly: true);
+        }
+    }
+
+    /// <summary>The file system has no reads past the cache of the system.</summary>
+    private static bool IsRefused(StoreException e) =>
+        e.Message.Contains("Invalid argument", StringComparison.OrdinalIgnoreCase)
+        || e.Message.Contains("not supported", StringComparison.OrdinalIgnoreCase);
+
+    private bool BeginChanges()
+    {
+        _rows.Dispose();
+        _isInChanges = true;
+        _rows = _snapshot.Changes.Rows();
+        _rows.SeekToFirst();
+        return true;
+    }
+
+    private long TakeRegister()
+    {
+        var key = _rows.Key;
+        var value = _rows.Value;
+        var row = RecordCodec.Decode(value);
+        if (!key.SequenceEqual(Encoding.UTF8.GetBytes(row.Key.Text)))
+            throw new CodecException($"the row of {Encoding.UTF8.GetString(key)} has the record of {row.Key}");
+        if (row.Register?.Entry is { IsTombstone: true }) Tombstones++;
+        Add(ref _registers, ChangeRow.Key(row.Change), ChangeRow.Encode(_bytes, row));
+        return key.Length + (value.Length < _options.BlobBytes ? value.Length : Math.Max(value.Length, LeastBlobRead));
+    }
+
+    private long TakeChange()
+    {
+        var key = _rows.Key;
+        var value = _rows.Value;
+        _ = ChangeRow.Read(key, value, _folder);
+        Add(ref _changes, key, value);
+        return key.Length + value.Length;
+    }
+
+    /// <summary>The sums are equal if both families have the same rows, in whatever order.</summary>
+    private static void Add(ref Tally tally, ReadOnlySpan<byte> change, ReadOnlySpan<byte> row)
+    {
+        Span<byte> hashes = stackalloc byte[2 * sizeof(ulong)];
+        BitConverter.TryWriteBytes(hashes, Hash.Of(change));
+        BitConverter.TryWriteBytes(hashes[sizeof(ulong)..], Hash.Of(row));
+        tally = new(tally.Rows + 1, unchecked(tally.Sum + Hash.Of(hashes)));
+    }
+
+    private void Compare()
+    {
+        if (_registers.Rows != _expected)
+            throw new CodecException($"it has {_registers.Rows} registers, and should have {_expected}");
+        if (_registers != _changes)
+            throw new CodecException(
+                $"its {_registers.Rows} registers and {_changes.Rows} changes do not match");
+    }
+
+    private StoreException? Damage(Exception e) => e switch
+    {
+        StoreException { IsDamage: true } gone when IsOfSnapshot(gone) => StoreErrors.ScrubRemoved(_path, gone),
+        StoreException { IsDamage: true } damage => _record(damage),
+        CodecException codec => _record(StoreErrors.Damaged(_folder, codec.Message, codec)),
+        _ => null,
+    };
+
+    /// <summary>The hard links are no part of the store: a file that is missing there says nothing about it.</summary>
+    private bool IsOfSnapshot(StoreException e) =>
+        e.Message.Contains("No such file", StringComparison.Ordinal)
+        && e.Message.Contains(_path, StringComparison.Ordinal);
+
+    private readonly record struct Tally(long Rows, ulong Sum);
+}

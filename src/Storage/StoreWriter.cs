@@ -1,0 +1,137 @@
+using System.Text;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
+
+namespace OrleansKv.Storage;
+
+/// <summary>Turns a batch into one atomic, synced write of the database. For one thread at a time.</summary>
+internal sealed class StoreWriter(RocksDatabase database) : IDisposable
+{
+    private readonly RocksBatch _write = new();
+    private readonly ByteWriter _bytes = new(64 * 1024);
+    private readonly byte[] _name = new byte[Limits.KeyBytes];
+
+    /// <param name="read">The row of a key as it is now.</param>
+    public PreparedCommit Prepare(CommittedState state, StoreBatch batch, Func<Key, StoredRow?> read)
+    {
+        var before = batch.Rows.Keys.ToDictionary(key => key, read);
+        var survivors = batch.Survivors?.Select(read).OfType<StoredRow>().ToList();
+        var (change, count, erased) = (batch.NumberBeforeRows(state.LastChange), state.Count, state.ErasedUpTo);
+        var epoch = (batch.State ?? state.State).Epoch;
+        var after = new List<StoredRow>(batch.Rows.Count);
+        foreach (var (key, register) in batch.Rows)
+        {
+            RecordCodec.ThrowIfUnreadable(key, register);
+            after.Add(new(key, register, ++change));
+            var old = before[key];
+            count += (register is null ? 0 : 1) - (old is null ? 0 : 1);
+            if (register is null && old is not null && old.IsTombstoneOf(epoch)) erased = Math.Max(erased, old.Change);
+        }
+        return new(before, after, batch, state.After(batch, change, survivors?.Count ?? count, erased), survivors);
+    }
+
+    /// <summary>When the method returns, the commit is synced.</summary>
+    public void Write(PreparedCommit commit)
+    {
+        _write.Clear();
+        if (commit.Survivors is { } survivors)
+        {
+            _write.DeleteAll(database.Registers);
+            _write.DeleteAll(database.Changes);
+            foreach (var row in survivors) Add(row);
+        }
+        foreach (var row in commit.After)
+            if (commit.Before[row.Key] is { } old)
+                _write.Delete(database.Changes, ChangeRow.Key(old.Change));
+        // After all deletes: the rows in memory are a skip list, which remembers where it inserted last.
+        foreach (var row in commit.After) Add(row);
+        Add(commit.Batch);
+        Meta(MetaRow.Last, commit.State, MetaRow.WriteLast);
+        database.Write(_write);
+    }
+
+    /// <summary>Stores the identity of a new start, and a loss that was found at the start.</summary>
+    public void Start(StoreIdentity identity, CommittedState state)
+    {
+        _write.Clear();
+        Meta(MetaRow.Identity, identity, MetaCodec.Write);
+        if (state.Loss is { } loss) Meta(MetaRow.Loss, loss, (to, text) => to.Text(text));
+        Meta(MetaRow.Last, state, MetaRow.WriteLast);
+        database.Write(_write);
+    }
+
+    /// <summary>Adds rows to a new database, with the change numbers that they have.</summary>
+    public void Load(IEnumerable<StoredRow> rows)
+    {
+        _write.Clear();
+        foreach (var row in rows) Add(row);
+        database.Write(_write);
+    }
+
+    /// <summary>Adds the state of another store to a new database.</summary>
+    public void LoadMeta(CommittedState state)
+    {
+        _write.Clear();
+        var all = new StoreBatch { State = state.State, Configuration = state.Configuration, Loss = state.Loss };
+        if (state.Level != FeatureLevel.First) all.Level = state.Level;
+        all.Progress.AddRange(state.Progress.Values);
+        all.Peers.AddRange(state.Peers.Values);
+        Add(all);
+        database.Write(_write);
+    }
+
+    public void Dispose() => _write.Dispose();
+
+    private void Add(StoredRow row)
+    {
+        var name = _name.AsSpan(0, Encoding.UTF8.GetBytes(row.Key.Text, _name));
+        if (row.Register is null)
+        {
+            _write.Delete(database.Registers, name);
+            return;
+        }
+        _write.Put(database.Registers, name, RecordCodec.Encode(_bytes, row));
+        _write.Put(database.Changes, ChangeRow.Key(row.Change), ChangeRow.Encode(_bytes, row));
+    }
+
+    private void Add(StoreBatch batch)
+    {
+        if (batch.State is { } state)
+        {
+            Meta(MetaRow.State, state, MetaCodec.Write);
+            if (!state.Shares.Terms.IsEmpty) Meta(MetaRow.Shares, state.Shares, MetaCodec.Write);
+        }
+        if (batch.Configuration is { } configuration)
+            Meta(MetaRow.Configuration, configuration, ConfigurationCodec.Write);
+        foreach (var progress in batch.Progress) Meta(MetaRow.Progress(progress.Peer), progress, MetaCodec.Write);
+        foreach (var peer in batch.Peers) Meta(MetaRow.Start(peer.Node), peer, StartCodec.Write);
+        if (batch.Loss is { } loss) Meta(MetaRow.Loss, loss, (to, text) => to.Text(text));
+        if (batch.Level != 0)
+            Meta(MetaRow.Level, batch.Level, (to, level) => to.Number(level), MetaRow.VersionOf(MetaRow.Level));
+    }
+
+    private void Meta<T>(
+        string name, T value, Action<ByteWriter, T> write, byte version = RecordEnvelope.Version)
+    {
+        RecordEnvelope.Begin(_bytes, version);
+        write(_bytes, value);
+        _write.Put(database.Meta, Encoding.UTF8.GetBytes(name), RecordEnvelope.End(_bytes));
+    }
+}
+
+/// <summary>A commit before it is written.</summary>
+/// <param name="Before">The rows of its keys before it; null: absent.</param>
+/// <param name="After">The same rows after it, in the order of their change numbers; erased ones too.</param>
+/// <param name="State">The state of the store after it.</param>
+/// <param name="Survivors">The rows that a sweep leaves; null: it is no sweep.</param>
+internal sealed record PreparedCommit(
+    IReadOnlyDictionary<Key, StoredRow?> Before, IReadOnlyList<StoredRow> After, StoreBatch Batch,
+    CommittedState State, IReadOnlyList<StoredRow>? Survivors)
+{
+    /// <summary>What it takes on disk, roughly.</summary>
+    public long Bytes => After.Sum(row => (long)row.BytesOnDisk);
+
+    /// <summary>Roughly the size of the records that it replaces or erases.</summary>
+    public long SupersededBytes => Before.Values.Sum(row => (long)(row?.BytesOnDisk ?? 0));
+}

@@ -1,0 +1,86 @@
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// What a replica has stored for a key, as it is on the disk, in a form that replicas can compare. The default: no row,
+/// or one that was only promised.
+/// </summary>
+/// <param name="Change">The change number under which this replica stored it.</param>
+/// <param name="Epoch">The clear epoch of the entry.</param>
+/// <param name="HasValue">False for a tombstone.</param>
+/// <param name="Hash">Of the whole entry: value, revision, expiry and operation ids.</param>
+/// <param name="Bytes">What was read. Not transmitted between nodes: always 0 there.</param>
+public readonly record struct StoredCopy(
+    long Change, long Epoch, Ballot Accepted, bool HasValue, ulong Hash, long Bytes = 0)
+{
+    /// <summary>Whether both replicas hold the same value under the same ballot, or both hold none.</summary>
+    public bool IsSameAs(StoredCopy other) => HasValue
+        ? other.HasValue && Accepted == other.Accepted && Hash == other.Hash
+        : !other.HasValue;
+}
+
+/// <summary>One hash of all values in a range of keys.</summary>
+/// <param name="End">The last key that it covers; null: everything up to the end of the range.</param>
+/// <param name="Keys">The keys with a value.</param>
+/// <param name="Bytes">How much was read, roughly.</param>
+public readonly record struct RangeDigest(string? End, int Keys, ulong Hash, long Bytes);
+
+/// <summary>
+/// Hashes the rows of a range in the order of their keys, one row in memory at a time. It ends early, so that a request
+/// of a peer costs little; if the end of the range is given, it reaches twice as far.
+/// </summary>
+internal sealed class RangeHasher(long epoch, bool hasEnd)
+{
+    internal const int MostKeys = 500;
+
+    /// <summary>Deleted keys count less: replicas erase them at different times.</summary>
+    private const int MostRows = 8 * MostKeys;
+    private const int MostBytes = 512 * 1024;
+    private const int LeastRowBytes = 64;
+
+    // No secret: what is compared was written by this program.
+    private static readonly SipHash Hash = new(0x1716151413121110, 0x1f1e1d1c1b1a1918);
+
+    private readonly ByteWriter _bytes = new(1024);
+    private readonly int _reach = hasEnd ? 2 : 1;
+    private string? _last;
+    private ulong _hash;
+    private int _keys;
+    private int _rows;
+    private long _read;
+
+    public bool IsFull =>
+        _keys >= _reach * MostKeys || _rows >= _reach * MostRows || _read >= _reach * (long)MostBytes;
+
+    /// <param name="more">Whether the range has more rows.</param>
+    public RangeDigest Result(bool more) => new(more ? _last : null, _keys, _hash, _read);
+
+    public void Add(Key key, Register? register)
+    {
+        _last = key.Text;
+        _rows++;
+        _read += LeastRowBytes;
+        if (register?.Entry is not { IsTombstone: false } entry || entry.Epoch != ClearEpochs.Visible(key, epoch))
+            return;
+        _keys++;
+        _bytes.Clear();
+        _bytes.UInt64(_hash);
+        EntryCodec.Write(_bytes, key);
+        EntryCodec.Write(_bytes, register.Accepted);
+        EntryCodec.Write(_bytes, entry);
+        _hash = Hash.Of(_bytes.Written);
+        _read += _bytes.Length;
+    }
+
+    public static StoredCopy CopyOf(StoredRow? row)
+    {
+        if (row?.Register is not { Entry: { } entry } register) return default;
+        var bytes = new ByteWriter(1024);
+        EntryCodec.Write(bytes, entry);
+        var hash = Hash.Of(bytes.Written);
+        return new(row.Change, entry.Epoch, register.Accepted, !entry.IsTombstone, hash, bytes.Length);
+    }
+}
