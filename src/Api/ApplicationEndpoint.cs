@@ -3,6 +3,9 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Api.Backups;
 using OrleansKv.Api.Batches;
+using OrleansKv.Api.Keys;
+using OrleansKv.Api.Listing;
+using OrleansKv.Api.Watching;
 
 namespace OrleansKv.Api;
 
@@ -13,8 +16,6 @@ namespace OrleansKv.Api;
 internal sealed class ApplicationEndpoint(
     IKeyValueStore store, IWatchable watches, KeyNames names, IServiceProvider services)
 {
-    public const string All = "_/apps";
-
     /// <summary>Clients choose the names, so the endpoints are kept for this many applications at most.</summary>
     private const int MostKept = 1000;
 

@@ -122,3 +122,48 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(ClusterStatus))]
 internal sealed partial class StatusJson : JsonSerializerContext;
+
+/// <summary>What an operator may ask of the cluster, through any node.</summary>
+public interface IClusterControl
+{
+    /// <summary>Starts to replace the disk of a node by the empty one that it was started with.</summary>
+    /// <returns>Why not, for the operator; null when it has started, or had started before.</returns>
+    Task<string?> ReplaceDiskAsync(NodeId node);
+
+    /// <summary>
+    /// Begins to compare all replicas, which each read at most so many bytes per second. The status of this node shows
+    /// the progress and the result.
+    /// </summary>
+    /// <returns>Why not, for the operator; null when a comparison is in progress.</returns>
+    string? Verify(long bytesPerSecond);
+}
+
+/// <summary>The metrics of the node. The host registers it, unless they are turned off.</summary>
+public interface IMetricsText
+{
+    /// <summary>
+    /// Answers with all current values, in the text format of Prometheus. One answer at a time is written.
+    /// </summary>
+    Task WriteAsync(HttpContext context);
+}
+
+internal sealed class MetricsEndpoint(IMetricsText? metrics = null)
+{
+    public async ValueTask<Problem?> AnswerAsync(HttpContext context)
+    {
+        if (metrics is null) return Problems.NoMetrics();
+        // A client that does not read must not hold up the next one.
+        var (text, body) = (new MemoryStream(), context.Response.Body);
+        context.Response.Body = text;
+        try
+        {
+            await metrics.WriteAsync(context);
+        }
+        finally
+        {
+            context.Response.Body = body;
+        }
+        await SlowClients.SendAsync(context, text.GetBuffer().AsMemory(0, (int)text.Length));
+        return null;
+    }
+}

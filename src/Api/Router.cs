@@ -4,7 +4,10 @@ using OrleansKv.Api.Backups;
 using OrleansKv.Api.Batches;
 using OrleansKv.Api.Console;
 using OrleansKv.Api.Docs;
+using OrleansKv.Api.Keys;
+using OrleansKv.Api.Listing;
 using OrleansKv.Api.Security;
+using OrleansKv.Api.Watching;
 
 namespace OrleansKv.Api;
 
@@ -83,7 +86,7 @@ internal sealed class Router(
             "_/backup" when isRead => backups.PageAsync(context, query),
             "_/restore" when method == "POST" => backups.RestoreAsync(context),
             "_/restore" => new(Problems.NotAllowed(method, "POST")),
-            ApplicationEndpoint.All => isRead ? applications.ListAsync(context) : NotRead(method),
+            "_/apps" => isRead ? applications.ListAsync(context) : NotRead(method),
             "_/key" => keys.AnswerNamedAsync(context, query),
             "" when isRead => node.GreetAsync(context),
             "_/keys" when isRead => listing.AnswerAsync(context, query),

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
@@ -21,5 +22,34 @@ internal static class OptionValidation
     {
         var result = validator.Validate(null, options);
         if (result.Failed) throw new ArgumentException(result.Failures.First(), paramName);
+    }
+}
+
+/// <summary>
+/// The names in configuration sections. They are checked before the values are bound, because the framework's message
+/// about an unknown name has neither its path nor the known names.
+/// </summary>
+internal static class OptionNames
+{
+    public static readonly string[] OfRetries =
+    [
+        nameof(RetryPolicy.Deadline), nameof(RetryPolicy.AttemptTimeout), nameof(RetryPolicy.RefusedPatience),
+        nameof(RetryPolicy.LostAnswerRetries), nameof(RetryPolicy.FirstPause), nameof(RetryPolicy.LongestPause),
+    ];
+
+    /// <param name="isOther">Which sections inside this one belong to something else; null: none.</param>
+    /// <exception cref="InvalidOperationException">A name is unknown.</exception>
+    public static void Check(
+        IConfiguration section, string[] known, Func<IConfigurationSection, bool>? isOther = null)
+    {
+        var unknown = section.GetChildren()
+            .Where(child => !known.Contains(child.Key, StringComparer.OrdinalIgnoreCase))
+            .Where(child => isOther?.Invoke(child) != true)
+            .Select(child => $"'{child.Path}'")
+            .ToList();
+        if (unknown.Count == 0) return;
+        throw new InvalidOperationException(
+            $"Unknown in the configuration: {string.Join(", ", unknown)}. The options here are "
+            + $"{string.Join(", ", known)}; move anything else out of this section.");
     }
 }

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Orleans.GrainDirectory;
 using OrleansKv.Client;
-using OrleansKv.Providers.Membership;
 
 namespace OrleansKv.Providers;
 

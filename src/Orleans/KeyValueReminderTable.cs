@@ -1,5 +1,4 @@
 using OrleansKv.Client;
-using OrleansKv.Providers.Membership;
 
 namespace OrleansKv.Providers;
 

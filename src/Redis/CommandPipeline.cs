@@ -1,12 +1,13 @@
 using System.Threading.Channels;
 using OrleansKv.Api;
+using OrleansKv.Api.Budgets;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis;
 
 /// <summary>A place in the order of the replies of a connection. Its task completes when the reply is there.</summary>
-internal sealed class ReplySlot(CommandPipeline pipeline) : TaskCompletionSource
+internal sealed class ReplySlot(CommandPipeline pipeline) : TaskCompletionSource, IReplyMemory
 {
     public RespReply Reply { get; set; } = RespReply.Nothing;
 
@@ -96,7 +97,8 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
     /// <returns>Completes when the command has ended.</returns>
     public Task Start(RedisCall call, long bytes)
     {
-        var slot = call.Slot = new(this);
+        var slot = new ReplySlot(this);
+        call.Slot = slot;
         List<Task>? earlier = null;
         lock (_gate)
         {

@@ -5,19 +5,9 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Keys;
+using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis;
-
-/// <summary>What the Redis port needs to know of its node, and tells it.</summary>
-/// <param name="Now">
-/// Unix milliseconds from which the store would count a time to live that began now (rule R47). By any earlier clock,
-/// PTTL could show more than was set.
-/// </param>
-/// <param name="Activity">
-/// For a connection, what to call with true when it becomes busy and with false when it is idle again.
-/// </param>
-/// <param name="Requested">Is called for each command on keys.</param>
-public sealed record RedisHosting(Func<long> Now, Func<ConnectionContext, Action<bool>> Activity, Action Requested);
 
 /// <summary>The store over the protocol of Redis. The contract for clients is docs/redis.md.</summary>
 public static class RedisDoor

@@ -2,6 +2,8 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using OrleansKv.Api;
+using OrleansKv.Api.Budgets;
+using OrleansKv.Api.Http;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Wire;
 

@@ -1,3 +1,4 @@
+using OrleansKv.Api.Budgets;
 using OrleansKv.Api.Tests.Support;
 
 namespace OrleansKv.Api.Tests;

@@ -1,4 +1,5 @@
 using System.Buffers;
+using OrleansKv.Api.Watching;
 
 namespace OrleansKv.Api.Tests;
 

@@ -1,3 +1,4 @@
+using OrleansKv.Api.Http;
 using OrleansKv.Api.Tests.Support;
 
 namespace OrleansKv.Api.Tests;

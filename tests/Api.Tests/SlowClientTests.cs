@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Time.Testing;
+using OrleansKv.Api.Budgets;
 using OrleansKv.Api.Tests.Support;
 
 namespace OrleansKv.Api.Tests;

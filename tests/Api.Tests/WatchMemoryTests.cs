@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Options;
 using OrleansKv.Api.Tests.Support;
+using OrleansKv.Api.Watching;
 
 namespace OrleansKv.Api.Tests;
 

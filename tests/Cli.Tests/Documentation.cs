@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using OrleansKv.Cli.Commands;
+using OrleansKv.Cli.Editing;
 using OrleansKv.Cli.Http;
-using OrleansKv.Cli.Prompt;
 using OrleansKv.Cli.Tests.Support;
 using OrleansKv.Client;
 

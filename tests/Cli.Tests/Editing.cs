@@ -1,4 +1,4 @@
-using OrleansKv.Cli.Prompt;
+using OrleansKv.Cli.Editing;
 
 namespace OrleansKv.Cli.Tests;
 

@@ -1,4 +1,3 @@
-using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests;

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
+using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Local;
 using OrleansKv.Cli.Tests.Support;
 

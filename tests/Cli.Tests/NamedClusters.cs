@@ -1,5 +1,5 @@
 using System.Text.Json;
-using OrleansKv.Cli.Contexts;
+using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests;

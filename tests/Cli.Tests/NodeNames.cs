@@ -1,4 +1,4 @@
-using OrleansKv.Cli.Contexts;
+using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests;

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using OrleansKv.Cli.Local;
+using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Tests.Support;
 using OrleansKv.TestKit.Processes;
 

@@ -1,7 +1,8 @@
 using System.Text.Json;
+using OrleansKv.Cli.Editing;
 using OrleansKv.Cli.Prompt;
-using OrleansKv.Cli.Tests.Support;
 using OrleansKv.Cli.Store;
+using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests;
 

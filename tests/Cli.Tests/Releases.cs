@@ -1,6 +1,6 @@
 using System.CommandLine;
 using OrleansKv.Cli.Commands;
-using OrleansKv.Cli.Prompt;
+using OrleansKv.Cli.Editing;
 using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests;

@@ -1,4 +1,4 @@
-using OrleansKv.Cli.Prompt;
+using OrleansKv.Cli.Editing;
 using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests;

@@ -1,5 +1,5 @@
-using OrleansKv.Cli.Certificates;
-using OrleansKv.Cli.Http;
+using OrleansKv.Cli.Clusters;
+using OrleansKv.Cli.Commands;
 using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests;

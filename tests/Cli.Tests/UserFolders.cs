@@ -1,4 +1,4 @@
-using OrleansKv.Cli.Local;
+using OrleansKv.Cli.Clusters;
 
 namespace OrleansKv.Cli.Tests;
 

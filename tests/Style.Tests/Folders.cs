@@ -7,17 +7,11 @@ namespace OrleansKv.Style.Tests;
 /// <summary>Inside a project, folders refer to each other in one direction. The root counts as a folder.</summary>
 public partial class Folders
 {
-    private static readonly string[] Exempt =
-    [
-        "Api", "Cli", "Client", "Orleans", "Redis",
-
-    ];
-
     [Fact]
     public void The_folders_of_a_project_refer_in_one_direction() => Offenders.None(
         from project in Sources.Under("src", "*.csproj").Select(file => Path.GetFileNameWithoutExtension(file.Path))
         let sources = Sources.Under($"src/{project}")
-        where !Exempt.Contains(project) && sources.DistinctBy(file => Path.GetDirectoryName(file.Path)).Count() > 1
+        where sources.DistinctBy(file => Path.GetDirectoryName(file.Path)).Count() > 1
         from circle in Circles(References(Sources.Assembly(project), sources))
         select circle);
 
@@ -30,7 +24,7 @@ public partial class Folders
     [Theory]
     [InlineData("Core", "Key.cs", "Limits.cs")] // only constants, which leave no trace in the assembly
     [InlineData("Core", "IKeyValueStore.cs", "WriteResult.cs")] // a type argument in a signature
-    [InlineData("Cli", "Program.cs", "App.cs")] // a call in an async method
+    [InlineData("Cli", "Program.cs", "CommandTree.cs")] // a call in an async method
     public void A_reference_is_found_without_a_using(string project, string from, string to) => Assert.Contains(
         (from, to),
         References(Sources.Assembly(project), Sources.Under($"src/{project}"))

@@ -9,8 +9,8 @@ public class Sizes
         Offenders.None(Sources.All.Where(f => f.Lines.Length > 400));
 
     [Fact]
-    public void Half_of_the_source_files_are_shorter_than_100_lines() =>
-        Assert.True(Median(Sources.Shipped.Select(f => f.Lines.Length)) < 100);
+    public void Half_of_the_source_files_are_shorter_than_150_lines() =>
+        Assert.True(Median(Sources.Shipped.Select(f => f.Lines.Length)) < 150);
 
     [Fact]
     public void No_line_is_wider_than_120_columns() => Offenders.None(

@@ -1,6 +1,7 @@
 using System.Buffers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Options;
+using OrleansKv.Api.Listing;
 using OrleansKv.Backups;
 
 namespace OrleansKv.Api.Backups;

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Options;
+using OrleansKv.Api.Keys;
 using OrleansKv.Api.Security;
 
 namespace OrleansKv.Api.Batches;

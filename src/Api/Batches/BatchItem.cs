@@ -1,3 +1,4 @@
+using OrleansKv.Api.Keys;
 
 namespace OrleansKv.Api.Batches;
 

@@ -63,12 +63,12 @@ internal sealed class BatchRun(
         var length = value.Bytes.Length;
         if (Interlocked.Add(ref _answerBytes, length) > Math.Max(length, maxAnswerBytes))
             return Problems.AnswerTooLong();
-        return Reservation.TryTake(context, Reservation.BytesOf(value)) ? null : Problems.Overloaded();
+        return RequestBudget.TryTake(context, JsonBody.BytesOf(value)) ? null : Problems.Overloaded();
     }
 
     private async ValueTask<BatchItemResult> ChangeAsync(BatchItem operation, CancellationToken cancellation)
     {
-        var result = await Reservation.ChangeAsync(
+        var result = await RequestBudget.ChangeAsync(
             context, store, operation.Key, operation.Change!, cancellation);
         if (result is WriteResult.Committed committed) return new(operation, null, Committed: committed);
         var isMissing = result is WriteResult.ConditionFailed && operation.MayBeMissing;

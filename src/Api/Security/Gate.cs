@@ -1,6 +1,8 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
+using OrleansKv.Api.Console;
+using OrleansKv.Api.Keys;
 
 namespace OrleansKv.Api.Security;
 
@@ -42,7 +44,7 @@ internal sealed class Gate(TimeProvider time, ILoggerFactory logs, ISystemStore?
         if (need.Value.Role == Role.None) return null;
         var grant = await GrantOfAsync(context, Tokens);
         if (grant.Problem is { } refusal) return refusal;
-        if (!grant.Value!.Allows(need.Value)) return Problems.Forbidden(grant.Value, need.Value);
+        if (!grant.Value!.Allows(need.Value)) return Problems.Forbidden($"{need.Value}", $"{grant.Value}");
         context.Features.Set(grant.Value);
         if (application is not null) context.Features.Set(new Within(application));
         if (need.Value.Role == Role.Admin) Audit(context, name, grant.Value);
@@ -56,7 +58,7 @@ internal sealed class Gate(TimeProvider time, ILoggerFactory logs, ISystemStore?
         if (Tokens is null) return null;
         var grant = context.Features.GetRequiredFeature<Grant>();
         need = need with { Application = context.Features.Get<Within>()?.Application };
-        return grant.Allows(need) ? null : Problems.Forbidden(grant, need);
+        return grant.Allows(need) ? null : Problems.Forbidden($"{need}", $"{grant}");
     }
 
     private static async ValueTask<Parsed<Grant>> GrantOfAsync(HttpContext context, TokenCache tokens)
@@ -125,4 +127,44 @@ internal sealed class Revocation
 
     public static CancellationToken Of(HttpContext context) =>
         context.Features.Get<Revocation>()?.Source.Token ?? CancellationToken.None;
+}
+
+/// <summary>What each endpoint needs. One that is not named here needs an admin.</summary>
+internal static class EndpointNeeds
+{
+    private const string Reserved = "_/";
+
+    /// <param name="name">The decoded path, as the router dispatches it.</param>
+    /// <returns>A problem if the query does not say which keys are meant: the endpoint would refuse it too.</returns>
+    public static Parsed<Need> Of(string method, string name, QueryText query)
+    {
+        var isRead = method is "GET" or "HEAD";
+        if (isRead && ConsoleEndpoint.Has(name))
+            return ConsoleEndpoint.IsPublic(name) ? Need.Nothing : new Need(Role.Read);
+        switch (name)
+        {
+            case "" or "_/health/live" or "_/health/ready" or "_/openapi.json" or "_/docs" when isRead:
+                return Need.Nothing;
+            case "clear" when method == "POST" && !query.Has(PostRequest.Op):
+                return new Need(Role.Admin);
+            case "_/keys" or "_/backup" or "_/watch" when isRead:
+            case "_/take" when method == "POST":
+                var prefix = query.Find("prefix");
+                return prefix.Problem is { } noPrefix ? noPrefix : OfKey(isRead, prefix.Value ?? "");
+            case "_/apps" when isRead:
+                return new Need(Role.Read, "");
+            case "_/key":
+                var key = query.Find("name");
+                return key.Problem is { } noKey ? noKey : OfKey(isRead, key.Value ?? "");
+            case "_/cluster" or "_/metrics" when isRead:
+            case "_/batch" when method == "POST": // and each operation needs what it would need alone
+                return new Need(Role.Read);
+            default:
+                return name.StartsWith(Reserved, StringComparison.Ordinal)
+                    ? new Need(Role.Admin)
+                    : OfKey(isRead, name);
+        }
+    }
+
+    public static Need OfKey(bool isRead, string key) => new(isRead ? Role.Read : Role.Write, key);
 }

@@ -28,6 +28,11 @@ internal enum Role
 internal readonly record struct Need(Role Role, string? Keys = null, string? Application = null)
 {
     public static readonly Need Nothing = new(Role.None);
+
+    /// <returns>For the answer that refuses a request: "the role 'write' for 'app/x'".</returns>
+    public override string ToString() =>
+        $"the role '{Role.ToString().ToLowerInvariant()}'" + (Keys is null ? "" : $" for '{Keys}'")
+        + (Application is null ? "" : $" in the application {Application}");
 }
 
 /// <summary>What a caller may do.</summary>

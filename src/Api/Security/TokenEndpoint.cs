@@ -51,7 +51,7 @@ internal sealed class TokenEndpoint(Gate gate, TimeProvider clock, ISystemStore?
             // The answer to the first attempt was lost.
             _ when tokens.Any(token.IsSameAs) => (AccessToken[])[.. tokens],
             _ when tokens.Any(t => t.Name == token.Name || t.Hash == token.Hash) => Problems.TokenExists(token.Name),
-            { Count: >= TokenTable.MaxTokens } => Problems.TooManyTokens(),
+            { Count: >= TokenTable.MaxTokens } => Problems.TooManyTokens(TokenTable.MaxTokens),
             _ => (AccessToken[])[.. tokens, token],
         });
         if (refusal is null) context.Response.StatusCode = StatusCodes.Status201Created;
@@ -83,7 +83,7 @@ internal sealed class TokenEndpoint(Gate gate, TimeProvider clock, ISystemStore?
             var changed = change(found is null ? [] : TokenTable.Of(found.Value).Tokens);
             if (changed.Problem is { } problem) return problem;
             var table = new TokenTable(changed.Value!);
-            if (table.ToValue() is not { } value) return Problems.TooManyTokens();
+            if (table.ToValue() is not { } value) return Problems.TooManyTokens(TokenTable.MaxTokens);
             var result = await store.CompareAndSetAsync(
                 TokenTable.Name, value, found?.Revision, CancellationToken.None);
             cache.Forget();

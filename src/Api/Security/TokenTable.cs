@@ -56,3 +56,55 @@ internal sealed record TokenTable(IReadOnlyList<AccessToken> Tokens)
 [JsonSerializable(typeof(TokenTable))]
 [JsonSerializable(typeof(TokenDraft))]
 internal sealed partial class TokenJson : JsonSerializerContext;
+
+/// <summary>Where the store keeps its own settings: keys that no client sees and no clear touches.</summary>
+public interface ISystemStore
+{
+    /// <returns>Found or Absent, both linearizable; Unavailable if no majority answered.</returns>
+    Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken);
+
+    /// <summary>Writes if the key still has this revision.</summary>
+    /// <param name="revision">Null: only if the key does not exist.</param>
+    Task<WriteResult> CompareAndSetAsync(
+        string name, Value value, long? revision, CancellationToken cancellationToken);
+}
+
+/// <summary>
+/// The first token of a new cluster, from the configuration of its nodes, so that it can be deployed without a command
+/// on one of them.
+/// </summary>
+public static class FirstToken
+{
+    /// <summary>The name of the token, as that of 'kv token bootstrap'.</summary>
+    public const string Name = "admin";
+
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// Creates an admin token if no token was ever created. Waits until a majority answers.
+    /// </summary>
+    /// <returns>False if there is a table of tokens already, even an empty one, or the wait was canceled.</returns>
+    public static async Task<bool> CreateAsync(
+        ISystemStore store, string secret, TimeProvider time, CancellationToken cancellationToken)
+    {
+        var token = new AccessToken(Name, TokenTable.HashOf(secret), Role.Admin, [], time.GetUtcNow());
+        var table = new TokenTable([token]).ToValue()!;
+        using var pause = new PeriodicTimer(Pause, time);
+        try
+        {
+            while (true)
+            {
+                switch (await store.CompareAndSetAsync(TokenTable.Name, table, null, cancellationToken))
+                {
+                    case WriteResult.Committed: return true;
+                    case WriteResult.ConditionFailed: return false;
+                }
+                await pause.WaitForNextTickAsync(cancellationToken);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            return false;
+        }
+    }
+}

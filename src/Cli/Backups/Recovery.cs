@@ -3,8 +3,8 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using OrleansKv.Backups;
 using OrleansKv.Cli.Bulk;
+using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Local;
-using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Backups;
 

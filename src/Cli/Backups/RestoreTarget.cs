@@ -1,6 +1,5 @@
+using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Http;
-using OrleansKv.Cli.Local;
-using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Backups;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using OrleansKv.Backups;
-using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Backups;
 

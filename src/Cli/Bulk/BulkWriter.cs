@@ -4,7 +4,6 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Bulk;
 

@@ -1,7 +1,5 @@
 using System.Text;
 using OrleansKv.Cli.Http;
-using OrleansKv.Cli.Local;
-using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Bulk;
 
@@ -164,7 +162,7 @@ internal sealed class Import(
         if (stopped)
             throw new CliException(ExitCode.Interrupted, $"Interrupted after {Unit} {done.Lines:N0}.{again}");
         if (file is not null) ProgressFile.Delete(Checkpoint.PathFor(file));
-        if (json) Print.Imported(terminal.Out, done, _failed.Count, _failed.Path);
+        if (json) PrintJson(done, _failed.Count, _failed.Path);
         else PrintCounts(done);
         return _failed.Count == 0 ? ExitCode.Ok : ExitCode.Usage;
     }
@@ -183,4 +181,13 @@ internal sealed class Import(
         terminal.Error.WriteLine(
             $"{Lines(_failed.Count)} {Were(_failed.Count)} rejected{(_failed.Path is { } p ? $": see {p}" : "")}.");
     }
+
+    private void PrintJson(ImportCounts done, int refused, string? file) => Print.Json(terminal.Out, w =>
+    {
+        w.WriteNumber("lines", done.Imported + done.Expired + refused);
+        w.WriteNumber("imported", done.Imported);
+        w.WriteNumber("expired", done.Expired);
+        w.WriteNumber("refused", refused);
+        if (refused > 0 && file is not null) w.WriteString("file", file);
+    });
 }

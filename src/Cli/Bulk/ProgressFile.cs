@@ -1,3 +1,5 @@
+using OrleansKv.Cli.Http;
+
 namespace OrleansKv.Cli.Bulk;
 
 /// <summary>The file that records how far an import or a restore has come. Both work without it.</summary>
@@ -24,5 +26,29 @@ internal static class ProgressFile
         {
             // It cannot be written either, so it was never there or names an older state of the file.
         }
+    }
+}
+
+/// <summary>
+/// Which cluster answers: an interrupted import or restore is resumed only in the same one, with the same
+/// application, and only if it was not cleared since.
+/// </summary>
+/// <param name="ClearEpoch">The newest that any of the servers knows.</param>
+internal sealed record ClusterIdentity(string Id, long ClearEpoch)
+{
+    /// <exception cref="CliException">No server answered in time.</exception>
+    public static async Task<ClusterIdentity> AskAsync(
+        StoreClient client, ServerChoice servers, TimeProvider time, CancellationToken cancellation)
+    {
+        // With retries, and with the usual message if there is no answer.
+        await client.SendAndCheckAsync(servers, new(HttpMethod.Get, "/_/cluster"), cancellation);
+        using var nodes = new NodeClient(time, client.Access);
+        var statuses = new List<ClusterStatus>();
+        foreach (var server in servers.Servers)
+            if (await nodes.StatusAsync(server, cancellation) is { ClusterId: not null } status) statuses.Add(status);
+        var within = client.Access.Application is { } name ? $"/{name}" : "";
+        return statuses.Count > 0
+            ? new(statuses[0].ClusterId + within, statuses.Max(status => status.ClearEpoch))
+            : throw new CliException(ExitCode.Unavailable, "No server knows its cluster yet: wait until one is ready.");
     }
 }

@@ -1,5 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
-using OrleansKv.Cli.Local;
+using OrleansKv.Cli.Clusters;
 
 namespace OrleansKv.Cli.Certificates;
 

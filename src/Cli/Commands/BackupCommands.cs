@@ -1,7 +1,7 @@
 using System.CommandLine;
 using OrleansKv.Cli.Backups;
+using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Http;
-using OrleansKv.Cli.Local;
 
 namespace OrleansKv.Cli.Commands;
 

@@ -1,8 +1,7 @@
 using System.CommandLine;
 using System.Security.Cryptography.X509Certificates;
 using OrleansKv.Cli.Certificates;
-using OrleansKv.Cli.Local;
-using OrleansKv.Cli.Store;
+using OrleansKv.Cli.Clusters;
 
 namespace OrleansKv.Cli.Commands;
 

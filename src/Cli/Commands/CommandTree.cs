@@ -1,5 +1,5 @@
 using System.CommandLine;
-using OrleansKv.Cli.Http;
+using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Prompt;
 
 namespace OrleansKv.Cli.Commands;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
+using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Local;
 
 namespace OrleansKv.Cli.Commands;

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
-using OrleansKv.Cli.Contexts;
-using OrleansKv.Cli.Store;
+using OrleansKv.Cli.Clusters;
 
 namespace OrleansKv.Cli.Commands;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using OrleansKv.Cli.Contexts;
+using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Diagnosis;
 using OrleansKv.Cli.Local;
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OrleansKv.Cli.Editing;
 using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Commands;

@@ -1,5 +1,7 @@
 using System.Text.Json;
-using OrleansKv.Cli.Commands;
+using System.Text.Json.Serialization;
+using OrleansKv.Cli.Clusters;
+using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Local;
 
 namespace OrleansKv.Cli.Diagnosis;
@@ -32,7 +34,7 @@ internal sealed class Doctor(Terminal terminal, Connection connection, bool json
             await Task.Delay(Glance, terminal.Time, cancellation);
             (examination, findings) = await ExamineAsync(cancellation);
         }
-        if (json) terminal.Out.WriteLine(JsonSerializer.Serialize([.. findings], LocalJson.Default.FindingArray));
+        if (json) terminal.Out.WriteLine(JsonSerializer.Serialize([.. findings], FindingJson.Default.FindingArray));
         else Show(findings, examination);
         return findings.Count == 0 ? ExitCode.Ok : ExitCode.Unhealthy;
     }
@@ -98,3 +100,8 @@ internal sealed class Doctor(Terminal terminal, Connection connection, bool json
         return ends;
     }
 }
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, WriteIndented = true,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(Finding[]))]
+internal sealed partial class FindingJson : JsonSerializerContext;

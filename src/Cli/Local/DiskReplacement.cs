@@ -1,5 +1,4 @@
-using OrleansKv.Cli.Commands;
-using OrleansKv.Cli.Contexts;
+using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Http;
 using OrleansKv.Client.Retrying;
 

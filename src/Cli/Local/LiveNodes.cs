@@ -94,7 +94,7 @@ internal sealed class LiveNodes(Terminal terminal, IReadOnlyList<NodeSampler> sa
             new LiveRow(s.Node, s.Latest, actions?.Doing(s.Node), actions is not null && i == _selected))]));
         picture.WriteLine($"  {(actions is null ? ViewKeys : ActionKeys)}");
         picture.WriteLine();
-        foreach (var line in Messages()) picture.WriteLine("  " + Store.Print.Visible(line));
+        foreach (var line in Messages()) picture.WriteLine("  " + Print.Visible(line));
         terminal.Out.Write(Frame(picture.ToString(), terminal.Height));
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OrleansKv.Cli.Clusters;
 using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Cli.Local;

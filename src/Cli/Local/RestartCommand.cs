@@ -1,4 +1,4 @@
-using OrleansKv.Cli.Store;
+using OrleansKv.Cli.Clusters;
 using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Cli.Local;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using OrleansKv.Cli.Http;
 using OrleansKv.Client.Retrying;
 using Spectre.Console;
@@ -27,7 +28,7 @@ internal static class Screens
         if (json)
         {
             terminal.Out.WriteLine(
-                JsonSerializer.Serialize(reports.ToArray(), LocalJson.Default.NodeReportArray));
+                JsonSerializer.Serialize(reports.ToArray(), NodeReportJson.Default.NodeReportArray));
             return;
         }
         var table = NewTable("Node", "Pid", "State", "URL", "Keys", "Disk", "Lag");
@@ -115,3 +116,8 @@ internal static class Screens
         return relative.Length < path.Length ? relative : path;
     }
 }
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, WriteIndented = true,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(NodeReport[]))]
+internal sealed partial class NodeReportJson : JsonSerializerContext;

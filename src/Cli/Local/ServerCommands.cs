@@ -1,4 +1,5 @@
-using OrleansKv.Cli.Contexts;
+using OrleansKv.Cli.Clusters;
+using OrleansKv.Cli.Editing;
 using OrleansKv.Cli.Http;
 
 namespace OrleansKv.Cli.Local;

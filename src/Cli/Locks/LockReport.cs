@@ -1,7 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using OrleansKv.Cli.Prompt;
-using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Locks;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
-using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Locks;
 

@@ -1,3 +1,5 @@
+using OrleansKv.Cli.Editing;
+
 namespace OrleansKv.Cli.Prompt;
 
 /// <summary>HELP: all words on a screen of 80 columns, or one with an example.</summary>

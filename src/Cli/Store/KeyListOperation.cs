@@ -104,7 +104,7 @@ internal sealed class KeyListOperation(CommandContext context, bool pages)
         }
         finally
         {
-            context.Out.Write(Prompt.Ansi.Row("", 0));
+            context.Out.Write(Ansi.Row("", 0));
         }
     }
 }

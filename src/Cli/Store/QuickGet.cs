@@ -3,8 +3,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
-using OrleansKv.Cli.Contexts;
-using OrleansKv.Cli.Local;
+using OrleansKv.Cli.Clusters;
 
 namespace OrleansKv.Cli.Store;
 

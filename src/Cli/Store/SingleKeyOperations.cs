@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
-using OrleansKv.Cli.Http;
 
 namespace OrleansKv.Cli.Store;
 

@@ -1,5 +1,3 @@
-using OrleansKv.Cli.Http;
-
 namespace OrleansKv.Cli.Store;
 
 /// <summary>A command on the store, from the prompt or from a command line.</summary>

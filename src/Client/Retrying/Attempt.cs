@@ -70,3 +70,54 @@ internal abstract record Ending<TReply>
     /// <summary>A change may have taken effect, or may still.</summary>
     public sealed record Unknown(string Reason) : Ending<TReply>;
 }
+
+/// <summary>What the retry loop must know about an operation.</summary>
+/// <param name="Name">For logs and metrics: "get", "set" and so on.</param>
+/// <param name="Deadline">From the first attempt to the end; null: the policy's.</param>
+internal readonly record struct Operation(string Name, Repetition Repetition, TimeSpan? Deadline = null)
+{
+    public bool IsChange => Repetition != Repetition.Read;
+
+    /// <summary>A change of one key that carries an idempotency key.</summary>
+    public static Repetition OfChange(Condition condition) =>
+        condition.Kind == ConditionKind.Revision ? Repetition.AtRevision : Repetition.InWindow;
+}
+
+/// <summary>What repeating an operation can do after its answer was lost (docs/protocol.md).</summary>
+internal enum Repetition
+{
+    /// <summary>Harmless: the operation changes nothing.</summary>
+    Read,
+
+    /// <summary>Harmless: its condition can be true at most once.</summary>
+    AtRevision,
+
+    /// <summary>
+    /// Harmless while the store recognizes its idempotency key: fewer than 16 later changes of the key.
+    /// </summary>
+    InWindow,
+
+    /// <summary>Harmful: it is never sent again once it may have been applied.</summary>
+    Never,
+}
+
+/// <summary>
+/// How old a change is when it is repeated after a lost answer. The store then knows whether the key may have forgotten
+/// the first attempt, and does not apply it twice.
+/// </summary>
+internal sealed class RepeatAge(TimeProvider time)
+{
+    private long? _sent;
+
+    /// <summary>Of the first attempt whose outcome is unknown: that of a later one says nothing about it.</summary>
+    public string? Received { get; private set; }
+
+    /// <param name="attempt">Gets the age; null while no answer was lost.</param>
+    public async Task<Attempt<TReply>> TryAsync<TReply>(Func<TimeSpan?, Task<Attempt<TReply>>> attempt)
+    {
+        var start = time.GetTimestamp();
+        var end = await attempt(_sent is { } sent ? time.GetElapsedTime(sent) : null).ConfigureAwait(false);
+        if (end is Attempt<TReply>.Lost lost && _sent is null) (_sent, Received) = (start, lost.Received);
+        return end;
+    }
+}

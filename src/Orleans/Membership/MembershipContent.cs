@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using Orleans;
 using Orleans.Runtime;
@@ -64,11 +63,3 @@ internal sealed record SiloRole(string? Name, int UpdateZone, int FaultZone);
 
 /// <summary>The last heartbeat at an address.</summary>
 internal sealed record SiloHeartbeat(int Generation, DateTime At);
-
-/// <summary>Records as values. The names of their properties are stored, and must never change.</summary>
-internal static class JsonRows
-{
-    public static Value Encode<T>(T row) => new(JsonSerializer.SerializeToUtf8Bytes(row), Value.Json);
-
-    public static T Decode<T>(Value value) => JsonSerializer.Deserialize<T>(value.Bytes.Span)!;
-}

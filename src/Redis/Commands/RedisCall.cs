@@ -1,10 +1,17 @@
 using System.Text;
 using OrleansKv.Api;
+using OrleansKv.Api.Budgets;
 using OrleansKv.Api.Security;
 using OrleansKv.Redis.Keys;
 using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
+
+/// <summary>The memory for the reply to one command.</summary>
+internal interface IReplyMemory
+{
+    bool TryReserve(long bytes);
+}
 
 /// <summary>One command of a client with its arguments; argument 0 is its name.</summary>
 internal sealed class RedisCall(RedisNode node, RedisSession session, RedisCommand command, byte[][] arguments)
@@ -29,7 +36,7 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     public bool FollowsMulti { get; } = session.IsInTransaction;
 
     /// <summary>The place of its reply; set when it starts.</summary>
-    public ReplySlot? Slot { get; set; }
+    public IReplyMemory? Slot { get; set; }
 
     public byte[] this[int index] => arguments[index];
 

@@ -2,6 +2,8 @@ using System.Text;
 using System.Text.Unicode;
 using Microsoft.Extensions.Options;
 using OrleansKv.Api;
+using OrleansKv.Api.Budgets;
+using OrleansKv.Api.Keys;
 using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Keys;

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using System.Text.RegularExpressions;
+using OrleansKv.Api.Http;
 using OrleansKv.Redis.Keys;
 using OrleansKv.Redis.Wire;
 

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
+using OrleansKv.Api.Budgets;
 using OrleansKv.Api.Security;
 using OrleansKv.Api.Tests.Support;
 using OrleansKv.Redis;

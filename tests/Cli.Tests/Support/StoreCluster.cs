@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Api;
-using OrleansKv.Cli.Local;
+using OrleansKv.Cli.Clusters;
 using OrleansKv.TestKit.Memory;
 
 namespace OrleansKv.Cli.Tests.Support;

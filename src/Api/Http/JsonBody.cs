@@ -1,0 +1,80 @@
+using System.Buffers;
+using System.Text.Json;
+using System.Text.Unicode;
+using Microsoft.AspNetCore.Http;
+
+namespace OrleansKv.Api.Http;
+
+/// <summary>
+/// One JSON answer, buffered whole so that its length is known before the first byte is sent. Each thread reuses
+/// one buffer: an answer with a small value allocates nothing here.
+/// </summary>
+internal sealed class JsonBody
+{
+    public const string MediaType = "application/json";
+
+    internal static readonly JsonWriterOptions Options = new()
+    {
+        Encoder = PlainEncoder.Instance,
+        MaxDepth = ApiLimits.JsonDepth + 10,
+        SkipValidation = true,
+    };
+
+    /// <summary>Characters of an escape, such as \u0000.</summary>
+    private const long Escape = 6;
+
+    /// <summary>Characters that have no shorter escape.</summary>
+    private static readonly SearchValues<byte> Escaped = SearchValues.Create(
+        [.. Enumerable.Range(0, 32).Select(i => (byte)i).Except("\b\t\n\f\r"u8.ToArray()), 127]);
+
+    [ThreadStatic]
+    private static JsonBody? _spare;
+
+    private readonly ArrayBufferWriter<byte> _bytes = new(1024);
+
+    private JsonBody() => Writer = new(_bytes, Options);
+
+    public Utf8JsonWriter Writer { get; }
+
+    public static JsonBody Rent()
+    {
+        var body = _spare ?? new();
+        _spare = null;
+        return body;
+    }
+
+    /// <summary>
+    /// What the value takes in an answer, to be reserved: as JSON, a control character takes six bytes.
+    /// </summary>
+    public static long BytesOf(Value value, bool isRaw = false)
+    {
+        var bytes = value.Bytes.Span;
+        if (isRaw || !bytes.ContainsAny(Escaped) || !Utf8.IsValid(bytes)) return bytes.Length;
+        var escaped = 0L;
+        foreach (var one in bytes)
+            if (Escaped.Contains(one))
+                escaped++;
+        return bytes.Length + (escaped * (Escape - 1) / Reservation.Copies);
+    }
+
+    /// <summary>Sends what was written, or only its length for a HEAD, and returns the buffer.</summary>
+    public async ValueTask SendAsync(HttpContext context, string mediaType = MediaType)
+    {
+        Writer.Flush();
+        var response = context.Response;
+        response.ContentType = mediaType;
+        response.Headers.XContentTypeOptions = "nosniff";
+        response.ContentLength = _bytes.WrittenCount;
+        if (context.Request.Method != "HEAD")
+            await SlowClients.SendAsync(context, _bytes.WrittenMemory);
+        Return();
+    }
+
+    private void Return()
+    {
+        if (_bytes.Capacity > ApiLimits.KeptBuffer) return;
+        _bytes.ResetWrittenCount();
+        Writer.Reset();
+        _spare = this;
+    }
+}

@@ -1,0 +1,103 @@
+using System.Text;
+using System.Text.Unicode;
+using Microsoft.Extensions.Primitives;
+using Microsoft.Net.Http.Headers;
+
+namespace OrleansKv.Api.Http;
+
+/// <summary>The media types of bodies and values.</summary>
+internal static class MediaTypes
+{
+    /// <summary>
+    /// The type under which a body is stored; <see cref="Value.Json"/> means that it is an envelope, whose charset <see
+    /// cref="JsonCharset"/> checks.
+    /// </summary>
+    public static Parsed<string> OfBody(string? header)
+    {
+        if (string.IsNullOrEmpty(header)) return Value.Binary;
+        if (header == Value.Json) return Value.Json;
+        var isType = MediaTypeHeaderValue.TryParse(header, out var type) && FitsHeader(header);
+        if (!isType || type!.MatchesAllSubTypes)
+            return Problems.BadRequest("The Content-Type is not valid: use a media type such as text/plain.");
+        if (header.Length > Limits.ContentTypeBytes)
+            return Problems.BadRequest($"The Content-Type is longer than {Limits.ContentTypeBytes} bytes.");
+        return type.MediaType.Equals(Value.Json, StringComparison.OrdinalIgnoreCase) ? Value.Json : header;
+    }
+
+    /// <summary>
+    /// The type for the header of an answer. A value may have been stored through another interface, with a type that
+    /// is not allowed in a header.
+    /// </summary>
+    public static string ForHeader(string stored) =>
+        stored.Length > 0 && FitsHeader(stored) ? stored : Value.Binary;
+
+    private static bool FitsHeader(string text) => !text.AsSpan().ContainsAnyExceptInRange(' ', '~');
+}
+
+/// <summary>The charset that a client names for a body of JSON, which has to be UTF-8.</summary>
+internal static class JsonCharset
+{
+    /// <summary>The ASCII characters that JSON may contain.</summary>
+    private static readonly byte[] Sample =
+        [.. "\t\n\r"u8, .. Enumerable.Range(' ', '~' - ' ' + 1).Select(character => (byte)character)];
+
+    /// <returns>Why the body cannot be taken for UTF-8; null if it can.</returns>
+    public static Problem? ProblemOf(string? contentType, ReadOnlySpan<byte> body)
+    {
+        if (contentType == Value.Json || !MediaTypeHeaderValue.TryParse(contentType, out var type)) return null;
+        var name = type.Charset.ToString().Trim('"', '\'', ' ');
+        if (name.Length == 0 || IsUtf8(name) || (Ascii.IsValid(body) && ContainsAscii(name))) return null;
+        return Problems.UnsupportedType(
+            $"JSON must be UTF-8, and the Content-Type says '{Quoted.Short(name)}': convert the body unless it is UTF-8"
+            + " already, and send it with 'Content-Type: application/json'.");
+    }
+
+    /// <summary>Clients write utf8, UTF_8 or utf-8-sig. Only "utf-8" is registered.</summary>
+    private static bool IsUtf8(string name) =>
+        string.Concat(name.Where(char.IsAsciiLetterOrDigit)).Contains("utf8", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Whether ASCII characters have the same bytes in this charset as in UTF-8.</summary>
+    private static bool ContainsAscii(string name)
+    {
+        try
+        {
+            var encoding = CodePagesEncodingProvider.Instance.GetEncoding(name) ?? Encoding.GetEncoding(name);
+            return encoding.GetString(Sample) == Encoding.ASCII.GetString(Sample);
+        }
+        catch (Exception e) when (e is ArgumentException or NotSupportedException)
+        {
+            return false; // an unknown name, or UTF-7
+        }
+    }
+}
+
+/// <summary>The bytes of a body of JSON, before it is parsed.</summary>
+internal static class JsonText
+{
+    private static ReadOnlySpan<byte> Mark => [0xef, 0xbb, 0xbf];
+
+    /// <summary>
+    /// Some editors and shells write a byte order mark before the text. RFC 8259 lets a parser ignore it; the value
+    /// keeps its exact bytes.
+    /// </summary>
+    public static ReadOnlySpan<byte> WithoutMark(ReadOnlySpan<byte> body) =>
+        body.StartsWith(Mark) ? body[Mark.Length..] : body;
+
+    /// <returns>What is wrong with its encoding; null if it is UTF-8.</returns>
+    public static Problem? ProblemOf(ReadOnlySpan<byte> body)
+    {
+        // JSON begins with ASCII: a zero in its first two bytes means UTF-16 or UTF-32, and so do these marks.
+        if (body is [0, _, ..] or [_, 0, ..] or [0xfe, 0xff, ..] or [0xff, 0xfe, ..])
+            return Problems.BadRequest("The JSON body is UTF-16 or UTF-32: save or send it as UTF-8.");
+        return Utf8.IsValid(body)
+            ? null
+            : Problems.BadRequest($"The JSON body is not UTF-8, at byte {FirstInvalid(body)}: send it as UTF-8.");
+    }
+
+    private static int FirstInvalid(ReadOnlySpan<byte> body)
+    {
+        var at = 0;
+        while (Rune.DecodeFromUtf8(body[at..], out _, out var length) == default) at += length;
+        return at + 1;
+    }
+}

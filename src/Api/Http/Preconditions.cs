@@ -1,0 +1,80 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Primitives;
+
+namespace OrleansKv.Api.Http;
+
+/// <summary>If-Match and If-None-Match.</summary>
+internal static class Preconditions
+{
+    private const string Any = "*";
+
+    /// <summary>
+    /// The condition of a change. A condition that cannot be honored exactly is rejected rather than ignored.
+    /// </summary>
+    public static Parsed<Condition> OfChange(IHeaderDictionary headers)
+    {
+        var (match, noneMatch) = (headers.IfMatch, headers.IfNoneMatch);
+        if (match.Count == 0 && noneMatch.Count == 0) return Condition.Always;
+        if (match.Count != 0 && noneMatch.Count != 0)
+            return Problems.BadRequest("Send If-Match or If-None-Match, not both.");
+        if (noneMatch.Count != 0)
+            return noneMatch is [Any]
+                ? Condition.Absent
+                : Problems.BadRequest("For a change, If-None-Match must be *.");
+        if (match is [Any]) return Condition.Exists;
+        if (match is [{ } tag] && EntityTag.TryParse(tag, out var revision)) return Condition.At(revision);
+        return Problems.BadRequest(match is [['W', '/', .. var strong]] && EntityTag.TryParse(strong, out _)
+            ? $"If-Match needs a strong ETag: send {strong}. A proxy that compresses answers adds the W/."
+            : "If-Match must be * or one strong ETag of this store, such as \"7\".");
+    }
+
+    /// <summary>
+    /// Whether there is a header that applies to the change of one key: a condition or an Idempotency-Key.
+    /// </summary>
+    public static bool AreForOneKey(IHeaderDictionary headers) =>
+        headers.IfMatch.Count + headers.IfNoneMatch.Count + headers[Idempotency.Header].Count != 0;
+
+    /// <summary>Whether If-Match allows this revision; weak tags never match.</summary>
+    public static bool IsWanted(StringValues ifMatch, long revision) =>
+        ifMatch.Count == 0 || IsAmong(ifMatch, revision, weakly: false);
+
+    /// <summary>
+    /// Whether the client already has this revision. Weak tags count, because caches weaken strong ones.
+    /// </summary>
+    public static bool IsKnown(StringValues ifNoneMatch, long revision) =>
+        IsAmong(ifNoneMatch, revision, weakly: true);
+
+    private static bool IsAmong(StringValues tags, long revision, bool weakly)
+    {
+        foreach (var line in tags)
+        {
+            var rest = line.AsSpan();
+            foreach (var part in rest.Split(','))
+                if (Names(rest[part].Trim(), revision, weakly))
+                    return true;
+        }
+        return false;
+    }
+
+    private static bool Names(ReadOnlySpan<char> tag, long revision, bool weakly)
+    {
+        if (tag.SequenceEqual(Any)) return true;
+        if (weakly && tag.StartsWith("W/")) tag = tag[2..];
+        return EntityTag.TryParse(tag, out var known) && known == revision;
+    }
+}
+
+/// <summary>An ETag is a key's revision in quotes.</summary>
+internal static class EntityTag
+{
+    public static string Of(long revision) => string.Create(CultureInfo.InvariantCulture, $"\"{revision}\"");
+
+    /// <summary>Parses a strong tag of this store, exactly as nodes send it.</summary>
+    public static bool TryParse(ReadOnlySpan<char> text, out long revision)
+    {
+        revision = 0;
+        if (text is not ['"', .. var digits, '"'] || digits is ['0', _, ..]) return false;
+        return long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out revision);
+    }
+}

@@ -1,0 +1,38 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Http;
+
+namespace OrleansKv.Api.Http;
+
+/// <summary>A time to live: seconds from the client, milliseconds in the store; 0 never expires.</summary>
+internal static class Ttl
+{
+    private const string Header = "Ttl";
+    private const string Never = "none";
+
+    public static readonly Problem GivenTwice = Problems.BadRequest(
+        "The time to live is given more than once, in the query, a header or the body: use only ?ttl=60.");
+
+    /// <summary>From ?ttl= or the header Ttl, where "none" means that the key never expires.</summary>
+    /// <returns>Null if both are absent.</returns>
+    public static Parsed<long?> Of(IHeaderDictionary headers, QueryText query)
+    {
+        var parameter = query.Find("ttl");
+        if (parameter.Problem is { } problem) return problem;
+        var header = headers[Header];
+        if (header.Count > (parameter.Value is null ? 1 : 0)) return GivenTwice;
+        if ((parameter.Value ?? (string?)header) is not { } text) return (long?)null;
+        if (text == Never) return 0;
+        const NumberStyles Plain = NumberStyles.AllowDecimalPoint;
+        if (!double.TryParse(text, Plain, CultureInfo.InvariantCulture, out var seconds))
+            return Problems.BadRequest(
+                $"The {(header.Count == 0 ? "query parameter 'ttl'" : "header Ttl")} is '{text}': "
+                + "use a number of seconds, such as 60 or 1.5, or none.");
+        var ttl = OfSeconds(seconds);
+        return ttl.Problem is { } outside ? outside : ttl.Value;
+    }
+
+    public static Parsed<long> OfSeconds(double seconds) =>
+        seconds > 0 && seconds <= ApiLimits.TtlSeconds
+            ? (long)Math.Ceiling(seconds * 1000)
+            : Problems.BadRequest("The ttl must be above 0 seconds and at most 100 years.");
+}

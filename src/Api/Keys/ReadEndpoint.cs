@@ -1,0 +1,165 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Primitives;
+using Microsoft.Net.Http.Headers;
+
+namespace OrleansKv.Api.Keys;
+
+/// <summary>GET and HEAD of a key.</summary>
+internal sealed class ReadEndpoint(IKeyValueStore store)
+{
+    private const string Confirmed = "Confirmed";
+    private const string ExpiresAt = "Expires-At";
+
+    public async ValueTask<Problem?> AnswerAsync(HttpContext context, Key key, QueryText query)
+    {
+        var consistency = ConsistencyOf(query);
+        if (consistency.Problem is { } unknown) return unknown;
+        var raw = query.Flag("raw");
+        if (raw.Problem is { } broken) return broken;
+        var isLocal = consistency.Value == Consistency.Local;
+        if (isLocal && context.Request.Headers.IfMatch.Count != 0)
+            return Problems.BadRequest("If-Match is not supported with consistency=local: a local read has no ETag.");
+
+        var result = await store.GetAsync(key, consistency.Value, context.RequestAborted);
+        // A cache that guesses a lifetime for an answer would break linearizability. With the ETag it can revalidate
+        // stored bytes.
+        context.Response.Headers.CacheControl = "no-cache";
+        if (isLocal) context.Response.Headers[Confirmed] = "false";
+        switch (result)
+        {
+            case ReadResult.Found found
+                when !RequestBudget.TryTake(context, JsonBody.BytesOf(found.Value, IsRaw(context, found, raw.Value))):
+                return Problems.Overloaded();
+            case ReadResult.Found { Confirmed: true } found
+                when !Preconditions.IsWanted(context.Request.Headers.IfMatch, found.Revision):
+                return ResultMap.ConditionFailed(found.Revision);
+            case ReadResult.Found found:
+                await SendAsync(context, key, found, found.Confirmed && !isLocal, raw.Value);
+                return null;
+            case ReadResult.Absent:
+                return Problems.NoSuchKey(key);
+            case ReadResult.Unavailable unavailable:
+                return ResultMap.Unavailable(unavailable.Reason);
+            default:
+                throw new InvalidOperationException($"{result} is not the result of a read.");
+        }
+    }
+
+    private static Parsed<Consistency> ConsistencyOf(QueryText query)
+    {
+        var found = query.Find("consistency");
+        if (found.Problem is { } problem) return problem;
+        return found.Value switch
+        {
+            null or "linearizable" => Consistency.Linearizable,
+            "local" => Consistency.Local,
+            _ => Problems.BadRequest("The consistency must be linearizable (the default) or local."),
+        };
+    }
+
+    private static ValueTask SendAsync(
+        HttpContext context, Key key, ReadResult.Found found, bool isConfirmed, bool raw)
+    {
+        var (request, response) = (context.Request, context.Response);
+        response.Headers.Vary = "Accept";
+        // Both representations have the same ETag, by which a cache could take one for the other.
+        if (!raw) response.Headers.CacheControl = "no-store";
+        if (isConfirmed)
+        {
+            response.Headers.ETag = EntityTag.Of(found.Revision);
+            if (Preconditions.IsKnown(request.Headers.IfNoneMatch, found.Revision))
+            {
+                response.StatusCode = StatusCodes.Status304NotModified;
+                return default;
+            }
+        }
+        return IsRaw(context, found, raw)
+            ? SendBytesAsync(context, found)
+            : SendEnvelopeAsync(context, key, found, isConfirmed);
+    }
+
+    private static bool IsRaw(HttpContext context, ReadResult.Found found, bool raw) =>
+        raw || Representation.IsRaw(context.Request.Headers.Accept, found.Value.ContentType);
+
+    /// <summary>
+    /// Stored bytes are untrusted: a browser must neither guess their type nor run them as part of this site.
+    /// </summary>
+    private static async ValueTask SendBytesAsync(HttpContext context, ReadResult.Found found)
+    {
+        var (response, value) = (context.Response, found.Value);
+        if (found.ExpiresAt is { } expires)
+            response.Headers[ExpiresAt] = expires.UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
+        response.ContentType = MediaTypes.ForHeader(value.ContentType);
+        response.ContentLength = value.Bytes.Length;
+        response.Headers.XContentTypeOptions = "nosniff";
+        response.Headers.ContentSecurityPolicy = "sandbox";
+        if (context.Request.Method != "HEAD")
+            await SlowClients.SendAsync(context, value.Bytes);
+    }
+
+    private static ValueTask SendEnvelopeAsync(
+        HttpContext context, Key key, ReadResult.Found found, bool isConfirmed)
+    {
+        var body = JsonBody.Rent();
+        var json = body.Writer;
+        json.WriteStartObject();
+        json.WriteString("key"u8, key.Text);
+        ValueJson.Write(json, found.Value);
+        json.WriteNumber("revision"u8, found.Revision);
+        if (found.ExpiresAt is { } expires) ResultJson.WriteExpiry(json, expires);
+        if (!isConfirmed) json.WriteBoolean("confirmed"u8, false);
+        json.WriteEndObject();
+        return body.SendAsync(context);
+    }
+}
+
+/// <summary>Whether a client wants the JSON envelope or the stored bytes.</summary>
+internal static class Representation
+{
+    private static readonly MediaTypeHeaderValue Json = new(Value.Json);
+    private static readonly MediaTypeHeaderValue Binary = new(Value.Binary);
+
+    /// <summary>
+    /// By the quality that Accept gives to each: JSON means the envelope; the stored type, or application/octet-stream
+    /// by its name, means the bytes. If nothing fits, the envelope, as without Accept.
+    /// </summary>
+    /// <remarks>RFC 9110, section 12.5.1.</remarks>
+    public static bool IsRaw(StringValues accept, string storedType)
+    {
+        if (accept.Count == 0 || (accept.Count == 1 && accept[0] is "*/*" or Value.Json)) return false;
+        if (!MediaTypeHeaderValue.TryParseList(accept, out var ranges)) return false;
+        foreach (var range in ranges) range.Charset = default; // JSON has none, and stored bytes are not converted
+        var stored = MediaTypeHeaderValue.TryParse(storedType, out var type) ? type : Binary;
+        var (envelope, bytes) = (Preference.For(Json, ranges), Preference.For(stored, ranges));
+        if (ranges.Any(range => range.MediaType.Equals(Value.Binary, StringComparison.OrdinalIgnoreCase)))
+            bytes = Preference.Higher(bytes, Preference.For(Binary, ranges));
+        return bytes.Quality > 0 && bytes.CompareTo(envelope) > 0;
+    }
+
+    /// <summary>What the most specific range for a type says. The order of the ranges decides between equals.</summary>
+    private readonly record struct Preference(double Quality, int Specificity, int Order) : IComparable<Preference>
+    {
+        public static Preference For(MediaTypeHeaderValue type, IList<MediaTypeHeaderValue> ranges)
+        {
+            var best = new Preference(0, -1, 0);
+            for (var i = 0; i < ranges.Count; i++)
+                if (type.IsSubsetOf(ranges[i]) && SpecificityOf(ranges[i]) is var specificity
+                    && specificity > best.Specificity)
+                    best = new(ranges[i].Quality ?? 1, specificity, -i);
+            return best;
+        }
+
+        public static Preference Higher(Preference one, Preference other) => one.CompareTo(other) > 0 ? one : other;
+
+        public int CompareTo(Preference other) =>
+            (Quality, Specificity, Order).CompareTo((other.Quality, other.Specificity, other.Order));
+
+        private static int SpecificityOf(MediaTypeHeaderValue range) => range switch
+        {
+            { MatchesAllTypes: true } => 0,
+            { MatchesAllSubTypes: true } => 1,
+            _ => 2 + range.Parameters.Count(p => !p.Name.Equals("q", StringComparison.OrdinalIgnoreCase)),
+        };
+    }
+}

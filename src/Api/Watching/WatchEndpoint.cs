@@ -1,0 +1,130 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Hosting;
+using OrleansKv.Api.Security;
+
+namespace OrleansKv.Api.Watching;
+
+/// <summary>GET /_/watch.</summary>
+internal sealed class WatchEndpoint(
+    IWatchable store, WatchMemory memory, TimeProvider clock, IHostApplicationLifetime life)
+{
+    public async ValueTask<Problem?> AnswerAsync(HttpContext context, QueryText query)
+    {
+        var request = WatchRequest.Parse(context.Request, query);
+        if (request.Problem is { } problem) return problem;
+        var opening = await store.WatchAsync(request.Value!.Query, context.RequestAborted);
+        if (opening is WatchOpening.Gone { Reason: var gone }) return Problems.Gone(gone);
+        if (opening is WatchOpening.Unavailable { Reason: var not }) return ResultMap.CannotWatch(not);
+        var events = ((WatchOpening.Opened)opening).Events;
+        // A node that stops ends its answers, so that clients resume at another node immediately.
+        var revoked = Revocation.Of(context);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(
+            context.RequestAborted, life.ApplicationStopping, revoked);
+        try
+        {
+            await SendAsync(context, events, request.Value.WithValues, ended.Token);
+        }
+        catch (OperationCanceledException) when (
+            life.ApplicationStopping.IsCancellationRequested || revoked.IsCancellationRequested)
+        {
+            // An end between two events is a complete answer.
+        }
+        return null;
+    }
+
+    private async Task SendAsync(
+        HttpContext context, IAsyncEnumerable<WatchEvent> events, bool withValues, CancellationToken ended)
+    {
+        var response = context.Response;
+        response.ContentType = EventStream.MediaType;
+        // A proxy that compresses or buffers the answer would hold events back.
+        response.Headers.CacheControl = "no-cache, no-transform";
+        response.Headers["X-Accel-Buffering"] = "no";
+        context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
+        if (context.Request.Method != "GET") return;
+        using var watching = CancellationTokenSource.CreateLinkedTokenSource(ended);
+        var all = events.GetAsyncEnumerator(watching.Token);
+        var next = Task.FromResult(true);
+        try
+        {
+            using var stream = new EventStream();
+            for (var unsent = 0; ;)
+            {
+                next = all.MoveNextAsync().AsTask();
+                if (!next.IsCompleted || unsent > ApiLimits.EventBytes)
+                {
+                    await SlowClients.FlushAsync(context, ended); // the first time, it shows that the watch is open
+                    unsent = 0;
+                }
+                if (!await ArrivesAsync(next, context, ended)) return;
+                var bytes = withValues ? all.Current.Value?.Bytes.Length ?? 0 : 0;
+                unsent += ApiLimits.EventOverhead + bytes;
+                if (bytes <= ApiLimits.SmallValue) stream.Write(response.BodyWriter, all.Current, withValues);
+                else if (!await TrySendLargeAsync(context, stream, all.Current, ended)) return;
+            }
+        }
+        finally
+        {
+            await watching.CancelAsync();
+            await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await all.DisposeAsync();
+        }
+    }
+
+    /// <returns>False if too many values wait to be sent: the answer ends, and the client can resume.</returns>
+    private async Task<bool> TrySendLargeAsync(
+        HttpContext context, EventStream stream, WatchEvent e, CancellationToken ended)
+    {
+        using var share = await memory.TakeAsync(e.Value!, context.Abort, ended);
+        if (share is null) return false;
+        stream.Write(context.Response.BodyWriter, e, withValues: true);
+        await SlowClients.FlushAsync(context, ended);
+        return true;
+    }
+
+    /// <summary>
+    /// While nothing arrives, not even a heartbeat of the store, sends a bare heartbeat.
+    /// </summary>
+    private async Task<bool> ArrivesAsync(Task<bool> next, HttpContext context, CancellationToken ended)
+    {
+        while (!next.IsCompleted)
+        {
+            try
+            {
+                return await next.WaitAsync(ApiLimits.WatchSilence, clock, ended);
+            }
+            catch (TimeoutException)
+            {
+                EventStream.WriteHeartbeat(context.Response.BodyWriter);
+                await SlowClients.FlushAsync(context, ended);
+            }
+        }
+        return await next;
+    }
+}
+
+/// <summary>The query and the header of GET /_/watch.</summary>
+internal sealed record WatchRequest(WatchQuery Query, bool WithValues)
+{
+    private const string LastEventId = "Last-Event-ID";
+
+    public static Parsed<WatchRequest> Parse(HttpRequest request, QueryText query)
+    {
+        var prefix = query.Find("prefix");
+        if (prefix.Problem is { } noPrefix) return noPrefix;
+        if (prefix.Value?.Length > 0 && !Key.TryCreateExisting(prefix.Value, out _, out var error))
+            return Problems.NotAPrefix(error);
+        var values = query.Find("values") is { Problem: null, Value: null } ? true : query.Flag("values");
+        if (values.Problem is { } noValues) return noValues;
+        var snapshot = query.Flag("snapshot");
+        if (snapshot.Problem is { } noSnapshot) return noSnapshot;
+        var token = query.Find("lastEventId");
+        if (token.Problem is { } noToken) return noToken;
+        // A browser that reconnects sends the header, and the original address: the header is newer.
+        var header = request.Headers[LastEventId].ToString();
+        var last = header.Length > 0 ? header : token.Value;
+        if (last?.Length == 0) last = null;
+        return new WatchRequest(new(prefix.Value ?? "", last, snapshot.Value), values.Value);
+    }
+}

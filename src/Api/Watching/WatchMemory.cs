@@ -1,0 +1,128 @@
+using Microsoft.Extensions.Options;
+
+namespace OrleansKv.Api.Watching;
+
+/// <summary>
+/// Bounds the values that are on their way to watchers. A watcher takes a share before it encodes a value, and returns
+/// it when its client has accepted the value. When there is none left, the watcher that has held its share longest is
+/// cut off if its client is slow; it can resume after its last event.
+/// </summary>
+internal sealed class WatchMemory(IOptions<ApiOptions> options, TimeProvider clock) : IDisposable
+{
+    /// <summary>The value, its encoded event, and the same in the buffers of the connection.</summary>
+    private const int Copies = 3;
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(25);
+
+    private readonly long _most = options.Value.MaxWatchBytes;
+    private readonly Lock _gate = new();
+
+    /// <summary>Held by the watcher whose turn it is: only one looks for a share again and again.</summary>
+    private readonly SemaphoreSlim _turn = new(1);
+
+    /// <summary>Shares in use, oldest first.</summary>
+    private readonly LinkedList<Share> _shares = new();
+
+    /// <summary>Values of the watchers that wait for a share; many may wait with the same one.</summary>
+    private readonly Dictionary<Value, int> _waiting = new(ReferenceEqualityComparer.Instance);
+    private long _taken;
+    private long _waitingBytes;
+
+    /// <param name="cutOff">Closes the connection of the client.</param>
+    /// <returns>A share, to be disposed; null if too many values are waiting already: the watch must end.</returns>
+    public async ValueTask<Share?> TakeAsync(Value value, Action cutOff, CancellationToken cancellation)
+    {
+        var share = new Share(this, Copies * JsonBody.BytesOf(value), clock.GetTimestamp(), cutOff);
+        if (TryTake(share)) return share;
+        if (!TryWait(value)) return null;
+        try
+        {
+            await _turn.WaitAsync(cancellation);
+            try
+            {
+                while (!TryTake(share)) await Task.Delay(Pause, clock, cancellation);
+                return share;
+            }
+            finally
+            {
+                _turn.Release();
+            }
+        }
+        finally
+        {
+            EndWait(value);
+        }
+    }
+
+    public void Dispose() => _turn.Dispose();
+
+    private bool TryTake(Share share)
+    {
+        Share? slow = null;
+        lock (_gate)
+        {
+            if (_taken + share.Bytes <= _most || _taken == 0)
+            {
+                share.Since = clock.GetTimestamp();
+                _taken += share.Bytes;
+                _shares.AddLast(share.Place);
+                return true;
+            }
+            if (_shares.First is { Value: var oldest }
+                && clock.GetElapsedTime(oldest.Since) > ApiLimits.WatcherPatience)
+                Return(slow = oldest);
+        }
+        slow?.CutOff();
+        return false;
+    }
+
+    private bool TryWait(Value value)
+    {
+        lock (_gate)
+        {
+            var known = _waiting.GetValueOrDefault(value);
+            if (known == 0 && _waitingBytes + value.Bytes.Length > _most) return false;
+            if (known == 0) _waitingBytes += value.Bytes.Length;
+            _waiting[value] = known + 1;
+            return true;
+        }
+    }
+
+    private void EndWait(Value value)
+    {
+        lock (_gate)
+        {
+            if (--_waiting[value] > 0) return;
+            _waiting.Remove(value);
+            _waitingBytes -= value.Bytes.Length;
+        }
+    }
+
+    private void Return(Share share)
+    {
+        if (share.Place.List is null) return;
+        _shares.Remove(share.Place);
+        _taken -= share.Bytes;
+    }
+
+    internal sealed class Share : IDisposable
+    {
+        private readonly WatchMemory _memory;
+
+        internal Share(WatchMemory memory, long bytes, long since, Action cutOff) =>
+            (_memory, Bytes, Since, CutOff, Place) = (memory, bytes, since, cutOff, new(this));
+
+        internal long Bytes { get; }
+
+        internal long Since { get; set; }
+
+        internal Action CutOff { get; }
+
+        internal LinkedListNode<Share> Place { get; }
+
+        public void Dispose()
+        {
+            lock (_memory._gate) _memory.Return(this);
+        }
+    }
+}

@@ -1,0 +1,96 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace OrleansKv.Cli.Clusters;
+
+/// <summary>A cluster that the user has given a name.</summary>
+/// <param name="Servers">Its nodes as host:port or URL.</param>
+/// <param name="Ca">The file with the certificates of its CA; null: the system's are trusted.</param>
+/// <param name="TokenFile">The file with the token for it. The token itself is never stored here.</param>
+internal sealed record Context(IReadOnlyList<string> Servers, string? Ca = null, string? TokenFile = null)
+{
+    /// <summary>The name that stands for the cluster on this machine, so that no context can have it.</summary>
+    public const string Local = "local";
+
+    public IReadOnlyList<Server> Nodes() => [.. Servers.Select(Parse)];
+
+    /// <returns>Null if this cluster has no such node.</returns>
+    public Server? Find(string server) => ServerNames.Find(Nodes(), server);
+
+    /// <exception cref="CliException">It is not an address.</exception>
+    public static Server Parse(string address) => Server.FromAddress(address)
+        ?? throw CliException.Usage($"'{address}' is not the address of a server: use host:port or a URL.");
+}
+
+/// <summary>The contexts of this user, and which one is in use.</summary>
+/// <param name="Current">Null: the cluster on this machine.</param>
+internal sealed record ContextFile(string? Current, SortedDictionary<string, Context> Contexts)
+{
+    /// <summary>contexts.json in the user's configuration folder; null if the user has none.</summary>
+    public static string? PathOf(Func<string, string?> environment) =>
+        Installation.UserFolder(environment, "XDG_CONFIG_HOME", ".config", "APPDATA") is { } folder
+            ? Path.Combine(folder, "contexts.json")
+            : null;
+
+    /// <exception cref="CliException">The file is not valid.</exception>
+    public static ContextFile Read(Func<string, string?> environment)
+    {
+        var path = PathOf(environment);
+        if (!File.Exists(path)) return new(null, new(StringComparer.Ordinal));
+        try
+        {
+            var file = JsonSerializer.Deserialize(File.ReadAllBytes(path), ContextJson.Default.ContextFile);
+            if (file?.Contexts?.Values.All(context => context?.Servers is { Count: > 0 }) == true) return file;
+            throw CliException.Usage($"{path} is not valid: each of its \"contexts\" needs \"servers\".");
+        }
+        catch (JsonException e)
+        {
+            throw CliException.Usage($"{path} is not valid: {e.Message}");
+        }
+    }
+
+    /// <exception cref="CliException">There is no such context.</exception>
+    public Context this[string name] => Contexts.TryGetValue(name, out var context)
+        ? context
+        : throw CliException.Usage(
+            $"There is no context '{name}': use {string.Join(", ", Contexts.Keys.Prepend(Context.Local))}, or create "
+            + "it with 'kv context add'.");
+
+    /// <summary>Replaces the file in one step. Only this user can read it.</summary>
+    public void Write(Func<string, string?> environment)
+    {
+        var path = PathOf(environment)
+            ?? throw CliException.Usage("There is no folder for contexts: set HOME or XDG_CONFIG_HOME.");
+        Home.MakePrivate(Path.GetDirectoryName(path)!);
+        DurableFile.WritePrivate(path, JsonSerializer.Serialize(this, ContextJson.Default.ContextFile) + "\n");
+    }
+}
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, WriteIndented = true,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(ContextFile))]
+internal sealed partial class ContextJson : JsonSerializerContext;
+
+/// <summary>What users may call a node of a cluster whose addresses are known.</summary>
+internal static class ServerNames
+{
+    /// <summary>
+    /// By its letter, URL or host:port; or by its host, or the first part of that, if no other node has the same. One
+    /// letter is never short for a host: it is a node, perhaps of another cluster.
+    /// </summary>
+    /// <returns>Null if no node is called so.</returns>
+    public static Server? Find(IReadOnlyList<Server> known, string name) =>
+        known.FirstOrDefault(server => Is(server.Name, name) || Is(server.Address, name.TrimEnd('/')))
+        ?? Only(known, server => Is(HostOf(server).Host, name))
+        ?? (NodeId.TryParse(name, out _) ? null : Only(known, server => Is(FirstPart(HostOf(server)), name)));
+
+    private static Server? Only(IReadOnlyList<Server> known, Func<Server, bool> isMeant) =>
+        known.Where(isMeant).ToArray() is [var one] ? one : null;
+
+    private static string FirstPart(Uri address) =>
+        address.HostNameType == UriHostNameType.Dns ? address.Host.Split('.')[0] : address.Host;
+
+    private static Uri HostOf(Server server) => new(server.Address);
+
+    private static bool Is(string one, string other) => one.Equals(other, StringComparison.OrdinalIgnoreCase);
+}

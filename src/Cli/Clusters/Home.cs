@@ -1,0 +1,142 @@
+using System.Text.Json;
+
+namespace OrleansKv.Cli.Clusters;
+
+/// <summary>
+/// The folder of a local cluster: cluster.json and, for each node, its data folder, log and pid file.
+/// </summary>
+/// <param name="isNamed">The user chose this folder: the default addresses must not be used in its place.</param>
+internal sealed class Home(string folder, bool isNamed = false)
+{
+    private Access? _access;
+
+    public string Folder { get; } = folder;
+
+    /// <summary>The systemd service that runs the node of this machine; null: kv starts and stops the nodes.</summary>
+    private string? Service { get; init; }
+
+    public string ConfigurationPath => Path.Combine(Folder, "cluster.json");
+
+    public string DataFolder(string node) => Path.Combine(Folder, node);
+
+    public string LogPath(string node) => Path.Combine(Folder, node + ".log");
+
+    /// <summary>Whether its nodes are started without silos, whatever membership the cluster file has.</summary>
+    public bool IsStandalone
+    {
+        get => File.Exists(StandalonePath);
+        set
+        {
+            if (value) File.WriteAllText(StandalonePath, "");
+            else File.Delete(StandalonePath);
+        }
+    }
+
+    private string StandalonePath => Path.Combine(Folder, "standalone");
+
+    /// <summary>How this user proves who they are to the nodes of the home.</summary>
+    public Access Access => _access ??= FindAccess(CertificateFolder);
+
+    /// <summary>Finds it, given the folder with the certificates.</summary>
+    private Func<string?, Access> FindAccess { get; init; } = _ => Access.None;
+
+    /// <summary>Null if the cluster file has no "tls".</summary>
+    public string? CertificateFolder => LocalClusterFile.Read(ConfigurationPath)?.Tls is { } tls
+        ? Path.GetFullPath(Path.Combine(Folder, tls.Folder))
+        : null;
+
+    public PidFile PidFile(string node) => new(Path.Combine(Folder, node + ".pid"));
+
+    /// <summary>$KV_HOME, or the usual one of the clone or the tool.</summary>
+    /// <param name="caFile">The value of --ca; null: it was not given.</param>
+    /// <param name="tokenFile">The value of --token-file; null: it was not given.</param>
+    /// <param name="context">Its credentials are used instead of those of the home.</param>
+    public static Home Of(
+        Terminal terminal, string? caFile = null, string? tokenFile = null, Context? context = null)
+    {
+        var named = terminal.Environment("KV_HOME");
+        var isNamed = !string.IsNullOrEmpty(named);
+        return new(Path.GetFullPath(isNamed ? named! : new Installation(terminal.Environment).Home), isNamed)
+        {
+            Service = terminal.Environment("KV_SERVICE"),
+            FindAccess = folder => context is null
+                ? Credentials.Find(terminal.Environment, folder, caFile, tokenFile)
+                : Credentials.FindFor(terminal.Environment, context, caFile, tokenFile),
+        };
+    }
+
+    /// <summary>A new folder that only this user can read; one that exists stays as it is.</summary>
+    public static void MakePrivate(string folder)
+    {
+        const UnixFileMode owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+        if (OperatingSystem.IsWindows()) Directory.CreateDirectory(folder);
+        else Directory.CreateDirectory(folder, owner);
+    }
+
+    /// <summary>
+    /// The cluster of this home; in the default home without a cluster, the default addresses.
+    /// </summary>
+    /// <exception cref="CliException">KV_HOME names a folder without a cluster.</exception>
+    public LocalClusterFile Cluster()
+    {
+        if (LocalClusterFile.Read(ConfigurationPath) is { } cluster) return cluster;
+        if (!isNamed) return LocalClusterFile.ForThisMachine(LocalClusterFile.DefaultPort);
+        throw CliException.Usage(
+            $"There is no cluster in {Folder}, the folder in KV_HOME: 'kv up' creates one there; "
+            + "--server host:port uses another cluster.");
+    }
+
+    /// <param name="basePort">The port given by the user; null: the default.</param>
+    /// <param name="hasMembershipFile">Whether the user wants a file with the membership; null: no wish.</param>
+    /// <param name="isFree">Whether a port can be a Redis port; null: a new cluster gets none.</param>
+    /// <exception cref="CliException">A cluster already exists and has other ports, or another membership.</exception>
+    public LocalClusterFile MakeCluster(int? basePort, bool? hasMembershipFile = null, Func<int, bool>? isFree = null)
+    {
+        MakePrivate(Folder);
+        var wanted = LocalClusterFile.ForThisMachine(
+            basePort ?? LocalClusterFile.DefaultPort, hasMembershipFile == true ? MembershipFile.In(Folder) : null);
+        MembershipFile.Correct(Folder, ConfigurationPath);
+        if (LocalClusterFile.Read(ConfigurationPath) is not { } existing)
+        {
+            if (isFree is not null) wanted = wanted.WithRedis(basePort ?? LocalClusterFile.DefaultPort, isFree);
+            wanted.Write(ConfigurationPath);
+            return wanted;
+        }
+        if (hasMembershipFile is { } hasFile && hasFile != (existing.Membership?.ValueKind == JsonValueKind.Object))
+            throw CliException.Usage(
+                $"{ConfigurationPath} already exists with another membership: stop the nodes with 'kv down', change "
+                + $"\"membership\" there to {wanted.Membership?.GetRawText()}, and start them again.");
+        if (basePort is null || existing.Nodes.First().Value.Http == wanted.Nodes.First().Value.Http)
+            return existing;
+        throw CliException.Usage(
+            $"{ConfigurationPath} already exists with other ports (A at {existing.Nodes.First().Value.Http}): "
+            + "edit it while the nodes are down, or choose another home with KV_HOME.");
+    }
+
+    /// <exception cref="CliException">The nodes are started and stopped by systemd.</exception>
+    public void RefuseIfService()
+    {
+        if (string.IsNullOrEmpty(Service)) return;
+        throw CliException.Usage(
+            $"systemd runs the node of this machine: use 'systemctl start {Service}', or stop or restart.");
+    }
+
+    /// <summary>One kv at a time starts or stops nodes here: two would overwrite each other's pid files.</summary>
+    public IDisposable Lock()
+    {
+        RefuseIfService();
+        MakePrivate(Folder);
+        MembershipFile.Correct(Folder, ConfigurationPath);
+        try
+        {
+            return new FileStream(
+                Path.Combine(Folder, "lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+        }
+        catch (IOException)
+        {
+            throw new CliException(
+                ExitCode.Unavailable,
+                $"Another kv is starting or stopping nodes in {Folder}: try again when it has finished.");
+        }
+    }
+}

@@ -1,0 +1,86 @@
+using System.Data.Common;
+using System.Text;
+using System.Text.Json;
+
+namespace OrleansKv.Cli.Clusters;
+
+/// <summary>
+/// The SQLite file with the membership of the silos in a home, membership.db, for Orleans clients that read it. The
+/// nodes need its absolute path, so cluster.json is corrected after the home was moved or copied.
+/// </summary>
+internal static class MembershipFile
+{
+    /// <summary>Of System.Data.Common, as Orleans names the databases.</summary>
+    private const string Sqlite = "System.Data.SQLite";
+
+    private const string Name = "membership.db";
+    private const string Source = "Data Source";
+
+    public static MembershipSource In(string home) => new(
+        Sqlite, new DbConnectionStringBuilder { [Source] = Path.Combine(home, Name) }.ConnectionString);
+
+    /// <summary>
+    /// Names this home's own file if cluster.json names that of another home, or one in a folder that no longer exists.
+    /// Everything else in cluster.json stays as it is.
+    /// </summary>
+    /// <param name="path">The path of cluster.json, which is valid.</param>
+    public static void Correct(string home, string path)
+    {
+        if (LocalClusterFile.Read(path)?.Membership is not { ValueKind: JsonValueKind.Object } membership) return;
+        if (Text(membership, "invariant") != Sqlite || Text(membership, "connectionString") is not { } given) return;
+        var own = In(home).ConnectionString;
+        if (given == own || !IsOfOtherHome(home, given)) return;
+        var content = File.ReadAllBytes(path);
+        if (Find(content, given) is not { } place) return;
+        var literal = JsonSerializer.SerializeToUtf8Bytes(own, LocalJson.Default.String);
+        File.WriteAllBytes(path + ".new", [.. content[..place.Start], .. literal, .. content[place.End..]]);
+        DurableFile.Rename(path + ".new", path, overwrite: true);
+    }
+
+    private static string? Text(JsonElement membership, string name) =>
+        membership.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
+            ? value.GetString()
+            : null;
+
+    private static bool IsOfOtherHome(string home, string connection)
+    {
+        if (PathIn(connection) is not { } file || Path.GetFileName(file) != Name) return false;
+        if (Path.GetDirectoryName(file) is not { Length: > 0 } folder) return false;
+        return folder == home // written without quotes, which its path needs
+            || !Directory.Exists(folder)
+            || File.Exists(Path.Combine(folder, "cluster.json"))
+            || (!File.Exists(file) && File.Exists(Path.Combine(home, Name)));
+    }
+
+    /// <returns>Null if there is more in it than the path of a file.</returns>
+    private static string? PathIn(string connection)
+    {
+        try
+        {
+            var parts = new DbConnectionStringBuilder { ConnectionString = connection };
+            return parts.Count == 1 && parts.TryGetValue(Source, out var file) ? $"{file}" : null;
+        }
+        catch (ArgumentException)
+        {
+            // The path has a semicolon or a quote, and was written without quotes.
+            const string start = Source + "=";
+            return connection.StartsWith(start, StringComparison.Ordinal) ? connection[start.Length..] : null;
+        }
+    }
+
+    /// <returns>Where the JSON string with this text is, with its quotes.</returns>
+    private static (int Start, int End)? Find(byte[] json, string text)
+    {
+        var isMarked = json.AsSpan().StartsWith(Encoding.UTF8.Preamble);
+        var offset = isMarked ? Encoding.UTF8.Preamble.Length : 0;
+        var reader = new Utf8JsonReader(json.AsSpan(offset), new JsonReaderOptions
+        {
+            CommentHandling = JsonCommentHandling.Skip,
+            AllowTrailingCommas = true,
+        });
+        while (reader.Read())
+            if (reader.TokenType == JsonTokenType.String && reader.ValueTextEquals(text))
+                return (offset + (int)reader.TokenStartIndex, offset + (int)reader.BytesConsumed);
+        return null;
+    }
+}

@@ -1,0 +1,124 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Runtime.InteropServices;
+using System.Text;
+
+namespace OrleansKv.Cli.Clusters;
+
+/// <summary>
+/// Identifies the process of a node by its id and start time, so that another process that later gets the same
+/// id is never touched.
+/// </summary>
+internal sealed class PidFile(string path)
+{
+    /// <returns>The id of the process recorded here if it is still running; otherwise null.</returns>
+    public int? Running()
+    {
+        string[] parts;
+        try
+        {
+            parts = File.ReadAllText(path).Split(' ', StringSplitOptions.TrimEntries);
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+        if (parts.Length != 2 || !int.TryParse(parts[0], CultureInfo.InvariantCulture, out var pid))
+            return null;
+        return Start(pid) == parts[1] ? pid : null;
+    }
+
+    public void Write(int pid)
+    {
+        var start = Start(pid) ?? "gone";
+        var whole = path + ".new";
+        File.WriteAllText(whole, $"{pid} {start}\n");
+#pragma warning disable RS0030 // no process survives a power failure
+        File.Move(whole, path, overwrite: true);
+#pragma warning restore RS0030
+    }
+
+    public void Delete() => File.Delete(path);
+
+    /// <summary>
+    /// A text that no other process with this id can have; null if there is no such process or it is a zombie.
+    /// </summary>
+    private static string? Start(int pid) => OperatingSystem.IsLinux() ? LinuxStart(pid) : OtherStart(pid);
+
+    // Clock ticks since boot, and the id of the boot: unlike a wall-clock time, they never shift.
+    private static string? LinuxStart(int pid)
+    {
+        try
+        {
+            var stat = File.ReadAllText($"/proc/{pid}/stat");
+            // The second field, the name, is in parentheses and may contain spaces; the state is the third, the
+            // start time the 22nd.
+            var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
+            if (fields[0] is "Z" or "X") return null;
+            return fields[19] + "@" + File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    private static string? OtherStart(int pid)
+    {
+        try
+        {
+            using var process = Process.GetProcessById(pid);
+            var start = process.StartTime.ToUniversalTime();
+            return process.HasExited ? null : start.Ticks.ToString(CultureInfo.InvariantCulture);
+        }
+        catch (Exception e) when (e is ArgumentException or InvalidOperationException)
+        {
+            return null;
+        }
+    }
+}
+
+/// <summary>
+/// Tells the nodes of a home from those of another one: a home that was copied while its nodes ran has their pid files.
+/// </summary>
+internal static class HomeProcess
+{
+    private const int LongestPath = 4096;
+
+    /// <summary>
+    /// Whether the process uses this data folder. Its command line names the folder that it was started with; after a
+    /// home was moved, that one no longer exists.
+    /// </summary>
+    public static bool Uses(int pid, string data)
+    {
+        if (!OperatingSystem.IsLinux()) return true; // elsewhere, command lines of processes cannot be read
+        return DataFolderOf(pid) is not { } named || named == data || !Directory.Exists(named)
+            || RealPath(named) == RealPath(data);
+    }
+
+    /// <returns>Null if it is not known.</returns>
+    private static string? DataFolderOf(int pid)
+    {
+        try
+        {
+            var words = File.ReadAllText($"/proc/{pid}/cmdline").Split('\0');
+            var option = Array.LastIndexOf(words, "--data");
+            return option < 0 ? null : words.ElementAtOrDefault(option + 1);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Without symbolic links. A path that cannot be resolved stays as it is.</summary>
+    private static string RealPath(string path)
+    {
+        var found = new byte[LongestPath];
+        return Resolve(path, found) == 0 ? path : Encoding.UTF8.GetString(found, 0, Array.IndexOf(found, (byte)0));
+    }
+
+    [DllImport("libc", EntryPoint = "realpath", SetLastError = true)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern nint Resolve([MarshalAs(UnmanagedType.LPUTF8Str)] string path, [Out] byte[] resolved);
+}

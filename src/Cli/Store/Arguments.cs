@@ -1,0 +1,63 @@
+using System.Globalization;
+
+namespace OrleansKv.Cli.Store;
+
+/// <summary>
+/// A prefix of keys, which may be written as a pattern: "users/*" is the prefix users/, "*" is every key. There
+/// are no other patterns; their characters are ordinary characters of a key.
+/// </summary>
+internal static class Prefix
+{
+    /// <exception cref="CliException">It is not valid Unicode.</exception>
+    public static string Of(string text)
+    {
+        _ = Utf8Text.Encode(text, "The prefix");
+        return text.EndsWith('*') ? text[..^1] : text;
+    }
+
+    /// <returns>A hint if nothing was found; null if the prefix does not look like a pattern.</returns>
+    public static string? Advice(string prefix) => prefix.IndexOfAny(['*', '?', '[']) is >= 0 and var at
+        ? $"No key begins with '{Print.Visible(prefix)}': only a '*' at the end is a wildcard. "
+            + (at == 0 ? "Without a prefix all keys are listed." : $"'{Print.Visible(prefix[..at])}*' finds more.")
+        : null;
+}
+
+/// <summary>Times to live as over HTTP: 60 or 1.5 seconds, rounded up to whole milliseconds.</summary>
+internal static class Seconds
+{
+    private const string Milliseconds = "0.###";
+
+    /// <exception cref="CliException">The text is not a time to live.</exception>
+    public static double Parse(string text)
+    {
+        const NumberStyles Plain = NumberStyles.AllowDecimalPoint;
+        return double.TryParse(text, Plain, CultureInfo.InvariantCulture, out var seconds)
+            && seconds > 0 && seconds <= Limits.TimeToLive.TotalSeconds
+                ? InMilliseconds(seconds)
+                : throw CliException.Usage(
+                    $"'{Print.Visible(text)}' is not a valid time to live: use a number of seconds above 0 and at most"
+                    + " 100 years, such as 60 or 1.5.");
+    }
+
+    /// <param name="seconds">Null: the key never expires.</param>
+    public static TimeSpan? ToTimeSpan(double? seconds) =>
+        seconds is { } some ? TimeSpan.FromSeconds(some) : null;
+
+    public static double InMilliseconds(double seconds) => Math.Ceiling(seconds * 1000) / 1000;
+
+    public static string Text(double seconds) => seconds.ToString(Milliseconds, CultureInfo.InvariantCulture);
+}
+
+/// <summary>Keys as users type them.</summary>
+internal static class KeyArgument
+{
+    /// <exception cref="CliException">The text is not a key.</exception>
+    public static Key Parse(string text) => Key.TryCreate(text, out var key, out var error)
+        ? key
+        : throw CliException.Usage(
+            error == KeyError.Reserved ? $"'{text}' cannot be a key: '_/' is reserved." : error.Message());
+
+    /// <summary>For a read or a delete, which may name a legacy key.</summary>
+    /// <exception cref="CliException">The text is not a key.</exception>
+    public static Key Existing(string text) => Key.TryCreateExisting(text, out var key, out _) ? key : Parse(text);
+}

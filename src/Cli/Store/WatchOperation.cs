@@ -1,0 +1,139 @@
+using System.Text.Json;
+using OrleansKv.Client.Retrying;
+
+namespace OrleansKv.Cli.Store;
+
+/// <summary>
+/// WATCH: resumes at another server when one is lost, after the last event that was shown. Ends when it is
+/// interrupted or has shown as many changes as were requested.
+/// </summary>
+internal sealed class WatchOperation(Terminal terminal, Access access, bool json)
+{
+    /// <summary>How long to wait for the first server; once accepted, a watch is resumed without a limit.</summary>
+    private static readonly TimeSpan FirstPatience = TimeSpan.FromSeconds(3);
+
+    /// <summary>Two heartbeats, which come every 10 s: a node that is silent for longer is considered hung.</summary>
+    private static readonly WatchTiming Timing =
+        new(TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(25), new RetryPolicy());
+
+    private readonly WatchPrinter _printer = new(terminal, json);
+    private readonly Dictionary<string, string> _reasons = [];
+    private readonly long _begin = terminal.Time.GetTimestamp();
+    private bool _everOpened;
+    private bool _reportedLoss;
+    private Server? _last;
+
+    public async Task RunAsync(
+        StoreCommand.Watch command, ServerChoice servers, CancellationToken cancellation)
+    {
+        if (Prefix.Advice(command.Prefix) is not null)
+            _printer.Note(
+                $"keys that begin with '{Print.Visible(command.Prefix)}': only a * at the end is a pattern");
+        using var attempts = new Attempts(terminal.Time, access: access);
+        var next = 0;
+        var loop = new WatchLoop(
+            attempts, Timing, terminal.Time, terminal.Random, () => servers.Servers[next],
+            _ => next = (next + 1) % servers.Servers.Count, command.Prefix,
+            new() { Values = command.Values, Snapshot = command.Snapshot });
+        await foreach (var step in loop.RunAsync(cancellation))
+        {
+            if (step is WatchStep.Event e) _printer.Show(e);
+            else Show(step, servers);
+            if (_printer.Changes >= command.Count) return;
+        }
+    }
+
+    private void Show(WatchStep step, ServerChoice servers)
+    {
+        switch (step)
+        {
+            case WatchStep.Opened(var server):
+                if (_reportedLoss || (_last is not null && _last != server))
+                    _printer.Note($"watching at {server.Name}");
+                (_everOpened, _reportedLoss, _last) = (true, false, server);
+                _reasons.Clear();
+                break;
+            case WatchStep.Restarted { TokenRejected: true }:
+                _printer.Note("the last position is no longer known to the cluster: everything that exists follows");
+                break;
+            case WatchStep.Rejected(var reply):
+                throw CliException.Usage(ProblemText.Describe(reply));
+            case WatchStep.Lost(var server, var reason, _):
+                Lose(server, reason.TrimEnd('.'), servers);
+                break;
+        }
+    }
+
+    private void Lose(Server server, string reason, ServerChoice servers)
+    {
+        _reasons[server.Name] = reason;
+        if (_everOpened && !_reportedLoss)
+        {
+            _printer.Note($"{server.Name} is lost ({NodeMessage.WithoutName(server.Name, reason)})");
+            _reportedLoss = true;
+        }
+        var triedAll = _reasons.Count == servers.Servers.Count;
+        if (_everOpened || !triedAll || terminal.Time.GetElapsedTime(_begin) <= FirstPatience) return;
+        var reasons = string.Join("; ", _reasons.Select(r => NodeMessage.WithName(r.Key, r.Value)));
+        throw new CliException(ExitCode.Unavailable, $"No server accepted the watch ({reasons}).");
+    }
+}
+
+/// <summary>Prints events, one per line: as text, or as JSON.</summary>
+internal sealed class WatchPrinter(Terminal terminal, bool json)
+{
+    private const int Grey = 90;
+
+    /// <summary>Changes shown so far; other events are about the watch itself.</summary>
+    public int Changes { get; private set; }
+
+    public void Show(WatchStep.Event e)
+    {
+        if (e.Kind is "put" or "delete" or "expire" or "clear") Changes++;
+        if (json) PrintJson(e);
+        else if (Line(e) is { } line) terminal.Out.WriteLine(line);
+    }
+
+    /// <summary>About the watch itself; on standard error, because it is not an event.</summary>
+    public void Note(string text)
+    {
+        if (json) return;
+        terminal.Error.WriteLine(terminal.Paint($"({text})", Grey, error: true));
+    }
+
+    private string? Line(WatchStep.Event e) => e.Kind switch
+    {
+        "put" => $"put {Key(e)}{ValueOf(e)}  {Revision(e)}",
+        "delete" => $"delete {Key(e)}  {Revision(e)}",
+        "expire" => $"expire {Key(e)}  {Revision(e)}",
+        "clear" => "clear: every key is deleted",
+        "ready" => Dim("(watching; Ctrl-C ends it)"),
+        "resync" => Dim(
+            $"(some changes were missed; everything that exists follows: {ValueEncoding.Text(e.Data, "reason")})"),
+        "synced" => Dim("(that was everything; changes follow)"),
+        _ => null,
+    };
+
+    private string Dim(string text) => terminal.Paint(text, Grey);
+
+    private string Revision(WatchStep.Event e) => Dim($"(revision {e.Data.GetProperty("revision")})");
+
+    private static string Key(WatchStep.Event e) =>
+        Print.Visible(ValueEncoding.Text(e.Data, "key") ?? "");
+
+    // Of binary values only the length is shown.
+    private static string ValueOf(WatchStep.Event e)
+    {
+        if (!e.Data.TryGetProperty("value", out var value)) return "";
+        return ValueEncoding.Text(e.Data, "encoding") == "base64"
+            ? $" = {value.GetBytesFromBase64().Length} bytes"
+            : $" = {Print.Value(e.Data)}";
+    }
+
+    private void PrintJson(WatchStep.Event e)
+    {
+        var data = Print.OneLine(e.Data.GetRawText()).Trim();
+        var members = e.Data.ValueKind == JsonValueKind.Object ? data[1..^1].Trim() : "";
+        terminal.Out.WriteLine($"{{\"event\":\"{e.Kind}\"{(members.Length > 0 ? "," : "")}{members}}}");
+    }
+}

@@ -1,0 +1,85 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+
+namespace OrleansKv.Client;
+
+/// <summary>A watch of the client over HTTP: the steps of a <see cref="WatchLoop"/> as events.</summary>
+internal sealed class HttpWatch(NodePool pool, string prefix, WatchOptions options)
+{
+    private const string Name = "watch";
+
+    private readonly WatchConnection _connection = new(options);
+
+    /// <exception cref="RequestRefusedException">No key can begin with the prefix.</exception>
+    public async IAsyncEnumerable<StoreEvent> RunAsync(
+        [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var retry = pool.Options.Retry;
+        var loop = new WatchLoop(
+            pool.Attempts, new(retry.AttemptTimeout, pool.Options.WatchSilence, retry), pool.Time, pool.Random,
+            () => pool.Current, pool.Leave, prefix, options);
+        await foreach (var step in loop.RunAsync(cancellation).ConfigureAwait(false))
+            if (EventOf(step) is { } found)
+                yield return found;
+    }
+
+    /// <returns>Null for what is not an event of the store.</returns>
+    private StoreEvent? EventOf(WatchStep step)
+    {
+        switch (step)
+        {
+            case WatchStep.Event e:
+                return EventParser.Parse(e.Kind, e.Data, e.Token);
+            case WatchStep.Restarted(var reason, var rejected):
+                if (rejected) pool.Logger.WatchRestarts(prefix, reason);
+                return new StoreEvent.Resync(reason, null);
+            case WatchStep.Lost(var server, var reason, var wasOpen):
+                if (wasOpen) pool.Logger.WatchBroke(prefix, server.Name, reason);
+                pool.NoteFailure(Name, server, reason);
+                return _connection.Note(failure: $"{server.Name}: {reason}");
+            case WatchStep.Opened:
+                return _connection.Note(failure: null);
+            case WatchStep.Rejected(var reply):
+                throw ProblemText.Refusal(reply);
+            default:
+                return null;
+        }
+    }
+}
+
+/// <summary>Whether a node serves a watch, on either transport.</summary>
+internal sealed class WatchConnection(WatchOptions options)
+{
+    private bool _isLost;
+
+    /// <param name="failure">Null: a node has answered.</param>
+    /// <returns>Null if nothing has changed, or the caller did not ask for these events.</returns>
+    public StoreEvent? Note(string? failure)
+    {
+        if (!options.ReportConnection || _isLost == (failure is not null)) return null;
+        _isLost = failure is not null;
+        return failure is null ? new StoreEvent.Reconnected(null) : new StoreEvent.Disconnected(failure, null);
+    }
+}
+
+/// <summary>A server-sent event as an event of the watch.</summary>
+internal static class EventParser
+{
+    /// <returns>Null for a type that this client does not know; it is not a change of a key.</returns>
+    public static StoreEvent? Parse(string kind, JsonElement data, string? token) => kind switch
+    {
+        "ready" => new StoreEvent.Ready(token),
+        "synced" => new StoreEvent.Synced(token),
+        "put" => new StoreEvent.Put(
+            KeyOf(data), ValueEncoding.Read(data), RevisionOf(data), ValueEncoding.ExpiryOf(data), token),
+        "delete" => new StoreEvent.Deleted(KeyOf(data), RevisionOf(data), token),
+        "expire" => new StoreEvent.Expired(KeyOf(data), RevisionOf(data), token),
+        "clear" => new StoreEvent.Cleared(data.GetProperty("epoch").GetInt64(), token),
+        "resync" => new StoreEvent.Resync(ValueEncoding.Text(data, "reason") ?? "", token),
+        _ => null,
+    };
+
+    private static string KeyOf(JsonElement data) => data.GetProperty("key").GetString()!;
+
+    private static long RevisionOf(JsonElement data) => data.GetProperty("revision").GetInt64();
+}

@@ -1,0 +1,56 @@
+namespace OrleansKv.Redis.Wire;
+
+/// <summary>Bounds of the Redis port alone, each with its reason. The others are those of HTTP.</summary>
+internal static class RedisLimits
+{
+    /// <summary>Commands of one connection that run side by side: enough to fill a commit.</summary>
+    public const int Window = 128;
+
+    /// <summary>The same for a new connection; each small reply adds one.</summary>
+    public const int FirstWindow = 16;
+
+    /// <summary>The same after a large reply: the next ones are probably large, too.</summary>
+    public const int LargeWindow = 4;
+
+    /// <summary>Keys of one command that are read or changed side by side.</summary>
+    public const int ParallelKeys = 32;
+
+    /// <summary>Commands on one key that share a read and a compare-and-set.</summary>
+    public const int EditsTogether = 256;
+
+    /// <summary>Cursors of unfinished scans that a node remembers; a scan has two, each with a key.</summary>
+    public const int Cursors = 16_384;
+
+    /// <summary>Longest pattern, in bytes: matching takes its length times that of the key at worst.</summary>
+    public const int PatternBytes = 2 * Limits.KeyBytes;
+
+    /// <summary>Steps that the patterns of one command may take: some tens of milliseconds.</summary>
+    public const int MatchSteps = 10_000_000;
+
+    /// <summary>Further steps for each byte that is looked at, so that ordinary patterns never run out.</summary>
+    public const int MatchStepsPerByte = 16;
+
+    /// <summary>Digests of scripts that a node remembers; a client sends a forgotten script again.</summary>
+    public const int Scripts = 1024;
+
+    /// <summary>Longest name of a client or its library, and longest quote in an error, in bytes.</summary>
+    public const int NameBytes = 128;
+
+    /// <summary>Silence after which TCP probes a client; the default of Redis.</summary>
+    public const int ProbeSeconds = 300;
+
+    /// <summary>
+    /// How long a command waits for room in the budgets of the node. Redis clients do not expect to be refused, so a
+    /// burst is slowed down instead.
+    /// </summary>
+    public static readonly TimeSpan RoomPatience = TimeSpan.FromSeconds(1);
+
+    /// <summary>After this time no further compare-and-set is tried: clients commonly give up after 5 s.</summary>
+    public static readonly TimeSpan EditPatience = TimeSpan.FromSeconds(2.5);
+
+    /// <summary>How long a watch may take to begin; later commands of its connection wait for it.</summary>
+    public static readonly TimeSpan WatchPatience = TimeSpan.FromSeconds(5);
+
+    /// <summary>After this time KEYS gives up; it holds one of the few places for listings.</summary>
+    public static readonly TimeSpan KeysPatience = TimeSpan.FromSeconds(10);
+}
