@@ -67,7 +67,7 @@ public sealed class RocksStore : IAcceptorStore
     /// <summary>Measured now.</summary>
     public DiskUse Use => _folder.MeasureUse(withStore: false);
 
-    /// <summary>Called with the time that each commit took to be written and synced; null: it is not measured.</summary>
+    /// <summary>Called with the time that writing and syncing a commit took; null: it is not measured.</summary>
     public Action<TimeSpan>? Synced { get; set; }
 
     /// <summary>The space that a scrub holds back is needed.</summary>

@@ -1,3 +1,6 @@
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Storage;
+
 namespace OrleansKv.Simulation.Mutants;
 
 /// <summary>
@@ -5,10 +8,6 @@ namespace OrleansKv.Simulation.Mutants;
 /// </summary>
 internal static class BackwardMutants
 {
-    private const string History = "Storage/StartHistory.cs";
-    private const string Seen = "Replication/Cluster/SeenDisks.cs";
-    private const string Membership = "Replication/Cluster/NodeMembership.cs";
-
     public static IEnumerable<Mutant> All =>
     [
         .. Written.Select(mutant => mutant with { Theme = "backward" }),
@@ -17,23 +16,23 @@ internal static class BackwardMutants
     private static IEnumerable<Mutant> Written =>
     [
         new("a disk votes though a peer saw more of it", 200, new Edit(
-            History, "if (later.Recovered < seen.Seen)", "if (later.Recovered < 0)")),
+            typeof(StartHistory), "Contradicts", "if (later.Recovered < seen.Seen)", "if (later.Recovered < 0)")),
         new("the change number that was seen is not durable", 500, new Edit(
-            Seen,
-            "if (entry.HasNews && batch.Peers",
+            typeof(SeenDisks), "AddTo", "if (entry.HasNews && batch.Peers",
             "if (entry.HasNews && entry.Value.Seen < 0 && batch.Peers")),
         new("a change number is compared with what the same start recovered", 50, new Edit(
-            History, "Newest.AsSpan()[..age]", "Newest.AsSpan()[..Math.Min(age + 1, Newest.Length)]")),
+            typeof(StartHistory), "Contradicts", "Newest.AsSpan()[..age]",
+            "Newest.AsSpan()[..Math.Min(age + 1, Newest.Length)]")),
         new("answers of a start count before it is stored", 500, new Edit(
-            Seen, "if (isDurable)", "if (isDurable && starts.Boot < 0)")),
+            typeof(SeenDisks), "AdmitAsync", "if (isDurable)", "if (isDurable && starts.Boot < 0)")),
         new("a copy with the same boot number is accepted", 200, new Edit(
-            History, "if (age < Newest.Length && Newest[age].Id != seen.Start)", "if (age < 0)")),
+            typeof(StartHistory), "Contradicts", "if (age < Newest.Length && Newest[age].Id != seen.Start)",
+            "if (age < 0)")),
         new("an older boot number is accepted", 200, new Edit(
-            History,
-            "if (seen.Boot > Boot) return $",
-            "if (seen.Boot > Boot) return null;\n        if (seen.Boot < 0) return $")),
+            typeof(StartHistory), "Contradicts", "if (seen.Boot > Boot)",
+            "if (seen.Boot > Boot) return null; if (seen.Boot < 0)")),
         new("a peer that knows better does not say so, and counts", 200,
-            new Edit(Membership, "Hello with { Seen = Seen.Of(peer) }", "Hello"),
-            new Edit(Seen, "? starts.Contradicts(seen) : null;", "? null : null;")),
+            new Edit(typeof(NodeMembership), "HelloTo", "Hello with { Seen = Seen.Of(peer) }", "Hello"),
+            new Edit(typeof(SeenDisks), "Contradiction", "? starts.Contradicts(seen) : null;", "? null : null;")),
     ];
 }

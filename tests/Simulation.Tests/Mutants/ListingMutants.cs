@@ -1,43 +1,47 @@
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
+
 namespace OrleansKv.Simulation.Mutants;
 
 /// <summary>Wrong readings of what a listing may skip, and what a clear may erase (rules R63 to R65).</summary>
 internal static class ListingMutants
 {
-    private const string Scan = "Replication/Operations/QuorumScan.cs";
-    private const string Sweep = "Storage/Sweep.cs";
-
     public static IEnumerable<Mutant> All =>
     [
         new("a deletion is skipped before it is chosen", 1000, new Edit(
-            Scan, "others.All(other => other.Held[i] == own.Held[i])", "others.Count > 0"))
+            typeof(QuorumScan), "ProveAbsentAsync", "others.All(other => other.Held[i] == own.Held[i])",
+            "others.Count > 0"))
         {
             Theme = "lists",
         },
         new("a listing shows a clear that no majority knows", 3000, new Edit(
-            Scan, "pages.All(page => page.Epoch == epoch) ||", "epoch >= 0 ||"))
+            typeof(QuorumScan), "AskAsync", "pages.All(page => page.Epoch == epoch) ||", "epoch >= 0 ||"))
         {
             Theme = "cleared-lists",
         },
         new("a new value stays in a run of deleted keys", 100, new Edit(
-            "Replication/Replicas/DeletedRuns.cs", "if (_runs.Count > 0) Split(key.Text);", ""))
+            typeof(DeletedRuns), "Storing", "if (_runs.Count > 0) Split(key.Text);", ""))
         {
             Theme = "lists",
         },
         new("a value that is stored during a proof is skipped", 1000, new Edit(
-            "Replication/Replicas/DeletedRuns.cs", "unproven.Concat(stored)", "unproven"))
+            typeof(DeletedRuns), "EndProof", "unproven.Concat(stored)", "unproven"))
         {
             Theme = "lists",
         },
         new("a range shows system keys", 50, new Edit(
-            "Replication/Replicas/ReplicaScan.cs", "if (key.IsSystem && !showsSystem) continue;", ""))
+            typeof(ReplicaScan), "Rows", "if (key.IsSystem && !showsSystem) continue;", ""))
         {
             Theme = "lists",
         },
-        new("a sweep forgets promises", 100, new Edit(Sweep, "clear.State = state with { Floor = floor };", ""))
+        new("a sweep forgets promises", 100, new Edit(
+            typeof(Sweep), "Plan", "clear.State = state with { Floor = floor };", ""))
         {
             Theme = "cleared-lists",
         },
-        new("a sweep erases system keys", 100, new Edit(Sweep, "system.Union(clear.Rows.Keys)", "clear.Rows.Keys"))
+        new("a sweep erases system keys", 100, new Edit(
+            typeof(Sweep), "Plan", "system.Union(clear.Rows.Keys)", "clear.Rows.Keys"))
         {
             Theme = "cleared-lists",
         },

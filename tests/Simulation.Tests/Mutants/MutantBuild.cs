@@ -26,7 +26,7 @@ public sealed class MutantBuild
         global using OrleansKv.TestKit.Histories;
         """;
 
-    private static readonly IReadOnlyList<Mutant> All =
+    internal static readonly IReadOnlyList<Mutant> All =
     [
         .. Readings.Mutants, .. ReplicationMutants.All, .. WatchMutants.All,
     ];

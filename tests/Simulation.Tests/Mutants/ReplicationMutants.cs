@@ -1,14 +1,13 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Operations;
+
 namespace OrleansKv.Simulation.Mutants;
 
 /// <summary>Wrong readings in the product's own shells; simulated as whole hosts.</summary>
 internal static class ReplicationMutants
 {
-    private const string Replica = "Replication/Replicas/Replica.cs";
-    private const string Clearing = "Replication/Operations/Clearing.cs";
-    private const string CatchUp = "Replication/Background/PeerCatchUp.cs";
-    private const string Operations = "Replication/Operations/KeyOperations.cs";
-    private const string Proposer = "Replication/Operations/KeyProposer.cs";
-
     public static IReadOnlyList<Mutant> All { get; } =
     [
         .. Written.Concat(BackwardMutants.All).Concat(ReplacementMutants.All).Concat(ClockMutants.All)
@@ -20,92 +19,94 @@ internal static class ReplicationMutants
     private static IEnumerable<Mutant> Written =>
     [
         new("a host answers before its sync", 50, new Edit(
-            Replica,
+            typeof(Replication.Replicas.Replica), "CommitBatch",
             """
-                    if (!batch.IsEmpty) Commit(batch);
-                    foreach (var (work, reply) in _replies) work.Reply(reply);
+            if (!batch.IsEmpty) Commit(batch);
+            foreach (var (work, reply) in _replies) work.Reply(reply);
             """,
             """
-                    foreach (var (work, reply) in _replies) work.Reply(reply);
-                    if (!batch.IsEmpty) Commit(batch);
+            foreach (var (work, reply) in _replies) work.Reply(reply);
+            if (!batch.IsEmpty) Commit(batch);
             """)),
         new("a clear or a listing asks one replica", 200, new Edit(
-            "Replication/Operations/Majority.cs", "new Tally(group.Voters)", "new Tally(1)")),
+            typeof(Majority), "AskAsync", "new Tally(group.Voters)", "new Tally(1)")),
         new("a quorum read believes one replica", 50, new Edit(
-            "Replication/Operations/QuorumRead.cs", "_tally = new(group.Voters);", "_tally = new(1);")),
+            typeof(Replication.Operations.QuorumRead), "QuorumRead", "_tally = new(group.Voters);",
+            "_tally = new(1);")),
         new("a replica says that it has what its reader has, whatever it has", 50, new Edit(
-            Replica, "&& _store.IsKnownToHold(read.Key, known, request.Epoch)", "")),
+            typeof(Replication.Replicas.Replica), "TryAnswerFromMemory",
+            "&& _store.IsKnownToHold(read.Key, known, request.Epoch)",
+            "")),
         new("catch-up moves on though a record was not fetched", 2000, new Edit(
-            CatchUp, "if (fetched.Contains(false)) return false;", "")) { Theme = "lossy" },
+            typeof(PeerCatchUp), "FetchAsync", "if (fetched.Contains(false)) return false;", "")) { Theme = "lossy" },
         new("catch-up moves on before it looks", 200, new Edit(
-            CatchUp, "if (asked is not PeerReply.Changes page) return false;", """
-                await AdvanceAsync(until);
-                if (asked is not PeerReply.Changes page) return false;
-                """)),
+            typeof(PeerCatchUp), "PullAsync", "if (asked is not PeerReply.Changes page) return false;",
+            """
+            await AdvanceAsync(until);
+            if (asked is not PeerReply.Changes page) return false;
+            """)),
         new("a clear that was missed is not delivered", 1000, new Edit(
-            CatchUp, "return await InstallAsync(epoch) && await pull();", "return await pull();"))
+            typeof(PeerCatchUp), "TryAsync", "return await InstallAsync(epoch) && await pull();",
+            "return await pull();"))
         {
             Theme = "missed",
         },
         new("a lost disk votes", 50,
             new Edit(
-                "Replication/Cluster/Formation.cs",
+                typeof(Formation), "Join",
                 "Join(NodeId from, ClusterConfiguration other) => other.HasMember(self, diskId)",
                 "Join(NodeId from, ClusterConfiguration other) => from != self"),
             new Edit(
-                "Replication/Cluster/NodeMembership.cs",
+                typeof(NodeMembership), "IsMine",
                 "voter.Node == _options.Node && voter.DiskId == _replica.Store.Identity.DiskId",
                 "voter.Node == _options.Node")),
         new("a lookup takes another request for this one", 500, new Edit(
-            "Replication/Operations/QuorumOperations.cs", "&& change.IsRequestOf(applied)", ""))
+            typeof(QuorumOperations), "FindAsync", "&& change.IsRequestOf(applied)", ""))
         {
             Theme = "impostors",
         },
         new("a change knows no deadline", 50, new Edit(
-            Operations,
-            "var proposed = await proposer.ProposeAsync(key, timed, deadline);",
+            typeof(KeyOperations), "ChangeAsync", "var proposed = await proposer.ProposeAsync(key, timed, deadline);",
             "var proposed = await proposer.ProposeAsync(key, timed, deadline + 3000);")),
         new("a reader's clock expires a value by itself", 200, new Edit(
-            Operations,
-            "return await ExpireAsync(key, entry, deadline) switch",
+            typeof(KeyOperations), "ShowAsync", "return await ExpireAsync(key, entry, deadline) switch",
             "return (await Task.FromResult<WriteResult>(new WriteResult.Committed(0, false))) switch")),
         new("a clear, repeated, installs one epoch more", 500,
             new Edit(
-                Clearing,
-                "        var installed = await RetryAsync(",
-                "        var more = 0;\n        var installed = await RetryAsync("),
+                typeof(Clearing), "RunAsync", "var installed = await RetryAsync(",
+                """
+                var more = 0;
+                var installed = await RetryAsync(
+                """),
             new Edit(
-                Clearing,
-                "new Request.InstallEpoch(next), RoundEnd",
+                typeof(Clearing), "RunAsync", "new Request.InstallEpoch(next), RoundEnd",
                 "new Request.InstallEpoch(next + more++), RoundEnd"))
         {
             Theme = "clears",
         },
         new("a clear reads the epochs before it raises the floor", 1000,
             new Edit(
-                Clearing,
+                typeof(Clearing), "RunAsync",
                 "revisionFloor == 0 ? new Request.AskEpoch() : new Request.RaiseFloor(revisionFloor);",
                 "new Request.AskEpoch();"),
             new Edit(
-                Clearing,
-                "        var installed = await RetryAsync(",
+                typeof(Clearing), "RunAsync", "var installed = await RetryAsync(",
                 """
-                        ask = new Request.RaiseFloor(revisionFloor);
-                        if (await RetryAsync(() => HighestAsync(ask, RoundEnd(deadline)), deadline) is null)
-                            return new WriteResult.NotApplied("No majority of the replicas answered in time.");
-                        var installed = await RetryAsync(
+                ask = new Request.RaiseFloor(revisionFloor);
+                if (await RetryAsync(() => HighestAsync(ask, RoundEnd(deadline)), deadline) is null)
+                    return new WriteResult.NotApplied("No majority of the replicas answered in time.");
+                var installed = await RetryAsync(
                 """))
         {
             Theme = "floors",
         },
         new("a promise reports the floor only for an absent key", 200, new Edit(
-            "Consensus/Acceptor.cs",
-            "Math.Max(row?.Entry?.Revision ?? 0, state.Floor.Revision)",
+            typeof(Acceptor), "OnPrepare", "Math.Max(row?.Entry?.Revision ?? 0, state.Floor.Revision)",
             "row?.Entry?.Revision ?? state.Floor.Revision"))
         {
             Theme = "floors",
         },
         new("a proposer's timer is armed once", 50, new Edit(
-            Proposer, "lock (_gate) _timerAt = long.MaxValue;", "")),
+            typeof(KeyProposer), "OnTimer", "lock (_gate) _timerAt = long.MaxValue;", "")),
     ];
 }

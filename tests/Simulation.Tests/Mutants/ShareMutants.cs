@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Simulation.Shares;
 
 namespace OrleansKv.Simulation.Mutants;
@@ -5,37 +6,32 @@ namespace OrleansKv.Simulation.Mutants;
 /// <summary>Wrong readings of rules R56 to R58: a new key begins although something may be known of it.</summary>
 internal static class ShareMutants
 {
-    private const string Acceptor = "Consensus/Acceptor.cs";
-    private const string Proposer = "Consensus/Proposer.cs";
-    private const string Promises = "Consensus/SharePromises.cs";
-    private const string Term = "Consensus/ShareTerm.cs";
-
     /// <summary>Simulated step by step.</summary>
     public static IEnumerable<Mutant> All => Written.Select(m => m with { Check = typeof(ShareWalk).FullName! });
 
     private static IEnumerable<Mutant> Written =>
     [
         new("a share term promises only absent keys", 20_000, new Edit(
-            Acceptor,
+            typeof(Acceptor), "Promised",
             "return row?.Entry is { IsTombstone: false } entry && entry.Epoch == state.Epoch",
             "return row is not null")),
         new("a share term promises nothing", 2000, new Edit(
-            Promises, "Ballot.None : Of(owner);", "Ballot.None : Ballot.None;")),
+            typeof(SharePromises), "Of", "Ballot.None : Of(owner);", "Ballot.None : Ballot.None;")),
         new("a share term counts before its peer was examined", 2000, new Edit(
-            "Shares/ShareNode.cs", "!isCopied ||", "")),
+            typeof(ShareNode), "SettleShare", "!isCopied ||", "")),
         new("a new key is begun twice under a share term", 2000, new Edit(
-            Term, "return _claimed.Add(key) ?", "return _claimed.Add(key) || _keys > 0 ?")),
+            typeof(ShareTerm), "TryClaim", "return _claimed.Add(key) ?", "return _claimed.Add(key) || _keys > 0 ?")),
         new("all new keys of a share have one term", 2000, new Edit(
-            Term, "term.TermOfKey(++_keys)", "term.TermOfKey(1)")),
+            typeof(ShareTerm), "TryClaim", "term.TermOfKey(++_keys)", "term.TermOfKey(1)")),
         new("a term that began a key outlives its deletion", 20_000, new Edit(
-            Proposer, " || (_ballot.IsOfNewKey && _chosen.IsTombstone)", "")),
+            typeof(Proposer), "Begin", "|| (_ballot.IsOfNewKey && _chosen.IsTombstone)", "")),
         new("a share term is used for keys of other shares", 2000, new Edit(
-            Term, " || Rendezvous.Owner(key.Text, _voters) != term.Node", "")),
+            typeof(ShareTerm), "TryClaim", "|| Rendezvous.Owner(key.Text, _voters) != term.Node", "")),
         new("the revision floors of a share term's majority are not asked", 2000, new Edit(
-            Term, "epoch, configuration, revision) : null", "epoch, configuration, 0) : null")),
+            typeof(ShareTerm), "TryClaim", "epoch, configuration, revision) : null",
+            "epoch, configuration, 0) : null")),
         new("a deleted key is taken for a new one", 2000, new Edit(
-            "Shares/ShareProposer.cs",
-            "if (node.Read(key) is not null)",
+            typeof(ShareProposer), "ShareProposer", "if (node.Read(key) is not null)",
             "if (node.Read(key) is { Entry.IsTombstone: false })")),
     ];
 }

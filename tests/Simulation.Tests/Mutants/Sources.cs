@@ -1,12 +1,13 @@
 using System.Reflection;
+using System.Text.RegularExpressions;
+using OrleansKv.Replication.Watching;
 
 namespace OrleansKv.Simulation.Mutants;
 
-/// <summary>The text of Core and of the simulation, as this assembly was built from it.</summary>
+/// <summary>The sources of the replica and of the simulation, as this assembly was built from it.</summary>
 internal static class Sources
 {
     private const string Prefix = "source/";
-    private const string Feed = "Replication/Watching/ChangeFeed.cs";
 
     public static IReadOnlyDictionary<string, string> All { get; } = Read();
 
@@ -16,16 +17,18 @@ internal static class Sources
     /// </summary>
     private static Edit[] Waits =>
     [
-        new(Feed, "await _wake.WaitAsync(cancellation)", "await _wake.WaitAsync(CancellationToken.None)"),
-        new(Feed, "await _behind.WaitAsync(cancellation)", "await _behind.WaitAsync(CancellationToken.None)"),
-        new(Feed, "await more.WaitAsync(limit, group.Time, cancellation);", """
+        new(typeof(ChangeFeed), "RunAsync", "_wake.WaitAsync(cancellation)",
+            "_wake.WaitAsync(CancellationToken.None)"),
+        new(typeof(ChangeFeed), "ReadStoreAsync", "_behind.WaitAsync(cancellation)",
+            "_behind.WaitAsync(CancellationToken.None)"),
+        new(typeof(ChangeFeed), "WaitForChangeAsync", "await more.WaitAsync(limit, group.Time, cancellation);",
+            """
             await ContinueHereAsync().WaitAsync(limit, group.Time, cancellation);
-
-                        async Task ContinueHereAsync() => await more;
+            async Task ContinueHereAsync() => await more;
             """),
     ];
 
-    /// <returns>Null when every text that the mutant changes is there once.</returns>
+    /// <returns>Null when all code that the mutant changes is there.</returns>
     public static string? ProblemOf(Mutant mutant)
     {
         try
@@ -35,13 +38,12 @@ internal static class Sources
         }
         catch (InvalidOperationException e)
         {
-            return e.Message;
+            return $"'{mutant}' is out of date: {e.Message}";
         }
     }
 
-    /// <exception cref="InvalidOperationException">
-    /// The text or the file to change is not there: the control is out of date.
-    /// </exception>
+    /// <returns>The files that it changes.</returns>
+    /// <exception cref="InvalidOperationException">The code to change is not there.</exception>
     public static Dictionary<string, string> With(Mutant mutant) => With(mutant, All);
 
     private static Dictionary<string, string> With(Mutant mutant, IReadOnlyDictionary<string, string> original)
@@ -49,15 +51,17 @@ internal static class Sources
         var changed = new Dictionary<string, string>();
         foreach (var edit in mutant.Edits)
         {
-            var text = changed.GetValueOrDefault(edit.File) ?? original.GetValueOrDefault(edit.File)
-                ?? throw new InvalidOperationException($"'{mutant}' changes {edit.File}: there is no such file.");
-            var parts = text.Split(edit.From);
-            if (parts.Length != 2)
-                throw new InvalidOperationException(
-                    $"'{mutant}' changes {edit.File} at '{edit.From}': found {parts.Length - 1} times.");
-            changed[edit.File] = string.Join(edit.To, parts);
+            var file = FileOf(edit.Type, original);
+            changed[file] = edit.ApplyTo(changed.GetValueOrDefault(file) ?? original[file]);
         }
         return changed;
+    }
+
+    private static string FileOf(Type type, IReadOnlyDictionary<string, string> sources)
+    {
+        var declaration = new Regex($@"^\w[\w ]* (class|record|struct) {type.Name}\b", RegexOptions.Multiline);
+        return sources.Single(source => source.Value.Contains($"namespace {type.Namespace};", StringComparison.Ordinal)
+            && declaration.IsMatch(source.Value)).Key;
     }
 
     private static Dictionary<string, string> Read()

@@ -1,29 +1,32 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Replicas;
+
 namespace OrleansKv.Simulation.Mutants;
 
 /// <summary>Wrong readings of rules R50 and R51: clears and listings that reach system keys.</summary>
 internal static class SystemKeyMutants
 {
-    private const string Acceptor = "Consensus/Acceptor.cs";
-
     /// <summary>Simulated as the protocol alone.</summary>
     public static IEnumerable<Mutant> OfProtocol =>
     [
         new("a clear empties a system key", 200,
             new Edit(
-                Acceptor,
+                typeof(Acceptor), "On",
                 "if (request is Request.OfKey { Key.IsSystem: true }) return OnSystemKey(state, row, request);",
                 ""),
-            new Edit("Consensus/ClearEpochs.cs", "key.IsSystem ? OfSystemKeys : epoch", "epoch"))
+            new Edit(typeof(ClearEpochs), "Of", "key.IsSystem ? OfSystemKeys : epoch", "epoch"))
         {
             Theme = "system-keys",
         },
         new("a system key's row is erased as a row of an older epoch", 200, new Edit(
-            "Cluster/Upkeep.cs", "entry.Epoch < ClearEpochs.Of(key, life.Epoch))", "entry.Epoch < life.Epoch)"))
+            typeof(Upkeep), "Erase", "entry.Epoch < ClearEpochs.Of(key, life.Epoch))", "entry.Epoch < life.Epoch)"))
         {
             Theme = "system-keys",
         },
         new("a request for a system key takes the replica back to its epoch", 50, new Edit(
-            Acceptor, "return step with { State = step.State with { Epoch = state.Epoch } };", "return step;"))
+            typeof(Acceptor), "OnSystemKey", "return step with { State = step.State with { Epoch = state.Epoch } };",
+            "return step;"))
         {
             Theme = "system-keys",
         },
@@ -33,14 +36,13 @@ internal static class SystemKeyMutants
     public static IEnumerable<Mutant> OfHosts =>
     [
         new("catch-up asks for system keys in the epoch of the replica", 100, new Edit(
-            "Replication/Background/PeerCatchUp.cs",
-            "new Request.Read(key, ClearEpochs.Of(key, epoch), Ballot.None)",
+            typeof(PeerCatchUp), "FetchAsync", "new Request.Read(key, ClearEpochs.Of(key, epoch), Ballot.None)",
             "new Request.Read(key, epoch, Ballot.None)"))
         {
             Theme = "system-keys",
         },
         new("a listing shows system keys", 50, new Edit(
-            "Replication/Replicas/ReplicaService.cs", "|| !page.Any(IsHidden)", "|| page.Count >= 0"))
+            typeof(ReplicaService), "Scan", "|| !page.Any(IsHidden)", "|| page.Count >= 0"))
         {
             Theme = "system-keys",
         },
