@@ -14,7 +14,7 @@ public readonly record struct ClockReading(long Earliest, long Latest)
     public bool IsKnown => Latest != long.MaxValue;
 
     /// <summary>The middle between the bounds; the own time if nothing is known.</summary>
-    public long Or(long own) => IsKnown ? Earliest + ((Latest - Earliest) / 2) : own;
+    public long MidpointOr(long own) => IsKnown ? Earliest + ((Latest - Earliest) / 2) : own;
 
     /// <summary>
     /// The time that decides about expiry (rule R46): a majority of the clocks is past its lower bound, and a majority

@@ -11,21 +11,21 @@ namespace OrleansKv.Grains;
 /// that live for a second are copied twice by the garbage collector before they are evicted. An evicted grain
 /// leaves its term parked, so a later activation costs no extra round trip.
 /// </remarks>
-/// <param name="most">The most active grains.</param>
-/// <param name="mostBytes">The most bytes of the values that they hold.</param>
-internal sealed class ActiveKeys(int most, long mostBytes)
+/// <param name="maxKeys">The most active grains.</param>
+/// <param name="maxBytes">The most bytes of the values that they hold.</param>
+internal sealed class ActiveKeys(int maxKeys, long maxBytes)
 {
     /// <summary>
     /// Grains examined in one call for one to evict, which bounds the cost of the call. An excess of bytes then
     /// remains until the next call.
     /// </summary>
-    private const int Looks = 16;
+    private const int MaxExamined = 16;
 
-    private readonly int _mostNewcomers = Math.Max(1, most / 16);
+    private readonly int _maxNewcomers = Math.Max(1, maxKeys / 16);
     private readonly Lock _gate = new();
     private readonly LinkedList<Place> _newcomers = new();
     private readonly LinkedList<Place> _residents = new();
-    private readonly GhostKeys _gone = new(most);
+    private readonly GhostKeys _evicted = new(maxKeys);
     private long _bytes;
 
     public ActiveKeys() : this(Limits.ActiveKeys, Limits.IdleProposerBytes)
@@ -36,13 +36,13 @@ internal sealed class ActiveKeys(int most, long mostBytes)
     {
         get
         {
-            lock (_gate) return All;
+            lock (_gate) return Total;
         }
     }
 
-    private int All => _newcomers.Count + _residents.Count;
+    private int Total => _newcomers.Count + _residents.Count;
 
-    private bool IsOver => Volatile.Read(ref _bytes) > mostBytes;
+    private bool IsOverBudget => Volatile.Read(ref _bytes) > maxBytes;
 
     /// <param name="leave">
     /// Deactivates the grain once it is idle. Called on the thread pool: an activation in progress holds its own
@@ -51,12 +51,12 @@ internal sealed class ActiveKeys(int most, long mostBytes)
     public Place Enter(Key key, Action leave)
     {
         var place = new Place(this, key, leave);
-        lock (_gate) place.Node = (_gone.TryRemove(key) ? _residents : _newcomers).AddLast(place);
-        LetLeave();
+        lock (_gate) place.Node = (_evicted.TryRemove(key) ? _residents : _newcomers).AddLast(place);
+        EvictExcess();
         return place;
     }
 
-    private void LetLeave()
+    private void EvictExcess()
     {
         while (TryChoose() is { } leaving) ThreadPool.UnsafeQueueUserWorkItem(leaving, preferLocal: false);
     }
@@ -65,14 +65,14 @@ internal sealed class ActiveKeys(int most, long mostBytes)
     {
         lock (_gate)
         {
-            while (_newcomers.Count > _mostNewcomers)
+            while (_newcomers.Count > _maxNewcomers)
             {
                 var first = _newcomers.First!.Value;
-                if (!first.IsAskedAgain) return PushOut(first);
-                Stay(first);
+                if (!first.IsReused) return EvictNewcomer(first);
+                Promote(first);
             }
-            if (All > most) return TryChooseResident(_ => true) ?? Remove(_residents.First!.Value);
-            if (_bytes <= mostBytes) return null;
+            if (Total > maxKeys) return TryChooseResident(_ => true) ?? Remove(_residents.First!.Value);
+            if (_bytes <= maxBytes) return null;
             return TryChooseNewcomer() ?? TryChooseResident(place => place.Bytes > 0);
         }
     }
@@ -81,36 +81,36 @@ internal sealed class ActiveKeys(int most, long mostBytes)
     private Place? TryChooseNewcomer()
     {
         var node = _newcomers.First;
-        for (var looks = Looks; looks > 0 && node is not null; looks--, node = node.Next)
-            if (node.Value is { Bytes: > 0, IsAskedAgain: false } place)
-                return PushOut(place);
+        for (var left = MaxExamined; left > 0 && node is not null; left--, node = node.Next)
+            if (node.Value is { Bytes: > 0, IsReused: false } place)
+                return EvictNewcomer(place);
         return null;
     }
 
     /// <summary>The first that was not called recently.</summary>
     private Place? TryChooseResident(Predicate<Place> helps)
     {
-        for (var looks = Math.Min(Looks, _residents.Count); looks > 0; looks--)
+        for (var left = Math.Min(MaxExamined, _residents.Count); left > 0; left--)
         {
             var first = _residents.First!.Value;
-            if (!first.TakeAsked() && helps(first)) return Remove(first);
+            if (!first.ClearUsed() && helps(first)) return Remove(first);
             _residents.RemoveFirst();
             _residents.AddLast(first.Node!);
         }
         return null;
     }
 
-    private Place PushOut(Place newcomer)
+    private Place EvictNewcomer(Place newcomer)
     {
-        _gone.Add(newcomer.Key);
+        _evicted.Add(newcomer.Key);
         return Remove(newcomer);
     }
 
-    private void Stay(Place place)
+    private void Promote(Place place)
     {
         _newcomers.Remove(place.Node!);
         _residents.AddLast(place.Node!);
-        place.TakeAsked();
+        place.ClearUsed();
     }
 
     private Place Remove(Place place)
@@ -121,16 +121,16 @@ internal sealed class ActiveKeys(int most, long mostBytes)
         return place;
     }
 
-    private void Weigh(Place place, int bytes)
+    private void Resize(Place place, int bytes)
     {
         lock (_gate)
         {
             if (place.Node is null) return;
             _bytes += bytes - place.Bytes;
             place.Bytes = bytes;
-            if (_bytes <= mostBytes) return;
+            if (_bytes <= maxBytes) return;
         }
-        LetLeave();
+        EvictExcess();
     }
 
     private void Exit(Place place)
@@ -144,7 +144,7 @@ internal sealed class ActiveKeys(int most, long mostBytes)
     /// <summary>The entry of one grain.</summary>
     internal sealed class Place(ActiveKeys all, Key key, Action leave) : IThreadPoolWorkItem, IDisposable
     {
-        private volatile int _asked;
+        private volatile int _uses;
 
         internal Key Key { get; } = key;
 
@@ -154,29 +154,29 @@ internal sealed class ActiveKeys(int most, long mostBytes)
         internal int Bytes { get; set; }
 
         /// <summary>Called again after the call that activated it.</summary>
-        internal bool IsAskedAgain => _asked > 1;
+        internal bool IsReused => _uses > 1;
 
         /// <summary>The grain is called, so it is not evicted for now.</summary>
-        public void Asked()
+        public void MarkUsed()
         {
-            if (_asked <= 1) _asked++; // a count lost in a race with an eviction scan does no harm
+            if (_uses <= 1) _uses++; // a count lost in a race with an eviction scan does no harm
         }
 
         /// <summary>Sets how many bytes the grain holds.</summary>
-        public void Holds(int bytes)
+        public void SetBytes(int bytes)
         {
-            if (bytes != Bytes || all.IsOver) all.Weigh(this, bytes);
+            if (bytes != Bytes || all.IsOverBudget) all.Resize(this, bytes);
         }
 
         public void Dispose() => all.Exit(this);
 
         void IThreadPoolWorkItem.Execute() => leave();
 
-        internal bool TakeAsked()
+        internal bool ClearUsed()
         {
-            var asked = _asked > 0;
-            _asked = 0;
-            return asked;
+            var wasUsed = _uses > 0;
+            _uses = 0;
+            return wasUsed;
         }
     }
 }

@@ -28,7 +28,7 @@ internal sealed class GrainCalls(
     /// <summary>Known, because the silo of a node starts after its cluster was formed.</summary>
     private Guid Cluster => host.ClusterId ?? Guid.Empty;
 
-    private TimeSpan Patience => TimeSpan.FromMilliseconds(host.Group.Timing.Operation + Margin);
+    private TimeSpan MaxWait => TimeSpan.FromMilliseconds(host.Cluster.Timing.Operation + Margin);
 
     public int Active => active.Count;
 
@@ -37,15 +37,15 @@ internal sealed class GrainCalls(
     public async Task<WriteResult> ChangeAsync(Key key, Change change, long deadline)
     {
         PassTrace();
-        var call = GrainOf(key).ChangeAsync(change, deadline, host.Group.Self.Number, Cluster);
-        return (await call.WaitAsync(Patience, host.Group.Time)).ToResult();
+        var call = GrainOf(key).ChangeAsync(change, deadline, host.Cluster.Self.Number, Cluster);
+        return (await call.WaitAsync(MaxWait, host.Cluster.Time)).ToResult();
     }
 
     public async Task<ReadResult> ReadAsync(Key key, long deadline)
     {
         PassTrace();
-        var call = GrainOf(key).ReadAsync(deadline, host.Group.Self.Number, Cluster);
-        return (await call.WaitAsync(Patience, host.Group.Time)).ToResult();
+        var call = GrainOf(key).ReadAsync(deadline, host.Cluster.Self.Number, Cluster);
+        return (await call.WaitAsync(MaxWait, host.Cluster.Time)).ToResult();
     }
 
     public void Participate(ISiloLifecycle lifecycle) =>

@@ -16,7 +16,7 @@ public static class GrainsHosting
     /// A call that arrives at a grain that is deactivating is forwarded to the next activation. If it were rejected,
     /// its outcome would be unknown.
     /// </summary>
-    private const int MostForwards = 16;
+    private const int MaxForwards = 16;
 
     /// <summary>
     /// Of a cache of Orleans that would have a place for a million grains. Only its own grains need it: where those
@@ -33,16 +33,16 @@ public static class GrainsHosting
     public static ISiloBuilder AddOrleansKvGrains(
         this ISiloBuilder silo, ReplicaHost host, IClusterView view, IStoreSilos store)
     {
-        silo.Configure<SiloMessagingOptions>(o => o.MaxForwardCount = MostForwards);
+        silo.Configure<SiloMessagingOptions>(o => o.MaxForwardCount = MaxForwards);
         silo.Configure<GrainDirectoryOptions>(o => o.CacheSize = CachedLocations);
         silo.Services.AddKeyedSingleton<TimeProvider>(
             TimeProviderNames.ActivationManagement,
-            (services, _) => new SteadyTime(services.GetRequiredService<TimeProvider>()));
+            (services, _) => new MonotonicTime(services.GetRequiredService<TimeProvider>()));
         silo.Services.AddSingleton(host);
         silo.Services.AddSingleton(view);
         silo.Services.AddSingleton(services =>
             new ActiveNodes(
-                services.GetRequiredService<IClusterMembershipService>(), host.Group.Self,
+                services.GetRequiredService<IClusterMembershipService>(), host.Cluster.Self,
                 services.GetRequiredService<ILocalSiloDetails>(), store, () => host.Yielding));
         silo.Services.AddSingleton<ActiveKeys>();
         silo.Services.AddSingleton<WatchPages>();

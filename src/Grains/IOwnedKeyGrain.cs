@@ -5,7 +5,7 @@ namespace OrleansKv.Grains;
 
 /// <summary>A key's grain as called by its own node: nothing is copied, validated or serialized.</summary>
 /// <remarks>
-/// Deadlines are milliseconds on the caller's <see cref="ReplicaGroup.Now"/>. They are not valid on
+/// Deadlines are milliseconds on the caller's <see cref="ClusterContext.Now"/>. They are not valid on
 /// another node, where a call may end up if the grain moves: there it has the operation timeout instead. A grain of
 /// another store, which a call may reach if two clusters share a membership table, carries nothing out.
 /// </remarks>

@@ -39,9 +39,9 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
     {
         var text = this.GetPrimaryKeyString();
         if (!Applications.IsStoredKey(text) || !Key.TryCreateAny(text, out _key, out _)) _key = Key.Existing(text);
-        _proposer = new(_key, host.Group, host.Replica);
-        _operations = new(host.Group, _proposer);
-        _place = active.Enter(_key, Leave);
+        _proposer = new(_key, host.Cluster, host.Replica);
+        _operations = new(host.Cluster, _proposer);
+        _place = active.Enter(_key, Deactivate);
         return Task.CompletedTask;
     }
 
@@ -61,7 +61,7 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
     public Task<KeyRead> GetAsync(CancellationToken cancellationToken)
     {
         RefuseApplications();
-        return ReadEntryByProposingAsync(host.Group.Deadline, host.Store.Metrics, cancellationToken);
+        return ReadEntryByProposingAsync(host.Cluster.Deadline, host.Store.Metrics, cancellationToken);
     }
 
     public Task<KeyRead> ReadAsync(long deadline, int node, Guid cluster) => cluster == host.ClusterId
@@ -74,8 +74,8 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
         RefuseApplications();
         if (_key.IsLegacy && !change.ToChange().IsDelete) throw new ArgumentException(KeyError.Reserved.Message());
         cancellationToken.ThrowIfCancellationRequested();
-        if (host.Group.Pauses.HasResumed) return Task.FromResult(KeyWrite.From(NodeStore.Resumed));
-        return ProposeAsync(change.ToChange(), host.Group.Deadline, host.Store.Metrics, cancellationToken);
+        if (host.Cluster.Pauses.HasResumed) return Task.FromResult(KeyWrite.From(NodeStore.Resumed));
+        return ProposeAsync(change.ToChange(), host.Cluster.Deadline, host.Store.Metrics, cancellationToken);
     }
 
     public Task<KeyWrite> ChangeAsync(Change change, long deadline, int node, Guid cluster) =>
@@ -89,10 +89,10 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
     {
         using var span = EnterSpan();
         var start = metrics?.Start() ?? 0;
-        _place!.Asked();
-        LeaveIfMoved();
+        _place!.MarkUsed();
+        DeactivateIfMoved();
         var read = await _operations!.ReadAsync(_key, deadline).WaitAsync(cancellationToken);
-        _place.Holds(_proposer!.HeldBytes);
+        _place.SetBytes(_proposer!.HeldBytes);
         metrics?.Read(read, start);
         return KeyRead.From(read);
     }
@@ -102,10 +102,10 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
     {
         using var span = EnterSpan();
         var start = metrics?.Start() ?? 0;
-        _place!.Asked();
-        LeaveIfMoved();
+        _place!.MarkUsed();
+        DeactivateIfMoved();
         var write = await _operations!.ChangeAsync(_key, change, deadline).WaitAsync(cancellationToken);
-        _place.Holds(_proposer!.HeldBytes);
+        _place.SetBytes(_proposer!.HeldBytes);
         metrics?.Changed(change, write, start);
         return KeyWrite.From(write);
     }
@@ -117,14 +117,14 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
     }
 
     private Activity? EnterSpan() => NodeTraces.IsOn
-        ? NodeTraces.Enter("grain", RequestContext.Get(TraceParent) as string, host.Group.Self)
+        ? NodeTraces.Enter("grain", RequestContext.Get(TraceParent) as string, host.Cluster.Self)
         : null;
 
     private long LocalDeadline(long deadline, int node) =>
-        node == host.Group.Self.Number ? deadline : host.Group.Deadline;
+        node == host.Cluster.Self.Number ? deadline : host.Cluster.Deadline;
 
     /// <summary>On a thread of the pool, where an exception would end the process.</summary>
-    private void Leave()
+    private void Deactivate()
     {
         try
         {
@@ -140,9 +140,9 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
     /// If the key belongs to another node by the current view of active silos, this activation ends after its current
     /// requests.
     /// </summary>
-    private void LeaveIfMoved()
+    private void DeactivateIfMoved()
     {
         var owner = nodes.Owner(_key.Text);
-        if (owner is not null && owner != host.Group.Self) DeactivateOnIdle();
+        if (owner is not null && owner != host.Cluster.Self) DeactivateOnIdle();
     }
 }

@@ -16,7 +16,7 @@ internal sealed class WatchPages(ReplicaHost host)
     private const int Heartbeat = 2000;
 
     /// <summary>The limit without a majority, when there is no token; well within the timeout of a call.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(4);
 
     /// <exception cref="OperationCanceledException">The client no longer waits for the page.</exception>
     public async Task<WatchPage> NextAsync(KeyWatch ask, CancellationToken cancellationToken)
@@ -35,7 +35,7 @@ internal sealed class WatchPages(ReplicaHost host)
         IAsyncEnumerable<WatchEvent> events, bool withValues, CancellationToken cancellationToken)
     {
         var (page, bytes) = (new List<KeyEvent>(), 0);
-        using var patience = new CancellationTokenSource(Patience, host.Group.Time);
+        using var patience = new CancellationTokenSource(MaxWait, host.Cluster.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, patience.Token);
         var all = events.GetAsyncEnumerator(limit.Token);
         var next = Task.FromResult(true);

@@ -18,10 +18,10 @@ namespace OrleansKv.Hosting;
 internal sealed class NodeHttp
 {
     /// <summary>How long requests in progress may take when the node stops; an operation takes at most 2.5 s.</summary>
-    private static readonly TimeSpan RequestPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>How long clients have to leave their connections when the node stops.</summary>
-    private static readonly TimeSpan DrainPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
 
     private readonly NodeOptions _options;
     private readonly Connections _connections;
@@ -83,7 +83,7 @@ internal sealed class NodeHttp
         var services = Builder.Services;
         services.AddSingleton<IKeyValueStore>(host.Store).AddSingleton<IWatchable>(host.Watches).AddSingleton(host.Ids);
         services.AddSingleton<IClusterView>(view).AddSingleton<IClusterControl>(view);
-        services.AddSingleton<TimeProvider>(new StoreTime(host.Group));
+        services.AddSingleton<TimeProvider>(new StoreTime(host.Cluster));
         if (_options.Certificates is { } certificates) // then tokens are checked
             services.AddSingleton(certificates).AddSingleton<ISystemStore>(new SystemStore(host.SystemKeys));
         _app = Builder.Build();
@@ -110,8 +110,8 @@ internal sealed class NodeHttp
     /// <summary>First the clients leave, while the node still serves.</summary>
     public async Task StopAsync()
     {
-        await _connections.DrainAsync(DrainPatience);
-        using var limit = new CancellationTokenSource(RequestPatience, _time);
+        await _connections.DrainAsync(DrainTimeout);
+        using var limit = new CancellationTokenSource(RequestTimeout, _time);
         await _app!.StopAsync(limit.Token);
     }
 }

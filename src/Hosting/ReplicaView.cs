@@ -7,7 +7,7 @@ namespace OrleansKv.Hosting;
 internal class ReplicaView(ReplicaHost host, RequestCount requests, TimeProvider time) : IClusterView, IClusterControl
 {
     /// <summary>Shorter than clients wait for an answer.</summary>
-    private static readonly TimeSpan ReplacePatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ReplaceTimeout = TimeSpan.FromSeconds(3);
 
     private readonly long _start = time.GetTimestamp();
 
@@ -23,7 +23,7 @@ internal class ReplicaView(ReplicaHost host, RequestCount requests, TimeProvider
     /// <summary>The share of all possible keys whose grains live on this node; null without grains.</summary>
     protected virtual double? OwnedShare => null;
 
-    public Task<string?> ReplaceDiskAsync(NodeId node) => host.ReplaceAsync(node, ReplacePatience);
+    public Task<string?> ReplaceDiskAsync(NodeId node) => host.ReplaceAsync(node, ReplaceTimeout);
 
     public string? Verify(long bytesPerSecond) => host.Verify(bytesPerSecond);
 }

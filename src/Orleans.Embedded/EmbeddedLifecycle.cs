@@ -28,9 +28,9 @@ internal sealed class EmbeddedLifecycle(
 
     /// <summary>The nodes that are up, have a vote and are not stopping.</summary>
     private int Staying =>
-        node.Host.Group.Links.Count(link => link.IsVoting && !node.Host.Yielding.Contains(link.Node));
+        node.Host.Cluster.Links.Count(link => link.IsVoting && !node.Host.Yielding.Contains(link.Node));
 
-    private bool IsDispensable => Staying >= Tally.Quorum(node.Host.Group.Voters);
+    private bool IsDispensable => Staying >= Tally.Quorum(node.Host.Cluster.Voters);
 
     private SiloAddress Self => services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
 
@@ -71,7 +71,7 @@ internal sealed class EmbeddedLifecycle(
     /// </summary>
     private async Task DeactivateOthersAsync(CancellationToken cancellation)
     {
-        var (group, since) = (node.Host.Group, time.GetTimestamp());
+        var (cluster, since) = (node.Host.Cluster, time.GetTimestamp());
         while (Staying > 0 && time.GetElapsedTime(since) < Together)
             await Task.Delay(Pause, time, CancellationToken.None);
         SiloAddress[] others =
@@ -80,7 +80,7 @@ internal sealed class EmbeddedLifecycle(
                 .Where(silo => silo.Status == SiloStatus.Active && !silo.SiloAddress.Equals(Self))
                 .Select(silo => silo.SiloAddress),
         ];
-        if (Staying == 0 && others.Length < group.Links.Count(link => link.IsVoting)) return; // all are stopping
+        if (Staying == 0 && others.Length < cluster.Links.Count(link => link.IsVoting)) return; // all are stopping
         if (others.Length == 0) return;
         var management = services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0);
         await management.ForceActivationCollection(others, TimeSpan.Zero, cancellation)

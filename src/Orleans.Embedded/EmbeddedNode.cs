@@ -48,7 +48,7 @@ internal sealed class EmbeddedNode(
     private ReplicaHost? _host;
     private NodeHttp? _http;
     private WebApplication? _server;
-    private CertificateWatch? _certificates;
+    private CertificateMonitor? _certificates;
     private Exception? _failure;
     private ITimer? _majorityWatch;
     private volatile bool _isStranded;
@@ -68,8 +68,8 @@ internal sealed class EmbeddedNode(
 
     /// <summary>Whether the replicas that have a vote and work are a majority, as far as this node knows.</summary>
     public bool HasMajority =>
-        Host.Group.Links.Count(link => link.IsVoting && !(HasFailed && link.Node == Host.Group.Self))
-        >= Tally.Quorum(Host.Group.Voters);
+        Host.Cluster.Links.Count(link => link.IsVoting && !(HasFailed && link.Node == Host.Cluster.Self))
+        >= Tally.Quorum(Host.Cluster.Voters);
 
     /// <summary>What ended the host; null if nothing did.</summary>
     public Exception? Failure => EndsHost ? Volatile.Read(ref _failure) : null;
@@ -214,10 +214,12 @@ internal sealed class EmbeddedNode(
     {
         if (Volatile.Read(ref _failure) is { } failure) throw new StartException(failure.Message, failure);
         if (Host.IsReady)
-            return Host.Group.Level() >= FeatureLevel.Applications ? null : $"a new cluster needs all nodes{Absent()}";
+            return Host.Cluster.Level() >= FeatureLevel.Applications
+                ? null
+                : $"a new cluster needs all nodes{Absent()}";
         if (Host.NoVoteReason is null) return Host.Status.Problem + Absent();
         return _options.ReplaceLostDisk
-            ? $"its disk is to be replaced. {await Host.ReplaceAsync(Host.Group.Self)}".TrimEnd(' ', '.')
+            ? $"its disk is to be replaced. {await Host.ReplaceAsync(Host.Cluster.Self)}".TrimEnd(' ', '.')
             : $"{Host.Status.Problem}. If its disk is lost, start this silo once with the option ReplaceLostDisk and "
                 + "an empty folder";
     }
@@ -225,7 +227,7 @@ internal sealed class EmbeddedNode(
     /// <summary>Users know the nodes by their addresses.</summary>
     private string Absent()
     {
-        var absent = Host.Group.Links.Skip(1).Where(link => !link.IsReachable)
+        var absent = Host.Cluster.Links.Skip(1).Where(link => !link.IsReachable)
             .Select(link => $"{link.Node} ({_options.Nodes[link.Node.Number - 1]})").ToArray();
         return absent.Length == 0 ? "" : $"; no answer from {string.Join(", ", absent)}";
     }

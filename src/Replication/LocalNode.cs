@@ -47,8 +47,8 @@ internal sealed class LocalNode(
         else if (request is PeerRequest.Next next) offload(() => _ = AnswerAsync(next, reply));
         else if (request is PeerRequest.AskCopyPoint) reply(copyPoint());
         else if (request is PeerRequest.Protocol { Request: Request.PrepareShare } && !isCaughtUp()) reply(CatchingUp);
-        else if (request is PeerRequest.Protocol) ReplicaService.Answer(replica, request, reply);
-        else offload(() => ReplicaService.Answer(replica, request, reply));
+        else if (request is PeerRequest.Protocol) ReplicaRequestHandler.Answer(replica, request, reply);
+        else offload(() => ReplicaRequestHandler.Answer(replica, request, reply));
     }
 
     private async Task AnswerAsync(PeerRequest.Reconfigure request, Action<PeerReply> reply) => reply(

@@ -18,16 +18,16 @@ public static class NodeMetrics
 
     /// <summary>Adds what is counted anyway and read only when it is collected.</summary>
     internal static void Observe(
-        Meter meter, ReplicaGroup group, Replica replica, WatchHub watches, ImmutableArray<PeerLink> links)
+        Meter meter, ClusterContext cluster, Replica replica, WatchHub watches, ImmutableArray<PeerLink> links)
     {
         meter.CreateObservableCounter(
-            "orleanskv.rounds", group.Rounds.Read, "{round}", "Round trips of this node to the replicas.");
+            "orleanskv.rounds", cluster.Rounds.Read, "{round}", "Round trips of this node to the replicas.");
         meter.CreateObservableUpDownCounter<int>(
             "orleanskv.queue.length",
             () =>
             [
                 new(replica.Waiting, new KeyValuePair<string, object?>(Queue, "commits")),
-                new(group.Waiting.Count, new KeyValuePair<string, object?>(Queue, "operations")),
+                new(cluster.Waiting.Count, new KeyValuePair<string, object?>(Queue, "operations")),
             ],
             "{request}", "What waits in the queues of this node.");
         meter.CreateObservableUpDownCounter(

@@ -37,7 +37,7 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
     private readonly Expirer _expirer;
     private readonly Learner _learner;
     private readonly LevelRaiser _levels;
-    private readonly CommitWatch _commits;
+    private readonly CommitMonitor _commits;
     private readonly ClockCheck _clocks;
     private readonly Scrubber? _scrubber;
     private readonly Verifier _verifier;
@@ -62,41 +62,41 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
         Replica = new(disk, fatal, machine.Thread) { Watch = _commits };
         _membership = new(options, Replica, log, fatal, time, noVote);
         _terms = new(options.Node, () => _membership.BallotBoot);
-        var node = new LocalNode(_membership, Replica, () => Store!, machine.Offload, () => Facts, () => CopyPoint,
-            Take, new(options.Node, time, log), () => _catchUp!.IsCaughtUp);
+        var node = new LocalNode(_membership, Replica, () => Store!, machine.Offload, () => OwnStatus, () => CopyPoint,
+            UpdatePeer, new(options.Node, time, log), () => _catchUp!.IsCaughtUp);
         _links = [.. options.Nodes.Where(n => n.Key != options.Node).OrderBy(n => n.Key)
             .Select(n => new PeerLink(
                 n.Key, n.Value.Peer, machine.Transport(n.Key, n.Value.Peer), node, options.Timing, time, log))];
         _server = machine.Server(node, logs);
-        Group = new(
+        Cluster = new(
             options.Node, [machine.Local(new LocalLink(options.Node, Replica, () => _membership.HasVote)), .. _links],
             this, Ids, options.Timing, time, Seeds(seed), () => _membership.HasVote)
         {
             Level = () => disk.Level,
         };
-        Store = new(Group, Replica, _links);
-        _clocks = new(Group, log);
-        SystemKeys = new(Group, Store.Quorum);
+        Store = new(Cluster, Replica, _links);
+        _clocks = new(Cluster, log);
+        SystemKeys = new(Cluster, Store.Quorum);
         var pace = new CatchUpPace(options.CatchUpRecords, time);
-        _catchUp = new(_links, Replica, Store.Quorum, Group, _membership, pace);
-        _sharePreparer = new(Group, _links, _catchUp);
-        _learner = new(_links, Replica, Group, _membership, pace);
-        _levels = new(_links, Replica, Group, _membership, log);
-        Watches = new(Replica, Store, Group, () => _membership.Voting, log);
-        _expirer = new(Replica, Store, Group, log);
+        _catchUp = new(_links, Replica, Store.Quorum, Cluster, _membership, pace);
+        _sharePreparer = new(Cluster, _links, _catchUp);
+        _learner = new(_links, Replica, Cluster, _membership, pace);
+        _levels = new(_links, Replica, Cluster, _membership, log);
+        Watches = new(Replica, Store, Cluster, () => _membership.Voting, log);
+        _expirer = new(Replica, Store, Cluster, log);
         if (disk is RocksStore store && options.ScrubBytes is > 0 and var rate)
-            _scrubber = new(store, Group, rate, log, Replica.Fail);
+            _scrubber = new(store, Cluster, rate, log, Replica.Fail);
         _verifier = new(
-            Group, Replica, Store.Quorum, options.VerifyBytes, () => _scrubber?.Status.Progress is not null, log,
+            Cluster, Replica, Store.Quorum, options.VerifyBytes, () => _scrubber?.Status.Progress is not null, log,
             _stop.Token);
-        _eraser = new(disk, new(Group, Store.Quorum), Group, log, Replica.Fail);
+        _eraser = new(disk, new(Cluster, Store.Quorum), Cluster, log, Replica.Fail);
     }
 
     public OperationIdAllocator Ids { get; }
 
     public Replica Replica { get; }
 
-    public ReplicaGroup Group { get; }
+    public ClusterContext Cluster { get; }
 
     public NodeStore Store { get; }
 
@@ -133,7 +133,7 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
     private bool IsYielding => _isStopping || _commits.HangsFor is not null;
 
     private bool ReachesVotes =>
-        _membership.HasVote && 1 + _links.Count(l => l.IsVoting) >= Tally.Quorum(Group.Voters);
+        _membership.HasVote && 1 + _links.Count(l => l.IsVoting) >= Tally.Quorum(Cluster.Voters);
 
     /// <summary>Why this disk has no vote; null while it has one, or has not met the others yet.</summary>
     public string? NoVoteReason => _membership.NoVoteReason;
@@ -141,7 +141,7 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
     /// <summary>The status as known to the replica, without the silo's.</summary>
     public ClusterStatus Status => _clocks.AddTo(WithDisk(
         new StatusReport(_options, _disk, _membership, _links, _catchUp, _learner, _scrubber, _verifier).Make(
-            IsReady, _isStopping, _commits.HangsFor, Group.NoRoom?.Reason, _machine.CertificateExpires)));
+            IsReady, _isStopping, _commits.HangsFor, Cluster.NoRoom?.Reason, _machine.CertificateExpires)));
 
     private ClusterStatus WithDisk(ClusterStatus status)
     {
@@ -172,9 +172,9 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
         }
     }
 
-    private PeerStatus Facts =>
+    private PeerStatus OwnStatus =>
         new(_membership.HasVote, _disk.LastChange, _disk.Keys ?? _disk.Count, Volatile.Read(ref _diskBytes),
-            Group.UnixNow, Epoch, IsFull: _disk.Room != DiskRoom.Ample, IsYielding);
+            Cluster.UnixNow, Epoch, IsFull: _disk.Room != DiskRoom.Ample, IsYielding);
 
     public long ConfigurationEpoch => _membership.CountingEpoch;
 
@@ -188,14 +188,14 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
     {
         var meter = meters.Create(NodeMetrics.MeterName);
         var commits = new CommitMetrics(meter);
-        (Store.Metrics, Replica.Metrics, _commits.Metrics) = (new(meter, Group.Time), commits, commits);
-        NodeMetrics.Observe(meter, Group, Replica, Watches, _links);
+        (Store.Metrics, Replica.Metrics, _commits.Metrics) = (new(meter, Cluster.Time), commits, commits);
+        NodeMetrics.Observe(meter, Cluster, Replica, Watches, _links);
         if (_disk is RocksStore store)
         {
             store.Synced = commits.Synced;
             NodeMetrics.Observe(meter, store, () => _scrubber?.Tombstones);
         }
-        _ = new StatusMetrics(meter, view, Group.Time);
+        _ = new StatusMetrics(meter, view, Cluster.Time);
     }
 
     /// <exception cref="StartException">The node cannot listen on the peer port.</exception>
@@ -208,7 +208,7 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
             _expirer.RunAsync(_stop.Token), _learner.RunAsync(_stop.Token), Watches.RunAsync(_stop.Token),
             _levels.RunAsync(_stop.Token), WatchReadinessAsync(), KeepSeenAsync(), WatchPausesAsync(),
             _scrubber?.RunAsync(_stop.Token) ?? Task.CompletedTask, _verifier.RunAsync(),
-            new RunFinder(Replica, Group).RunAsync(_stop.Token));
+            new RunFinder(Replica, Cluster).RunAsync(_stop.Token));
         _membership.Start();
     }
 
@@ -224,13 +224,13 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
         var coordinator = Reconfiguration.Coordinator(known, node);
         if (coordinator == _options.Node) return await _membership.ReplaceAsync(node);
         var link = _links.First(link => link.Node == coordinator);
-        for (var since = Group.Time.GetTimestamp(); ; await Task.Delay(RetryPause, Group.Time))
+        for (var since = Cluster.Time.GetTimestamp(); ; await Task.Delay(RetryPause, Cluster.Time))
         {
             var answer = await link.AskAsync(new PeerRequest.Reconfigure(node, Guid.Empty));
             // A new configuration closes the connections between the nodes, perhaps before the answer has arrived.
             if (_membership.Known?.DiskOf(node) != known.DiskOf(node)) return null;
             if (answer is PeerReply.Reconfigured { Refusal: var refusal }) return refusal;
-            if (Group.Time.GetElapsedTime(since) >= patience)
+            if (Cluster.Time.GetElapsedTime(since) >= patience)
                 return $"{coordinator}, which decides about the replacement of {node}, does not answer.";
         }
     }
@@ -252,8 +252,9 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
         {
             var known = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var patience = TimeSpan.FromMilliseconds(_options.Timing.Round);
-            if (!link.TrySend(new PeerRequest.News(_options.Node, Facts), _ => known.TrySetResult(), patience)) return;
-            await Task.WhenAny(known.Task, Group.PauseAsync(_options.Timing.Round, _stop.Token));
+            var news = new PeerRequest.News(_options.Node, OwnStatus);
+            if (!link.TrySend(news, _ => known.TrySetResult(), patience)) return;
+            await Task.WhenAny(known.Task, Cluster.PauseAsync(_options.Timing.Round, _stop.Token));
         }
     }
 
@@ -280,7 +281,7 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
         for (var storing = Task.CompletedTask; !_stop.IsCancellationRequested;)
         {
             MeasureStore();
-            await Group.PauseAsync(SeenPause, _stop.Token);
+            await Cluster.PauseAsync(SeenPause, _stop.Token);
             _commits.Report();
             _clocks.Report();
             if (storing.IsCompleted) storing = StoreSeenAsync(); // on a disk that hangs it does not complete
@@ -290,7 +291,7 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
     /// <summary>Does nothing else: what waits for the disk would look like a pause.</summary>
     private async Task WatchPausesAsync()
     {
-        for (; !_stop.IsCancellationRequested; Group.Pauses.Tick()) await Group.PauseAsync(SeenPause, _stop.Token);
+        for (; !_stop.IsCancellationRequested; Cluster.Pauses.Tick()) await Cluster.PauseAsync(SeenPause, _stop.Token);
     }
 
     private void MeasureStore()
@@ -305,16 +306,16 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
         }
     }
 
-    private void Take(PeerRequest.News news)
+    private void UpdatePeer(PeerRequest.News news)
     {
         foreach (var link in _links)
             if (link.Node == news.Node)
-                link.Take(news.Status);
+                link.Update(news.Status);
     }
 
     private async Task StoreSeenAsync()
     {
-        if (_membership.NoVoteReason is not null || !Seen.HasNews) return;
+        if (_membership.NoVoteReason is not null || !Seen.IsDirty) return;
         try
         {
             await Replica.AmendAsync(Seen.AddTo);
@@ -342,7 +343,7 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
         while (!_stop.IsCancellationRequested && !_membership.IsServing)
         {
             if (ReachesVotes) _membership.Serve();
-            await Group.PauseAsync(_options.Timing.Ping, _stop.Token);
+            await Cluster.PauseAsync(_options.Timing.Ping, _stop.Token);
         }
     }
 }

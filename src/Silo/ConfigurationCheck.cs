@@ -42,7 +42,7 @@ internal sealed class ConfigurationCheck(Machine machine, TextWriter output, Tex
             return new(null, [], [], e.Problems);
         }
         var problems = given.Problems;
-        var warnings = UnwiseOptions.In(file, given).ToList();
+        var warnings = OptionWarnings.In(file, given).ToList();
         NodeArguments? start = null;
         try
         {
@@ -54,16 +54,16 @@ internal sealed class ConfigurationCheck(Machine machine, TextWriter output, Tex
             warnings.Add(e.Message);
         }
         problems.Collect(() => ApiLimitsFile.Read(file.Limits));
-        problems.Collect(() => (start is null ? Anywhere(file) : [start]).Select(Started).ToArray());
+        problems.Collect(() => (start is null ? ForEveryNode(file) : [start]).Select(Validated).ToArray());
         return new(start?.Node.ToString(), [.. Options(given, file, start)], warnings, problems.Found);
     }
 
     /// <summary>All nodes, without their certificates: each machine has only its own.</summary>
-    private static IEnumerable<NodeArguments> Anywhere(ClusterFile file) => file.Nodes.Keys.Select(node =>
+    private static IEnumerable<NodeArguments> ForEveryNode(ClusterFile file) => file.Nodes.Keys.Select(node =>
         new NodeArguments(file.Tls is null ? file : file with { Tls = null, Insecure = true }, node, ""));
 
     /// <summary>What the node program checks before it touches the disk.</summary>
-    private static NodeOptions Started(NodeArguments start)
+    private static NodeOptions Validated(NodeArguments start)
     {
         var options = start.Options();
         if (start.File.Membership is { } membership) SiloSettings.Of(options, membership);
@@ -73,11 +73,11 @@ internal sealed class ConfigurationCheck(Machine machine, TextWriter output, Tex
     private IEnumerable<ReportedOption> Options(Settings given, ClusterFile file, NodeArguments? start) =>
         from option in _table.All
         let source = given[option.Name]?.Source ?? "default"
-        from used in Used(option, given, file, start)
+        from used in EffectiveValues(option, given, file, start)
         where used.Value.Length > 0
         select new ReportedOption(used.Name, used.Value, source);
 
-    private static IEnumerable<(string Name, string Value)> Used(
+    private static IEnumerable<(string Name, string Value)> EffectiveValues(
         NodeOption option, Settings given, ClusterFile file, NodeArguments? start) => option.Name switch
         {
             "config" => [(option.Name, given.File ?? "none")],

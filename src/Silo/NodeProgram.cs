@@ -37,7 +37,7 @@ internal static class NodeProgram
         {
             var name = NodeArguments.NameIn(arguments, machine);
             var problems = (e as StartException)?.Problems ?? [e.Message];
-            foreach (var problem in problems) Say($"{name} cannot start: {problem}");
+            foreach (var problem in problems) WriteError($"{name} cannot start: {problem}");
             return ExitCodes.Of(e, hasStarted: false);
         }
     }
@@ -52,7 +52,7 @@ internal static class NodeProgram
         catch (Exception e) when (e is StartException or IOException or UnauthorizedAccessException
                                       or OperationCanceledException)
         {
-            Say(e.Message);
+            WriteError(e.Message);
             return ExitCodes.Failed;
         }
     }
@@ -84,9 +84,9 @@ internal static class NodeProgram
         Log.Stopped(log, options.Node, TimeProvider.System.GetElapsedTime(since).TotalSeconds);
     }
 
-    private static async Task ServeAsync(Parts parts, CancellationToken stop)
+    private static async Task ServeAsync(NodeSetup setup, CancellationToken stop)
     {
-        var (options, silo, limits, hosts, logs, log, format, firstToken) = parts;
+        var (options, silo, limits, hosts, logs, log, format, firstToken) = setup;
         var http = new NodeHttp(options, limits, hosts, logs, log, TimeProvider.System);
         options.Self.PeerListener.EnsureFree();
         RedisPort.EnsureFree(options.Self);
@@ -102,7 +102,7 @@ internal static class NodeProgram
         await using var app = http.Build(host, view);
         telemetry?.Measure(host, view, app.Services);
         using var certificateWatch = options.Certificates is { } own
-            ? new CertificateWatch(options.Node, own, log, TimeProvider.System)
+            ? new CertificateMonitor(options.Node, own, log, TimeProvider.System)
             : null;
         stop.ThrowIfCancellationRequested();
         await host.StartAsync();
@@ -122,7 +122,7 @@ internal static class NodeProgram
 
     private static long StopRequested(ILogger log, NodeOptions options)
     {
-        Log.Stopping(log, options.Node, StopSignals.First);
+        Log.Stopping(log, options.Node, StopSignals.Received);
         return TimeProvider.System.GetTimestamp();
     }
 
@@ -140,13 +140,13 @@ internal static class NodeProgram
     private static void End(NodeId node, Exception e, LogFormat format)
     {
         if (Interlocked.Exchange(ref _ending, 1) != 0) return;
-        Say(e is StartException
+        WriteError(e is StartException
             ? $"{node} cannot start: {e.Message}"
             : NodeLogging.LastLine(TimeProvider.System.GetUtcNow(), $"{node} stops: {e.Message}", format));
         Environment.Exit(ExitCodes.Of(e, hasStarted: true));
     }
 
-    private static void Say(string line)
+    private static void WriteError(string line)
     {
         try
         {
@@ -158,7 +158,7 @@ internal static class NodeProgram
         }
     }
 
-    private sealed record Parts(
+    private sealed record NodeSetup(
         NodeOptions Options, SiloSettings? Silo, ApiOptions Limits, AllowedHosts Hosts, ILoggerFactory Logs,
         ILogger Log, LogFormat Format, string? FirstToken);
 }

@@ -18,7 +18,7 @@ internal sealed class ReadinessLog(
         {
             while (true)
             {
-                Look();
+                Check();
                 await Task.Delay(SharedTick.Align(Pause, time), time, stop);
             }
         }
@@ -28,7 +28,7 @@ internal sealed class ReadinessLog(
         }
     }
 
-    internal void Look()
+    internal void Check()
     {
         var now = isReady();
         systemd?.Report(now, problem);

@@ -28,7 +28,7 @@ internal static class RedisPort
     {
         http.Builder.WebHost.ConfigureKestrel(kestrel => self.RedisListener?.Listen(kestrel, RedisDoor.UseRedis));
         http.Builder.Services.AddRedisDoor(new(
-            () => host.Group.Clock is { IsKnown: true } clock ? clock.Latest : host.Group.UnixNow,
+            () => host.Cluster.Clock is { IsKnown: true } clock ? clock.Latest : host.Cluster.UnixNow,
             http.Open.ActivityOf, http.Requests.Add));
     }
 

@@ -138,7 +138,8 @@ internal sealed class SiloRunner(
         var dead = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         var address = await silo.ResolveAsync(_stop.Token);
         var store = new StoreSilos(node, time);
-        var orleans = await SiloBuilding.BuildAsync(silo, address, host, store, view, logs, new SiloDeath(dead));
+        var orleans = await SiloFactory.BuildAsync(
+            silo, address, host, store, view, logs, new SiloFatalErrorHandler(dead));
         try
         {
             Log.SiloStarting(_log, node.Node);
@@ -243,7 +244,7 @@ internal sealed class SiloRunner(
     }
 
     /// <summary>The silo cannot leave the membership table, because the other nodes have stopped before.</summary>
-    private bool IsAlone => options!.Membership == MembershipOptions.Quorum && !host.Group.ReachesMajority;
+    private bool IsAlone => options!.Membership == MembershipOptions.Quorum && !host.Cluster.ReachesMajority;
 
     private Task WaitAsync(TimeSpan pause) =>
         Task.Delay(pause, time, _stop.Token).ContinueWith(_ => { }, TaskScheduler.Default);

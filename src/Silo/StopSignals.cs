@@ -15,10 +15,10 @@ internal static class StopSignals
     /// </summary>
     private static readonly List<PosixSignalRegistration> Registrations = [];
 
-    private static string? _first;
+    private static string? _received;
 
     /// <summary>The first signal received.</summary>
-    public static string? First => Volatile.Read(ref _first);
+    public static string? Received => Volatile.Read(ref _received);
 
     /// <returns>Canceled by the first signal.</returns>
     public static CancellationToken Register()
@@ -32,6 +32,6 @@ internal static class StopSignals
     private static void On(PosixSignalContext context)
     {
         context.Cancel = true; // otherwise the runtime would end the process
-        if (Interlocked.CompareExchange(ref _first, context.Signal.ToString(), null) is null) Stop.Cancel();
+        if (Interlocked.CompareExchange(ref _received, context.Signal.ToString(), null) is null) Stop.Cancel();
     }
 }

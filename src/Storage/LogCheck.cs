@@ -31,7 +31,7 @@ internal static class LogCheck
         {
             var manifests = Directory.EnumerateFiles(database, "MANIFEST-*");
             foreach (var path in isSalvage ? manifests : manifests.Concat(LogsIn(database)))
-                if (Traps(path) is [var first, ..])
+                if (FindStalls(path) is [var first, ..])
                     throw StoreErrors.Damaged(folder, $"{Path.GetFileName(path)} has an unknown record at {first}");
         }
         catch (Exception e) when (e is (IOException and not StoreException) or UnauthorizedAccessException)
@@ -48,12 +48,12 @@ internal static class LogCheck
     /// <exception cref="StoreException">There is no room for the copies.</exception>
     public static string? CopyReadable(string database)
     {
-        var logs = LogsIn(database).ToDictionary(path => path, Traps);
-        if (logs.Values.All(traps => traps.Count == 0)) return null;
+        var logs = LogsIn(database).ToDictionary(path => path, FindStalls);
+        if (logs.Values.All(stalls => stalls.Count == 0)) return null;
         var copies = Directory.CreateTempSubdirectory("kv-recover-").FullName;
         try
         {
-            foreach (var (path, traps) in logs) Copy(path, Path.Combine(copies, Path.GetFileName(path)), traps);
+            foreach (var (path, stalls) in logs) Copy(path, Path.Combine(copies, Path.GetFileName(path)), stalls);
             return copies;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -63,12 +63,12 @@ internal static class LogCheck
         }
     }
 
-    private static void Copy(string path, string copy, List<long> traps)
+    private static void Copy(string path, string copy, List<long> stalls)
     {
         using var from = File.OpenRead(path);
         using var to = File.Create(copy); // not File.Copy: the log may be write-protected, and the copy would be too
         from.CopyTo(to);
-        foreach (var at in traps)
+        foreach (var at in stalls)
         {
             to.Position = at + TypeAt;
             to.WriteByte(Whole);
@@ -78,9 +78,9 @@ internal static class LogCheck
     private static IEnumerable<string> LogsIn(string database) => Directory.EnumerateFiles(database, "*.log");
 
     /// <summary>Where RocksDB would stay for ever, each time after the earlier ones were mended.</summary>
-    private static List<long> Traps(string path)
+    private static List<long> FindStalls(string path)
     {
-        var traps = new List<long>();
+        var stalls = new List<long>();
         using var file = File.OpenRead(path);
         var block = new byte[Block];
         bool? isRecycled = null;
@@ -88,14 +88,14 @@ internal static class LogCheck
         {
             var length = file.ReadAtLeast(block, Block, throwOnEndOfStream: false);
             if (length == 0) break;
-            Pass(block.AsSpan(0, length), start, traps, ref isRecycled);
+            ScanBlock(block.AsSpan(0, length), start, stalls, ref isRecycled);
         }
-        return traps;
+        return stalls;
     }
 
     /// <summary>Goes through a block as RocksDB does, which leaves the rest of it out after a damaged record.</summary>
     /// <param name="isRecycled">Null until the log has had its first complete record.</param>
-    private static void Pass(Span<byte> block, long start, List<long> traps, ref bool? isRecycled)
+    private static void ScanBlock(Span<byte> block, long start, List<long> stalls, ref bool? isRecycled)
     {
         for (var at = 0; at + Header <= block.Length;)
         {
@@ -104,7 +104,7 @@ internal static class LogCheck
             {
                 isRecycled ??= true;
                 if (isRecycled == true) return;
-                traps.Add(start + at);
+                stalls.Add(start + at);
                 record[TypeAt] = Whole;
             }
             var end = Header + BinaryPrimitives.ReadUInt16LittleEndian(record[LengthAt..]);

@@ -39,21 +39,21 @@ public sealed class MemoryStore : IAcceptorStore
 
     public StoreIdentity Identity { get; }
 
-    public ClusterConfiguration? Configuration => Known(() => _configuration);
+    public ClusterConfiguration? Configuration => ReadState(() => _configuration);
 
-    public int Level => Known(() => _level);
+    public int Level => ReadState(() => _level);
 
-    public ReplicaState State => Known(() => _state);
+    public ReplicaState State => ReadState(() => _state);
 
-    public long LastChange => Known(() => _lastChange);
+    public long LastChange => ReadState(() => _lastChange);
 
-    public long ErasedUpTo => Known(() => _erasedUpTo);
+    public long ErasedUpTo => ReadState(() => _erasedUpTo);
 
-    public string? Loss => Known(() => _loss);
+    public string? Loss => ReadState(() => _loss);
 
-    public IReadOnlyCollection<PeerStart> Peers => Known(() => _peers.Values.ToArray());
+    public IReadOnlyCollection<PeerStart> Peers => ReadState(() => _peers.Values.ToArray());
 
-    public long Count => Known(() => _rows.Count);
+    public long Count => ReadState(() => _rows.Count);
 
     /// <summary>Set by tests and simulation.</summary>
     public DiskRoom Room { get; set; }
@@ -61,11 +61,11 @@ public sealed class MemoryStore : IAcceptorStore
     /// <summary>Whether a clear sweeps the store. Set by tests and simulation.</summary>
     public bool Sweeps { get; set; }
 
-    public Floor? Highest => Known<Floor?>(() => Sweeps
+    public Floor? Highest => ReadState<Floor?>(() => Sweeps
         ? _rows.Values.Where(row => !row.Key.IsSystem).Aggregate(default(Floor), (a, row) => a.Including(row.Register!))
         : null);
 
-    public long DiskBytes => Known(() => _rows.Values.Sum(row => (long)row.Bytes));
+    public long DiskBytes => ReadState(() => _rows.Values.Sum(row => (long)row.Bytes));
 
     /// <summary>
     /// Simulates a crash and a restart on the same disk: the new store has everything committed, and this one is
@@ -191,7 +191,7 @@ public sealed class MemoryStore : IAcceptorStore
     }
 
     /// <summary>Reads the state besides the rows, which stays readable after the store is closed.</summary>
-    private T Known<T>(Func<T> read)
+    private T ReadState<T>(Func<T> read)
     {
         lock (_lock) return read();
     }

@@ -15,10 +15,10 @@ public sealed record OpenFiles(int? Limit)
     /// What a node without clients has open, mostly its assemblies, each of them twice: 270. The rest is for
     /// connections that the system has accepted and the node has not counted yet.
     /// </summary>
-    private const int Own = 384;
+    private const int UsedByNode = 384;
 
     /// <summary>With fewer, a node cannot do its work; the limit is then too low for anything else.</summary>
-    private const int Least = 16;
+    private const int MinShare = 16;
 
     /// <summary>Of this process; .NET has raised it to the hard limit.</summary>
     public static OpenFiles Current { get; } = new(Read());
@@ -36,7 +36,7 @@ public sealed record OpenFiles(int? Limit)
     public int Database => Share(2);
 
     /// <summary>One sixteenth is left over.</summary>
-    private int Share(int sixteenths) => Math.Max(Least, ((Limit ?? int.MaxValue) - Own) / 16 * sixteenths);
+    private int Share(int sixteenths) => Math.Max(MinShare, ((Limit ?? int.MaxValue) - UsedByNode) / 16 * sixteenths);
 
     private static int? Read()
     {

@@ -7,7 +7,7 @@ public sealed record StoreOptions
 {
     public static readonly StoreOptions Default = new();
 
-    private const long LeastReserve = 2 << 20;
+    private const long MinReserve = 2 << 20;
     private const long UsualReserve = 64 << 20;
 
     /// <summary>
@@ -81,7 +81,7 @@ public sealed record StoreOptions
     internal StoreOptions On(long diskBytes)
     {
         var usual = Math.Min(UsualReserve, DiskReserve.Of(Default, diskBytes));
-        var reserve = Math.Max(Math.Max(LeastReserve, usual), DiskReserve.Of(this, diskBytes));
+        var reserve = Math.Max(Math.Max(MinReserve, usual), DiskReserve.Of(this, diskBytes));
         return this with
         {
             MemtableBytes = Math.Min(MemtableBytes, reserve / 8),

@@ -18,7 +18,7 @@ public sealed class StoreScrub : IDisposable
     internal const int StepBytes = 256 * 1024;
 
     /// <summary>A record outside the levels is a read of its own, of a page.</summary>
-    private const int LeastBlobRead = 4096;
+    private const int MinBlobRead = 4096;
 
     // No secret: what is compared was written by this program.
     private static readonly SipHash Hash = new(0x0706050403020100, 0x0f0e0d0c0b0a0908);
@@ -133,7 +133,7 @@ public sealed class StoreScrub : IDisposable
             throw new CodecException($"the row of {Encoding.UTF8.GetString(key)} has the record of {row.Key}");
         if (row.Register?.Entry is { IsTombstone: true }) Tombstones++;
         Add(ref _registers, ChangeRow.Key(row.Change), ChangeRow.Encode(_bytes, row));
-        return key.Length + (value.Length < _options.BlobBytes ? value.Length : Math.Max(value.Length, LeastBlobRead));
+        return key.Length + (value.Length < _options.BlobBytes ? value.Length : Math.Max(value.Length, MinBlobRead));
     }
 
     private long TakeChange()

@@ -34,12 +34,12 @@ public readonly record struct RangeDigest(string? End, int Keys, ulong Hash, lon
 /// </summary>
 internal sealed class RangeHasher(long epoch, bool hasEnd)
 {
-    internal const int MostKeys = 500;
+    internal const int MaxKeys = 500;
 
     /// <summary>Deleted keys count less: replicas erase them at different times.</summary>
-    private const int MostRows = 8 * MostKeys;
-    private const int MostBytes = 512 * 1024;
-    private const int LeastRowBytes = 64;
+    private const int MaxRows = 8 * MaxKeys;
+    private const int MaxBytes = 512 * 1024;
+    private const int MinRowBytes = 64;
 
     // No secret: what is compared was written by this program.
     private static readonly SipHash Hash = new(0x1716151413121110, 0x1f1e1d1c1b1a1918);
@@ -53,7 +53,7 @@ internal sealed class RangeHasher(long epoch, bool hasEnd)
     private long _read;
 
     public bool IsFull =>
-        _keys >= _reach * MostKeys || _rows >= _reach * MostRows || _read >= _reach * (long)MostBytes;
+        _keys >= _reach * MaxKeys || _rows >= _reach * MaxRows || _read >= _reach * (long)MaxBytes;
 
     /// <param name="more">Whether the range has more rows.</param>
     public RangeDigest Result(bool more) => new(more ? _last : null, _keys, _hash, _read);
@@ -62,7 +62,7 @@ internal sealed class RangeHasher(long epoch, bool hasEnd)
     {
         _last = key.Text;
         _rows++;
-        _read += LeastRowBytes;
+        _read += MinRowBytes;
         if (register?.Entry is not { IsTombstone: false } entry || entry.Epoch != ClearEpochs.Visible(key, epoch))
             return;
         _keys++;

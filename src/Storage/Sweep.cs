@@ -9,11 +9,11 @@ namespace OrleansKv.Storage;
 public static class Sweep
 {
     /// <summary>The writer reads and writes what is kept, and all changes wait for that.</summary>
-    private const int MostKeptRows = 10_000;
-    private const long MostKeptBytes = 16 << 20;
+    private const int MaxKeptRows = 10_000;
+    private const long MaxKeptBytes = 16 << 20;
 
     /// <summary>A write that does not fit ends the node.</summary>
-    private const long MostKeptOnFullDisk = 128 << 10;
+    private const long MaxKeptOnFullDisk = 128 << 10;
 
     /// <summary>Called for a commit that enters a new clear epoch: raises its floor above all rows before it.</summary>
     /// <returns>The commit that must follow it immediately; null if the store is not swept.</returns>
@@ -21,10 +21,10 @@ public static class Sweep
     {
         if (clear.State is not { } state || state.Epoch == store.State.Epoch) return null;
         if (store.Highest is not { } highest) return null;
-        var system = store.Scan(KeySpan.OfPrefix(Key.SystemPrefix), descending: false, MostKeptRows + 1);
-        if (system.Count > MostKeptRows) return null;
+        var system = store.Scan(KeySpan.OfPrefix(Key.SystemPrefix), descending: false, MaxKeptRows + 1);
+        if (system.Count > MaxKeptRows) return null;
         system = [.. system.Where(key => key.IsSystem)];
-        var left = (store.Room == DiskRoom.Ample ? MostKeptBytes : MostKeptOnFullDisk)
+        var left = (store.Room == DiskRoom.Ample ? MaxKeptBytes : MaxKeptOnFullDisk)
             - clear.Rows.Sum(row => (long)RowSize.Of(row.Key, row.Value));
         if (left < 0 || system.Any(key => (left -= RowSize.Of(key, store.Read(key))) < 0)) return null;
         var floor = new Floor(

@@ -9,7 +9,7 @@ namespace OrleansKv.Hosting.Network;
 /// </summary>
 internal sealed class Connections(TimeProvider time)
 {
-    private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private volatile bool _isDraining;
     private int _open;
@@ -48,7 +48,7 @@ internal sealed class Connections(TimeProvider time)
         while (time.GetElapsedTime(start) < patience)
         {
             var before = Volatile.Read(ref _opened);
-            await Task.Delay(Turn, time);
+            await Task.Delay(PollInterval, time);
             if (Volatile.Read(ref _open) == 0 && Volatile.Read(ref _opened) == before) return;
         }
     }

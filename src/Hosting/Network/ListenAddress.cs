@@ -22,7 +22,7 @@ public sealed record ListenAddress(string What, string Text)
     {
         get
         {
-            var (host, port) = Parts;
+            var (host, port) = HostAndPort;
             if (IsLocalhost) return new(IPAddress.Loopback, port);
             // IPv6Any listens on the IPv4 addresses, too.
             var all = Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
@@ -31,11 +31,11 @@ public sealed record ListenAddress(string What, string Text)
     }
 
     /// <summary>The port at the end of the text.</summary>
-    public int Port => Parts.Port;
+    public int Port => HostAndPort.Port;
 
-    private bool IsLocalhost => Parts.Host.Equals(Localhost, StringComparison.OrdinalIgnoreCase);
+    private bool IsLocalhost => HostAndPort.Host.Equals(Localhost, StringComparison.OrdinalIgnoreCase);
 
-    private (string Host, int Port) Parts => TryParse(Text, out var host, out var port)
+    private (string Host, int Port) HostAndPort => TryParse(Text, out var host, out var port)
         ? (host, port)
         : throw new StartException($"the {What} address '{Text}' is not a host and a port");
 
@@ -43,7 +43,7 @@ public sealed record ListenAddress(string What, string Text)
     public bool IsFixed => IsLocalhost || IPAddress.TryParse(Host, out _);
 
     /// <summary>The text without its port.</summary>
-    public string Host => Parts.Host;
+    public string Host => HostAndPort.Host;
 
     /// <exception cref="StartException">The text is not an address.</exception>
     public void Listen(KestrelServerOptions kestrel) => Listen(kestrel, _ => { });

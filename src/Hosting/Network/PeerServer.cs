@@ -50,7 +50,7 @@ internal sealed class PeerServer : IPeerServer
     /// <summary>In bytes, for each connection: what a peer may send before this node has read it.</summary>
     private const int UnreadBytes = 256 * 1024;
 
-    private static readonly TimeSpan HeaderPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan HeaderTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// A stream is aborted if no ping arrives on it for this long, because it is half open, or if the peer takes
@@ -132,7 +132,7 @@ internal sealed class PeerServer : IPeerServer
         });
         _address.Listen(kestrel);
         kestrel.Limits.MinResponseDataRate = null; // a peer that is paused for a while reads slowly
-        kestrel.Limits.RequestHeadersTimeout = HeaderPatience;
+        kestrel.Limits.RequestHeadersTimeout = HeaderTimeout;
     }
 
     /// <summary>

@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Background;
 
 /// <summary>Runs the catch-up from every peer, as soon as the disk of the peer is known.</summary>
 internal sealed class CatchUpService(
-    ImmutableArray<PeerLink> links, Replica replica, QuorumOperations store, ReplicaGroup group,
+    ImmutableArray<PeerLink> links, Replica replica, QuorumOperations store, ClusterContext cluster,
     NodeMembership membership, CatchUpPace pace)
 {
     private readonly PeerCatchUp?[] _peers = new PeerCatchUp?[links.Length];
@@ -47,11 +47,11 @@ internal sealed class CatchUpService(
         {
             if (membership.HasVote && membership.VotingDisk(link.Node) is { } disk)
             {
-                var peer = new PeerCatchUp(link, disk, () => link.Status, replica, store.RepairAsync, group, pace);
+                var peer = new PeerCatchUp(link, disk, () => link.Status, replica, store.RepairAsync, cluster, pace);
                 _peers[index] = peer;
                 await peer.RunAsync(() => membership.VotingDisk(link.Node) is not { } now || now == disk, cancellation);
             }
-            await group.PauseAsync(group.Timing.Ping, cancellation);
+            await cluster.PauseAsync(cluster.Timing.Ping, cancellation);
         }
     }
 }

@@ -7,7 +7,7 @@ using OrleansKv.Replication.Operations;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>Finds clocks that are off, for the log and the status (rule R49).</summary>
-internal sealed class ClockCheck(ReplicaGroup group, ILogger log)
+internal sealed class ClockCheck(ClusterContext cluster, ILogger log)
 {
     /// <summary>In milliseconds. NTP keeps clocks within a few of them.</summary>
     internal const long Tolerance = 1000;
@@ -38,22 +38,22 @@ internal sealed class ClockCheck(ReplicaGroup group, ILogger log)
     {
         if (IsMeasuring) return;
         var found = Find();
-        var concerns = found is { } problem && (problem.IsAlarm || problem.Nodes.Contains(group.Self));
+        var concerns = found is { } problem && (problem.IsAlarm || problem.Nodes.Contains(cluster.Self));
         if (concerns == _isLogged) return;
         _isLogged = concerns;
-        if (concerns) Log.ClockOff(log, group.Self, found!.Text);
-        else Log.ClockRight(log, group.Self);
+        if (concerns) Log.ClockOff(log, cluster.Self, found!.Text);
+        else Log.ClockRight(log, cluster.Self);
     }
 
     /// <summary>After a start, or after the clock of this node was set, until the next pings.</summary>
-    private bool IsMeasuring => group.Links.Any(link => link.IsReachable && link.Clock is { IsKnown: false });
+    private bool IsMeasuring => cluster.Links.Any(link => link.IsReachable && link.Clock is { IsKnown: false });
 
     private Finding? Find()
     {
         if (IsMeasuring) return null;
         var offsets = Offsets();
         var off = offsets.Where(o => Math.Abs(o.Lead) > Tolerance).ToArray();
-        if (off.Length > group.Voters - Tally.Quorum(group.Voters))
+        if (off.Length > cluster.Voters - Tally.Quorum(cluster.Voters))
             return Alarm(
                 $"the clocks of {string.Join(" and ", off.Select(o => o.Node))} differ from each other and from the"
                 + " rest",
@@ -63,7 +63,7 @@ internal sealed class ClockCheck(ReplicaGroup group, ILogger log)
                 $"the clock of {one.Node} is {Seconds(one.Lead)} s {(one.Lead > 0 ? "ahead of" : "behind")} the clocks"
                 + " of the other nodes: synchronize it, for example by NTP. Keys expire by the other clocks",
                 [.. off.Select(o => o.Node)], IsAlarm: false);
-        var median = group.Clock;
+        var median = cluster.Clock;
         if (offsets.Length < 2 || median.Latest - median.Earliest <= Tolerance) return null;
         // Of two clocks alone, none is the median: nothing shows which one is wrong.
         var (fast, slow) = (offsets.MaxBy(o => o.Clock.Earliest), offsets.MinBy(o => o.Clock.Latest));
@@ -82,10 +82,10 @@ internal sealed class ClockCheck(ReplicaGroup group, ILogger log)
 
     private Offset[] Offsets()
     {
-        var (median, own) = (group.Clock, group.UnixNow);
+        var (median, own) = (cluster.Clock, cluster.UnixNow);
         return
         [
-            .. group.Links
+            .. cluster.Links
                 .Where(link => link.IsReachable)
                 .Select(link => (link.Node, Clock: link.Clock ?? new ClockReading(own, own)))
                 .Where(node => node.Clock.IsKnown)

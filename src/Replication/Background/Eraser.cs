@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Background;
 /// next walk begins at the first row that is left.
 /// </summary>
 internal sealed class Eraser(
-    IAcceptorStore store, TombstoneEraser tombstones, ReplicaGroup group, ILogger log, Action<Exception> fail)
+    IAcceptorStore store, TombstoneEraser tombstones, ClusterContext cluster, ILogger log, Action<Exception> fail)
 {
     private const int Page = 500;
 
@@ -28,15 +28,15 @@ internal sealed class Eraser(
     /// <summary>Long pauses between the end of a walk and the start of the next.</summary>
     private const int PausesBetweenWalks = 60;
 
-    private readonly ClearedRowEraser _cleared = new(store, group);
-    private readonly AgeTracker _age = new(group.Timing.Grace);
+    private readonly ClearedRowEraser _cleared = new(store, cluster);
+    private readonly AgeTracker _age = new(cluster.Timing.Grace);
 
     /// <summary>
     /// After twice the grace period any voter erases a tombstone: the responsible voter may have lost its own row in
     /// the middle of an erasure (rule R28).
     /// </summary>
-    private readonly AgeTracker _overdueAge = new(2 * group.Timing.Grace);
-    private readonly LogThrottle _throttle = new(group.Time);
+    private readonly AgeTracker _overdueAge = new(2 * cluster.Timing.Grace);
+    private readonly LogThrottle _throttle = new(cluster.Time);
     private long _walked;
     private int _pauses;
 
@@ -55,7 +55,7 @@ internal sealed class Eraser(
             var more = false;
             try
             {
-                more = group.MayPropose() && (store.CountKeys() | await _cleared.WalkAsync() | await WalkAsync());
+                more = cluster.MayPropose() && (store.CountKeys() | await _cleared.WalkAsync() | await WalkAsync());
             }
             catch (StoreException e)
             {
@@ -64,9 +64,9 @@ internal sealed class Eraser(
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
-                if (_throttle.IsDue(e.Message)) Log.ErasingFailed(log, group.Self, e.Message);
+                if (_throttle.IsDue(e.Message)) Log.ErasingFailed(log, cluster.Self, e.Message);
             }
-            await group.PauseAsync(!more ? LongPause : _cleared.IsErasing ? 1 : ShortPause, cancellation);
+            await cluster.PauseAsync(!more ? LongPause : _cleared.IsErasing ? 1 : ShortPause, cancellation);
         }
     }
 
@@ -74,8 +74,8 @@ internal sealed class Eraser(
     /// <returns>True if there may be more.</returns>
     internal async Task<bool> WalkAsync()
     {
-        var old = _age.LastAgedChange(group.Now, store.LastChange);
-        var overdue = _overdueAge.LastAgedChange(group.Now, store.LastChange);
+        var old = _age.LastAgedChange(cluster.Now, store.LastChange);
+        var overdue = _overdueAge.LastAgedChange(cluster.Now, store.LastChange);
         if (_walked >= old && ++_pauses > PausesBetweenWalks)
             (_walked, _pauses, _firstLeft) = (Math.Min(_walked, _firstLeft - 1), 0, long.MaxValue);
         if (_walked >= old) return false;
@@ -95,10 +95,10 @@ internal sealed class Eraser(
     /// <returns>False if there is nothing to erase.</returns>
     private async Task<bool> TryEraseAsync(Key key, bool isOverdue)
     {
-        var epoch = ClearEpochs.Of(key, group.Terms.Epoch);
+        var epoch = ClearEpochs.Of(key, cluster.Terms.Epoch);
         if (store.Read(key) is not { Entry: null or { IsTombstone: true } } row) return false;
         if (row.Entry is not { } entry)
-            await group.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), group);
+            await cluster.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster);
         else if (entry.Epoch == epoch && (isOverdue || tombstones.IsResponsible(key)))
             await tombstones.EraseAsync(key, epoch, row.Accepted);
         return true;
@@ -109,7 +109,7 @@ internal sealed class Eraser(
 /// Erases the rows of older clear epochs, which can no longer be read, on this replica alone (rule R29). Walks over
 /// all rows once after each clear, and once after a start.
 /// </summary>
-internal sealed class ClearedRowEraser(IAcceptorStore store, ReplicaGroup group)
+internal sealed class ClearedRowEraser(IAcceptorStore store, ClusterContext cluster)
 {
     private const int Page = 500;
 
@@ -118,7 +118,7 @@ internal sealed class ClearedRowEraser(IAcceptorStore store, ReplicaGroup group)
     private long _done = ReplicaState.Initial.Epoch;
 
     /// <summary>All rows of clear epochs before the current one are erased.</summary>
-    public bool IsDone => Volatile.Read(ref _done) == group.Terms.Epoch;
+    public bool IsDone => Volatile.Read(ref _done) == cluster.Terms.Epoch;
 
     /// <summary>The last page had rows to erase.</summary>
     public bool IsErasing { get; private set; }
@@ -126,7 +126,7 @@ internal sealed class ClearedRowEraser(IAcceptorStore store, ReplicaGroup group)
     /// <returns>True if there may be more.</returns>
     public async Task<bool> WalkAsync()
     {
-        var (epoch, rows) = (group.Terms.Epoch, store.Count);
+        var (epoch, rows) = (cluster.Terms.Epoch, store.Count);
         IsErasing = false;
         if (epoch != _epoch) (_epoch, _walked) = (epoch, 0);
         if (IsDone) return false;
@@ -146,7 +146,7 @@ internal sealed class ClearedRowEraser(IAcceptorStore store, ReplicaGroup group)
 
     private async Task<bool> EraseAsync(Key key, long epoch) =>
         store.Read(key) is not { Entry: { } entry } row || entry.Epoch >= ClearEpochs.Of(key, epoch)
-        || await group.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), group) is Reply.Acceptance;
+        || await cluster.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster) is Reply.Acceptance;
 }
 
 /// <summary>

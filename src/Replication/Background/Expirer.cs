@@ -14,10 +14,10 @@ namespace OrleansKv.Replication.Background;
 /// others leave it alone for as long as that node is seen to delete keys.
 /// </summary>
 internal sealed class Expirer(
-    Replica replica, NodeStore store, ReplicaGroup group, ILogger log, int bound = Expirer.Bound)
+    Replica replica, NodeStore store, ClusterContext cluster, ILogger log, int bound = Expirer.MaxKeys)
 {
     /// <summary>Keys in memory, about 200 bytes each. If more keys expire, the store is walked repeatedly.</summary>
-    private const int Bound = 50_000;
+    private const int MaxKeys = 50_000;
 
     /// <summary>The pause between two turns while keys are due soon; all pauses are in milliseconds.</summary>
     private const int Pause = 100;
@@ -31,8 +31,8 @@ internal sealed class Expirer(
     private const int RetryAfter = 1000;
 
     /// <summary>How long a node waits for each node before it, plus a random part that depends on the key.</summary>
-    private const int Turn = 2000;
-    private const int Spread = 500;
+    private const int TakeoverDelay = 2000;
+    private const int TakeoverJitter = 500;
 
     /// <summary>
     /// Keys that expire together share frames and commits. A change of a client waits for one such chunk at most.
@@ -43,14 +43,14 @@ internal sealed class Expirer(
 
     private readonly ExpiryQueue _expiries = new(bound);
     private readonly ConcurrentQueue<(Key Key, long At)> _announced = new();
-    private readonly LogThrottle _throttle = new(group.Time);
+    private readonly LogThrottle _throttle = new(cluster.Time);
 
     /// <summary>For each other node, when a key that it owns was last found to have been deleted.</summary>
     private readonly Dictionary<NodeId, long> _working = [];
     private bool _isWalked;
 
     /// <summary>The clock of this node alone expires nothing (rule R48).</summary>
-    private long Now => group.Clock.Earliest;
+    private long Now => cluster.Clock.Earliest;
 
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -60,7 +60,7 @@ internal sealed class Expirer(
             try
             {
                 TakeAnnounced();
-                if (group.MayPropose()) await TurnAsync(cancellation);
+                if (cluster.MayPropose()) await RunOnceAsync(cancellation);
             }
             catch (StoreException e)
             {
@@ -73,19 +73,19 @@ internal sealed class Expirer(
             }
             catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
             {
-                if (_throttle.IsDue(e.Message)) Log.ExpiringFailed(log, group.Self, e.Message);
+                if (_throttle.IsDue(e.Message)) Log.ExpiringFailed(log, cluster.Self, e.Message);
             }
             var isDueSoon = _expiries.EarliestDue <= Now + (2 * IdlePause);
-            await group.PauseAsync(isDueSoon ? Pause : IdlePause, cancellation);
+            await cluster.PauseAsync(isDueSoon ? Pause : IdlePause, cancellation);
         }
         replica.Expiring = null;
     }
 
     /// <summary>Deletes the keys that are due, and walks the store when the known keys run out.</summary>
-    internal async Task TurnAsync(CancellationToken cancellation)
+    internal async Task RunOnceAsync(CancellationToken cancellation)
     {
         TakeAnnounced();
-        if (!_isWalked || _expiries.Horizon <= Now + Turn) await WalkAsync(cancellation);
+        if (!_isWalked || _expiries.Horizon <= Now + TakeoverDelay) await WalkAsync(cancellation);
         await ExpireDueAsync(cancellation);
     }
 
@@ -128,7 +128,7 @@ internal sealed class Expirer(
             if (page.Count < Page) break;
             walked = page[^1].Change;
             await ExpireDueAsync(cancellation);
-            await group.PauseAsync(WalkPause, cancellation);
+            await cluster.PauseAsync(WalkPause, cancellation);
             TakeAnnounced();
         }
         _isWalked = !cancellation.IsCancellationRequested;
@@ -143,8 +143,9 @@ internal sealed class Expirer(
         var turn = at;
         if (before.Count > 0)
         {
-            var stagger = (int)(Rendezvous.Weight(key, group.Self) % Spread);
-            turn = Math.Max(at, Math.Max(at, _working.GetValueOrDefault(before[0])) + (before.Count * Turn) + stagger);
+            var stagger = (int)(Rendezvous.Weight(key, cluster.Self) % TakeoverJitter);
+            turn = Math.Max(
+                at, Math.Max(at, _working.GetValueOrDefault(before[0])) + (before.Count * TakeoverDelay) + stagger);
         }
         if (turn <= now) return entry;
         Requeue(key, turn);
@@ -163,8 +164,8 @@ internal sealed class Expirer(
     /// <summary>The reachable nodes that come before this one for the key, the first one first.</summary>
     private List<NodeId> NodesBefore(Key key)
     {
-        var own = Rendezvous.Weight(key, group.Self);
-        return [.. group.Links.Where(link => link.IsReachable && Rendezvous.Weight(key, link.Node) > own)
+        var own = Rendezvous.Weight(key, cluster.Self);
+        return [.. cluster.Links.Where(link => link.IsReachable && Rendezvous.Weight(key, link.Node) > own)
             .Select(link => link.Node).OrderByDescending(node => Rendezvous.Weight(key, node))];
     }
 }

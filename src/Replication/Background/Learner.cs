@@ -13,7 +13,8 @@ namespace OrleansKv.Replication.Background;
 /// time: it continues at the last position that was stored.
 /// </summary>
 internal sealed class Learner(
-    ImmutableArray<PeerLink> links, Replica replica, ReplicaGroup group, NodeMembership membership, CatchUpPace pace)
+    ImmutableArray<PeerLink> links, Replica replica, ClusterContext cluster, NodeMembership membership,
+    CatchUpPace pace)
 {
     private readonly Dictionary<(NodeId, Guid), PeerCatchUp> _copies = [];
 
@@ -33,8 +34,8 @@ internal sealed class Learner(
         {
             if (membership.Filling is not { } filling) return null;
             var records = replica.Store.Count;
-            var (copied, left) = (records - Volatile.Read(ref _before), filling.Voters.Max(Left));
-            var seconds = group.Time.GetElapsedTime(Volatile.Read(ref _began)).TotalSeconds;
+            var (copied, left) = (records - Volatile.Read(ref _before), filling.Voters.Max(Remaining));
+            var seconds = cluster.Time.GetElapsedTime(Volatile.Read(ref _began)).TotalSeconds;
             return new(records, pace.FetchedBytes, left, copied <= 0 ? null : left * seconds / copied);
         }
     }
@@ -54,7 +55,7 @@ internal sealed class Learner(
                 if (_began == 0)
                 {
                     Volatile.Write(ref _before, replica.Store.Count);
-                    Volatile.Write(ref _began, group.Time.GetTimestamp());
+                    Volatile.Write(ref _began, cluster.Time.GetTimestamp());
                 }
                 try
                 {
@@ -66,7 +67,7 @@ internal sealed class Learner(
                 }
             }
             else Problem = null;
-            await group.PauseAsync(group.Timing.CatchUp, cancellation);
+            await cluster.PauseAsync(cluster.Timing.CatchUp, cancellation);
         }
     }
 
@@ -74,7 +75,7 @@ internal sealed class Learner(
     /// Records that the voter has and this disk has not. Changes of keys that it has are not counted: they are few, or
     /// change again and again.
     /// </summary>
-    private long? Left(Voter voter)
+    private long? Remaining(Voter voter)
     {
         if (Link(voter.Node).Status is not { } known) return null;
         var missing = Math.Max(0, known.Keys - (replica.Store.Keys ?? replica.Store.Count));
@@ -97,8 +98,8 @@ internal sealed class Learner(
             if (await replica.HandleAsync(request, filling.ConfigurationEpoch)
                 is not (Reply.CurrentEpoch or Reply.StaleEpoch))
                 return "This replica does not store anything at present.";
-        var coordinator = Link(Reconfiguration.Coordinator(filling, group.Self));
-        var admit = new PeerRequest.Reconfigure(group.Self, replica.Store.Identity.DiskId);
+        var coordinator = Link(Reconfiguration.Coordinator(filling, cluster.Self));
+        var admit = new PeerRequest.Reconfigure(cluster.Self, replica.Store.Identity.DiskId);
         return await coordinator.AskAsync(admit).WaitAsync(cancellation) switch
         {
             PeerReply.Reconfigured { Refusal: var refusal } => refusal,
@@ -129,7 +130,7 @@ internal sealed class Learner(
         {
             if (!_copies.TryGetValue((voter.Node, voter.DiskId), out var copy))
                 _copies[(voter.Node, voter.DiskId)] = copy = new(
-                    link, voter.DiskId, () => link.Status, replica, _ => Task.FromResult(false), group,
+                    link, voter.DiskId, () => link.Status, replica, _ => Task.FromResult(false), cluster,
                     pace);
             return copy;
         }

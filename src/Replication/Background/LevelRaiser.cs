@@ -15,7 +15,7 @@ namespace OrleansKv.Replication.Background;
 /// raises that of the replica that stores it.
 /// </summary>
 internal sealed class LevelRaiser(
-    ImmutableArray<PeerLink> links, Replica replica, ReplicaGroup group, NodeMembership membership, ILogger log)
+    ImmutableArray<PeerLink> links, Replica replica, ClusterContext cluster, NodeMembership membership, ILogger log)
 {
     /// <summary>In milliseconds.</summary>
     private const int Pause = 1000;
@@ -24,7 +24,7 @@ internal sealed class LevelRaiser(
     {
         while (!cancellation.IsCancellationRequested && replica.Store.Level < FeatureLevel.Latest)
         {
-            await group.PauseAsync(Pause, cancellation);
+            await cluster.PauseAsync(Pause, cancellation);
             if (!cancellation.IsCancellationRequested && Next > replica.Store.Level) await RaiseAsync(Next);
         }
     }
@@ -42,7 +42,7 @@ internal sealed class LevelRaiser(
         try
         {
             await replica.AmendAsync(batch => batch.Level = Math.Max(batch.Level, level));
-            Log.LevelRaised(log, group.Self, level);
+            Log.LevelRaised(log, cluster.Self, level);
         }
         catch (IOException)
         {

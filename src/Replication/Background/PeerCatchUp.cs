@@ -14,7 +14,7 @@ namespace OrleansKv.Replication.Background;
 /// <param name="repair">Proposes the identity for a key; returns false if that did not succeed.</param>
 internal sealed class PeerCatchUp(
     IReplicaLink link, Guid peerDisk, Func<PeerStatus?> status, Replica replica, Func<Key, Task<bool>> repair,
-    ReplicaGroup group, CatchUpPace pace)
+    ClusterContext cluster, CatchUpPace pace)
 {
     private const int Page = 500;
 
@@ -80,7 +80,7 @@ internal sealed class PeerCatchUp(
                 IsCaughtUp = false;
                 until = 0;
             }
-            await group.PauseAsync(group.Timing.CatchUp, cancellation);
+            await cluster.PauseAsync(cluster.Timing.CatchUp, cancellation);
         }
     }
 
@@ -106,7 +106,7 @@ internal sealed class PeerCatchUp(
     {
         try
         {
-            _configuration = group.Terms.ConfigurationEpoch;
+            _configuration = cluster.Terms.ConfigurationEpoch;
             return await InstallAsync(epoch) && await pull();
         }
         catch (StoreException e)
@@ -123,7 +123,7 @@ internal sealed class PeerCatchUp(
     /// <summary>Installs a clear epoch of the peer that this replica missed (rule R33).</summary>
     /// <returns>False when this replica did not store it.</returns>
     private async Task<bool> InstallAsync(long epoch) =>
-        epoch <= group.Terms.Epoch
+        epoch <= cluster.Terms.Epoch
         || await HandleAsync(new Request.InstallEpoch(epoch)) is not Reply.Unreachable;
 
     /// <param name="until">A change number of the peer, known before the pull.</param>
@@ -173,7 +173,7 @@ internal sealed class PeerCatchUp(
     private async Task<bool> FetchAsync(IReadOnlyCollection<ChangedKey> changes, CancellationToken cancellation)
     {
         // Terms of this node would otherwise stay below the floors of a peer that has used many more.
-        if (changes.Count > 0) group.Terms.Observe(changes.Max(changed => changed.Accepted));
+        if (changes.Count > 0) cluster.Terms.Observe(changes.Max(changed => changed.Accepted));
         await WaitAsync(pace.After(changes.Count, 0, 0, _speed));
         foreach (var chunk in changes.Where(IsNewer).Chunk(Parallel))
         {
@@ -185,7 +185,7 @@ internal sealed class PeerCatchUp(
         return true;
 
         Task WaitAsync(int milliseconds) =>
-            milliseconds == 0 ? Task.CompletedTask : group.PauseAsync(milliseconds, cancellation);
+            milliseconds == 0 ? Task.CompletedTask : cluster.PauseAsync(milliseconds, cancellation);
     }
 
     private bool IsNewer(ChangedKey changed) =>
@@ -193,11 +193,11 @@ internal sealed class PeerCatchUp(
 
     /// <summary>Most changes were delivered normally. That is known from memory, without reading the record.</summary>
     private bool IsHeld(ChangedKey changed) => replica.Store.IsKnownToHold(
-        changed.Key, changed.Accepted, ClearEpochs.Of(changed.Key, group.Terms.Epoch));
+        changed.Key, changed.Accepted, ClearEpochs.Of(changed.Key, cluster.Terms.Epoch));
 
     /// <summary>The accepted ballot of this replica. An entry of an older clear epoch does not count (R23).</summary>
     private Ballot Held(Key key) =>
-        replica.Store.Read(key) is { Entry: { } entry } row && entry.Epoch == ClearEpochs.Of(key, group.Terms.Epoch)
+        replica.Store.Read(key) is { Entry: { } entry } row && entry.Epoch == ClearEpochs.Of(key, cluster.Terms.Epoch)
             ? row.Accepted
             : Ballot.None;
 
@@ -214,7 +214,7 @@ internal sealed class PeerCatchUp(
     {
         for (var repairs = 0; ;)
         {
-            var epoch = group.Terms.Epoch;
+            var epoch = cluster.Terms.Epoch;
             var read = new Request.Read(key, ClearEpochs.Of(key, epoch), Ballot.None);
             var answer = await AskAsync(new PeerRequest.Protocol(read));
             switch ((answer as PeerReply.Protocol)?.Reply)
@@ -245,7 +245,7 @@ internal sealed class PeerCatchUp(
     {
         var reply = await HandleAsync(new Request.Accept(key, entry.Epoch, accepted, entry));
         // The repair must propose above the promise, or this replica would refuse its accept as well.
-        if (reply is Reply.Rejected rejected) group.Terms.Observe(rejected.Promised);
+        if (reply is Reply.Rejected rejected) cluster.Terms.Observe(rejected.Promised);
         return reply switch
         {
             Reply.Acceptance or Reply.StaleEpoch => true,

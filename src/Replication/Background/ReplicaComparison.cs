@@ -12,22 +12,22 @@ namespace OrleansKv.Replication.Background;
 /// <param name="repair">Proposes the entry of a key again, without the promises of the disputed replicas.</param>
 /// <param name="expected">The number of keys of this replica, for the progress.</param>
 internal sealed class ReplicaComparison(
-    ReplicaGroup group, Func<Key, IReadOnlyList<NodeId>, Task<bool>> repair, long expected)
+    ClusterContext cluster, Func<Key, IReadOnlyList<NodeId>, Task<bool>> repair, long expected)
 {
     /// <summary>More differences are no single rotten entries: a replica has lost a part of its disk.</summary>
-    internal const int MostDifferent = 1000;
+    internal const int MaxDifferent = 1000;
 
     /// <summary>Keys whose replicas are looked at again: bounds the memory here.</summary>
-    private const int MostOpen = 1000;
+    private const int MaxOpen = 1000;
 
     /// <summary>Keys in one request.</summary>
     private const int Page = 100;
 
     /// <summary>Differences that are reported with their keys.</summary>
-    private const int MostReported = 20;
+    private const int MaxReported = 20;
 
     /// <summary>Replicas may erase and receive keys while the end of a range is agreed on.</summary>
-    private const int MostAttempts = 5;
+    private const int MaxAttempts = 5;
 
     private readonly List<KeyComparison> _open = [];
     private volatile IReadOnlyList<KeyDifference> _found = [];
@@ -37,10 +37,10 @@ internal sealed class ReplicaComparison(
     private double _owed;
 
     /// <summary>How long a replica may be absent, in milliseconds; 10 s by default.</summary>
-    private int Absence => 4 * group.Timing.Operation;
+    private int MaxAbsence => 4 * cluster.Timing.Operation;
 
     /// <summary>How long no open key may be settled, in milliseconds; 30 s by default.</summary>
-    private int Patience => 12 * group.Timing.Operation;
+    private int Patience => 12 * cluster.Timing.Operation;
 
     /// <summary>Bytes per second that each replica reads; may be changed at any time.</summary>
     public long Rate { get; set; }
@@ -61,7 +61,7 @@ internal sealed class ReplicaComparison(
             var range = await DigestAsync(after, cancellation);
             if (!range.IsSame) await CompareAsync(after, range.End, cancellation);
             _keys += range.Keys;
-            if (_open.Count >= MostOpen || range.End is null) await SettleAsync(cancellation);
+            if (_open.Count >= MaxOpen || range.End is null) await SettleAsync(cancellation);
             await PaceAsync(range.Bytes, cancellation);
             after = range.End;
         }
@@ -80,7 +80,7 @@ internal sealed class ReplicaComparison(
             bytes += ranges.Max(range => range.Bytes);
             var end = ranges.Select(range => range.End).OfType<string>().Min(KeyOrder.Instance);
             var isAgreed = ranges.All(range => range.End == end);
-            if (!isAgreed && attempt < MostAttempts)
+            if (!isAgreed && attempt < MaxAttempts)
             {
                 upTo = end;
                 continue;
@@ -95,13 +95,13 @@ internal sealed class ReplicaComparison(
     private async Task CompareAsync(string? after, string? end, CancellationToken cancellation)
     {
         var keys = new HashSet<Key>();
-        string[] prefixes = group.Level() < FeatureLevel.Applications ? [""] : ["", Applications.Prefix];
-        foreach (var link in group.Links)
+        string[] prefixes = cluster.Level() < FeatureLevel.Applications ? [""] : ["", Applications.Prefix];
+        foreach (var link in cluster.Links)
             foreach (var prefix in prefixes)
                 await AddKeysAsync(keys, link, prefix, after, end, cancellation);
         var all = keys.Select(key => new KeyComparison(key)).ToList();
         foreach (var page in all.Chunk(Page))
-            _open.AddRange(await LookAsync(page, cancellation));
+            _open.AddRange(await CompareOnceAsync(page, cancellation));
     }
 
     private async Task AddKeysAsync(
@@ -124,15 +124,15 @@ internal sealed class ReplicaComparison(
     /// <summary>Looks at the open keys again, with pauses for catch-up, until all are settled.</summary>
     private async Task SettleAsync(CancellationToken cancellation)
     {
-        for (var end = group.Now + Patience; _open.Count > 0 && group.Now < end;)
+        for (var end = cluster.Now + Patience; _open.Count > 0 && cluster.Now < end;)
         {
-            await group.PauseAsync(group.Timing.CatchUp, cancellation);
+            await cluster.PauseAsync(cluster.Timing.CatchUp, cancellation);
             if (cancellation.IsCancellationRequested) return;
             var before = _open.Count;
             var open = _open.ToArray();
             _open.Clear();
-            foreach (var page in open.Chunk(Page)) _open.AddRange(await LookAsync(page, cancellation));
-            if (_open.Count < before) end = group.Now + Patience;
+            foreach (var page in open.Chunk(Page)) _open.AddRange(await CompareOnceAsync(page, cancellation));
+            if (_open.Count < before) end = cluster.Now + Patience;
         }
         if (_open.Exists(key => !key.IsDifferent))
             throw new IOException("a replica is still catching up, so its newest entries cannot be compared");
@@ -140,7 +140,7 @@ internal sealed class ReplicaComparison(
     }
 
     /// <returns>The keys that are not settled.</returns>
-    private async Task<List<KeyComparison>> LookAsync(KeyComparison[] keys, CancellationToken cancellation)
+    private async Task<List<KeyComparison>> CompareOnceAsync(KeyComparison[] keys, CancellationToken cancellation)
     {
         var request = new PeerRequest.Copies([.. keys.Select(key => key.Key)]);
         var answers = await AskAllAsync<PeerReply.Copies>(request, cancellation);
@@ -151,7 +151,7 @@ internal sealed class ReplicaComparison(
         for (var i = 0; i < keys.Length; i++)
         {
             var (key, wasDifferent) = (keys[i], keys[i].IsDifferent);
-            var held = group.Links.Zip(answers, (link, answer) =>
+            var held = cluster.Links.Zip(answers, (link, answer) =>
                 new HeldCopy(link.Node, answer.Epoch, answer.Examined, answer.Held[i]));
             var verdict = key.Add([.. held]);
             if (verdict == ComparisonVerdict.Same)
@@ -168,11 +168,11 @@ internal sealed class ReplicaComparison(
 
     private void Report(KeyComparison key)
     {
-        if (_found.Count < MostReported)
+        if (_found.Count < MaxReported)
             _found = [.. _found, new(key.Key.Text, [.. key.Disputed.Select(node => $"{node}")])];
-        if (++_different > MostDifferent)
+        if (++_different > MaxDifferent)
             throw new IOException(
-                $"more than {MostDifferent} keys differ: a replica has lost a part of its data, and its disk must be"
+                $"more than {MaxDifferent} keys differ: a replica has lost a part of its data, and its disk must be"
                 + " replaced");
     }
 
@@ -183,30 +183,30 @@ internal sealed class ReplicaComparison(
         if (_owed < 1) return;
         var pause = (int)_owed;
         _owed -= pause;
-        await group.PauseAsync(pause, cancellation);
+        await cluster.PauseAsync(pause, cancellation);
     }
 
     /// <returns>The answers of all voters, in the order of the links.</returns>
     private async Task<T[]> AskAllAsync<T>(PeerRequest request, CancellationToken cancellation) where T : PeerReply
     {
         // The replica of this node answers on this thread, so it is asked last.
-        var others = group.Links.Skip(1).Select(link => AskAsync<T>(link, request, cancellation)).ToArray();
-        var own = await AskAsync<T>(group.Links[0], request, cancellation);
+        var others = cluster.Links.Skip(1).Select(link => AskAsync<T>(link, request, cancellation)).ToArray();
+        var own = await AskAsync<T>(cluster.Links[0], request, cancellation);
         return [own, .. await Task.WhenAll(others)];
     }
 
     private async Task<T> AskAsync<T>(IReplicaLink link, PeerRequest request, CancellationToken cancellation)
         where T : PeerReply
     {
-        var end = group.Now + Absence;
+        var end = cluster.Now + MaxAbsence;
         while (true)
         {
-            var answer = await link.AskAsync(request with { ConfigurationEpoch = group.Terms.ConfigurationEpoch })
+            var answer = await link.AskAsync(request with { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch })
                 .WaitAsync(cancellation);
             if (answer is T wanted) return wanted;
-            if (group.Now >= end || !group.MayPropose())
+            if (cluster.Now >= end || !cluster.MayPropose())
                 throw new IOException($"{link.Node} does not answer: all replicas are needed");
-            await group.PauseAsync(group.Timing.Ping, cancellation);
+            await cluster.PauseAsync(cluster.Timing.Ping, cancellation);
         }
     }
 }

@@ -9,30 +9,30 @@ namespace OrleansKv.Replication.Background;
 /// Looks around deleted keys for runs of them, and proves that their deletions are chosen (rule R64), so that the next
 /// listing need not.
 /// </summary>
-internal sealed class RunFinder(Replica replica, ReplicaGroup group)
+internal sealed class RunFinder(Replica replica, ClusterContext cluster)
 {
     /// <summary>In milliseconds: a listing passes the keys that were deleted within about this time.</summary>
     private const int BusyPause = 20;
 
     /// <summary>After so many turns without a hint an idle node sleeps for longer.</summary>
-    private const int BusyTurns = 50;
+    private const int BusyRounds = 50;
     private const int IdlePause = 500;
 
-    private readonly QuorumScan _scan = new(group);
+    private readonly QuorumScan _scan = new(cluster);
 
     public async Task RunAsync(CancellationToken cancellation)
     {
-        for (var idle = BusyTurns; !cancellation.IsCancellationRequested;)
+        for (var idle = BusyRounds; !cancellation.IsCancellationRequested;)
         {
-            idle = await TurnAsync(cancellation) ? 0 : Math.Min(idle + 1, BusyTurns);
-            await group.PauseAsync(idle < BusyTurns ? BusyPause : IdlePause, cancellation);
+            idle = await RunOnceAsync(cancellation) ? 0 : Math.Min(idle + 1, BusyRounds);
+            await cluster.PauseAsync(idle < BusyRounds ? BusyPause : IdlePause, cancellation);
         }
     }
 
     /// <returns>False if there was no hint.</returns>
-    internal async Task<bool> TurnAsync(CancellationToken cancellation)
+    internal async Task<bool> RunOnceAsync(CancellationToken cancellation)
     {
-        if (!group.MayPropose() || !group.ReachesMajority || _scan.NeedsOlderProgram) return false;
+        if (!cluster.MayPropose() || !cluster.ReachesMajority || _scan.NeedsOlderProgram) return false;
         var hints = replica.Runs.TakeHints();
         foreach (var hint in hints.Where(hint => !replica.Runs.Contains(hint)))
         {

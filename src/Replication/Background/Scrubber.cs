@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Background;
 /// are never read would otherwise be found only when the other replicas are damaged too.
 /// </summary>
 /// <param name="rate">Bytes per second.</param>
-internal sealed class Scrubber(RocksStore store, ReplicaGroup group, long rate, ILogger log, Action<Exception> fail)
+internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long rate, ILogger log, Action<Exception> fail)
 {
     /// <summary>From the beginning of one pass to that of the next.</summary>
     internal static readonly TimeSpan Interval = TimeSpan.FromDays(1);
@@ -35,11 +35,11 @@ internal sealed class Scrubber(RocksStore store, ReplicaGroup group, long rate, 
         var pause = FirstPause;
         while (true)
         {
-            await group.PauseAsync((int)pause.TotalMilliseconds, cancellation);
+            await cluster.PauseAsync((int)pause.TotalMilliseconds, cancellation);
             if (cancellation.IsCancellationRequested || store.Loss is not null) return;
-            var began = group.Time.GetTimestamp();
+            var began = cluster.Time.GetTimestamp();
             var isComplete = await TryPassAsync(began, cancellation);
-            var left = Interval - group.Time.GetElapsedTime(began);
+            var left = Interval - cluster.Time.GetElapsedTime(began);
             pause = isComplete && left > ShortPause ? left : ShortPause;
         }
     }
@@ -72,10 +72,10 @@ internal sealed class Scrubber(RocksStore store, ReplicaGroup group, long rate, 
             _current = null;
         }
         if (cancellation.IsCancellationRequested) return false;
-        var seconds = group.Time.GetElapsedTime(began).TotalSeconds;
-        if (problem is null) Log.Scrubbed(log, group.Self, rows, seconds);
-        else Log.NotScrubbed(log, group.Self, problem);
-        _last = new(null, group.Time.GetUtcNow(), seconds, rows, problem);
+        var seconds = cluster.Time.GetElapsedTime(began).TotalSeconds;
+        if (problem is null) Log.Scrubbed(log, cluster.Self, rows, seconds);
+        else Log.NotScrubbed(log, cluster.Self, problem);
+        _last = new(null, cluster.Time.GetUtcNow(), seconds, rows, problem);
         return problem is null;
     }
 
@@ -87,7 +87,7 @@ internal sealed class Scrubber(RocksStore store, ReplicaGroup group, long rate, 
             var (more, read) = await Task.Run(() => (scrub.Step(out var bytes), bytes), CancellationToken.None);
             if (!more) return null;
             if (store.IsShortOfSpace) return "the disk is nearly full, and the files that a scrub holds are in the way";
-            await group.PauseAsync((int)(read * 1000 / rate), cancellation);
+            await cluster.PauseAsync((int)(read * 1000 / rate), cancellation);
         }
         return "the node stops";
     }

@@ -10,35 +10,36 @@ namespace OrleansKv.Replication.Background;
 /// round trip. Until it succeeds, new keys need a prepare each.
 /// </summary>
 internal sealed class SharePreparer(
-    ReplicaGroup group, ImmutableArray<PeerLink> links, CatchUpService catchUp)
+    ClusterContext cluster, ImmutableArray<PeerLink> links, CatchUpService catchUp)
 {
     /// <summary>Catch-up intervals after which a peer has been caught up with, or is not waited for.</summary>
-    private const int Patience = 10;
+    private const int MaxWait = 10;
 
     public async Task RunAsync(CancellationToken cancellation)
     {
         while (!cancellation.IsCancellationRequested)
         {
-            if (group.MayPropose() && IsPossible && catchUp.IsCaughtUp && group.Share?.IsValid(group.Terms) != true)
-                group.Share = await TryPrepareAsync(cancellation);
-            await group.PauseAsync(group.Timing.CatchUp, cancellation);
+            if (cluster.MayPropose() && IsPossible && catchUp.IsCaughtUp
+                && cluster.Share?.IsValid(cluster.Terms) != true)
+                cluster.Share = await TryPrepareAsync(cancellation);
+            await cluster.PauseAsync(cluster.Timing.CatchUp, cancellation);
         }
     }
 
     /// <summary>Each attempt writes a promise to this disk.</summary>
-    private bool IsPossible => links.Count(CanPromise) + 1 >= Tally.Quorum(group.Voters);
+    private bool IsPossible => links.Count(CanPromise) + 1 >= Tally.Quorum(cluster.Voters);
 
     private static bool CanPromise(PeerLink link) => link.IsVoting && link.TakesShareTerms;
 
     private async Task<ShareTerm?> TryPrepareAsync(CancellationToken cancellation)
     {
-        var (epoch, configuration) = (group.Terms.Epoch, group.Terms.ConfigurationEpoch);
-        var voters = NodeSet.Of(group.Links.Select(link => link.Node));
-        var request = new Request.PrepareShare(epoch, group.Terms.NewTerm(), voters);
-        if (!await PromisesAsync(group.Links[0], request)) return null;
+        var (epoch, configuration) = (cluster.Terms.Epoch, cluster.Terms.ConfigurationEpoch);
+        var voters = NodeSet.Of(cluster.Links.Select(link => link.Node));
+        var request = new Request.PrepareShare(epoch, cluster.Terms.NewTerm(), voters);
+        if (!await PromisesAsync(cluster.Links[0], request)) return null;
         var floors = await Task.WhenAll(links.Select(link => SettleAsync(link, request, cancellation)));
         var settled = floors.OfType<long>().ToArray();
-        return settled.Length + 1 >= Tally.Quorum(group.Voters)
+        return settled.Length + 1 >= Tally.Quorum(cluster.Voters)
             ? new(request.Ballot, voters, epoch, configuration, settled.DefaultIfEmpty().Max())
             : null;
     }
@@ -56,8 +57,8 @@ internal sealed class SharePreparer(
         var asked = copy.AskForCopy();
         for (var pauses = 0; !copy.HasCopied(asked); pauses++)
         {
-            if (pauses == Patience || cancellation.IsCancellationRequested) return null;
-            await group.PauseAsync(group.Timing.CatchUp, cancellation);
+            if (pauses == MaxWait || cancellation.IsCancellationRequested) return null;
+            await cluster.PauseAsync(cluster.Timing.CatchUp, cancellation);
         }
         return await link.AskAsync(PeerRequest.AskCopyPoint.Instance) is PeerReply.CopyPoint { IsTidy: true } point
             && point.Epoch == request.Epoch
@@ -68,8 +69,8 @@ internal sealed class SharePreparer(
 
     private async Task<bool> PromisesAsync(IReplicaLink link, Request.PrepareShare request)
     {
-        var reply = await link.AskAsync(request, group);
-        if (reply is Reply.Rejected rejected) group.Terms.Observe(rejected.Promised);
+        var reply = await link.AskAsync(request, cluster);
+        if (reply is Reply.Rejected rejected) cluster.Terms.Observe(rejected.Promised);
         return reply is Reply.CurrentEpoch;
     }
 }

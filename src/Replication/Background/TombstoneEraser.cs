@@ -7,15 +7,15 @@ namespace OrleansKv.Replication.Background;
 /// Erases a tombstone on all voters once every voter holds exactly it (rule R28). A majority is not enough: the last
 /// replica may hold an older value, which would come back.
 /// </summary>
-internal sealed class TombstoneEraser(ReplicaGroup group, QuorumOperations store)
+internal sealed class TombstoneEraser(ClusterContext cluster, QuorumOperations store)
 {
     /// <summary>Whether this node is the voter responsible for the key, so that voters do not interfere.</summary>
     public bool IsResponsible(Key key) =>
-        Rendezvous.Owner(key.Text, [.. group.Links.Select(link => link.Node)]) == group.Self;
+        Rendezvous.Owner(key.Text, [.. cluster.Links.Select(link => link.Node)]) == cluster.Self;
 
     public async Task EraseAsync(Key key, long epoch, Ballot accepted)
     {
-        if (!group.Links.All(link => link.IsReachable)) return;
+        if (!cluster.Links.All(link => link.IsReachable)) return;
         var answers = await AskAllAsync(new Request.Read(key, epoch, accepted));
         if (!answers.All(answer => answer is Reply.ReadAnswer)) return;
         if (answers.All(answer => ((Reply.ReadAnswer)answer).Accepted == accepted))
@@ -25,5 +25,5 @@ internal sealed class TombstoneEraser(ReplicaGroup group, QuorumOperations store
     }
 
     private Task<Reply[]> AskAllAsync(Request request) =>
-        Task.WhenAll(group.Links.Select(link => link.AskAsync(request, group)));
+        Task.WhenAll(cluster.Links.Select(link => link.AskAsync(request, cluster)));
 }

@@ -13,7 +13,7 @@ namespace OrleansKv.Replication.Background;
 /// <param name="isScrubbing">Whether this node reads its whole disk at present: then it does not begin.</param>
 /// <param name="stop">Canceled when the node stops.</param>
 internal sealed class Verifier(
-    ReplicaGroup group, Replica replica, QuorumOperations store, long rate, Func<bool> isScrubbing, ILogger log,
+    ClusterContext cluster, Replica replica, QuorumOperations store, long rate, Func<bool> isScrubbing, ILogger log,
     CancellationToken stop)
 {
     /// <summary>From the beginning of one comparison to that of the next.</summary>
@@ -41,7 +41,7 @@ internal sealed class Verifier(
     /// <returns>Why not; null if one is in progress now.</returns>
     public string? Begin(long bytesPerSecond)
     {
-        if (!group.MayPropose()) return $"{group.Self} has no vote: ask another node.";
+        if (!cluster.MayPropose()) return $"{cluster.Self} has no vote: ask another node.";
         lock (_gate)
         {
             if (_current is { } current)
@@ -49,9 +49,9 @@ internal sealed class Verifier(
                 current.Rate = Math.Max(current.Rate, bytesPerSecond);
                 return null;
             }
-            _began = group.Time.GetUtcNow();
-            _current = new(group, store.RepairAsync, replica.Store.Count) { Rate = bytesPerSecond };
-            _running = RunAsync(_current, group.Time.GetTimestamp());
+            _began = cluster.Time.GetUtcNow();
+            _current = new(cluster, store.RepairAsync, replica.Store.Count) { Rate = bytesPerSecond };
+            _running = RunAsync(_current, cluster.Time.GetTimestamp());
             return null;
         }
     }
@@ -64,13 +64,13 @@ internal sealed class Verifier(
     {
         for (var pause = FirstPause; rate > 0 && !stop.IsCancellationRequested;)
         {
-            await group.PauseAsync((int)pause.TotalMilliseconds, stop);
+            await cluster.PauseAsync((int)pause.TotalMilliseconds, stop);
             if (stop.IsCancellationRequested) break;
             pause = ShortPause;
-            var isMine = group.Links.Min(link => link.Node) == group.Self;
+            var isMine = cluster.Links.Min(link => link.Node) == cluster.Self;
             if (!isMine || isScrubbing() || Begin(rate) is not null) continue;
-            var began = group.Time.GetTimestamp();
-            var left = await _running ? Interval - group.Time.GetElapsedTime(began) : ShortPause;
+            var began = cluster.Time.GetTimestamp();
+            var left = await _running ? Interval - cluster.Time.GetElapsedTime(began) : ShortPause;
             pause = left > ShortPause ? left : ShortPause;
         }
     }
@@ -92,11 +92,11 @@ internal sealed class Verifier(
         {
             // The node stops.
         }
-        if (stop.IsCancellationRequested) problem = $"{group.Self} stopped";
-        var result = comparison.Status(_began) with { Ended = group.Time.GetUtcNow(), Problem = problem };
+        if (stop.IsCancellationRequested) problem = $"{cluster.Self} stopped";
+        var result = comparison.Status(_began) with { Ended = cluster.Time.GetUtcNow(), Problem = problem };
         if (problem is null) result = result with { Progress = 1 };
         Alarm = Differences(result) ?? (problem is null ? null : Alarm);
-        Report(result, group.Time.GetElapsedTime(began).TotalSeconds);
+        Report(result, cluster.Time.GetElapsedTime(began).TotalSeconds);
         _last = result;
         lock (_gate) _current = null;
         return problem is null;
@@ -106,10 +106,10 @@ internal sealed class Verifier(
     {
         if (stop.IsCancellationRequested) return;
         if (result.Problem is { } problem)
-            Log.NotVerified(log, group.Self, Differences(result) is { } found ? $"{problem}; {found}" : problem);
+            Log.NotVerified(log, cluster.Self, Differences(result) is { } found ? $"{problem}; {found}" : problem);
         else if (Differences(result) is { } differences)
-            Log.ReplicasDiffer(log, group.Self, result.Keys, seconds, differences);
-        else Log.Verified(log, group.Self, result.Keys, seconds);
+            Log.ReplicasDiffer(log, cluster.Self, result.Keys, seconds, differences);
+        else Log.Verified(log, cluster.Self, result.Keys, seconds);
     }
 
     private static string? Differences(VerificationStatus result)

@@ -29,10 +29,10 @@ internal sealed class PeerClock(TimeProvider time)
     {
         var (steady, lead) = (Steady, OwnLead);
         if (HasShifted(ping.OwnLead, lead)) return;
-        var (least, most) = (unixTime - steady, unixTime - ping.Steady);
-        if (_last is { } last && !HasShifted(last.OwnLead, lead) && last.Least <= most && least <= last.Most)
-            (least, most) = (Math.Max(least, last.Least), Math.Min(most, last.Most));
-        _last = new(least, most, lead);
+        var (minLead, maxLead) = (unixTime - steady, unixTime - ping.Steady);
+        if (_last is { } last && !HasShifted(last.OwnLead, lead) && last.MinLead <= maxLead && minLead <= last.MaxLead)
+            (minLead, maxLead) = (Math.Max(minLead, last.MinLead), Math.Min(maxLead, last.MaxLead));
+        _last = new(minLead, maxLead, lead);
     }
 
     /// <param name="isAnswering">
@@ -42,7 +42,7 @@ internal sealed class PeerClock(TimeProvider time)
     {
         if (_last is not { } last || (isAnswering && HasShifted(last.OwnLead, OwnLead))) return ClockReading.Unknown;
         var steady = Steady;
-        return new(Math.Max(0, steady + last.Least), steady + last.Most);
+        return new(Math.Max(0, steady + last.MinLead), steady + last.MaxLead);
     }
 
     private long Steady => (long)time.GetElapsedTime(_started).TotalMilliseconds;
@@ -56,5 +56,5 @@ internal sealed class PeerClock(TimeProvider time)
     public readonly record struct Sent(long Steady, long OwnLead);
 
     /// <summary>The clock of the peer is at least and at most this far ahead of the monotonic one.</summary>
-    private sealed record Measurement(long Least, long Most, long OwnLead);
+    private sealed record Measurement(long MinLead, long MaxLead, long OwnLead);
 }

@@ -50,8 +50,8 @@ internal sealed class NodeMembership
         var identity = replica.Store.Identity;
         _formation = new(options.Node, identity.DiskId, options.Names);
         _configuration = replica.Store.Configuration;
-        if ((noVote ?? replica.Store.Loss) is { } reason) Lose(reason);
-        if (_configuration is { } stored) Take(_formation.OnStored(stored));
+        if ((noVote ?? replica.Store.Loss) is { } reason) LoseVote(reason);
+        if (_configuration is { } stored) Apply(_formation.OnStored(stored));
         CheckAnswered();
     }
 
@@ -114,7 +114,7 @@ internal sealed class NodeMembership
     {
         lock (_gate)
             if (_configuration is null)
-                Take(_formation.Form());
+                Apply(_formation.Form());
     }
 
     public Hello HelloTo(NodeId peer) => Hello with { Seen = Seen.Of(peer) };
@@ -174,7 +174,7 @@ internal sealed class NodeMembership
             if (theirs.Configuration is { } known && known.ConfigurationEpoch >= (_known?.ConfigurationEpoch ?? 0))
                 _known = known;
             if (theirs.Seen is { } seen) Compare(theirs.Node, seen);
-            Take(_formation.On(theirs, _configuration, IsServing));
+            Apply(_formation.On(theirs, _configuration, IsServing));
             isMember = IsMember(theirs);
         }
         if (isMember)
@@ -229,7 +229,7 @@ internal sealed class NodeMembership
         var loss = $"its disk went backward: {peer} remembers that {reason}. The data folder was restored from an"
             + " older copy, was copied, or has lost its newest changes. Stop the node, move the folder away, start it"
             + " with an empty one and replace its voter";
-        Lose(loss);
+        LoseVote(loss);
         _ = StoreLossAsync(loss);
     }
 
@@ -267,7 +267,7 @@ internal sealed class NodeMembership
         _isChecked = true;
     }
 
-    private void Take(FormationStep step)
+    private void Apply(FormationStep step)
     {
         switch (step)
         {
@@ -296,7 +296,7 @@ internal sealed class NodeMembership
             || (before.ClusterId == next.ClusterId && before.ConfigurationEpoch < next.ConfigurationEpoch));
 
     /// <summary>This disk has lost something, and never votes again.</summary>
-    private void Lose(string reason)
+    private void LoseVote(string reason)
     {
         if (NoVoteReason is null) Log.NoVote(_log, _options.Node, reason);
         _loss = reason;

@@ -22,11 +22,11 @@ internal sealed class SeenDisks
     {
         _replica = replica;
         _entries = [.. replica.Store.Peers.Select(peer => new Entry(peer) { IsStored = true })];
-        replica.Accompanying = AddTo;
+        replica.BeforeCommit = AddTo;
     }
 
     /// <summary>Some number is higher than what is on disk.</summary>
-    public bool HasNews => _entries.Any(entry => entry.HasNews);
+    public bool IsDirty => _entries.Any(entry => entry.IsDirty);
 
     /// <summary>What is known of the peer's disk; null if it was never met.</summary>
     public PeerStart? Of(NodeId peer) => Find(peer)?.Value;
@@ -69,7 +69,7 @@ internal sealed class SeenDisks
             {
                 if (Replace() is not { } entry) return;
                 batch.Peers.RemoveAll(other => other.Node == peer);
-                batch.Peers.Add(entry.TakeNews());
+                batch.Peers.Add(entry.MarkStored());
             });
         else
             Replace();
@@ -96,8 +96,8 @@ internal sealed class SeenDisks
     public void AddTo(StoreBatch batch)
     {
         foreach (var entry in _entries)
-            if (entry.HasNews && batch.Peers.TrueForAll(other => other.Node != entry.Node))
-                batch.Peers.Add(entry.TakeNews());
+            if (entry.IsDirty && batch.Peers.TrueForAll(other => other.Node != entry.Node))
+                batch.Peers.Add(entry.MarkStored());
     }
 
     /// <summary>Adds all that is known, which a node without a vote has kept in memory only.</summary>
@@ -106,7 +106,7 @@ internal sealed class SeenDisks
         foreach (var entry in _entries)
         {
             batch.Peers.RemoveAll(other => other.Node == entry.Node);
-            batch.Peers.Add(entry.TakeNews());
+            batch.Peers.Add(entry.MarkStored());
         }
     }
 
@@ -131,7 +131,7 @@ internal sealed class SeenDisks
             set => _isStored = value;
         }
 
-        public bool HasNews => _isStored && Volatile.Read(ref _seen) > Volatile.Read(ref _stored);
+        public bool IsDirty => _isStored && Volatile.Read(ref _seen) > Volatile.Read(ref _stored);
 
         public void Raise(long change)
         {
@@ -140,7 +140,7 @@ internal sealed class SeenDisks
         }
 
         /// <summary>For a commit that is about to be made: if it fails, the process ends.</summary>
-        public PeerStart TakeNews()
+        public PeerStart MarkStored()
         {
             var value = Value;
             Volatile.Write(ref _stored, value.Seen);

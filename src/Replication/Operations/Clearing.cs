@@ -13,7 +13,7 @@ namespace OrleansKv.Replication.Operations;
 /// answers (rule R42). A promise under a later epoch then reports at least that floor from some replica of any
 /// majority, because the replica had raised it before it entered the epoch.
 /// </remarks>
-internal sealed class Clearing(ReplicaGroup group)
+internal sealed class Clearing(ClusterContext cluster)
 {
     private const int RetryPause = 20;
 
@@ -30,14 +30,14 @@ internal sealed class Clearing(ReplicaGroup group)
     /// <param name="epoch">The epoch to clear, read by this clear earlier; null: the highest.</param>
     public async Task<WriteResult> RunAsync(long revisionFloor, long? epoch, long deadline)
     {
-        if (!group.ReachesMajority)
-            return new WriteResult.NotApplied($"{group.Self} reaches no majority of the replicas.");
+        if (!cluster.ReachesMajority)
+            return new WriteResult.NotApplied($"{cluster.Self} reaches no majority of the replicas.");
         Request ask = revisionFloor == 0 ? new Request.AskEpoch() : new Request.RaiseFloor(revisionFloor);
         if (await RetryAsync(() => HighestAsync(ask, RoundEnd(deadline)), deadline) is not { } highest)
             return NoMajority;
         if (epoch > highest.Epoch) // otherwise any number that a client sends would become the epoch
             return new WriteResult.NotApplied($"The store is in epoch {highest.Epoch}, and not yet in {epoch}.");
-        if (group.Now >= deadline) // the process was paused: its client has given up, and others may have cleared
+        if (cluster.Now >= deadline) // the process was paused: its client has given up, and others may have cleared
             return new WriteResult.NotApplied("The request was not finished before its deadline.");
         var next = (epoch ?? highest.Epoch) + 1;
         var installed = await RetryAsync(
@@ -52,13 +52,13 @@ internal sealed class Clearing(ReplicaGroup group)
         while (true)
         {
             var result = await attempt();
-            if (result is not null || group.Now + RetryPause >= deadline) return result;
-            await Task.Delay(TimeSpan.FromMilliseconds(RetryPause), group.Time);
+            if (result is not null || cluster.Now + RetryPause >= deadline) return result;
+            await Task.Delay(TimeSpan.FromMilliseconds(RetryPause), cluster.Time);
         }
     }
 
     /// <summary>A silent peer costs one round, not the whole deadline.</summary>
-    private long RoundEnd(long deadline) => Math.Min(deadline, group.Now + group.Timing.Round);
+    private long RoundEnd(long deadline) => Math.Min(deadline, cluster.Now + cluster.Timing.Round);
 
     private async Task<Reply.CurrentEpoch?> HighestAsync(Request ask, long deadline)
     {
@@ -67,7 +67,7 @@ internal sealed class Clearing(ReplicaGroup group)
     }
 
     private Task<IReadOnlyList<Reply.CurrentEpoch>?> AskAsync(Request request, long deadline) =>
-        Majority.AskAsync(group, group.Ask(request), EpochOf, deadline);
+        Majority.AskAsync(cluster, cluster.Ask(request), EpochOf, deadline);
 
     /// <summary>
     /// A replica that is already in a later epoch has cleared everything that this request would clear.

@@ -12,14 +12,14 @@ public interface IKeyGrains
     NodeId? OwnerOf(Key key);
 
     /// <summary>Proposes the change through the key's grain on this node.</summary>
-    /// <param name="deadline">On <see cref="ReplicaGroup.Now"/>.</param>
+    /// <param name="deadline">On <see cref="ClusterContext.Now"/>.</param>
     /// <exception cref="Exception">
     /// The grain did not answer. The change may have taken effect, or may still.
     /// </exception>
     Task<WriteResult> ChangeAsync(Key key, Change change, long deadline);
 
     /// <summary>Has the key's grain, on this node, read with proof: a confirm, or the identity written.</summary>
-    /// <param name="deadline">On <see cref="ReplicaGroup.Now"/>.</param>
+    /// <param name="deadline">On <see cref="ClusterContext.Now"/>.</param>
     /// <exception cref="Exception">The grain did not answer.</exception>
     Task<ReadResult> ReadAsync(Key key, long deadline);
 }

@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Operations;
 /// linearizably.
 /// </summary>
 /// <param name="read">Reads one key linearizably.</param>
-public sealed class KeyLister(ReplicaGroup group, Func<Key, Task<ReadResult>> read)
+public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>> read)
 {
     /// <summary>Concurrent reads for one page while its values are small.</summary>
     private const int Parallel = 32;
@@ -22,14 +22,14 @@ public sealed class KeyLister(ReplicaGroup group, Func<Key, Task<ReadResult>> re
     private const int Growth = 8;
 
     /// <summary>A replica that is behind may name the same deleted key every time.</summary>
-    private const int MostRescans = 4;
+    private const int MaxRescans = 4;
 
     private static readonly ListResult NoMajority = new([], null, "No majority of the replicas answered in time.");
 
     private static readonly ListResult NotBackward = new(
         [], null, "Keys can be listed backward once a majority of the nodes runs a newer program.");
 
-    internal QuorumScan Scan { get; } = new(group);
+    internal QuorumScan Scan { get; } = new(cluster);
 
     /// <summary>
     /// A page ends early rather than late: if it takes half the time of an operation it may be short or even empty,
@@ -39,16 +39,17 @@ public sealed class KeyLister(ReplicaGroup group, Func<Key, Task<ReadResult>> re
     public async ValueTask<ListResult> RunAsync(ListQuery query, CancellationToken cancellation)
     {
         if (query.Descending && Scan.NeedsOlderProgram) return NotBackward;
-        var page = new Page(query, enough: group.Now + (group.Timing.Operation / 2));
+        var page = new Page(query, enough: cluster.Now + (cluster.Timing.Operation / 2));
         var (rest, values, rescans) = (KeySelection.Of(query), page.IsCount ? Limits.PageKeys : query.Limit, 0);
-        for (var deadline = group.Deadline; group.Now < deadline; values = Math.Min(Growth * values, Limits.PageKeys))
+        var deadline = cluster.Deadline;
+        for (; cluster.Now < deadline; values = Math.Min(Growth * values, Limits.PageKeys))
         {
             if (await Scan.NextPresentAsync(rest, values).WaitAsync(cancellation) is not { } candidates) break;
             if (await FillAsync(page, candidates.Keys, cancellation) is { } ended) return ended;
             // Other workers took what was there. A queue is empty only if nothing has been added meanwhile.
-            if (page.LacksNext && candidates.Keys.Any(key => key.IsHeld) && ++rescans <= MostRescans) continue;
+            if (page.LacksNext && candidates.Keys.Any(key => key.IsHeld) && ++rescans <= MaxRescans) continue;
             if (candidates.Rest is not { } more) return page.Result(null);
-            if (candidates.Last is { } last && group.Now >= page.Enough) return page.Result(last);
+            if (candidates.Last is { } last && cluster.Now >= page.Enough) return page.Result(last);
             rest = more;
         }
         return NoMajority;
@@ -67,12 +68,12 @@ public sealed class KeyLister(ReplicaGroup group, Func<Key, Task<ReadResult>> re
             if (results.OfType<ReadResult.Unavailable>().FirstOrDefault() is { } lost)
                 return new([], null, lost.Reason);
             if (page.Add(keys, results) is { } last) return page.Result(last);
-            if (group.Now >= page.Enough || page.IsLarge) return page.Result(candidates[next - 1].Key.Text);
+            if (cluster.Now >= page.Enough || page.IsLarge) return page.Result(candidates[next - 1].Key.Text);
         }
         return null;
     }
 
-    /// <param name="enough">When it ends, on <see cref="ReplicaGroup.Now"/>.</param>
+    /// <param name="enough">When it ends, on <see cref="ClusterContext.Now"/>.</param>
     private sealed class Page(ListQuery query, long enough)
     {
         private readonly List<ListedKey> _found = [];

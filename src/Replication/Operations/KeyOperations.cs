@@ -4,30 +4,30 @@ namespace OrleansKv.Replication.Operations;
 
 /// <summary>
 /// Reads and changes through proposers. An overdue entry expires first, by a chosen tombstone. Deadlines are on
-/// <see cref="ReplicaGroup.Now"/>.
+/// <see cref="ClusterContext.Now"/>.
 /// </summary>
-public sealed class KeyOperations(ReplicaGroup group, IProposer proposer)
+public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 {
     private const string NoMajority = "No majority of the replicas answered in time.";
 
     /// <summary>In milliseconds.</summary>
     private const int ClockPause = 10;
-    private const int MajorityPatience = 80;
+    private const int MajorityTimeout = 80;
 
-    private static readonly WriteResult Timeless = new WriteResult.NotApplied(
+    private static readonly WriteResult ClocksUnknown = new WriteResult.NotApplied(
         "The clocks of a majority of the nodes are not known yet, and the change has a time to live.");
 
     public async Task<WriteResult> ChangeAsync(Key key, Change change, long deadline)
     {
         if (change.Ttl != 0)
         {
-            if (await KnowTimeAsync(deadline) is not { } now) return Timeless;
+            if (await WaitForClocksAsync(deadline) is not { } now) return ClocksUnknown;
             change = change.WithExpiryFrom(now);
         }
-        change = group.Timed(change);
+        change = cluster.WithSentBy(change);
         while (true)
         {
-            var timed = change.Kind == ChangeKind.Write ? change : change with { AsOf = group.Clock.Earliest };
+            var timed = change.Kind == ChangeKind.Write ? change : change with { AsOf = cluster.Clock.Earliest };
             var proposed = await proposer.ProposeAsync(key, timed, deadline);
             if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
             else if (!change.MetOverdue(proposed.Result)) return proposed.Result;
@@ -40,7 +40,8 @@ public sealed class KeyOperations(ReplicaGroup group, IProposer proposer)
         var proposed = await proposer.ProposeAsync(key, null, deadline);
         return proposed.Result switch
         {
-            WriteResult.Committed => await ShowAsync(key, proposed.Entry, deadline) ?? await ReadAsync(key, deadline),
+            WriteResult.Committed =>
+                await ResultOrExpireAsync(key, proposed.Entry, deadline) ?? await ReadAsync(key, deadline),
             WriteResult.NotApplied lost => new ReadResult.Unavailable(lost.Reason),
             _ => new ReadResult.Unavailable(NoMajority),
         };
@@ -48,9 +49,9 @@ public sealed class KeyOperations(ReplicaGroup group, IProposer proposer)
 
     /// <summary>The result of a read that found a chosen entry.</summary>
     /// <returns>Null if it was overdue, and another change came before its expiry: read again.</returns>
-    public async Task<ReadResult?> ShowAsync(Key key, Entry? entry, long deadline)
+    public async Task<ReadResult?> ResultOrExpireAsync(Key key, Entry? entry, long deadline)
     {
-        if (entry is null || !group.IsDue(entry)) return Show(entry, confirmed: true);
+        if (entry is null || !cluster.IsDue(entry)) return ResultOf(entry, confirmed: true);
         return await ExpireAsync(key, entry, deadline) switch
         {
             WriteResult.Committed => new ReadResult.Absent(),
@@ -60,10 +61,10 @@ public sealed class KeyOperations(ReplicaGroup group, IProposer proposer)
     }
 
     /// <summary>The tombstone keeps the expiry, by which a watcher distinguishes expiry from deletion.</summary>
-    public static Change Expiry(ReplicaGroup group, Entry overdue) =>
-        Change.Delete(group.Ids.Next(), overdue.Revision) with { ExpiresAt = overdue.ExpiresAt };
+    public static Change Expiry(ClusterContext cluster, Entry overdue) =>
+        Change.Delete(cluster.Ids.Next(), overdue.Revision) with { ExpiresAt = overdue.ExpiresAt };
 
-    public static ReadResult Show(Entry? entry, bool confirmed)
+    public static ReadResult ResultOf(Entry? entry, bool confirmed)
     {
         if (entry?.Value is not { } value) return new ReadResult.Absent();
         DateTimeOffset? expires = entry.ExpiresAt == 0
@@ -77,14 +78,14 @@ public sealed class KeyOperations(ReplicaGroup group, IProposer proposer)
     /// moment after the first streams were opened, or after the clock of this node was set.
     /// </summary>
     /// <returns>Null if it is not known in time, or no majority is reachable.</returns>
-    private async Task<long?> KnowTimeAsync(long deadline)
+    private async Task<long?> WaitForClocksAsync(long deadline)
     {
         for (var waited = 0; ; waited += ClockPause)
         {
-            if (group.Clock is { IsKnown: true, Latest: var now }) return now;
-            if (group.Now + ClockPause >= deadline) return null;
-            if (waited >= MajorityPatience && !group.ReachesMajority) return null;
-            await Task.Delay(TimeSpan.FromMilliseconds(ClockPause), group.Time);
+            if (cluster.Clock is { IsKnown: true, Latest: var now }) return now;
+            if (cluster.Now + ClockPause >= deadline) return null;
+            if (waited >= MajorityTimeout && !cluster.ReachesMajority) return null;
+            await Task.Delay(TimeSpan.FromMilliseconds(ClockPause), cluster.Time);
         }
     }
 
@@ -94,18 +95,18 @@ public sealed class KeyOperations(ReplicaGroup group, IProposer proposer)
     /// </summary>
     private Entry? OverdueEntry(Proposed proposed) =>
         proposed is { Result: WriteResult.ConditionFailed, Entry: { } entry }
-        && group.IsDue(entry)
+        && cluster.IsDue(entry)
             ? entry
             : null;
 
     private async Task<WriteResult> ExpireAsync(Key key, Entry overdue, long deadline) =>
-        (await proposer.ProposeAsync(key, group.Timed(Expiry(group, overdue)), deadline)).Result;
+        (await proposer.ProposeAsync(key, cluster.WithSentBy(Expiry(cluster, overdue)), deadline)).Result;
 }
 
 /// <summary>Proposes for one key, or for any.</summary>
 public interface IProposer
 {
     /// <summary>Applies a change, or with null reads with proof.</summary>
-    /// <param name="deadline">On <see cref="ReplicaGroup.Now"/>; it ends by then.</param>
+    /// <param name="deadline">On <see cref="ClusterContext.Now"/>; it ends by then.</param>
     Task<Proposed> ProposeAsync(Key key, Change? change, long deadline);
 }

@@ -13,19 +13,19 @@ namespace OrleansKv.Replication.Operations;
 public sealed class KeyProposer : IProposer, IDisposable
 {
     /// <summary>Longest wait, in milliseconds, for an unreachable majority.</summary>
-    private const int MajorityPatience = 80;
+    private const int MajorityTimeout = 80;
 
     private const int MajorityPause = 10;
 
     private readonly Key _key;
-    private readonly ReplicaGroup _group;
-    private readonly FirstTerm? _first;
+    private readonly ClusterContext _cluster;
+    private readonly InitialTerm? _initialTerm;
     private readonly Proposer _proposer;
     private readonly Lock _gate = new();
     private readonly Queue<Effect> _effects = new();
     private readonly ITimer _timer;
     private long _timerAt = long.MaxValue;
-    private bool _carrying;
+    private bool _isExecuting;
 
     /// <summary>The operation whose trace the rounds belong to; null without a sampled one.</summary>
     private volatile Operation? _traced;
@@ -35,29 +35,29 @@ public sealed class KeyProposer : IProposer, IDisposable
     /// This node's replica: a term that was parked for the key is resumed, and parked again at the end, and a key that
     /// the replica lacks begins under the share term. Null: the first round is a prepare.
     /// </param>
-    public KeyProposer(Key key, ReplicaGroup group, Replica? own = null)
+    public KeyProposer(Key key, ClusterContext cluster, Replica? own = null)
     {
-        (_group, _key) = (group, key);
-        if (own is not null) _first = new(key, group, own);
-        var timing = ProposerTiming.Default with { RoundTimeout = group.Timing.Round };
-        _proposer = new Proposer(key, group.Voters, group.Terms, new Random(group.Seed()), timing);
-        _timer = group.Time.CreateTimer(OnTimer, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        (_cluster, _key) = (cluster, key);
+        if (own is not null) _initialTerm = new(key, cluster, own);
+        var timing = ProposerTiming.Default with { RoundTimeout = cluster.Timing.Round };
+        _proposer = new Proposer(key, cluster.Voters, cluster.Terms, new Random(cluster.Seed()), timing);
+        _timer = cluster.Time.CreateTimer(OnTimer, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Applies a change, or with null reads with proof.</summary>
-    /// <param name="deadline">On <see cref="ReplicaGroup.Now"/>; it ends by then.</param>
+    /// <param name="deadline">On <see cref="ClusterContext.Now"/>; it ends by then.</param>
     public Task<Proposed> ProposeAsync(Change? change, long deadline)
     {
-        if (!_group.MayPropose())
+        if (!_cluster.MayPropose())
         {
-            var refused = new WriteResult.NotApplied($"{_group.Self} is starting, or its disk has no vote.");
+            var refused = new WriteResult.NotApplied($"{_cluster.Self} is starting, or its disk has no vote.");
             return Task.FromResult(new Proposed(refused, null));
         }
-        if (FeatureLevel.Hides(_group.Level(), _key))
+        if (FeatureLevel.Hides(_cluster.Level(), _key))
             return Task.FromResult(new Proposed(NodeStore.NoLegacyKeys, null));
-        if (change is { IsDelete: false } && !_key.IsVital && _group.NoRoom is { } full)
+        if (change is { IsDelete: false } && !_key.IsVital && _cluster.NoRoom is { } full)
             return Task.FromResult(new Proposed(full, null));
-        return _group.ReachesMajority
+        return _cluster.ReachesMajority
             ? SubmitAsync(change, deadline)
             : SubmitOnceReachedAsync(change, deadline);
     }
@@ -83,20 +83,20 @@ public sealed class KeyProposer : IProposer, IDisposable
             if (_disposed) return;
             _disposed = true;
             if (_proposer.Pending == 0) _timer.Dispose();
-            if (_first is not null) _group.Parked.Add(_proposer.Park());
+            if (_initialTerm is not null) _cluster.Parked.Add(_proposer.Park());
         }
     }
 
     private Task<Proposed> SubmitAsync(Change? change, long deadline)
     {
-        if (!_group.Waiting.TryEnter(Operation.BytesOf(change)))
+        if (!_cluster.Waiting.TryEnter(Operation.BytesOf(change)))
         {
             var refused = new WriteResult.NotApplied("Too many operations are waiting at this node.");
             return Task.FromResult(new Proposed(refused, null));
         }
-        var operation = new Operation(change, deadline, _group.Waiting, NodeTraces.Current);
+        var operation = new Operation(change, deadline, _cluster.Waiting, NodeTraces.Current);
         if (operation.Trace is not null) _traced = operation;
-        var found = _first?.Look() ?? default;
+        var found = _initialTerm?.Find() ?? default;
         Step(now => Submit(operation, found, now));
         return operation.Task;
     }
@@ -106,12 +106,12 @@ public sealed class KeyProposer : IProposer, IDisposable
     /// </summary>
     private async Task<Proposed> SubmitOnceReachedAsync(Change? change, long deadline)
     {
-        for (var waited = 0; waited < MajorityPatience; waited += MajorityPause)
+        for (var waited = 0; waited < MajorityTimeout; waited += MajorityPause)
         {
-            await Task.Delay(TimeSpan.FromMilliseconds(MajorityPause), _group.Time);
-            if (_group.ReachesMajority) return await SubmitAsync(change, deadline);
+            await Task.Delay(TimeSpan.FromMilliseconds(MajorityPause), _cluster.Time);
+            if (_cluster.ReachesMajority) return await SubmitAsync(change, deadline);
         }
-        return new(new WriteResult.NotApplied($"{_group.Self} reaches no majority of the replicas."), null);
+        return new(new WriteResult.NotApplied($"{_cluster.Self} reaches no majority of the replicas."), null);
     }
 
     /// <summary>Once disposed, it has no timer left to end an operation by its deadline.</summary>
@@ -123,7 +123,7 @@ public sealed class KeyProposer : IProposer, IDisposable
             operation.Complete(new(new WriteResult.NotApplied("The key's proposer has ended."), null));
             return;
         }
-        _first?.Give(found, _proposer);
+        _initialTerm?.ApplyTo(found, _proposer);
         _proposer.Submit(operation, now);
     }
 
@@ -137,7 +137,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         };
         Step(now =>
         {
-            if (from == _group.Self && answer is Reply.Acceptance) _first?.EndClaim();
+            if (from == _cluster.Self && answer is Reply.Acceptance) _initialTerm?.EndClaim();
             _proposer.Receive(from, round, answer, now);
         });
     }
@@ -150,13 +150,13 @@ public sealed class KeyProposer : IProposer, IDisposable
     {
         lock (_gate)
         {
-            input(_group.Now);
+            input(_cluster.Now);
             foreach (var effect in _proposer.TakeEffects()) _effects.Enqueue(effect);
             ArmTimer();
-            if (_carrying) return;
-            _carrying = true;
+            if (_isExecuting) return;
+            _isExecuting = true;
         }
-        while (TryNextEffect() is { } next) Carry(next);
+        while (TryNextEffect() is { } next) Execute(next);
     }
 
     private Effect? TryNextEffect()
@@ -164,12 +164,12 @@ public sealed class KeyProposer : IProposer, IDisposable
         lock (_gate)
         {
             if (_effects.TryDequeue(out var effect)) return effect;
-            _carrying = false;
+            _isExecuting = false;
             return null;
         }
     }
 
-    private void Carry(Effect effect)
+    private void Execute(Effect effect)
     {
         switch (effect)
         {
@@ -178,7 +178,7 @@ public sealed class KeyProposer : IProposer, IDisposable
                 ((Operation)done.Proposal).Complete(new(done.Result, done.Entry));
                 break;
             case Effect.Broadcast send:
-                _group.Rounds.Count(send.Request);
+                _cluster.Rounds.Count(send.Request);
                 Send(send, BeginSpan(send.Request));
                 break;
         }
@@ -191,8 +191,8 @@ public sealed class KeyProposer : IProposer, IDisposable
             ConfigurationEpoch = send.ConfigurationEpoch,
             Trace = span?.Context,
         };
-        var claim = _first?.Claim; // this node may store the key before a peer refuses it
-        foreach (var link in _group.Links)
+        var claim = _initialTerm?.Claim; // this node may store the key before a peer refuses it
+        foreach (var link in _cluster.Links)
             link.Send(request, reply =>
             {
                 span?.Answered();
@@ -206,7 +206,8 @@ public sealed class KeyProposer : IProposer, IDisposable
 
     private OpenSpan? BeginSpan(Request request) => _traced is { } operation
         ? NodeTraces.Begin(
-            NodeTraces.NameOf(request), ActivityKind.Client, operation.Trace, _group.Self, Tally.Quorum(_group.Voters))
+            NodeTraces.NameOf(request), ActivityKind.Client, operation.Trace, _cluster.Self,
+            Tally.Quorum(_cluster.Voters))
         : null;
 
     /// <summary>
@@ -219,8 +220,8 @@ public sealed class KeyProposer : IProposer, IDisposable
         var due = _proposer.WakeAt;
         if (due >= _timerAt) return;
         _timerAt = due;
-        var pause = (int)Math.Clamp(due - _group.Now, 1, int.MaxValue);
-        _timer.Change(SharedTick.Align(pause, _group.Time), Timeout.InfiniteTimeSpan);
+        var pause = (int)Math.Clamp(due - _cluster.Now, 1, int.MaxValue);
+        _timer.Change(SharedTick.Align(pause, _cluster.Time), Timeout.InfiniteTimeSpan);
     }
 
     private void OnTimer(object? state)

@@ -10,17 +10,17 @@ internal static class Majority
     /// <param name="own">The answer of this node's replica, if the caller has it already.</param>
     /// <returns>The answers of a majority; null if there can be none, or the time is up.</returns>
     public static async Task<IReadOnlyList<T>?> AskAsync<T>(
-        ReplicaGroup group, PeerRequest request, Func<PeerReply, T?> pick, long deadline, T? own = null)
+        ClusterContext cluster, PeerRequest request, Func<PeerReply, T?> pick, long deadline, T? own = null)
         where T : class
     {
         var done = new TaskCompletionSource<IReadOnlyList<T>?>(
             TaskCreationOptions.RunContinuationsAsynchronously);
-        var (gate, tally, answers) = (new Lock(), new Tally(group.Voters), new List<T>());
-        var wait = TimeSpan.FromMilliseconds(Math.Max(1, deadline - group.Now));
-        using var limit = group.Time.CreateTimer(
+        var (gate, tally, answers) = (new Lock(), new Tally(cluster.Voters), new List<T>());
+        var wait = TimeSpan.FromMilliseconds(Math.Max(1, deadline - cluster.Now));
+        using var limit = cluster.Time.CreateTimer(
             _ => done.TrySetResult(null), null, wait, Timeout.InfiniteTimeSpan);
-        foreach (var link in group.Links)
-            if (own is not null && link.Node == group.Self) Count(link.Node, own);
+        foreach (var link in cluster.Links)
+            if (own is not null && link.Node == cluster.Self) Count(link.Node, own);
             else link.Send(request, reply => Count(link.Node, pick(reply)));
         return await done.Task;
 
@@ -40,10 +40,10 @@ internal static class Majority
     /// Whether a majority is in this clear epoch or a later one; the request moves replicas there. So a clear is
     /// complete before anything shows it, even if the node that started it is down.
     /// </summary>
-    public static async Task<bool> InstallAsync(ReplicaGroup group, long epoch)
+    public static async Task<bool> InstallAsync(ClusterContext cluster, long epoch)
     {
-        var install = group.Ask(new Request.InstallEpoch(epoch));
-        return await AskAsync(group, install, Answer, group.Now + group.Timing.Round) is not null;
+        var install = cluster.Ask(new Request.InstallEpoch(epoch));
+        return await AskAsync(cluster, install, Answer, cluster.Now + cluster.Timing.Round) is not null;
 
         static PeerReply? Answer(PeerReply reply) =>
             reply is PeerReply.Protocol { Reply: Reply.CurrentEpoch or Reply.StaleEpoch } ? reply : null;

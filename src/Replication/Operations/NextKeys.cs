@@ -10,13 +10,14 @@ namespace OrleansKv.Replication.Operations;
 /// to the worker that deletes it.
 /// </summary>
 /// <param name="read">Reads one key linearizably.</param>
-internal sealed class NextKeys(ReplicaGroup group, Replica replica, KeyLister lister, Func<Key, Task<ReadResult>> read)
+internal sealed class NextKeys(
+    ClusterContext cluster, Replica replica, KeyLister lister, Func<Key, Task<ReadResult>> read)
 {
     /// <summary>In milliseconds: after it, a key whose worker has not deleted it is handed out again.</summary>
     private const int Lease = 1000;
 
     /// <summary>Of scans for one group of callers, and of keys for one caller that turn out to be gone.</summary>
-    private const int MostTries = 4;
+    private const int MaxTries = 4;
 
     /// <summary>Rows that a scan asks for beyond those it needs: they are being deleted by other workers.</summary>
     private const int InProgress = 64;
@@ -33,7 +34,7 @@ internal sealed class NextKeys(ReplicaGroup group, Replica replica, KeyLister li
     public async ValueTask<ListResult> RunAsync(ListQuery query, CancellationToken cancellation)
     {
         var keys = KeySelection.Of(query);
-        for (var tries = 0; tries < MostTries && await AskAsync(keys).WaitAsync(cancellation) is { } key; tries++)
+        for (var tries = 0; tries < MaxTries && await AskAsync(keys).WaitAsync(cancellation) is { } key; tries++)
         {
             var result = await read(key).WaitAsync(cancellation);
             if (result is ReadResult.Found found) return new([new(key, found)], key.Text);
@@ -59,10 +60,10 @@ internal sealed class NextKeys(ReplicaGroup group, Replica replica, KeyLister li
 
     private async Task<Key?> AskAsync(KeySelection keys)
     {
-        var nodes = group.Links.Where(link => link is { IsVoting: true, TakesRanges: true }).ToArray();
+        var nodes = cluster.Links.Where(link => link is { IsVoting: true, TakesRanges: true }).ToArray();
         var chosen = Rendezvous.Owner(keys.Span.From, [.. nodes.Select(link => link.Node)]);
-        if (chosen is null || chosen == group.Self) return await OfferAsync(keys);
-        var reply = await nodes.First(link => link.Node == chosen).AskAsync(new PeerRequest.Next(keys), group);
+        if (chosen is null || chosen == cluster.Self) return await OfferAsync(keys);
+        var reply = await nodes.First(link => link.Node == chosen).AskAsync(new PeerRequest.Next(keys), cluster);
         return reply is PeerReply.Next next ? next.Key : await OfferAsync(keys);
     }
 
@@ -74,7 +75,7 @@ internal sealed class NextKeys(ReplicaGroup group, Replica replica, KeyLister li
             try
             {
                 KeySelection? rest = keys;
-                for (var tries = 0; tries < MostTries && callers.Count > 0 && rest is { } range; tries++)
+                for (var tries = 0; tries < MaxTries && callers.Count > 0 && rest is { } range; tries++)
                 {
                     var values = Math.Min((callers.Count + InProgress) << tries, Limits.PageKeys);
                     var page = await lister.Scan.NextAsync(range, values);
@@ -95,7 +96,7 @@ internal sealed class NextKeys(ReplicaGroup group, Replica replica, KeyLister li
     {
         lock (_gate)
         {
-            for (var now = group.Now; _ending.TryPeek(out var old) && old.Until <= now; _ending.Dequeue())
+            for (var now = cluster.Now; _ending.TryPeek(out var old) && old.Until <= now; _ending.Dequeue())
                 if (_offers.GetValueOrDefault(old.Key).Until == old.Until)
                     _offers.Remove(old.Key);
             _waiting.Remove(keys, out var callers);
@@ -114,7 +115,7 @@ internal sealed class NextKeys(ReplicaGroup group, Replica replica, KeyLister li
         lock (_gate)
         {
             if (_offers.TryGetValue(key, out var offer) && revision <= offer.Revision) return false;
-            offer = _offers[key] = new(revision, group.Now + Lease);
+            offer = _offers[key] = new(revision, cluster.Now + Lease);
             _ending.Enqueue((key, offer.Until));
             return true;
         }

@@ -41,17 +41,17 @@ public sealed class NodeStore : IKeyValueStore
 
     private static readonly ReadResult TooLateToRead = new ReadResult.Unavailable("It arrived after its deadline.");
 
-    private readonly ReplicaGroup _group;
+    private readonly ClusterContext _cluster;
     private readonly Replica _replica;
     private readonly Dictionary<NodeId, PeerLink> _links;
     private volatile IKeyGrains? _grains;
 
-    internal NodeStore(ReplicaGroup group, Replica replica, IEnumerable<PeerLink> links)
+    internal NodeStore(ClusterContext cluster, Replica replica, IEnumerable<PeerLink> links)
     {
-        (_group, _replica, _links) = (group, replica, links.ToDictionary(link => link.Node));
-        Quorum = new(group, replica);
-        Lister = new(group, key => ReadAsync(key, _group.Deadline));
-        Next = new(group, replica, Lister, key => ReadAsync(key, _group.Deadline));
+        (_cluster, _replica, _links) = (cluster, replica, links.ToDictionary(link => link.Node));
+        Quorum = new(cluster, replica);
+        Lister = new(cluster, key => ReadAsync(key, _cluster.Deadline));
+        Next = new(cluster, replica, Lister, key => ReadAsync(key, _cluster.Deadline));
     }
 
     /// <summary>Set while this node's silo is active; null otherwise.</summary>
@@ -82,9 +82,9 @@ public sealed class NodeStore : IKeyValueStore
         {
             if (consistency == Consistency.Local)
                 return result = _replica.TryRead(_ => new LocalEntry(_replica.ReadLocal(key))) is { Entry: var entry }
-                    ? KeyOperations.Show(entry, confirmed: false)
+                    ? KeyOperations.ResultOf(entry, confirmed: false)
                     : Failed;
-            var reading = ReadAsync(key, _group.Deadline);
+            var reading = ReadAsync(key, _cluster.Deadline);
             return result = await (cancellationToken.CanBeCanceled ? reading.WaitAsync(cancellationToken) : reading);
         }
         finally
@@ -99,11 +99,12 @@ public sealed class NodeStore : IKeyValueStore
         WriteResult? result = null;
         try
         {
-            if (key.IsOfApplication && _group.Level() < FeatureLevel.Applications) return result = NoApplications;
-            if (FeatureLevel.Hides(_group.Level(), key)) return result = NoLegacyKeys;
-            return result = _group.Pauses.HasResumed
+            if (key.IsOfApplication && _cluster.Level() < FeatureLevel.Applications) return result = NoApplications;
+            if (FeatureLevel.Hides(_cluster.Level(), key)) return result = NoLegacyKeys;
+            return result = _cluster.Pauses.HasResumed
                 ? Resumed
-                : await ChangeAsync(key, _group.Dated(change), _group.Deadline).WaitAsync(cancellationToken);
+                : await ChangeAsync(key, _cluster.WithSentAfter(change), _cluster.Deadline)
+                    .WaitAsync(cancellationToken);
         }
         finally
         {
@@ -118,7 +119,7 @@ public sealed class NodeStore : IKeyValueStore
     /// Reads the epoch that <see cref="ClearEpochAsync"/> clears, as the revision of the result. Changes nothing.
     /// </summary>
     public Task<WriteResult> BeginClearAsync(CancellationToken cancellationToken) =>
-        Quorum.BeginClearAsync(_group.Deadline).WaitAsync(cancellationToken);
+        Quorum.BeginClearAsync(_cluster.Deadline).WaitAsync(cancellationToken);
 
     /// <summary>A clear that may be repeated at any node: it deletes what was written until the epoch ended.</summary>
     public ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
@@ -131,9 +132,9 @@ public sealed class NodeStore : IKeyValueStore
         WriteResult? result = null;
         try
         {
-            return result = _group.Pauses.HasResumed
+            return result = _cluster.Pauses.HasResumed
                 ? Resumed
-                : await Quorum.ClearAsync(revisionFloor, _group.Deadline, epoch).WaitAsync(cancellationToken);
+                : await Quorum.ClearAsync(revisionFloor, _cluster.Deadline, epoch).WaitAsync(cancellationToken);
         }
         finally
         {
@@ -159,12 +160,12 @@ public sealed class NodeStore : IKeyValueStore
 
     /// <summary>Deletes an overdue value where the key's term is, if this node owns the key (rule R25).</summary>
     internal Task<WriteResult> ExpireAsync(Key key, Entry overdue) =>
-        OwnAsync(key, KeyOperations.Expiry(_group, overdue), _group.Deadline);
+        OwnAsync(key, KeyOperations.Expiry(_cluster, overdue), _cluster.Deadline);
 
     /// <summary>Carries out a forwarded operation, and calls back exactly once.</summary>
     internal async Task AnswerAsync(PeerRequest.Forward request, Action<PeerReply> reply)
     {
-        using var span = NodeTraces.Enter("owner", request.Trace, _group.Self);
+        using var span = NodeTraces.Enter("owner", request.Trace, _cluster.Self);
         PeerReply answer;
         try
         {
@@ -183,7 +184,7 @@ public sealed class NodeStore : IKeyValueStore
     private Task<WriteResult> ChangeAsync(Key key, Change change, long deadline)
     {
         var owner = _grains?.OwnerOf(key);
-        if (owner is not { } other || other == _group.Self) return OwnAsync(key, change, deadline);
+        if (owner is not { } other || other == _cluster.Self) return OwnAsync(key, change, deadline);
         return TryForward(other, key, change, deadline) is { } sent
             ? ResultAsync(sent, other, key, change)
             : Quorum.ChangeAsync(key, change, deadline);
@@ -204,7 +205,7 @@ public sealed class NodeStore : IKeyValueStore
     /// </summary>
     private async Task<WriteResult> OwnAsync(Key key, Change change, long deadline)
     {
-        if (_grains is not { } grains || grains.OwnerOf(key) != _group.Self)
+        if (_grains is not { } grains || grains.OwnerOf(key) != _cluster.Self)
             return await Quorum.ChangeAsync(key, change, deadline);
         try
         {
@@ -222,10 +223,10 @@ public sealed class NodeStore : IKeyValueStore
     /// <summary>A quorum read, without a disk write; what it cannot prove, the key's grain can by its term.</summary>
     private async Task<ReadResult> ReadAsync(Key key, long deadline)
     {
-        if (FeatureLevel.Hides(_group.Level(), key)) return new ReadResult.Unavailable(NoLegacyKeys.Reason);
+        if (FeatureLevel.Hides(_cluster.Level(), key)) return new ReadResult.Unavailable(NoLegacyKeys.Reason);
         if (await Quorum.TryReadAsync(key, deadline) is { } read) return read;
         var owner = _grains?.OwnerOf(key);
-        if (owner is not { } other || other == _group.Self) return await OwnAsync(key, deadline);
+        if (owner is not { } other || other == _cluster.Self) return await OwnAsync(key, deadline);
         return TryForward(other, key, null, deadline) is { } sent && await sent is PeerReply.Shown shown
             ? shown.Result
             : await Quorum.ReadByProposingAsync(key, deadline);
@@ -233,7 +234,7 @@ public sealed class NodeStore : IKeyValueStore
 
     private async Task<ReadResult> OwnAsync(Key key, long deadline)
     {
-        if (_grains is { } grains && grains.OwnerOf(key) == _group.Self)
+        if (_grains is { } grains && grains.OwnerOf(key) == _cluster.Self)
         {
             try
             {
@@ -255,7 +256,7 @@ public sealed class NodeStore : IKeyValueStore
     private Task<PeerReply>? TryForward(NodeId owner, Key key, Change? change, long deadline)
     {
         if (!_links.TryGetValue(owner, out var link)) return null;
-        var left = deadline - _group.Now;
+        var left = deadline - _cluster.Now;
         var span = NodeTraces.Begin("forward", ActivityKind.Client, NodeTraces.Current, owner);
         var request = new PeerRequest.Forward(key, change, link.UnixNow + left) { Trace = span?.Context };
         var done = new TaskCompletionSource<PeerReply>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -270,13 +271,13 @@ public sealed class NodeStore : IKeyValueStore
     }
 
     /// <summary>
-    /// The sender's deadline on <see cref="ReplicaGroup.Now"/>, at most the timeout of an operation that starts now;
+    /// The sender's deadline on <see cref="ClusterContext.Now"/>, at most the timeout of an operation that starts now;
     /// null if it has passed.
     /// </summary>
     private long? DeadlineOf(PeerRequest.Forward request)
     {
-        var remaining = request.Deadline - _group.UnixNow + ClockSlack;
-        return remaining <= 0 ? null : _group.Now + Math.Min(remaining, _group.Timing.Operation);
+        var remaining = request.Deadline - _cluster.UnixNow + ClockSlack;
+        return remaining <= 0 ? null : _cluster.Now + Math.Min(remaining, _cluster.Timing.Operation);
     }
 
     /// <param name="Entry">Null: this replica has none.</param>

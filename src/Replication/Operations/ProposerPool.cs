@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Operations;
 /// The proposers of keys for which this node proposes itself, shared by concurrent requests and kept for a while: a
 /// held term saves the prepare.
 /// </summary>
-public sealed class ProposerPool(ReplicaGroup group, Replica own) : IProposer
+public sealed class ProposerPool(ClusterContext cluster, Replica own) : IProposer
 {
     /// <summary>
     /// Idle proposers kept; each costs a few hundred bytes plus the key's last entry.
@@ -46,7 +46,7 @@ public sealed class ProposerPool(ReplicaGroup group, Replica own) : IProposer
         lock (_gate)
         {
             if (!_slots.TryGetValue(key, out var slot))
-                _slots.Add(key, slot = new(new KeyProposer(key, group, own)));
+                _slots.Add(key, slot = new(new KeyProposer(key, cluster, own)));
             if (slot.Idle is { } node) Wake(slot, node);
             slot.Users++;
             return slot;

@@ -6,30 +6,30 @@ namespace OrleansKv.Replication.Operations;
 
 /// <summary>
 /// Operations that this node carries out itself, without grains: it reads from a majority of the replicas and uses
-/// its own proposers. Deadlines are on <see cref="ReplicaGroup.Now"/>.
+/// its own proposers. Deadlines are on <see cref="ClusterContext.Now"/>.
 /// </summary>
 public sealed class QuorumOperations
 {
-    private readonly ReplicaGroup _group;
+    private readonly ClusterContext _cluster;
     private readonly RegisterReader _reader;
     private readonly Clearing _clearing;
     private readonly ProposerPool _proposers;
     private readonly KeyOperations _operations;
 
-    internal QuorumOperations(ReplicaGroup group, Replica replica)
+    internal QuorumOperations(ClusterContext cluster, Replica replica)
     {
-        _group = group;
-        _reader = new(group);
-        _clearing = new(group);
-        _proposers = new(group, replica);
-        _operations = new(group, _proposers);
+        _cluster = cluster;
+        _reader = new(cluster);
+        _clearing = new(cluster);
+        _proposers = new(cluster, replica);
+        _operations = new(cluster, _proposers);
     }
 
     /// <summary>A quorum read, without a disk write.</summary>
     /// <returns>Null if it proves nothing: use the key's grain, or propose the identity.</returns>
     public async Task<ReadResult?> TryReadAsync(Key key, long deadline) =>
         await _reader.TryReadAsync(key, deadline) is { } read
-            ? await _operations.ShowAsync(key, read.Entry, deadline)
+            ? await _operations.ResultOrExpireAsync(key, read.Entry, deadline)
             : null;
 
     public async Task<ReadResult> ReadAsync(Key key, long deadline) =>
@@ -46,17 +46,17 @@ public sealed class QuorumOperations
 
     /// <param name="revisionFloor">0: the floors of the replicas are left alone.</param>
     /// <param name="epoch">The epoch to clear; null: the highest.</param>
-    public Task<WriteResult> ClearAsync(long revisionFloor, long deadline, long? epoch = null) => _group.MayPropose()
+    public Task<WriteResult> ClearAsync(long revisionFloor, long deadline, long? epoch = null) => _cluster.MayPropose()
         ? _clearing.RunAsync(revisionFloor, epoch, deadline)
         : Task.FromResult<WriteResult>(
-            new WriteResult.NotApplied($"{_group.Self} is starting, or its disk has no vote."));
+            new WriteResult.NotApplied($"{_cluster.Self} is starting, or its disk has no vote."));
 
     /// <summary>
     /// The recorded result of a change that was sent and not answered, from the chosen entry. Null if it is not
     /// there, which proves nothing.
     /// </summary>
     public async Task<WriteResult.Committed?> FindAsync(Key key, Change change) =>
-        (await _reader.TryReadAsync(key, _group.Deadline))?.Entry?.Find(change.Id) is { } applied
+        (await _reader.TryReadAsync(key, _cluster.Deadline))?.Entry?.Find(change.Id) is { } applied
         && change.IsRequestOf(applied)
             ? applied.Result
             : null;
@@ -66,8 +66,8 @@ public sealed class QuorumOperations
     {
         try
         {
-            var limit = TimeSpan.FromMilliseconds(_group.Timing.Round);
-            return await FindAsync(key, change).WaitAsync(limit, _group.Time);
+            var limit = TimeSpan.FromMilliseconds(_cluster.Timing.Round);
+            return await FindAsync(key, change).WaitAsync(limit, _cluster.Time);
         }
         catch (TimeoutException)
         {
@@ -77,13 +77,13 @@ public sealed class QuorumOperations
 
     /// <summary>The chosen entry, which may be a tombstone, without a disk write.</summary>
     /// <returns>Null if the answers prove nothing.</returns>
-    internal Task<ProvenEntry?> TryReadEntryAsync(Key key) => _reader.TryReadAsync(key, _group.Deadline);
+    internal Task<ProvenEntry?> TryReadEntryAsync(Key key) => _reader.TryReadAsync(key, _cluster.Deadline);
 
     /// <summary>The same through a proposer, which proposes the identity if nothing else is proof.</summary>
     /// <returns>Null if no majority answered in time.</returns>
     internal async Task<ProvenEntry?> ReadEntryByProposingAsync(Key key)
     {
-        var proposed = await _proposers.ProposeAsync(key, null, _group.Deadline);
+        var proposed = await _proposers.ProposeAsync(key, null, _cluster.Deadline);
         return proposed is { Result: WriteResult.Committed, Entry: { } entry } ? new(entry) : null;
     }
 
@@ -93,8 +93,8 @@ public sealed class QuorumOperations
     /// </summary>
     public async Task<bool> RepairAsync(Key key)
     {
-        using var proposer = new KeyProposer(key, _group);
-        return (await proposer.ProposeAsync(null, _group.Deadline)).Result is WriteResult.Committed;
+        using var proposer = new KeyProposer(key, _cluster);
+        return (await proposer.ProposeAsync(null, _cluster.Deadline)).Result is WriteResult.Committed;
     }
 
     /// <summary>
@@ -104,8 +104,8 @@ public sealed class QuorumOperations
     internal async Task<bool> RepairAsync(Key key, IReadOnlyList<NodeId> disputed)
     {
         IReplicaLink[] links =
-            [.. _group.Links.Select(link => disputed.Contains(link.Node) ? new DisputedLink(link) : link)];
-        using var proposer = new KeyProposer(key, _group with { Links = [.. links] });
-        return (await proposer.ProposeAsync(null, _group.Deadline)).Result is WriteResult.Committed;
+            [.. _cluster.Links.Select(link => disputed.Contains(link.Node) ? new DisputedLink(link) : link)];
+        using var proposer = new KeyProposer(key, _cluster with { Links = [.. links] });
+        return (await proposer.ProposeAsync(null, _cluster.Deadline)).Result is WriteResult.Committed;
     }
 }

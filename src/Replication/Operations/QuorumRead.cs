@@ -16,7 +16,7 @@ internal readonly record struct ReadOutcome(ReadVerdict Verdict, Entry? Entry, l
 /// </summary>
 internal sealed class QuorumRead
 {
-    private readonly ReplicaGroup _group;
+    private readonly ClusterContext _cluster;
     private readonly Key _key;
     private readonly long _epoch;
     private readonly long _configuration;
@@ -33,23 +33,23 @@ internal sealed class QuorumRead
     private int _open;
     private ITimer? _timer;
 
-    public QuorumRead(ReplicaGroup group, Key key, long epoch, long deadline)
+    public QuorumRead(ClusterContext cluster, Key key, long epoch, long deadline)
     {
-        (_group, _key, _epoch, _deadline) = (group, key, epoch, deadline);
-        _configuration = group.Terms.ConfigurationEpoch;
-        _tally = new(group.Voters);
-        _notAsked = new(Order(group, key));
+        (_cluster, _key, _epoch, _deadline) = (cluster, key, epoch, deadline);
+        _configuration = cluster.Terms.ConfigurationEpoch;
+        _tally = new(cluster.Voters);
+        _notAsked = new(Order(cluster, key));
     }
 
     /// <returns>The verdict of the answers received by the deadline.</returns>
     public Task<ReadOutcome> RunAsync()
     {
-        Ask(Tally.Quorum(_group.Voters));
+        Ask(Tally.Quorum(_cluster.Voters));
         lock (_gate)
         {
             if (_done.Task.IsCompleted) return _done.Task;
-            var hedge = Wait(_group.Timing.Hedge);
-            _timer = _group.Time.CreateTimer(_ => OnTimer(), null, hedge, Timeout.InfiniteTimeSpan);
+            var hedge = Wait(_cluster.Timing.Hedge);
+            _timer = _cluster.Time.CreateTimer(_ => OnTimer(), null, hedge, Timeout.InfiniteTimeSpan);
         }
         return _done.Task;
     }
@@ -57,11 +57,11 @@ internal sealed class QuorumRead
     /// <summary>
     /// This node's replica first, because it is the nearest. Reachable peers next, rotated by key to share the load.
     /// </summary>
-    private static IReplicaLink[] Order(ReplicaGroup group, Key key)
+    private static IReplicaLink[] Order(ClusterContext cluster, Key key)
     {
-        var turns = group.Voters + 1;
+        var turns = cluster.Voters + 1;
         var turn = key.Text[^1] + key.Text.Length;
-        IReplicaLink[] links = [.. group.Links];
+        IReplicaLink[] links = [.. cluster.Links];
         Span<int> ranks = stackalloc int[links.Length];
         for (var i = 0; i < links.Length; i++) ranks[i] = Rank(links[i]);
         ranks.Sort(links.AsSpan());
@@ -69,21 +69,21 @@ internal sealed class QuorumRead
 
         int Rank(IReplicaLink link)
         {
-            if (link.Node == group.Self) return -1;
+            if (link.Node == cluster.Self) return -1;
             return (link.IsReachable ? 0 : turns) + ((link.Node.Number + turn) % turns);
         }
     }
 
     /// <summary>At most until the deadline; at least a millisecond, the minimum of a timer.</summary>
     private TimeSpan Wait(long milliseconds) =>
-        TimeSpan.FromMilliseconds(Math.Max(1, Math.Min(milliseconds, _deadline - _group.Now)));
+        TimeSpan.FromMilliseconds(Math.Max(1, Math.Min(milliseconds, _deadline - _cluster.Now)));
 
     private void OnTimer()
     {
         lock (_gate)
         {
             if (_done.Task.IsCompleted) return;
-            if (_group.Now >= _deadline)
+            if (_cluster.Now >= _deadline)
             {
                 End();
                 return;
@@ -113,7 +113,7 @@ internal sealed class QuorumRead
             var read = new PeerRequest.Protocol(asked) { ConfigurationEpoch = _configuration, Trace = _trace };
             link.Send(read, reply => Count(link.Node, reply));
         }
-        if (asked is not null) _group.Rounds.Count(asked);
+        if (asked is not null) _cluster.Rounds.Count(asked);
         Settle();
     }
 

@@ -6,12 +6,12 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>Asks a majority of the replicas which keys may have a value (rule R63).</summary>
-internal sealed class QuorumScan(ReplicaGroup group)
+internal sealed class QuorumScan(ClusterContext cluster)
 {
     /// <summary>Only with the help of a node that runs an older program is there a majority.</summary>
     public bool NeedsOlderProgram =>
-        group.Links.Any(link => link is { IsReachable: true, TakesRanges: false })
-        && group.Links.Count(link => link is { IsVoting: true, TakesRanges: true }) < Tally.Quorum(group.Voters);
+        cluster.Links.Any(link => link is { IsReachable: true, TakesRanges: false })
+        && cluster.Links.Count(link => link is { IsVoting: true, TakesRanges: true }) < Tally.Quorum(cluster.Voters);
 
     /// <summary>The union of the next rows of a majority, as far as all of them have come.</summary>
     /// <param name="values">Each replica stops after so many rows with a value.</param>
@@ -52,10 +52,10 @@ internal sealed class QuorumScan(ReplicaGroup group)
         if (NeedsOlderProgram) return absent;
         foreach (var chunk in keys.Chunk(Limits.PageKeys))
         {
-            var ask = new PeerRequest.Ballots(chunk) { ConfigurationEpoch = group.Terms.ConfigurationEpoch };
-            if (await group.Links[0].AskAsync(ask) is not PeerReply.Ballots own) break;
+            var ask = new PeerRequest.Ballots(chunk) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
+            if (await cluster.Links[0].AskAsync(ask) is not PeerReply.Ballots own) break;
             var others = await Majority.AskAsync(
-                group, ask, reply => Comparable(reply, own), group.Now + group.Timing.Round, own);
+                cluster, ask, reply => Comparable(reply, own), cluster.Now + cluster.Timing.Round, own);
             if (others is null) break;
             absent.UnionWith(chunk.Where((_, i) =>
                 !own.Held[i].HasValue && others.All(other => other.Held[i] == own.Held[i])));
@@ -71,11 +71,11 @@ internal sealed class QuorumScan(ReplicaGroup group)
     /// <summary>A replica may lack rows because of a clear that no majority knows yet: it is completed first.</summary>
     private async Task<IReadOnlyList<PeerReply.Rows>?> AskAsync(KeySelection keys, int values)
     {
-        var ask = new PeerRequest.Rows(keys, values) { ConfigurationEpoch = group.Terms.ConfigurationEpoch };
-        var pages = await Majority.AskAsync(group, ask, reply => reply as PeerReply.Rows, group.Deadline);
+        var ask = new PeerRequest.Rows(keys, values) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
+        var pages = await Majority.AskAsync(cluster, ask, reply => reply as PeerReply.Rows, cluster.Deadline);
         if (pages is null) return null;
         var epoch = pages.Max(page => page.Epoch);
-        return pages.All(page => page.Epoch == epoch) || await Majority.InstallAsync(group, epoch) ? pages : null;
+        return pages.All(page => page.Epoch == epoch) || await Majority.InstallAsync(cluster, epoch) ? pages : null;
     }
 
     /// <summary>Older programs name all their rows after a key, and only in ascending order.</summary>
@@ -86,9 +86,9 @@ internal sealed class QuorumScan(ReplicaGroup group)
         var after = Key.TryCreateAny(span.From, out var first, out _) || span.From == "" ? span.From : span.From[..^1];
         var ask = new PeerRequest.Scan(keys.ShowsSystem ? Key.SystemPrefix : "", after == "" ? null : after, limit)
         {
-            ConfigurationEpoch = group.Terms.ConfigurationEpoch,
+            ConfigurationEpoch = cluster.Terms.ConfigurationEpoch,
         };
-        var pages = await Majority.AskAsync(group, ask, reply => (reply as PeerReply.Scan)?.Keys, group.Deadline);
+        var pages = await Majority.AskAsync(cluster, ask, reply => (reply as PeerReply.Scan)?.Keys, cluster.Deadline);
         Key[] skipped =
             first.Text is not null && (keys.ShowsSystem || Key.TryCreate(first.Text, out _, out _)) ? [first] : [];
         return pages?.Select(page => new PeerReply.Rows(

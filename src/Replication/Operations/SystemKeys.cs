@@ -11,19 +11,19 @@ namespace OrleansKv.Replication.Operations;
 /// </remarks>
 public sealed class SystemKeys
 {
-    private readonly ReplicaGroup _group;
+    private readonly ClusterContext _cluster;
     private readonly QuorumOperations _store;
     private readonly KeyLister _lister;
 
-    internal SystemKeys(ReplicaGroup group, QuorumOperations store)
+    internal SystemKeys(ClusterContext cluster, QuorumOperations store)
     {
-        (_group, _store) = (group, store);
-        _lister = new(group, key => store.ReadAsync(key, group.Deadline));
+        (_cluster, _store) = (cluster, store);
+        _lister = new(cluster, key => store.ReadAsync(key, cluster.Deadline));
     }
 
     /// <returns>Found or Absent, both linearizable; Unavailable if no majority answered.</returns>
     public Task<ReadResult> GetAsync(string name, CancellationToken cancellation) =>
-        _store.ReadAsync(KeyOf(name), _group.Deadline).WaitAsync(cancellation);
+        _store.ReadAsync(KeyOf(name), _cluster.Deadline).WaitAsync(cancellation);
 
     /// <summary>Writes if the key still has this revision.</summary>
     /// <param name="revision">Null: only if the key does not exist.</param>
@@ -34,17 +34,17 @@ public sealed class SystemKeys
         string name, Value value, long? revision, CancellationToken cancellation)
     {
         var condition = revision is { } known ? Condition.At(known) : Condition.Absent;
-        return ChangeAsync(name, Change.Set(_group.Ids.Next(), value, condition), cancellation);
+        return ChangeAsync(name, Change.Set(_cluster.Ids.Next(), value, condition), cancellation);
     }
 
     /// <summary>Writes, whatever the key holds.</summary>
     public Task<WriteResult> SetAsync(string name, Value value, CancellationToken cancellation) =>
-        ChangeAsync(name, Change.Set(_group.Ids.Next(), value), cancellation);
+        ChangeAsync(name, Change.Set(_cluster.Ids.Next(), value), cancellation);
 
     /// <param name="revision">Null: whatever the key holds.</param>
     /// <returns>ConditionFailed if the key has another revision, or does not exist.</returns>
     public Task<WriteResult> DeleteAsync(string name, long? revision, CancellationToken cancellation) =>
-        ChangeAsync(name, Change.Delete(_group.Ids.Next(), revision), cancellation);
+        ChangeAsync(name, Change.Delete(_cluster.Ids.Next(), revision), cancellation);
 
     /// <summary>All keys whose names begin with the prefix, in byte order, each read linearizably.</summary>
     /// <returns>Null if no majority answered.</returns>
@@ -63,7 +63,7 @@ public sealed class SystemKeys
     }
 
     private Task<WriteResult> ChangeAsync(string name, Change change, CancellationToken cancellation) =>
-        _store.ChangeAsync(KeyOf(name), change, _group.Deadline).WaitAsync(cancellation);
+        _store.ChangeAsync(KeyOf(name), change, _cluster.Deadline).WaitAsync(cancellation);
 
     /// <exception cref="ArgumentException">The name is not valid, or in no range of system keys.</exception>
     private static Key KeyOf(string name) =>

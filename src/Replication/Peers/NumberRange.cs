@@ -34,7 +34,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
     private long HighestRevision => Limits.RevisionFloor + Highest;
 
     /// <returns>What is wrong with the request; null if it may be answered.</returns>
-    public string? ProblemOf(PeerRequest request) => Noted(request switch
+    public string? ProblemOf(PeerRequest request) => Logged(request switch
     {
         PeerRequest.Protocol m => ProblemOf(m.Request),
         PeerRequest.Forward m => ProblemOf(m),
@@ -45,7 +45,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
 
     /// <returns>The reply; one that must not be used counts as lost.</returns>
     public PeerReply Checked(PeerReply reply) =>
-        Noted(ProblemOf(reply)) is { } problem ? new PeerReply.Unreachable(problem) : reply;
+        Logged(ProblemOf(reply)) is { } problem ? new PeerReply.Unreachable(problem) : reply;
 
     private string? ProblemOf(PeerReply reply) => reply switch
     {
@@ -105,7 +105,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
     private static string? Check(string what, long number, long highest) =>
         number <= highest ? null : $"A {what} of {number} is out of range.";
 
-    private string? Noted(string? problem)
+    private string? Logged(string? problem)
     {
         if (problem is not null && _throttle.IsDue("number")) Log.NumberRefused(log, node, problem);
         return problem;

@@ -16,7 +16,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     private const int ReconnectPause = 200;
 
     /// <summary>How long a request waits for its reply by default.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
     private readonly ILocalNode _self;
     private readonly ReplicationTiming _timing;
@@ -89,7 +89,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     /// <summary>
     /// About what the clock of the peer shows, in Unix milliseconds; the time of this node if it was never measured.
     /// </summary>
-    public long UnixNow => _clock.Read(isAnswering: false).Or(
+    public long UnixNow => _clock.Read(isAnswering: false).MidpointOr(
         Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds()));
 
     /// <summary>A stream is open, whether or not the peer answers on it.</summary>
@@ -123,8 +123,8 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
 
     public void Send(PeerRequest request, Action<PeerReply> reply)
     {
-        if (!TrySend(request, reply, Patience))
-            Call(reply, new PeerReply.Unreachable($"{Node} is not reachable.") { WasSent = false });
+        if (!TrySend(request, reply, MaxWait))
+            Deliver(reply, new PeerReply.Unreachable($"{Node} is not reachable.") { WasSent = false });
     }
 
     public async ValueTask DisposeAsync()
@@ -147,7 +147,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
         lock (_gate)
         {
             if (_sender is not { } sender || _pending.Count >= Limits.PeerQueue) return false;
-            if (IsOfOther(sender, request)) return false;
+            if (IsOfOtherEpoch(sender, request)) return false;
             if (request is PeerRequest.Rows or PeerRequest.Ballots or PeerRequest.Next && !TakesRanges) return false;
             if (request.Trace is not null && !_takesTraces) request = request with { Trace = null };
             try
@@ -169,7 +169,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     /// <summary>
     /// The peer would answer in the configuration of the stream, and the answer could not be counted (rule R45).
     /// </summary>
-    private static bool IsOfOther(FrameSender sender, PeerRequest request) =>
+    private static bool IsOfOtherEpoch(FrameSender sender, PeerRequest request) =>
         request is PeerRequest.Protocol or PeerRequest.Scan or PeerRequest.Changes or PeerRequest.Digest
             or PeerRequest.Copies or PeerRequest.Rows or PeerRequest.Ballots
         && request.ConfigurationEpoch != sender.Identity.ConfigurationEpoch;
@@ -188,7 +188,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
                 // The link must reconnect after any error.
                 if (!_stop.IsCancellationRequested) _report.Failed(e);
             }
-            Lose($"The connection to {Node} broke.", forget: true);
+            FailPending($"The connection to {Node} broke.", forget: true);
             // One that has worked is opened again immediately: a new configuration closes all connections.
             if (_time.GetElapsedTime(began).TotalMilliseconds < ReconnectPause) await PauseAsync(ReconnectPause);
         }
@@ -227,7 +227,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     }
 
     /// <summary>A new connection may work while this one waits for TCP to retransmit lost packets.</summary>
-    private void GiveUpStream()
+    private void AbortStream()
     {
         CancellationTokenSource? stream;
         lock (_gate) stream = _stream;
@@ -257,7 +257,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
         _report.Heard();
         Action<PeerReply>? waiting;
         lock (_gate) waiting = _pending.Take(id);
-        if (waiting is not null) Call(waiting, reply);
+        if (waiting is not null) Deliver(waiting, reply);
     }
 
     /// <summary>
@@ -271,8 +271,8 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
             await PauseAsync(_isBusy || SilentFor > 0 ? _timing.Ping : _timing.IdlePing);
             _isBusy = false;
             if (_sender is null) continue;
-            if (SilentFor >= _timing.Suspicion) FallSilent();
-            if (SilentFor >= 3L * _timing.Suspicion) GiveUpStream();
+            if (SilentFor >= _timing.Suspicion) Suspect();
+            if (SilentFor >= 3L * _timing.Suspicion) AbortStream();
             DropOverdue();
             Ping();
         }
@@ -281,30 +281,30 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     private void Ping()
     {
         var sent = _clock.Start();
-        Post(PeerRequest.Ping.Instance, reply => OnPong(reply, sent), Patience);
+        Post(PeerRequest.Ping.Instance, reply => OnPong(reply, sent), MaxWait);
     }
 
-    private void FallSilent()
+    private void Suspect()
     {
         _report.Silent(SilentFor);
-        Lose($"{Node} does not answer.", forget: false);
+        FailPending($"{Node} does not answer.", forget: false);
     }
 
     private void OnPong(PeerReply reply, PeerClock.Sent sent)
     {
         if (reply is not PeerReply.Pong { Status: var status }) return;
-        Take(status);
+        Update(status);
         _clock.Measure(sent, status.UnixTime);
     }
 
     /// <summary>The newest status of the peer, from a pong or from news.</summary>
-    public void Take(PeerStatus status)
+    public void Update(PeerStatus status)
     {
         Status = status;
         (_hasVote, _isYielding) = (status.HasVote, status.IsYielding);
     }
 
-    private void Lose(string reason, bool forget)
+    private void FailPending(string reason, bool forget)
     {
         Action<PeerReply>[] lost;
         lock (_gate)
@@ -312,18 +312,18 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
             if (forget) _sender = null;
             lost = _pending.TakeAll();
         }
-        foreach (var waiting in lost) Call(waiting, new PeerReply.Unreachable(reason));
+        foreach (var waiting in lost) Deliver(waiting, new PeerReply.Unreachable(reason));
     }
 
     private void DropOverdue()
     {
         Action<PeerReply>[] overdue;
         lock (_gate) overdue = _pending.TakeOverdue();
-        foreach (var waiting in overdue) Call(waiting, new PeerReply.Unreachable($"{Node} did not answer."));
+        foreach (var waiting in overdue) Deliver(waiting, new PeerReply.Unreachable($"{Node} did not answer."));
     }
 
     /// <summary>A bug in one callback must not affect other requests or the loops of this link.</summary>
-    private void Call(Action<PeerReply> waiting, PeerReply reply)
+    private void Deliver(Action<PeerReply> waiting, PeerReply reply)
     {
         try
         {
@@ -359,7 +359,7 @@ internal sealed class PendingReplies(TimeProvider time)
 {
     private readonly Dictionary<long, Waiting> _waiting = [];
 
-    private readonly record struct Waiting(Action<PeerReply> Reply, long Since, TimeSpan Patience);
+    private readonly record struct Waiting(Action<PeerReply> Reply, long Since, TimeSpan MaxWait);
 
     public int Count => _waiting.Count;
 
@@ -381,7 +381,7 @@ internal sealed class PendingReplies(TimeProvider time)
 
     public Action<PeerReply>[] TakeOverdue()
     {
-        var overdue = _waiting.Where(w => time.GetElapsedTime(w.Value.Since) >= w.Value.Patience).ToArray();
+        var overdue = _waiting.Where(w => time.GetElapsedTime(w.Value.Since) >= w.Value.MaxWait).ToArray();
         foreach (var (id, _) in overdue) _waiting.Remove(id);
         return [.. overdue.Select(w => w.Value.Reply)];
     }

@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Peers;
 internal sealed class PeerStreams
 {
     /// <summary>Two for each node of the largest cluster, because an old one may be half open, and two more.</summary>
-    internal const int Most = 2 * Limits.Voters + 2;
+    internal const int MaxOpen = 2 * Limits.Voters + 2;
 
     private readonly List<(PeerSession Session, Action End)> _open = [];
 
@@ -23,7 +23,7 @@ internal sealed class PeerStreams
         Action? oldest = null;
         lock (_open)
         {
-            if (_open.Count >= Most)
+            if (_open.Count >= MaxOpen)
             {
                 var at = Math.Max(0, _open.FindIndex(other => other.Session.Heard == 0));
                 oldest = _open[at].End;

@@ -16,10 +16,10 @@ internal sealed class DeletedRuns
     public const int LongestRun = 256;
 
     /// <summary>Four million deleted keys: ten minutes at the highest rate. The oldest are evicted.</summary>
-    private const int MostRuns = 16_384;
+    private const int MaxRuns = 16_384;
 
     /// <summary>Hints that wait, and values stored during one proof.</summary>
-    private const int MostKeys = 4096;
+    private const int MaxKeys = 4096;
 
     private readonly Lock _gate = new();
 
@@ -46,7 +46,7 @@ internal sealed class DeletedRuns
         {
             _storing.Add(key);
             _storedMeanwhile?.Add(key);
-            if (_storedMeanwhile?.Count > MostKeys) _storedMeanwhile = null;
+            if (_storedMeanwhile?.Count > MaxKeys) _storedMeanwhile = null;
             if (_runs.Count > 0) Split(key.Text);
         }
     }
@@ -70,7 +70,7 @@ internal sealed class DeletedRuns
     public void Hint(Key key)
     {
         lock (_gate)
-            if (_hints.Count < MostKeys)
+            if (_hints.Count < MaxKeys)
                 _hints.Add(key);
     }
 
@@ -110,8 +110,8 @@ internal sealed class DeletedRuns
                 rest = rest.After(hole, descending: false);
             }
             Cover(rest, rows);
-            if (_runs.Count <= MostRuns) return;
-            var oldest = _runs.Select(run => run.Added).Order().ElementAt(MostRuns / 4);
+            if (_runs.Count <= MaxRuns) return;
+            var oldest = _runs.Select(run => run.Added).Order().ElementAt(MaxRuns / 4);
             _runs.RemoveAll(run => run.Added <= oldest);
         }
     }

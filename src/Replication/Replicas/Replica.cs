@@ -33,8 +33,8 @@ public sealed class Replica : IDisposable
     private readonly List<(ReplicaWork Work, Reply Reply)> _replies = [];
     private volatile Action? _committed;
     private volatile Action<Key, long>? _expiring;
-    private volatile Action<StoreBatch>? _accompanying;
-    private volatile CommitWatch? _watch;
+    private volatile Action<StoreBatch>? _beforeCommit;
+    private volatile CommitMonitor? _watch;
     private volatile CommitMetrics? _metrics;
     private int _failed;
     private int _disposed;
@@ -81,13 +81,13 @@ public sealed class Replica : IDisposable
     /// <summary>
     /// Called on the thread of the writer before every commit, to add what may wait for one but need not cause it.
     /// </summary>
-    internal Action<StoreBatch>? Accompanying
+    internal Action<StoreBatch>? BeforeCommit
     {
-        set => _accompanying = value;
+        set => _beforeCommit = value;
     }
 
     /// <summary>Times the commits; null: they are not timed.</summary>
-    internal CommitWatch? Watch
+    internal CommitMonitor? Watch
     {
         set => _watch = value;
     }
@@ -273,7 +273,7 @@ public sealed class Replica : IDisposable
             _replies[^1] = (work, work.Request is null ? Reply.Acceptance.Instance : Apply(work, work.Request));
         }
         if (state != _store.State) batch.State = state;
-        if (!batch.IsEmpty) _accompanying?.Invoke(batch);
+        if (!batch.IsEmpty) _beforeCommit?.Invoke(batch);
         var sweep = Sweep.Plan(_store, batch);
         if (!batch.IsEmpty) Commit(batch);
         foreach (var (work, reply) in _replies) work.Reply(reply);

@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Replicas;
 internal static class ReplicaScan
 {
     /// <summary>Seeks in one answer: a range may alternate between runs and gaps without any row.</summary>
-    private const int MostSeeks = 512;
+    private const int MaxSeeks = 512;
 
     /// <summary>The rows in a span that may have a value, without runs of deleted keys (rule R63).</summary>
     /// <param name="mostRows">With and without a value.</param>
@@ -17,7 +17,7 @@ internal static class ReplicaScan
     {
         var (rest, descending, showsSystem) = request.Keys;
         var (rows, values) = (new List<ScannedKey>(), 0);
-        for (var seeks = 0; seeks < MostSeeks && rows.Count < mostRows && values < request.Values; seeks++)
+        for (var seeks = 0; seeks < MaxSeeks && rows.Count < mostRows && values < request.Values; seeks++)
         {
             var gap = runs.FirstGap(rest, descending);
             if (gap.IsEmpty) return Answer(null);

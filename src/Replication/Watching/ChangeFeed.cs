@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Watching;
 /// </summary>
 /// <param name="progress">How far catch-up has examined each peer.</param>
 internal sealed class ChangeFeed(
-    Replica replica, ReplicaGroup group, Func<VersionVector> progress, ILogger log) : IDisposable
+    Replica replica, ClusterContext cluster, Func<VersionVector> progress, ILogger log) : IDisposable
 {
     /// <summary>Changes kept in memory; a watcher that is further behind reads the store.</summary>
     private const int Capacity = 16_384;
@@ -60,7 +60,7 @@ internal sealed class ChangeFeed(
                 await _wake.WaitAsync(cancellation);
                 Volatile.Write(ref _isAwake, 0);
                 ReadNew();
-                await Task.Delay(TimeSpan.FromMilliseconds(Pause), group.Time, cancellation);
+                await Task.Delay(TimeSpan.FromMilliseconds(Pause), cluster.Time, cancellation);
             }
         }
         catch (OperationCanceledException)
@@ -69,7 +69,7 @@ internal sealed class ChangeFeed(
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            Log.WatchingFailed(log, group.Self, e.Message);
+            Log.WatchingFailed(log, cluster.Self, e.Message);
             replica.Fail(e);
         }
     }
@@ -105,14 +105,14 @@ internal sealed class ChangeFeed(
     public VersionVector Now()
     {
         var peers = progress();
-        return peers.With(group.Self, Store.LastChange);
+        return peers.With(cluster.Self, Store.LastChange);
     }
 
     /// <summary>The changes after a position, usually from memory.</summary>
     /// <param name="patience">How long to wait for a change; then the page is empty.</param>
     public async Task<FeedPage> NextAsync(long position, TimeSpan patience, CancellationToken cancellation)
     {
-        var waited = group.Time.GetTimestamp();
+        var waited = cluster.Time.GetTimestamp();
         while (true)
         {
             Task more;
@@ -126,7 +126,7 @@ internal sealed class ChangeFeed(
                 (more, epoch) = (_more.Task, _epoch);
                 position = end;
             }
-            var rest = patience - group.Time.GetElapsedTime(waited);
+            var rest = patience - cluster.Time.GetElapsedTime(waited);
             if (rest <= TimeSpan.Zero || !await WaitForChangeAsync(more, rest, cancellation) || epoch != Epoch)
                 return new([], position, IsRecent: true);
         }
@@ -164,7 +164,7 @@ internal sealed class ChangeFeed(
     {
         try
         {
-            await more.WaitAsync(limit, group.Time, cancellation);
+            await more.WaitAsync(limit, cluster.Time, cancellation);
             return true;
         }
         catch (TimeoutException)
@@ -202,7 +202,7 @@ internal sealed class ChangeFeed(
             foreach (var changed in page.Where(changed => changed.Change > _end && HasEntry(changed)))
                 _recent.Add(new(changed.Change, changed.Key));
             _end = Math.Max(_end, Math.Max(whole, page.Count > 0 ? page[^1].Change : 0));
-            if (whole > 0) _watermarks.Add(_end, peers, group.Now);
+            if (whole > 0) _watermarks.Add(_end, peers, cluster.Now);
             if (page.Count == 0 && epoch == _epoch) return;
             _epoch = epoch;
             _more.TrySetResult();

@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Watching;
 /// Reads the chosen entry of a key and settles what this replica holds: the entry that the replica held when the read
 /// started is either part of the result, or can no longer be chosen.
 /// </summary>
-internal sealed class SettlingReader(QuorumOperations store, Replica replica, ReplicaGroup group)
+internal sealed class SettlingReader(QuorumOperations store, Replica replica, ClusterContext cluster)
 {
     /// <summary>
     /// Between two quorum reads, in milliseconds: usually an accept is in flight and arrives meanwhile.
@@ -41,8 +41,8 @@ internal sealed class SettlingReader(QuorumOperations store, Replica replica, Re
     /// since its change number has passed. One at or below the revision of the chosen entry is settled.
     /// </summary>
     private bool IsSettled(Key key, Entry? chosen, Entry? held) =>
-        held is null || held.Epoch < ClearEpochs.Of(key, group.Terms.Epoch) || chosen?.Revision >= held.Revision;
+        held is null || held.Epoch < ClearEpochs.Of(key, cluster.Terms.Epoch) || chosen?.Revision >= held.Revision;
 
     private Task PauseAsync(int milliseconds, CancellationToken cancellation) =>
-        Task.Delay(TimeSpan.FromMilliseconds(milliseconds), group.Time, cancellation);
+        Task.Delay(TimeSpan.FromMilliseconds(milliseconds), cluster.Time, cancellation);
 }

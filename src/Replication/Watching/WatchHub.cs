@@ -11,7 +11,7 @@ namespace OrleansKv.Replication.Watching;
 public sealed class WatchHub : IWatchable, IDisposable
 {
     private readonly Replica _replica;
-    private readonly ReplicaGroup _group;
+    private readonly ClusterContext _cluster;
     private readonly Func<ClusterConfiguration?> _configuration;
     private readonly CancellationTokenSource _stop = new();
     private readonly ChangeFeed _feed;
@@ -21,14 +21,14 @@ public sealed class WatchHub : IWatchable, IDisposable
 
     /// <param name="configuration">The configuration of the cluster; null while this node has no vote.</param>
     internal WatchHub(
-        Replica replica, NodeStore store, ReplicaGroup group, Func<ClusterConfiguration?> configuration,
+        Replica replica, NodeStore store, ClusterContext cluster, Func<ClusterConfiguration?> configuration,
         ILogger log)
     {
-        (_replica, _group, _configuration) = (replica, group, configuration);
-        var settling = new SettlingReader(store.Quorum, replica, group);
+        (_replica, _cluster, _configuration) = (replica, cluster, configuration);
+        var settling = new SettlingReader(store.Quorum, replica, cluster);
         _reads = new(settling.RunAsync, () => replica.Store.LastChange, _stop.Token);
-        _feed = new(replica, group, CatchUpProgress, log);
-        _context = new(replica, group, _feed, _reads, store.Lister);
+        _feed = new(replica, cluster, CatchUpProgress, log);
+        _context = new(replica, cluster, _feed, _reads, store.Lister);
     }
 
     /// <summary>Whether a watch that resumes with this token continues a snapshot.</summary>
@@ -59,12 +59,12 @@ public sealed class WatchHub : IWatchable, IDisposable
     private WatchOpening Open(WatchQuery query)
     {
         if (_configuration() is not { } configuration)
-            return new WatchOpening.Unavailable($"{_group.Self} has no vote, or has not joined a cluster yet.");
-        if (_stop.IsCancellationRequested) return new WatchOpening.Unavailable($"{_group.Self} is stopping.");
-        if (!_group.ReachesMajority)
-            return new WatchOpening.Unavailable($"{_group.Self} reaches no majority of the replicas.");
+            return new WatchOpening.Unavailable($"{_cluster.Self} has no vote, or has not joined a cluster yet.");
+        if (_stop.IsCancellationRequested) return new WatchOpening.Unavailable($"{_cluster.Self} is stopping.");
+        if (!_cluster.ReachesMajority)
+            return new WatchOpening.Unavailable($"{_cluster.Self} reaches no majority of the replicas.");
         if (Count >= MaxWatchers)
-            return new WatchOpening.Unavailable($"{_group.Self} already has {MaxWatchers} watches.");
+            return new WatchOpening.Unavailable($"{_cluster.Self} already has {MaxWatchers} watches.");
         if (query.Token is null) return new WatchOpening.Opened(EnumerateAsync(query, null, null));
         if (WatchToken.Decode(query.Token) is not { } token)
             return new WatchOpening.Gone("The token cannot be read: it is damaged, or was not issued by this program.");
@@ -76,11 +76,11 @@ public sealed class WatchHub : IWatchable, IDisposable
     /// <summary>Why the changes since the token cannot be delivered; null when they can.</summary>
     private string? WhyNotFrom(WatchToken token, ClusterConfiguration configuration)
     {
-        var position = token.Positions[_group.Self];
+        var position = token.Positions[_cluster.Self];
         if (token.ConfigurationEpoch != configuration.ConfigurationEpoch)
             return "The voters of the cluster, and with them the disks, have changed since the token was issued.";
         if (position > _replica.Store.LastChange)
-            return $"The token is ahead of the disk of {_group.Self}.";
+            return $"The token is ahead of the disk of {_cluster.Self}.";
         return position < _replica.Store.ErasedUpTo
             ? "The token is too old: deletions since it was issued have been erased."
             : null;
@@ -143,7 +143,7 @@ public sealed class WatchHub : IWatchable, IDisposable
         var positions = VersionVector.None;
         foreach (var voter in _configuration()?.Voters ?? [])
         {
-            if (voter.Node == _group.Self) continue;
+            if (voter.Node == _cluster.Self) continue;
             var change = _replica.Store.Progress(voter.Node, voter.DiskId);
             if (change > 0) positions = positions.With(voter.Node, change);
         }

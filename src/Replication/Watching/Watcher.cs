@@ -14,7 +14,7 @@ namespace OrleansKv.Replication.Watching;
 internal sealed class Watcher
 {
     /// <summary>Reads started ahead of the next event.</summary>
-    private const int Ahead = 16;
+    private const int ReadAhead = 16;
 
     /// <summary>Keys in one page of a snapshot.</summary>
     private const int SnapshotPage = 100;
@@ -43,16 +43,16 @@ internal sealed class Watcher
     public Watcher(WatchContext context, WatchQuery query, WatchToken start, string? resync)
     {
         (_context, _prefix, _token, _resync) = (context, query.Prefix, start, resync);
-        _heartbeat = query.Heartbeat ?? context.Group.Timing.Heartbeat;
-        _lastEventAt = context.Group.Now;
+        _heartbeat = query.Heartbeat ?? context.Cluster.Timing.Heartbeat;
+        _lastEventAt = context.Cluster.Now;
         _opened = context.Reads.Ticket;
         _isNew = query.Token is null;
         _watermarksAfter = _isNew ? context.Feed.WatermarkNumber : long.MaxValue;
     }
 
-    private ReplicaGroup Group => _context.Group;
+    private ClusterContext Cluster => _context.Cluster;
 
-    private long Position => _token.Positions[Group.Self];
+    private long Position => _token.Positions[Cluster.Self];
 
     public async IAsyncEnumerable<WatchEvent> RunAsync(
         [EnumeratorCancellation] CancellationToken cancellation)
@@ -86,7 +86,7 @@ internal sealed class Watcher
         var newest = _context.Store.Changes(Math.Max(0, Position - Newest), Newest)
             .Where(changed => IsWanted(changed.Key))
             .Select(changed => changed.Key).ToArray();
-        foreach (var chunk in newest.Chunk(Ahead))
+        foreach (var chunk in newest.Chunk(ReadAhead))
         {
             foreach (var key in chunk) _context.Reads.Prefetch(key, Position, -1);
             foreach (var key in chunk) await _context.Reads.ReadAsync(key, Position, -1, cancellation);
@@ -102,7 +102,7 @@ internal sealed class Watcher
         {
             Positions = _context.Feed.Now(),
             After = "",
-            Epoch = Math.Max(_token.Epoch, Group.Terms.Epoch),
+            Epoch = Math.Max(_token.Epoch, Cluster.Terms.Epoch),
         };
         return NewEvent(WatchKind.Resync, reason: reason);
     }
@@ -124,7 +124,7 @@ internal sealed class Watcher
                 await PauseAsync(cancellation);
                 continue;
             }
-            foreach (var chunk in page.Keys.Select(candidate => candidate.Key).Chunk(Ahead))
+            foreach (var chunk in page.Keys.Select(candidate => candidate.Key).Chunk(ReadAhead))
             {
                 var ticket = _context.Reads.Ticket;
                 foreach (var key in chunk) _context.Reads.Prefetch(key, 0, ticket);
@@ -132,9 +132,9 @@ internal sealed class Watcher
                 {
                     var entry = await _context.Reads.ReadAsync(key, 0, ticket, cancellation);
                     _token = _token with { After = key.Text };
-                    if (entry is null or { IsTombstone: true } || Group.IsDue(entry)) continue;
+                    if (entry is null or { IsTombstone: true } || Cluster.IsDue(entry)) continue;
                     if (await ClearBeforeAsync(entry.Epoch, cancellation) is { } clear) yield return clear;
-                    if (IsNews(key, entry)) yield return NewEvent(key, entry);
+                    if (MustDeliver(key, entry)) yield return NewEvent(key, entry);
                 }
             }
             if (page.Rest is not { } more) break;
@@ -152,7 +152,7 @@ internal sealed class Watcher
     {
         while (_resync is null)
         {
-            var rest = _heartbeat - (Group.Now - _lastEventAt);
+            var rest = _heartbeat - (Cluster.Now - _lastEventAt);
             if (rest <= 0) yield return NewEvent(WatchKind.Idle);
             else await foreach (var change in NextAsync(TimeSpan.FromMilliseconds(rest), cancellation))
                 yield return change;
@@ -173,15 +173,15 @@ internal sealed class Watcher
         var wanted = page.Changes.Where(changed => IsWanted(changed.Key)).ToArray();
         foreach (var (change, i) in wanted.Select((change, i) => (change, i)))
         {
-            if (i % Ahead == 0)
-                foreach (var next in wanted.Skip(i).Take(Ahead))
+            if (i % ReadAhead == 0)
+                foreach (var next in wanted.Skip(i).Take(ReadAhead))
                     _context.Reads.Prefetch(next.Key, next.Change, _opened);
             var entry = await _context.Reads.ReadAsync(change.Key, change.Change, _opened, cancellation);
             if (entry is null && MayHaveMissed(change.Change - 1)) yield break;
             if (entry is not null && await ClearBeforeAsync(entry.Epoch, cancellation) is { } before)
                 yield return before;
             Advance(change.Change);
-            if (entry is not null && IsNews(change.Key, entry)) yield return NewEvent(change.Key, entry);
+            if (entry is not null && MustDeliver(change.Key, entry)) yield return NewEvent(change.Key, entry);
         }
         Advance(page.End);
     }
@@ -203,14 +203,14 @@ internal sealed class Watcher
         && !FeatureLevel.Hides(_context.Store.Level, key);
 
     /// <summary>Whether the entry must be delivered. An entry from before the delivered clear must not.</summary>
-    private bool IsNews(Key key, Entry entry) =>
+    private bool MustDeliver(Key key, Entry entry) =>
         entry.Epoch >= ClearEpochs.Of(key, _token.Epoch) && _delivered.TryAdd(key, entry.Revision);
 
     /// <summary>Everything up to this change number has been delivered.</summary>
     private void Advance(long change)
     {
         var positions = _token.Positions;
-        if (change > positions[Group.Self]) positions = positions.With(Group.Self, change);
+        if (change > positions[Cluster.Self]) positions = positions.With(Cluster.Self, change);
         if (_context.Feed.ReachedBy(change, _watermarksAfter) is { } peers) positions = positions.Merge(peers);
         if (!ReferenceEquals(positions, _token.Positions)) _token = _token with { Positions = positions };
     }
@@ -219,7 +219,7 @@ internal sealed class Watcher
     private async ValueTask<WatchEvent?> ClearBeforeAsync(long epoch, CancellationToken cancellation)
     {
         if (epoch <= _token.Epoch || IsOfApplication) return null;
-        while (!await Majority.InstallAsync(Group, epoch)) await PauseAsync(cancellation);
+        while (!await Majority.InstallAsync(Cluster, epoch)) await PauseAsync(cancellation);
         _token = _token with { Epoch = epoch };
         return NewEvent(WatchKind.Clear, epoch);
     }
@@ -239,17 +239,17 @@ internal sealed class Watcher
 
     private WatchEvent NewEvent(WatchKind kind, long revision = 0, string? reason = null)
     {
-        _lastEventAt = Group.Now;
+        _lastEventAt = Cluster.Now;
         return new(kind, _token.Encode(), Revision: revision, Reason: reason);
     }
 
     private Task PauseAsync(CancellationToken cancellation) =>
-        Task.Delay(TimeSpan.FromMilliseconds(RetryPause), Group.Time, cancellation);
+        Task.Delay(TimeSpan.FromMilliseconds(RetryPause), Cluster.Time, cancellation);
 }
 
 /// <summary>What the watchers of a node share.</summary>
 internal sealed record WatchContext(
-    Replica Replica, ReplicaGroup Group, ChangeFeed Feed, CoalescedReads Reads, KeyLister Lister)
+    Replica Replica, ClusterContext Cluster, ChangeFeed Feed, CoalescedReads Reads, KeyLister Lister)
 {
     public IAcceptorStore Store => Replica.Store;
 }

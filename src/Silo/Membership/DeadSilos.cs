@@ -12,12 +12,12 @@ namespace OrleansKv.Silo.Membership;
 internal static class DeadSilos
 {
     /// <summary>For a connection. If a loaded machine notices a refusal too late, a start of 30 s fails.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     /// <summary>Between two looks at the heartbeats.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>A silo writes a heartbeat every 5 s (<see cref="SiloBuilding.DetectFailures"/>).</summary>
+    /// <summary>A silo writes a heartbeat every 5 s (<see cref="SiloFactory.DetectFailures"/>).</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
 
     /// <summary>
@@ -106,7 +106,7 @@ internal static class DeadSilos
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
 #pragma warning disable RS0030 // a real socket
-        limit.CancelAfter(Patience);
+        limit.CancelAfter(MaxWait);
 #pragma warning restore RS0030
         using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try

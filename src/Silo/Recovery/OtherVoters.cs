@@ -13,7 +13,7 @@ namespace OrleansKv.Silo.Recovery;
 /// </summary>
 internal static class OtherVoters
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(3);
 
     /// <exception cref="StartException">Such a node answers, or the cluster file names other nodes.</exception>
     public static async Task RefuseAsync(
@@ -56,7 +56,7 @@ internal static class OtherVoters
         if (!await IsTakenAsync(address, stop)) return null;
         try
         {
-            using var http = new HttpClient(Handler(cluster, node)) { Timeout = Patience };
+            using var http = new HttpClient(Handler(cluster, node)) { Timeout = MaxWait };
             var scheme = cluster.Tls is null ? "http" : "https";
             return await http.GetFromJsonAsync<ClusterStatus>($"{scheme}://{address}/_/cluster", stop);
         }
@@ -72,7 +72,7 @@ internal static class OtherVoters
     private static async Task<bool> IsTakenAsync(string address, CancellationToken stop)
     {
         var uri = new Uri($"http://{address}");
-        using var timeout = new CancellationTokenSource(Patience, TimeProvider.System);
+        using var timeout = new CancellationTokenSource(MaxWait, TimeProvider.System);
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop, timeout.Token);
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try

@@ -24,13 +24,13 @@ internal sealed class NodeTelemetry : IMetricsText, IDisposable
     private const string Disabled = "OTEL_SDK_DISABLED";
 
     /// <summary>Series of one metric. Ours have a few dozen; memory for all is taken at the first.</summary>
-    private const int MostSeries = 200;
+    private const int MaxSeries = 200;
 
     /// <summary>
     /// How long the last metrics and spans may take when the node stops, in milliseconds. By default a collector that
     /// does not answer would delay the end of the process until it is killed.
     /// </summary>
-    private const int FarewellPatience = 1000;
+    private const int FarewellTimeout = 1000;
 
     private const string OrleansMeter = "Microsoft.Orleans";
 
@@ -97,7 +97,7 @@ internal sealed class NodeTelemetry : IMetricsText, IDisposable
 
     public void Dispose()
     {
-        Parallel.Invoke(() => _traces?.Shutdown(FarewellPatience), () => _metrics.Shutdown(FarewellPatience));
+        Parallel.Invoke(() => _traces?.Shutdown(FarewellTimeout), () => _metrics.Shutdown(FarewellTimeout));
         _traces?.Dispose();
         _metrics.Dispose();
         _services.Dispose();
@@ -108,7 +108,7 @@ internal sealed class NodeTelemetry : IMetricsText, IDisposable
         "http.server.active_requests" => MetricStreamConfiguration.Drop, // two more measurements for each request
         var name when instrument.Meter.Name == OrleansMeter && !OfOrleans.Contains(name) =>
             MetricStreamConfiguration.Drop,
-        _ => new() { CardinalityLimit = MostSeries },
+        _ => new() { CardinalityLimit = MaxSeries },
     };
 
     /// <param name="signal">As in the names of the variables.</param>

@@ -13,7 +13,7 @@ public sealed class ReadinessLogTests
         foreach (var now in new[] { false, false, true, true, false, false, true, true })
         {
             isReady = now;
-            readiness.Look();
+            readiness.Check();
         }
         Assert.Equal(
             [

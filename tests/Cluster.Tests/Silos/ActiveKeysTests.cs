@@ -49,11 +49,11 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
     public async Task A_grain_called_once_is_soon_evicted_and_one_called_again_is_promoted()
     {
         var left = new ConcurrentQueue<int>();
-        var active = new ActiveKeys(most: 48, mostBytes: 1000); // three of them on trial
+        var active = new ActiveKeys(maxKeys: 48, maxBytes: 1000); // three of them on trial
         foreach (var i in Enumerable.Range(0, 100))
         {
             var place = active.Enter(Key.From($"{i}"), () => left.Enqueue(i));
-            for (var asked = 0; asked <= i % 10 / 9; asked++) place.Asked();
+            for (var asked = 0; asked <= i % 10 / 9; asked++) place.MarkUsed();
         }
         var expected = Enumerable.Range(0, 97).Where(i => i % 10 < 9).ToArray();
         await Poll.UntilAsync("they leave", () => left.Order().SequenceEqual(expected));
@@ -64,11 +64,11 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
     public async Task A_grain_called_since_is_passed_over()
     {
         var left = new ConcurrentQueue<int>();
-        var active = new ActiveKeys(most: 3, mostBytes: 1000);
+        var active = new ActiveKeys(maxKeys: 3, maxBytes: 1000);
         var places = Enumerable.Range(0, 3).Select(i => EnterToStay(active, left, i)).ToArray();
         EnterToStay(active, left, 3); // 0, 1 and 2 stay, which are one too many
         await LeftAsync(left, 0);
-        places[1].Asked();
+        places[1].MarkUsed();
         EnterToStay(active, left, 4);
         await LeftAsync(left, 0, 2);
         Assert.Equal(3, active.Count);
@@ -78,20 +78,20 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
     public async Task A_grain_that_holds_much_is_evicted_and_not_one_that_holds_nothing()
     {
         var left = new ConcurrentQueue<int>();
-        var active = new ActiveKeys(most: 160, mostBytes: 1000);
+        var active = new ActiveKeys(maxKeys: 160, maxBytes: 1000);
         var places = Enumerable.Range(0, 5)
             .Select(i => active.Enter(Key.From($"{i}"), () => left.Enqueue(i))).ToArray();
-        foreach (var place in places) place.Asked();
-        places[2].Asked();
-        places[2].Holds(300);
-        places[3].Holds(300);
-        places[4].Holds(400);
+        foreach (var place in places) place.MarkUsed();
+        places[2].MarkUsed();
+        places[2].SetBytes(300);
+        places[3].SetBytes(300);
+        places[4].SetBytes(400);
         Assert.Equal(5, active.Count);
-        places[4].Holds(500);
+        places[4].SetBytes(500);
         await LeftAsync(left, 3); // 2 was asked again
         places[4].Dispose();
         Assert.Equal(3, active.Count);
-        places[4].Holds(5000); // it is gone
+        places[4].SetBytes(5000); // it is gone
         Assert.Equal(3, active.Count);
     }
 
@@ -99,13 +99,13 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
     public async Task In_the_main_queue_a_grain_that_holds_much_is_evicted_if_it_was_not_called_recently()
     {
         var left = new ConcurrentQueue<int>();
-        var active = new ActiveKeys(most: 3, mostBytes: 1000);
+        var active = new ActiveKeys(maxKeys: 3, maxBytes: 1000);
         var places = Enumerable.Range(0, 3).Select(i => EnterToStay(active, left, i)).ToArray();
-        places[1].Asked();
-        places[1].Holds(900);
-        places[2].Holds(200);
+        places[1].MarkUsed();
+        places[1].SetBytes(900);
+        places[2].SetBytes(200);
         Assert.Equal(3, active.Count); // asked of late: that is so no more
-        places[2].Holds(300);
+        places[2].SetBytes(300);
         await LeftAsync(left, 1);
         Assert.Equal(2, active.Count);
     }
@@ -113,13 +113,13 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
     [Fact]
     public void Keys_that_are_called_in_turn_stay_active_from_the_second_round_on()
     {
-        var active = new ActiveKeys(most: 1600, mostBytes: 1000); // a hundred of them on trial
+        var active = new ActiveKeys(maxKeys: 1600, maxBytes: 1000); // a hundred of them on trial
         var places = new Dictionary<int, ActiveKeys.Place>();
         for (var turn = 0; turn < 2; turn++)
             foreach (var i in Enumerable.Range(0, 1000).Where(i => places.GetValueOrDefault(i)?.Node is null))
             {
                 places[i] = active.Enter(Key.From($"{i}"), () => { });
-                places[i].Asked();
+                places[i].MarkUsed();
             }
         Assert.InRange(active.Count, 600, 1000); // some share a place among those that went
     }
@@ -135,8 +135,8 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
     private static ActiveKeys.Place EnterToStay(ActiveKeys active, ConcurrentQueue<int> left, int number)
     {
         var place = active.Enter(Key.From($"{number}"), () => left.Enqueue(number));
-        place.Asked();
-        place.Asked();
+        place.MarkUsed();
+        place.MarkUsed();
         return place;
     }
 

@@ -35,11 +35,11 @@ public sealed class DuplicateActivationTests(SiloCluster cluster) : SiloTest(clu
 
         await Task.WhenAll(Cluster.Nodes.Take(2).Select(async node =>
         {
-            using var proposer = new KeyProposer(key, node.Host.Group);
-            var operations = new KeyOperations(node.Host.Group, proposer);
+            using var proposer = new KeyProposer(key, node.Host.Cluster);
+            var operations = new KeyOperations(node.Host.Cluster, proposer);
             await history.IncrementAsync(
-                $"{node.Id}", Increments, () => operations.ReadAsync(key, node.Host.Group.Deadline),
-                (text, at) => operations.ChangeAsync(key, ConditionalSet(text, at), node.Host.Group.Deadline));
+                $"{node.Id}", Increments, () => operations.ReadAsync(key, node.Host.Cluster.Deadline),
+                (text, at) => operations.ChangeAsync(key, ConditionalSet(text, at), node.Host.Cluster.Deadline));
         }));
 
         history.AssertHolds(await Cluster.Nodes[2].ReadAsync(key.Text));

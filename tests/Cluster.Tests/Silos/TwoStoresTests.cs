@@ -126,10 +126,10 @@ public sealed class TwoStoresTests : IAsyncLifetime
             {
                 var options = new NodeOptions(node.Id, "", _addresses, new());
                 var settings = SiloSettings.Of(options, membership);
-                var silo = await SiloBuilding.BuildAsync(
+                var silo = await SiloFactory.BuildAsync(
                     settings, await settings.ResolveAsync(CancellationToken.None), node.Host,
                     new StoreSilos(options, TimeProvider.System), node, NullLoggerFactory.Instance,
-                    new SiloDeath(new()));
+                    new SiloFatalErrorHandler(new()));
                 await silo.StartAsync();
                 _silos.Add(silo);
             }

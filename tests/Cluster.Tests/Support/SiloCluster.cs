@@ -120,7 +120,7 @@ public sealed class SiloCluster : IAsyncLifetime
         return [.. silos.Select(silo => Running.Single(n => n.Silo!.SiloAddress.Equals(silo)))];
     }
 
-    private static bool IsConnected(SiloNode node) => node.Host.Group.Links.All(link => link.IsReachable);
+    private static bool IsConnected(SiloNode node) => node.Host.Cluster.Links.All(link => link.IsReachable);
 
     /// <summary>A silo is made around the first node that has none.</summary>
     private async Task<SiloHandle> CreateAsync(string name, IConfiguration configuration)
@@ -138,7 +138,7 @@ public sealed class SiloCluster : IAsyncLifetime
     private static void Configure(ISiloBuilder silo, SiloNode node)
     {
         silo.Services.PostConfigure<SiloOptions>(o => o.SiloName = node.Id.ToString());
-        silo.Configure<ClusterMembershipOptions>(SiloBuilding.DetectFailures);
+        silo.Configure<ClusterMembershipOptions>(SiloFactory.DetectFailures);
         silo.Services.AddSingleton<TimeProvider>(node.Clock);
         silo.AddOrleansKvGrains(node.Host, node, EverySilo.Instance);
         silo.Services.AddSingleton(new ActiveKeys(MostActive, Limits.IdleProposerBytes));

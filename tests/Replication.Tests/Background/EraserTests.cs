@@ -13,8 +13,8 @@ public sealed class EraserTests : IDisposable
 
     public EraserTests()
     {
-        _tombstones = new(_three.Group, _three.Store);
-        _eraser = new(_three.Own, _tombstones, _three.Group, NullLogger.Instance, e => throw e);
+        _tombstones = new(_three.Cluster, _three.Store);
+        _eraser = new(_three.Own, _tombstones, _three.Cluster, NullLogger.Instance, e => throw e);
     }
 
     public void Dispose() => _three.Dispose();
@@ -95,11 +95,11 @@ public sealed class EraserTests : IDisposable
         var key = Kept("k");
         await _three.SetAsync(key);
         await _three.SettleAsync(key);
-        await _three.Store.ClearAsync(0, _three.Group.Deadline);
+        await _three.Store.ClearAsync(0, _three.Cluster.Deadline);
         await _three.SetAsync(Kept("later"));
         _three.Cut(1);
         _three.Cut(2);
-        var cleared = new ClearedRowEraser(_three.Own, _three.Group);
+        var cleared = new ClearedRowEraser(_three.Own, _three.Cluster);
         while (await cleared.WalkAsync())
         {
             // Page by page.
@@ -118,7 +118,7 @@ public sealed class EraserTests : IDisposable
         var ballot = new Ballot(1, new(1), 1, 1);
         for (var i = 0; i < Rows; i++) await AcceptAsync($"old{i}", ballot, epoch: 1);
         await _three.HandleAsync(0, new Request.InstallEpoch(2));
-        var cleared = new ClearedRowEraser(_three.Own, _three.Group);
+        var cleared = new ClearedRowEraser(_three.Own, _three.Cluster);
         Assert.True(await cleared.WalkAsync());
         await AcceptAsync("new", ballot, epoch: 2);
         var last = Key.From($"old{Rows - 1}");

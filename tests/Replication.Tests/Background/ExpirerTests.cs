@@ -66,10 +66,12 @@ public sealed class ExpirerTests : IAsyncLifetime
         var keys = Enumerable.Range(0, 50).Select(i => Key.From($"k{i}")).ToArray();
         foreach (var key in keys)
             await bench.Store.ChangeAsync(
-                key, OrleansKv.Change.Set(bench.Group.Ids.Next(), Bench.Text("1"), expiresAt: 1), bench.Group.Deadline);
+                key, OrleansKv.Change.Set(bench.Cluster.Ids.Next(), Bench.Text("1"), expiresAt: 1),
+                bench.Cluster.Deadline);
         await Poll.UntilAsync("the replica has all", () => keys.All(key => bench.Row(0, key)?.Entry is not null));
         var log = Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance;
-        var expirer = new Expirer(bench.OwnReplica, new(bench.Group, bench.OwnReplica, []), bench.Group, log, bound: 4);
+        var expirer = new Expirer(
+            bench.OwnReplica, new(bench.Cluster, bench.OwnReplica, []), bench.Cluster, log, bound: 4);
         // A turn takes what it knows; the others are found by the walks between.
         using var stop = new CancellationTokenSource();
         var running = expirer.RunAsync(stop.Token);

@@ -12,7 +12,7 @@ public sealed class NewKeyTests : IDisposable
 
     private readonly ThreeReplicas _three = new();
 
-    public NewKeyTests() => _three.Group.Share =
+    public NewKeyTests() => _three.Cluster.Share =
         new(_three.NewTerm(), Voters, _three.Epoch, _three.ConfigurationEpoch, revision: 0);
 
     public void Dispose() => _three.Dispose();
@@ -33,8 +33,8 @@ public sealed class NewKeyTests : IDisposable
         await _three.HandleAsync(2, higher);
         _three.Delay(2);
         Assert.IsType<WriteResult.Committed>(await _three.SetAsync(Mine));
-        Assert.True(_three.Group.Share!.IsValid(_three));
+        Assert.True(_three.Cluster.Share!.IsValid(_three));
         _three.Mend(2);
-        await Poll.UntilAsync("the share term is void", () => !_three.Group.Share.IsValid(_three));
+        await Poll.UntilAsync("the share term is void", () => !_three.Cluster.Share.IsValid(_three));
     }
 }

@@ -236,12 +236,12 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
         _own.PutAll(Samples.Keys(_had = 2000), 1, "x");
         Theirs.PutAll(Samples.Keys(_had + Missed), 1, "x");
         _catchUp = Make(Rate);
-        var began = _bench.Group.Now;
+        var began = _bench.Cluster.Now;
         Start();
         await PassUntilAsync(
             () =>
             {
-                var allowed = Burst + (Rate * (_bench.Group.Now - began) / 1000);
+                var allowed = Burst + (Rate * (_bench.Cluster.Now - began) / 1000);
                 Assert.InRange(Fetched, 0, allowed + 16);
                 return _catchUp.IsCaughtUp;
             },
@@ -284,7 +284,7 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
     private PeerCatchUp Make(int recordsPerSecond = 0) => new(
         Peer, Theirs.Identity.DiskId,
         () => new PeerStatus(true, Theirs.LastChange, 0, 0, 0, Theirs.State.Epoch, false), _replica, RepairAsync,
-        _bench.Group, new(recordsPerSecond, _bench.Group.Time));
+        _bench.Cluster, new(recordsPerSecond, _bench.Cluster.Time));
 
     private Task<bool> RepairAsync(Key key)
     {
@@ -312,7 +312,7 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
         what, () =>
         {
             if (condition()) return true;
-            _bench.Pass(_bench.Group.Timing.CatchUp);
+            _bench.Pass(_bench.Cluster.Timing.CatchUp);
             return false;
         });
 }

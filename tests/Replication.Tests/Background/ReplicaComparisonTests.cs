@@ -24,7 +24,7 @@ public sealed class ReplicaComparisonTests
                     1, new Dictionary<NodeId, long>(), new StoredCopy[link.Node == Bench.A ? keys.Length : entries]),
                 _ => null,
             };
-        var comparison = new ReplicaComparison(bench.Group, (_, _) => Task.FromResult(true), 2) { Rate = 1 << 20 };
+        var comparison = new ReplicaComparison(bench.Cluster, (_, _) => Task.FromResult(true), 2) { Rate = 1 << 20 };
         var error = await Assert.ThrowsAsync<IOException>(() => comparison.RunAsync(CancellationToken.None).Soon());
         Assert.Contains("answered for other keys", error.Message, StringComparison.Ordinal);
     }

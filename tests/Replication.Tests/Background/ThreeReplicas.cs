@@ -18,16 +18,16 @@ internal sealed class ThreeReplicas : ITermSource, IDisposable
     public ThreeReplicas()
     {
         _links = [.. Enumerable.Range(1, 3).Select(n => new Link(new((byte)n)))];
-        Group = new(
+        Cluster = new(
             new(1), [.. _links], this, new(new(1), Guid.NewGuid()), new(Grace: Grace), Time, () => 1, () => true);
-        Store = new(Group, _links[0].Replica);
+        Store = new(Cluster, _links[0].Replica);
     }
 
     public const int Grace = 10_000;
 
     public ShiftedTime Time { get; } = new();
 
-    public ReplicaGroup Group { get; }
+    public ClusterContext Cluster { get; }
 
     public QuorumOperations Store { get; }
 
@@ -61,9 +61,9 @@ internal sealed class ThreeReplicas : ITermSource, IDisposable
     public Register? Row(int replica, Key key) => _links[replica].Replica.Store.Read(key);
 
     public Task<WriteResult> SetAsync(Key key) => Change(key, OrleansKv.Change.Set(
-        Group.Ids.Next(), new(new byte[] { 1 }, Value.Binary)));
+        Cluster.Ids.Next(), new(new byte[] { 1 }, Value.Binary)));
 
-    public Task<WriteResult> DeleteAsync(Key key) => Change(key, OrleansKv.Change.Delete(Group.Ids.Next()));
+    public Task<WriteResult> DeleteAsync(Key key) => Change(key, OrleansKv.Change.Delete(Cluster.Ids.Next()));
 
     /// <summary>Waits until all replicas that are not cut hold what was chosen last.</summary>
     public async Task SettleAsync(Key key)
@@ -84,7 +84,7 @@ internal sealed class ThreeReplicas : ITermSource, IDisposable
     }
 
     private Task<WriteResult> Change(Key key, Change change) =>
-        Store.ChangeAsync(key, change, Group.Deadline);
+        Store.ChangeAsync(key, change, Cluster.Deadline);
 
     private sealed class Link(NodeId node) : IReplicaLink
     {
@@ -99,7 +99,7 @@ internal sealed class ThreeReplicas : ITermSource, IDisposable
         public void Send(PeerRequest request, Action<PeerReply> reply)
         {
             if (Delayed is { } delayed) delayed.Enqueue(() => Send(request, reply));
-            else if (IsReachable) ReplicaService.Answer(Replica, request, reply);
+            else if (IsReachable) ReplicaRequestHandler.Answer(Replica, request, reply);
             else reply(new PeerReply.Unreachable("cut"));
         }
     }

@@ -12,7 +12,7 @@ public sealed class ClockCheckTests
     private readonly NotedLog _log = new();
     private readonly ClockCheck _check;
 
-    public ClockCheckTests() => _check = new(_bench.Group, _log);
+    public ClockCheckTests() => _check = new(_bench.Cluster, _log);
 
     [Theory]
     [InlineData(0L, 0L, null, "0 0 0")]

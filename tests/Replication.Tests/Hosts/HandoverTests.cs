@@ -73,7 +73,7 @@ public sealed class HandoverTests
         await cluster.StopAsync("B");
         await cluster.StopAsync("C");
         await cluster.StartAsync("B");
-        await Poll.UntilAsync("A reaches B", () => cluster["A"].Group.ReachesMajority);
+        await Poll.UntilAsync("A reaches B", () => cluster["A"].Cluster.ReachesMajority);
         await Poll.UntilAsync(
             "A says why it is not ready", () => cluster["A"].Status.Problem is
                 "A reaches a majority of A,B,C, but too few of them have a vote yet");

@@ -90,7 +90,7 @@ internal sealed class TestCluster : IAsyncDisposable
     public async Task<WriteResult> SetAsync(string at, string key, string text, int ttl = 0)
     {
         var store = this[at].Store;
-        var expiresAt = ttl == 0 ? 0 : this[at].Group.UnixNow + ttl;
+        var expiresAt = ttl == 0 ? 0 : this[at].Cluster.UnixNow + ttl;
         var change = Change.Set(this[at].Ids.Next(), Bench.Text(text), expiresAt: expiresAt);
         return await store.ChangeAsync(Key.From(key), change, CancellationToken.None).AsTask().Soon();
     }

@@ -97,7 +97,7 @@ public sealed class ThreeHostsTests
             });
         }
 
-        long Prepares() => cluster["A"].Group.Rounds.Read().Single(count => count.Tags[0].Value is "prepare").Value;
+        long Prepares() => cluster["A"].Cluster.Rounds.Read().Single(count => count.Tags[0].Value is "prepare").Value;
     }
 
     /// <summary>One key has a tombstone, one a proposer with a term, one is new; a replica misses the clear.</summary>
@@ -232,7 +232,7 @@ public sealed class ThreeHostsTests
         for (var turn = 0; turn < 3; turn++)
         {
             await cluster.StopAsync("B");
-            await Poll.UntilAsync("the break is noticed", () => !cluster["A"].Group.Links[1].IsReachable);
+            await Poll.UntilAsync("the break is noticed", () => !cluster["A"].Cluster.Links[1].IsReachable);
             await cluster.StartAsync("B");
             await cluster.ReadyAsync("A", "B");
             var write = await cluster.SetAsync("B", "k", $"{turn}");

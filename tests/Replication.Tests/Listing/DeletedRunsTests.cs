@@ -19,7 +19,7 @@ public sealed class DeletedRunsTests
         await three.DeleteAsync(deleted);
         await three.SettleAsync(deleted);
         three.OwnReplica.Runs.Hint(deleted);
-        await new RunFinder(three.OwnReplica, three.Group).TurnAsync(default);
+        await new RunFinder(three.OwnReplica, three.Cluster).RunOnceAsync(default);
         Assert.True(three.OwnReplica.Runs.Contains(deleted));
         Assert.False(three.OwnReplica.Runs.Contains(hidden));
     }

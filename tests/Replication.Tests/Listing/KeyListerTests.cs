@@ -11,7 +11,7 @@ public sealed class KeyListerTests
     private readonly KeyLister _lister;
 
     public KeyListerTests() => _lister = new(
-        _bench.Group, key => _store.GetAsync(key, Consistency.Linearizable, default).AsTask());
+        _bench.Cluster, key => _store.GetAsync(key, Consistency.Linearizable, default).AsTask());
 
     [Fact]
     public async Task Keys_of_any_majority_are_listed_in_the_order_of_their_bytes()
@@ -147,7 +147,7 @@ public sealed class KeyListerTests
         var page = await ListAsync("", null, 1000);
         Assert.Empty(page.Keys);
         Assert.NotNull(page.Cursor);
-        Assert.True(_bench.Group.Now < 2 * _bench.Group.Timing.Operation);
+        Assert.True(_bench.Cluster.Now < 2 * _bench.Cluster.Timing.Operation);
     }
 
     [Fact]

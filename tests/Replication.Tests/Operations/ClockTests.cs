@@ -18,8 +18,8 @@ public sealed class ClockTests : IDisposable
 
     public ClockTests()
     {
-        _proposer = new(K, _bench.Group);
-        _operations = new(_bench.Group, _proposer);
+        _proposer = new(K, _bench.Cluster);
+        _operations = new(_bench.Cluster, _proposer);
     }
 
     public void Dispose() => _proposer.Dispose();
@@ -58,14 +58,14 @@ public sealed class ClockTests : IDisposable
         _bench.SetClocks(b, c);
         await ChangeAsync(Lasting("a", Minute));
         var found = Assert.IsType<ReadResult.Found>(await ReadAsync());
-        Assert.Equal(_bench.Group.UnixNow + from + Minute, found.ExpiresAt!.Value.ToUnixTimeMilliseconds());
+        Assert.Equal(_bench.Cluster.UnixNow + from + Minute, found.ExpiresAt!.Value.ToUnixTimeMilliseconds());
     }
 
     [Fact]
     public async Task A_change_with_a_time_to_live_waits_until_the_clocks_of_a_majority_are_known()
     {
         _bench.SetClocks(null, null);
-        var change = _operations.ChangeAsync(K, Lasting("a", Minute), _bench.Group.Deadline);
+        var change = _operations.ChangeAsync(K, Lasting("a", Minute), _bench.Cluster.Deadline);
         _bench.Pass(50);
         Assert.False(change.IsCompleted);
         _bench.SetClocks(0, null);
@@ -77,18 +77,18 @@ public sealed class ClockTests : IDisposable
     public async Task Without_a_majority_of_clocks_a_time_to_live_is_refused_and_everything_else_is_served()
     {
         _bench.SetClocks(null, null);
-        var change = _operations.ChangeAsync(K, Lasting("a", Minute), _bench.Group.Deadline);
-        while (!change.IsCompleted && _bench.Group.Now < 10_000) _bench.Pass(10);
+        var change = _operations.ChangeAsync(K, Lasting("a", Minute), _bench.Cluster.Deadline);
+        while (!change.IsCompleted && _bench.Cluster.Now < 10_000) _bench.Pass(10);
         Assert.Contains("clocks", Assert.IsType<WriteResult.NotApplied>(await change.Soon()).Reason);
         Assert.IsType<WriteResult.Committed>(await ChangeAsync(_bench.Set("a")));
     }
 
     private Change Lasting(string text, long ttl) => _bench.Set(text) with { Ttl = ttl };
 
-    private Change Increment() => Change.Increment(_bench.Group.Ids.Next(), 1);
+    private Change Increment() => Change.Increment(_bench.Cluster.Ids.Next(), 1);
 
     private Task<WriteResult> ChangeAsync(Change change) =>
-        _operations.ChangeAsync(K, change, _bench.Group.Deadline).Soon();
+        _operations.ChangeAsync(K, change, _bench.Cluster.Deadline).Soon();
 
-    private Task<ReadResult> ReadAsync() => _operations.ReadAsync(K, _bench.Group.Deadline).Soon();
+    private Task<ReadResult> ReadAsync() => _operations.ReadAsync(K, _bench.Cluster.Deadline).Soon();
 }

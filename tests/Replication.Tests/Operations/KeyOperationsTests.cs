@@ -12,8 +12,8 @@ public sealed class KeyOperationsTests : IDisposable
 
     public KeyOperationsTests()
     {
-        _proposer = new(Key.From("k"), _bench.Group);
-        _operations = new(_bench.Group, _proposer);
+        _proposer = new(Key.From("k"), _bench.Cluster);
+        _operations = new(_bench.Cluster, _proposer);
     }
 
     public void Dispose() => _proposer.Dispose();
@@ -45,8 +45,8 @@ public sealed class KeyOperationsTests : IDisposable
             request is PeerRequest.Protocol { Request: Request.Accept }
                 ? new PeerReply.Unreachable("lost")
                 : null;
-        var reading = _operations.ReadAsync(Key.From("k"), _bench.Group.Deadline);
-        while (!reading.IsCompleted && _bench.Group.Now < 10_000) _bench.Pass(50);
+        var reading = _operations.ReadAsync(Key.From("k"), _bench.Cluster.Deadline);
+        while (!reading.IsCompleted && _bench.Cluster.Now < 10_000) _bench.Pass(50);
         Assert.IsType<ReadResult.Unavailable>(await reading.Soon());
     }
 
@@ -64,10 +64,10 @@ public sealed class KeyOperationsTests : IDisposable
     public async Task A_value_written_before_the_expiry_takes_effect_survives_it()
     {
         await SetAsync("a", ttl: 1000);
-        var overdue = (await _proposer.ProposeAsync(null, _bench.Group.Deadline).Soon()).Entry;
+        var overdue = (await _proposer.ProposeAsync(null, _bench.Cluster.Deadline).Soon()).Entry;
         _bench.Pass(1000);
         await SetAsync("b", ttl: 0);
-        Assert.Null(await _operations.ShowAsync(Key.From("k"), overdue, _bench.Group.Deadline).Soon());
+        Assert.Null(await _operations.ResultOrExpireAsync(Key.From("k"), overdue, _bench.Cluster.Deadline).Soon());
         Assert.IsType<ReadResult.Found>(await ReadAsync());
     }
 
@@ -87,7 +87,7 @@ public sealed class KeyOperationsTests : IDisposable
         _bench.Pass(1000);
         Assert.Equal(
             new WriteResult.ConditionFailed(null),
-            await ChangeAsync(Change.Touch(_bench.Group.Ids.Next(), 0)));
+            await ChangeAsync(Change.Touch(_bench.Cluster.Ids.Next(), 0)));
     }
 
     [Fact]
@@ -108,23 +108,23 @@ public sealed class KeyOperationsTests : IDisposable
             new WriteResult.ConditionFailed(1), new Entry(1, 2, Bench.Text("put"), 0, 0, []));
         var again = batch with { Result = new WriteResult.ConditionFailed(2) };
         var answers = new Queue<Proposed>([batch, again]);
-        var operations = new KeyOperations(_bench.Group, new Answers(answers));
-        var increment = Change.Increment(_bench.Group.Ids.Next(), 1, Condition.At(1));
+        var operations = new KeyOperations(_bench.Cluster, new Answers(answers));
+        var increment = Change.Increment(_bench.Cluster.Ids.Next(), 1, Condition.At(1));
         Assert.Equal(
             new WriteResult.ConditionFailed(2),
-            await operations.ChangeAsync(Key.From("k"), increment, _bench.Group.Deadline).Soon());
+            await operations.ChangeAsync(Key.From("k"), increment, _bench.Cluster.Deadline).Soon());
     }
 
     private Task<WriteResult> IncrementAsync() =>
-        ChangeAsync(Change.Increment(_bench.Group.Ids.Next(), 1));
+        ChangeAsync(Change.Increment(_bench.Cluster.Ids.Next(), 1));
 
     private Task<WriteResult> SetAsync(string text, long ttl) =>
-        ChangeAsync(_bench.Set(text, expiresAt: ttl == 0 ? 0 : _bench.Group.UnixNow + ttl));
+        ChangeAsync(_bench.Set(text, expiresAt: ttl == 0 ? 0 : _bench.Cluster.UnixNow + ttl));
 
     private Task<WriteResult> ChangeAsync(Change change) =>
-        _operations.ChangeAsync(Key.From("k"), change, _bench.Group.Deadline).Soon();
+        _operations.ChangeAsync(Key.From("k"), change, _bench.Cluster.Deadline).Soon();
 
-    private Task<ReadResult> ReadAsync() => _operations.ReadAsync(Key.From("k"), _bench.Group.Deadline).Soon();
+    private Task<ReadResult> ReadAsync() => _operations.ReadAsync(Key.From("k"), _bench.Cluster.Deadline).Soon();
 
     private sealed class Answers(Queue<Proposed> answers) : IProposer
     {

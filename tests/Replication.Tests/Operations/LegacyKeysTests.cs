@@ -48,7 +48,7 @@ public sealed class LegacyKeysTests
         var deleted = await a.Store.ChangeAsync(key, Change.Delete(a.Ids.Next()), default);
         Assert.Contains("feature level 2", Assert.IsType<WriteResult.NotApplied>(deleted).Reason);
         PeerReply? scanned = null;
-        ReplicaService.Answer(a.Replica, new PeerRequest.Scan("", null, 10), reply => scanned = reply);
+        ReplicaRequestHandler.Answer(a.Replica, new PeerRequest.Scan("", null, 10), reply => scanned = reply);
         Assert.Empty(Assert.IsType<PeerReply.Scan>(scanned).Keys);
     }
 

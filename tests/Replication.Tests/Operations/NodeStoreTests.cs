@@ -28,7 +28,7 @@ public sealed class NodeStoreTests
         var changing = ChangeAsync(a, change);
         var (key, came, deadline) = await grains.Changed.Task.Soon();
         Assert.Equal((K, change), (key, came));
-        Assert.InRange(deadline - a.Group.Now, 1, a.Group.Timing.Operation);
+        Assert.InRange(deadline - a.Cluster.Now, 1, a.Cluster.Timing.Operation);
         grains.Result.SetResult(Committed);
         Assert.Equal(Committed, await changing);
     }
@@ -43,7 +43,7 @@ public sealed class NodeStoreTests
         var changing = ChangeAsync(a, change);
         var (key, came, deadline) = await grains.Changed.Task.Soon();
         Assert.Equal((K, change), (key, came));
-        Assert.InRange(deadline - b.Group.Now, 1, b.Group.Timing.Operation);
+        Assert.InRange(deadline - b.Cluster.Now, 1, b.Cluster.Timing.Operation);
         grains.Result.SetResult(Committed);
         Assert.Equal(Committed, await changing);
     }
@@ -53,7 +53,7 @@ public sealed class NodeStoreTests
     public void What_waited_in_the_socket_of_a_paused_node_is_not_applied()
     {
         var time = new FakeTimeProvider();
-        var pauses = new PauseWatch(time);
+        var pauses = new PauseDetector(time);
         Assert.False(pauses.HasResumed);
         for (var i = 0; i < 3; i++) Pass(seconds: 4); // a busy machine
         Assert.False(pauses.HasResumed);
@@ -100,7 +100,7 @@ public sealed class NodeStoreTests
         await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
         var a = cluster["A"];
         await cluster.StopAsync("B");
-        await Poll.UntilAsync("the break is noticed", () => !a.Group.Links[1].IsReachable);
+        await Poll.UntilAsync("the break is noticed", () => !a.Cluster.Links[1].IsReachable);
         a.Store.Grains = new FakeGrains(NodeId.Parse(owner));
         Assert.Equal(new WriteResult.Committed(1, true), await ChangeAsync(a, Set(a)));
     }
@@ -125,7 +125,7 @@ public sealed class NodeStoreTests
         var (a, change) = (cluster["A"], Set(cluster["A"]));
         a.Store.Grains = new FakeGrains(A) { Result = Failed() };
         Assert.IsType<WriteResult.Unknown>(await ChangeAsync(a, change));
-        Assert.IsType<WriteResult.Committed>(await a.Store.Quorum.ChangeAsync(K, change, a.Group.Deadline));
+        Assert.IsType<WriteResult.Committed>(await a.Store.Quorum.ChangeAsync(K, change, a.Cluster.Deadline));
         a.Store.Grains = new FakeGrains(A) { Result = Failed() };
         Assert.Equal(new WriteResult.Committed(1, true), await ChangeAsync(a, change));
     }
@@ -146,7 +146,7 @@ public sealed class NodeStoreTests
     {
         await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
         var b = cluster["B"];
-        var late = b.Group.UnixNow - 5000;
+        var late = b.Cluster.UnixNow - 5000;
         var (written, shown) = (Reply(), Reply());
         await b.Store.AnswerAsync(new(K, Set(b), late), written.SetResult).Soon();
         await b.Store.AnswerAsync(new(K, null, late), shown.SetResult).Soon();

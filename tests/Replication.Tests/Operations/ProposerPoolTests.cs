@@ -13,7 +13,7 @@ public sealed class ProposerPoolTests : IDisposable
     public ProposerPoolTests()
     {
         _own = new(_bench.Links[0].Store, e => Assert.Fail(e.Message));
-        _pool = new(_bench.Group with { Parked = new(capacity: 2) }, _own); // so that k0's is forgotten
+        _pool = new(_bench.Cluster with { Parked = new(capacity: 2) }, _own); // so that k0's is forgotten
     }
 
     public void Dispose() => _own.Dispose();
@@ -45,7 +45,7 @@ public sealed class ProposerPoolTests : IDisposable
         var big = new Value(new byte[Limits.ValueBytes], Value.Binary);
         for (var i = 0; i < 80; i++)
             await _pool.ProposeAsync(
-                Key.From($"k{i}"), Change.Set(_bench.Group.Ids.Next(), big), _bench.Group.Deadline);
+                Key.From($"k{i}"), Change.Set(_bench.Cluster.Ids.Next(), big), _bench.Cluster.Deadline);
         Assert.Equal(Limits.IdleProposerBytes / Limits.ValueBytes, _pool.Count);
     }
 
@@ -53,8 +53,8 @@ public sealed class ProposerPoolTests : IDisposable
     public async Task A_proposer_in_use_is_shared_and_never_evicted()
     {
         foreach (var link in _bench.Links) link.Holds = true;
-        var first = _pool.ProposeAsync(Key.From("k"), _bench.Set("a"), _bench.Group.Deadline);
-        var second = _pool.ProposeAsync(Key.From("k"), _bench.Set("b"), _bench.Group.Deadline);
+        var first = _pool.ProposeAsync(Key.From("k"), _bench.Set("a"), _bench.Cluster.Deadline);
+        var second = _pool.ProposeAsync(Key.From("k"), _bench.Set("b"), _bench.Cluster.Deadline);
         Assert.Equal(1, _pool.Count);
         foreach (var link in _bench.Links) link.Release();
         Assert.Equal(new WriteResult.Committed(1, true), (await first.Soon()).Result);
@@ -62,5 +62,5 @@ public sealed class ProposerPoolTests : IDisposable
     }
 
     private Task<Proposed> SetAsync(string key, string text) =>
-        _pool.ProposeAsync(Key.From(key), _bench.Set(text), _bench.Group.Deadline).Soon();
+        _pool.ProposeAsync(Key.From(key), _bench.Set(text), _bench.Cluster.Deadline).Soon();
 }

@@ -49,7 +49,7 @@ public sealed class QuorumReadTests
         foreach (var peer in _bench.Links[1..]) peer.Holds = true;
         var reading = ReadAsync();
         Assert.Single(Asked());
-        _bench.Pass(_bench.Group.Timing.Hedge);
+        _bench.Pass(_bench.Cluster.Timing.Hedge);
         Assert.Equal(2, Asked().Count());
         _bench.Links[2].Release();
         Assert.Equal("x", Bench.TextOf((await reading.Soon())!.Entry));
@@ -75,9 +75,9 @@ public sealed class QuorumReadTests
     {
         foreach (var peer in _bench.Links[1..]) peer.Holds = true;
         var reading = ReadAsync();
-        _bench.Pass(_bench.Group.Timing.Hedge);
+        _bench.Pass(_bench.Cluster.Timing.Hedge);
         Assert.False(reading.IsCompleted);
-        _bench.Pass(_bench.Group.Timing.Round);
+        _bench.Pass(_bench.Cluster.Timing.Round);
         Assert.Null(await reading.Soon());
         foreach (var peer in _bench.Links[1..]) peer.Release(); // too late: changes nothing, throws nothing
     }
@@ -113,7 +113,7 @@ public sealed class QuorumReadTests
     }
 
     private Task<ProvenEntry?> ReadAsync() =>
-        new RegisterReader(_bench.Group).TryReadAsync(K, _bench.Group.Deadline).Soon();
+        new RegisterReader(_bench.Cluster).TryReadAsync(K, _bench.Cluster.Deadline).Soon();
 
     private IEnumerable<Request.Read> Asked() =>
         _bench.Links[1..].SelectMany(link => link.Of<Request.Read>());

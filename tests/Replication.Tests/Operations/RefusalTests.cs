@@ -9,7 +9,7 @@ public sealed class RefusalTests : IDisposable
     private readonly Bench _bench = new();
     private readonly KeyProposer _proposer;
 
-    public RefusalTests() => _proposer = new(Key.From("k"), _bench.Group);
+    public RefusalTests() => _proposer = new(Key.From("k"), _bench.Cluster);
 
     public void Dispose() => _proposer.Dispose();
 
@@ -59,10 +59,10 @@ public sealed class RefusalTests : IDisposable
     {
         await ProposeAsync().Soon();
         foreach (var link in _bench.Links) link.Store.Room = DiskRoom.Full;
-        var read = await _proposer.ProposeAsync(null, _bench.Group.Deadline).Soon();
+        var read = await _proposer.ProposeAsync(null, _bench.Cluster.Deadline).Soon();
         Assert.IsType<WriteResult.Committed>(read.Result);
-        var delete = Change.Delete(_bench.Group.Ids.Next());
-        var deleted = await _proposer.ProposeAsync(delete, _bench.Group.Deadline).Soon();
+        var delete = Change.Delete(_bench.Cluster.Ids.Next());
+        var deleted = await _proposer.ProposeAsync(delete, _bench.Cluster.Deadline).Soon();
         Assert.IsType<WriteResult.Committed>(deleted.Result);
         foreach (var link in _bench.Links) link.Store.Room = DiskRoom.Ample;
         Assert.IsType<WriteResult.Committed>((await ProposeAsync().Soon()).Result);
@@ -84,20 +84,20 @@ public sealed class RefusalTests : IDisposable
     public async Task Waiting_operations_are_counted_until_they_end()
     {
         _bench.Links[1].Holds = _bench.Links[2].Holds = true;
-        var big = Change.Set(_bench.Group.Ids.Next(), new(new byte[Limits.ValueBytes], "a/b"));
+        var big = Change.Set(_bench.Cluster.Ids.Next(), new(new byte[Limits.ValueBytes], "a/b"));
         var changes = new List<Task<Proposed>>();
         while (changes.Count < 1000 && !changes.Exists(c => c.IsCompleted))
             changes.Add(_proposer.ProposeAsync(
-                big with { Id = _bench.Group.Ids.Next() }, _bench.Group.Deadline));
+                big with { Id = _bench.Cluster.Ids.Next() }, _bench.Cluster.Deadline));
         Assert.InRange(changes.Count, 100, 200);
         Assert.IsType<WriteResult.NotApplied>((await changes[^1]).Result);
         while (!changes.TrueForAll(c => c.IsCompleted)) _bench.Pass(100);
         foreach (var link in _bench.Links) link.Release();
-        Assert.True(_bench.Group.Waiting.TryEnter((int)Limits.WaitingBytes - 10_000));
+        Assert.True(_bench.Cluster.Waiting.TryEnter((int)Limits.WaitingBytes - 10_000));
     }
 
     private Task<Proposed> ProposeAsync() => _proposer.ProposeAsync(
-        Change.Set(_bench.Group.Ids.Next(), Bench.Text("x")), _bench.Group.Deadline);
+        Change.Set(_bench.Cluster.Ids.Next(), Bench.Text("x")), _bench.Cluster.Deadline);
 
     /// <summary>Lets the clock run on and the waiting code run, if it is to.</summary>
     private async Task PassAsync(Task pending)

@@ -13,7 +13,7 @@ public sealed class PeerStreamsTests
     public void Of_too_many_streams_the_oldest_that_never_carried_a_message_ends()
     {
         var (streams, ended) = (new PeerStreams(), new List<int>());
-        for (var i = 0; i < PeerStreams.Most + 3; i++)
+        for (var i = 0; i < PeerStreams.MaxOpen + 3; i++)
         {
             var number = i;
             streams.Add(new(null!, Identity, NullLogger.Instance), () => ended.Add(number));
@@ -50,7 +50,7 @@ public sealed class PeerStreamsTests
         await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
         var strangers = new List<IPeerStream>();
         using var transport = new HttpPeerTransport(NodeId.Parse("A"), cluster.PeerAddress("A"));
-        for (var i = 0; i < 4 * PeerStreams.Most; i++)
+        for (var i = 0; i < 4 * PeerStreams.MaxOpen; i++)
             strangers.Add(await transport.OpenAsync(new(Identity, () => default), CancellationToken.None));
         foreach (var node in cluster.Hosts.Keys)
             Assert.IsType<WriteResult.Committed>(await cluster.SetAsync(node, "k", node));

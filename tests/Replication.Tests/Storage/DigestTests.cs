@@ -19,7 +19,7 @@ public sealed class DigestTests : IDisposable
         {
             var digest = store.Digest(after, null);
             keys += digest.Keys;
-            Assert.InRange(digest.Keys, 1, RangeHasher.MostKeys);
+            Assert.InRange(digest.Keys, 1, RangeHasher.MaxKeys);
             if (digest.End is null) break;
             Assert.Equal(digest with { End = null }, store.Digest(after, digest.End));
             after = digest.End;

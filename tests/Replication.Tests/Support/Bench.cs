@@ -16,7 +16,7 @@ internal sealed class Bench : ITermSource
     public Bench(int voters = 3)
     {
         Links = [.. Enumerable.Range(1, voters).Select(number => new InstantLink(new((byte)number)))];
-        Group = new(
+        Cluster = new(
             A, [.. Links.Cast<IReplicaLink>()], this, new(A, Guid.NewGuid()), new(), Time, () => 7, () => MayPropose);
     }
 
@@ -26,7 +26,7 @@ internal sealed class Bench : ITermSource
 
     public ImmutableArray<InstantLink> Links { get; }
 
-    public ReplicaGroup Group { get; }
+    public ClusterContext Cluster { get; }
 
     public bool MayPropose { get; set; } = true;
 
@@ -40,7 +40,7 @@ internal sealed class Bench : ITermSource
         entry?.Value is { } value ? System.Text.Encoding.UTF8.GetString(value.Bytes.Span) : null;
 
     public Change Set(string text, Condition condition = default, long expiresAt = 0) =>
-        Change.Set(Group.Ids.Next(), Text(text), condition, expiresAt);
+        Change.Set(Cluster.Ids.Next(), Text(text), condition, expiresAt);
 
     public Ballot NewTerm() => _terms.NewTerm();
 
@@ -56,7 +56,7 @@ internal sealed class Bench : ITermSource
         {
             var lead = leads[i];
             Links[i + 1].Shows = () => lead is { } ahead
-                ? new(Group.UnixNow + ahead, Group.UnixNow + ahead)
+                ? new(Cluster.UnixNow + ahead, Cluster.UnixNow + ahead)
                 : ClockReading.Unknown;
         }
     }

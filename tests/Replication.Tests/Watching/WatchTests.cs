@@ -128,7 +128,7 @@ public sealed class WatchTests : IAsyncLifetime
         await Poll.UntilAsync("it is stored", () => _cluster["A"].Replica.ReadLocal(key) is not null);
         await using var watch = await Follower.StartAsync(_cluster["A"]);
         var reply = await new LocalLink(new(2), _cluster["B"].Replica, () => true)
-            .AskAsync(lone, _cluster["B"].Group);
+            .AskAsync(lone, _cluster["B"].Cluster);
         // Only the decided entry is there to be read: the late accept changes nothing any more.
         Assert.Equal(1, _cluster["A"].Replica.ReadLocal(key)?.Revision);
         Assert.True(reply is Reply.Rejected or Reply.Acceptance);

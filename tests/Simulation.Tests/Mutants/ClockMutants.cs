@@ -10,17 +10,17 @@ internal static class ClockMutants
     public static IEnumerable<Mutant> All =>
     [
         new("one clock decides what has expired", 100, new Edit(
-            typeof(ReplicaGroup), "IsDue", "entry.IsOverdue(Clock.Earliest)", "entry.IsOverdue(UnixNow)"))
+            typeof(ClusterContext), "IsDue", "entry.IsOverdue(Clock.Earliest)", "entry.IsOverdue(UnixNow)"))
         {
             Theme = "clocks",
         },
         new("a change that expires a value on its way asks no other clock", 200, new Edit(
-            typeof(KeyOperations), "OverdueEntry", "&& group.IsDue(entry)", "&& entry.IsOverdue(group.UnixNow)"))
+            typeof(KeyOperations), "OverdueEntry", "&& cluster.IsDue(entry)", "&& entry.IsOverdue(cluster.UnixNow)"))
         {
             Theme = "clocks",
         },
         new("a batch that expires and writes in one accept asks no other clock", 200,
-            new Edit(typeof(KeyOperations), "ChangeAsync", "AsOf = group.Clock.Earliest", "AsOf = group.UnixNow"),
+            new Edit(typeof(KeyOperations), "ChangeAsync", "AsOf = cluster.Clock.Earliest", "AsOf = cluster.UnixNow"),
             new Edit(
                 typeof(Batch), "Decide", "if (!change.Condition.Holds(Entry) || change.BuildsOnOverdueValue(Entry))",
                 """
@@ -31,13 +31,13 @@ internal static class ClockMutants
             Theme = "clocks",
         },
         new("a time to live counts by the clock of the proposer", 100, new Edit(
-            typeof(KeyOperations), "KnowTimeAsync", "{ IsKnown: true, Latest: var now }) return now;",
-            "{ IsKnown: true }) return group.UnixNow;"))
+            typeof(KeyOperations), "WaitForClocksAsync", "{ IsKnown: true, Latest: var now }) return now;",
+            "{ IsKnown: true }) return cluster.UnixNow;"))
         {
             Theme = "clocks",
         },
         new("a time to live counts from the slower of two clocks", 500, new Edit(
-            typeof(KeyOperations), "KnowTimeAsync", "{ IsKnown: true, Latest: var now }",
+            typeof(KeyOperations), "WaitForClocksAsync", "{ IsKnown: true, Latest: var now }",
             "{ IsKnown: true, Earliest: var now }"))
         {
             Theme = "clocks",

@@ -14,7 +14,7 @@ internal static class RepeatMutants
             Theme = "repeats",
         },
         new("the age of a repeat has no slack", 1000, new Edit(
-            typeof(ReplicaGroup), "Dated", "change.Age + AgeSlack", "change.Age"))
+            typeof(ClusterContext), "WithSentAfter", "change.Age + AgeSlack", "change.Age"))
         {
             Theme = "repeats",
         },

@@ -29,9 +29,9 @@ internal static class ReplicationMutants
             if (!batch.IsEmpty) Commit(batch);
             """)),
         new("a clear or a listing asks one replica", 200, new Edit(
-            typeof(Majority), "AskAsync", "new Tally(group.Voters)", "new Tally(1)")),
+            typeof(Majority), "AskAsync", "new Tally(cluster.Voters)", "new Tally(1)")),
         new("a quorum read believes one replica", 50, new Edit(
-            typeof(Replication.Operations.QuorumRead), "QuorumRead", "_tally = new(group.Voters);",
+            typeof(Replication.Operations.QuorumRead), "QuorumRead", "_tally = new(cluster.Voters);",
             "_tally = new(1);")),
         new("a replica says that it has what its reader has, whatever it has", 50, new Edit(
             typeof(Replication.Replicas.Replica), "TryAnswerFromMemory",
@@ -69,7 +69,7 @@ internal static class ReplicationMutants
             typeof(KeyOperations), "ChangeAsync", "var proposed = await proposer.ProposeAsync(key, timed, deadline);",
             "var proposed = await proposer.ProposeAsync(key, timed, deadline + 3000);")),
         new("a reader's clock expires a value by itself", 200, new Edit(
-            typeof(KeyOperations), "ShowAsync", "return await ExpireAsync(key, entry, deadline) switch",
+            typeof(KeyOperations), "ResultOrExpireAsync", "return await ExpireAsync(key, entry, deadline) switch",
             "return (await Task.FromResult<WriteResult>(new WriteResult.Committed(0, false))) switch")),
         new("a clear, repeated, installs one epoch more", 500,
             new Edit(

@@ -21,9 +21,9 @@ internal static class Sources
             "_wake.WaitAsync(CancellationToken.None)"),
         new(typeof(ChangeFeed), "ReadStoreAsync", "_behind.WaitAsync(cancellation)",
             "_behind.WaitAsync(CancellationToken.None)"),
-        new(typeof(ChangeFeed), "WaitForChangeAsync", "await more.WaitAsync(limit, group.Time, cancellation);",
+        new(typeof(ChangeFeed), "WaitForChangeAsync", "await more.WaitAsync(limit, cluster.Time, cancellation);",
             """
-            await ContinueHereAsync().WaitAsync(limit, group.Time, cancellation);
+            await ContinueHereAsync().WaitAsync(limit, cluster.Time, cancellation);
             async Task ContinueHereAsync() => await more;
             """),
     ];

@@ -42,7 +42,7 @@ internal static class SystemKeyMutants
             Theme = "system-keys",
         },
         new("a listing shows system keys", 50, new Edit(
-            typeof(ReplicaService), "Scan", "|| !page.Any(IsHidden)", "|| page.Count >= 0"))
+            typeof(ReplicaRequestHandler), "Scan", "|| !page.Any(IsHidden)", "|| page.Count >= 0"))
         {
             Theme = "system-keys",
         },

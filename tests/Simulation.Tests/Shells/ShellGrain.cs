@@ -13,8 +13,8 @@ internal sealed class ShellGrain
     public ShellGrain(Key key, ReplicaHost host)
     {
         _key = key;
-        _proposer = new(key, host.Group, host.Replica);
-        _operations = new(host.Group, _proposer);
+        _proposer = new(key, host.Cluster, host.Replica);
+        _operations = new(host.Cluster, _proposer);
     }
 
     /// <summary>What it has begun it ends; nothing more is asked of it.</summary>

@@ -26,10 +26,10 @@ internal sealed class ShellRequests(ShellWorld world)
             world, attempt, result => End(result, received), () => End(new WriteResult.Unknown("No answer."), 0));
         call.Send(node, Patience(), isRouted ? null : Limit, host =>
         {
-            received = host.Group.Clock.Earliest;
+            received = host.Cluster.Clock.Earliest;
             return isRouted
                 ? host.Store.ChangeAsync(key, change, CancellationToken.None).AsTask()
-                : host.Store.Quorum.ChangeAsync(key, host.Group.Dated(change), host.Group.Deadline);
+                : host.Store.Quorum.ChangeAsync(key, host.Cluster.WithSentAfter(change), host.Cluster.Deadline);
         });
 
         void End(WriteResult result, long at)
@@ -68,7 +68,7 @@ internal sealed class ShellRequests(ShellWorld world)
             world, attempt, End, () => End(new ReadResult.Unavailable("No answer.")));
         call.Send(node, Patience(), isRouted ? null : Limit, host => isRouted
             ? host.Store.GetAsync(key, Consistency.Linearizable, CancellationToken.None).AsTask()
-            : host.Store.Quorum.ReadAsync(key, host.Group.Deadline));
+            : host.Store.Quorum.ReadAsync(key, host.Cluster.Deadline));
 
         void End(ReadResult result)
         {

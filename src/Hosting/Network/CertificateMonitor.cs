@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace OrleansKv.Hosting.Network;
 
 /// <summary>Picks up new certificates while the node runs, and warns before the one in use expires.</summary>
-internal sealed class CertificateWatch : IDisposable
+internal sealed class CertificateMonitor : IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Warning = TimeSpan.FromDays(30);
@@ -17,16 +17,16 @@ internal sealed class CertificateWatch : IDisposable
     private string? _problem;
     private DateTimeOffset _nextWarning;
 
-    public CertificateWatch(NodeId node, ClusterCertificates certificates, ILogger log, TimeProvider time)
+    public CertificateMonitor(NodeId node, ClusterCertificates certificates, ILogger log, TimeProvider time)
     {
         (_node, _certificates, _log, _time) = (node, certificates, log, time);
         WarnOfExpiry();
-        _timer = time.CreateTimer(_ => Look(), null, Interval, Interval);
+        _timer = time.CreateTimer(_ => Refresh(), null, Interval, Interval);
     }
 
     public void Dispose() => _timer.Dispose();
 
-    internal void Look()
+    internal void Refresh()
     {
         try
         {

@@ -4,7 +4,7 @@ using OrleansKv.Silo.Membership;
 namespace OrleansKv.Silo;
 
 /// <summary>Values that are allowed and that an operator may regret.</summary>
-internal static class UnwiseOptions
+internal static class OptionWarnings
 {
     /// <summary>In ms; programs repeat a request for half a minute.</summary>
     private const int ShortGrace = 60_000;

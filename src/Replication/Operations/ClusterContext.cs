@@ -13,7 +13,7 @@ namespace OrleansKv.Replication.Operations;
 /// <param name="MayPropose">
 /// False while this disk has no vote: its boot numbers may have been used before (rule R36).
 /// </param>
-public sealed record ReplicaGroup(
+public sealed record ClusterContext(
     NodeId Self,
     ImmutableArray<IReplicaLink> Links,
     ITermSource Terms,
@@ -36,7 +36,7 @@ public sealed record ReplicaGroup(
     /// <summary>The operations that wait at the proposers of this process.</summary>
     public WaitingOperations Waiting { get; } = new();
 
-    public PauseWatch Pauses { get; } = new(Time);
+    public PauseDetector Pauses { get; } = new(Time);
 
     /// <summary>The parked terms of evicted proposers (rule R12).</summary>
     public ParkedTerms Parked { get; init; } = new();
@@ -107,14 +107,14 @@ public sealed record ReplicaGroup(
     public Func<int> Level { get; init; } = () => FeatureLevel.First;
 
     /// <summary>Notes in a change that it has been sent by now (rule R60).</summary>
-    public Change Timed(Change change) =>
+    public Change WithSentBy(Change change) =>
         Level() < FeatureLevel.Times ? change : change with { SentBy = Clock.Latest };
 
     /// <summary>
     /// Turns the age of a repeat that has just arrived into the time after which its first attempt was sent, by the
     /// clocks of a majority (rule R60). If it says when a node received that attempt, no delay has to be assumed.
     /// </summary>
-    public Change Dated(Change change)
+    public Change WithSentAfter(Change change)
     {
         if (change.Age == 0) return change;
         if (Level() < FeatureLevel.Times) return change with { SentAfter = 0 };
@@ -149,15 +149,15 @@ internal static class ReplicaLinkExtensions
     private static readonly PeerReply TooLate = new PeerReply.Unreachable("The replica did not answer in time.");
 
     /// <returns>The reply; Unreachable when none arrives within the timeout of a round.</returns>
-    public static async Task<Reply> AskAsync(this IReplicaLink link, Request request, ReplicaGroup group) =>
-        Content(await link.AskAsync(group.Ask(request), group));
+    public static async Task<Reply> AskAsync(this IReplicaLink link, Request request, ClusterContext cluster) =>
+        Content(await link.AskAsync(cluster.Ask(request), cluster));
 
-    /// <inheritdoc cref="AskAsync(IReplicaLink, Request, ReplicaGroup)"/>
-    public static async Task<PeerReply> AskAsync(this IReplicaLink link, PeerRequest request, ReplicaGroup group)
+    /// <inheritdoc cref="AskAsync(IReplicaLink, Request, ClusterContext)"/>
+    public static async Task<PeerReply> AskAsync(this IReplicaLink link, PeerRequest request, ClusterContext cluster)
     {
         var done = new TaskCompletionSource<PeerReply>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var limit = group.Time.CreateTimer(
-            _ => done.TrySetResult(TooLate), null, TimeSpan.FromMilliseconds(group.Timing.Round),
+        using var limit = cluster.Time.CreateTimer(
+            _ => done.TrySetResult(TooLate), null, TimeSpan.FromMilliseconds(cluster.Timing.Round),
             Timeout.InfiniteTimeSpan);
         link.Send(request, reply => done.TrySetResult(reply));
         return await done.Task;

@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Operations;
 /// this node's share term if the key is new (rules R12 and R57). Members are called under the lock of the proposer,
 /// unless they say otherwise.
 /// </summary>
-internal sealed class FirstTerm(Key key, ReplicaGroup group, Replica own)
+internal sealed class InitialTerm(Key key, ClusterContext cluster, Replica own)
 {
     private volatile bool _isTaken;
 
@@ -23,11 +23,11 @@ internal sealed class FirstTerm(Key key, ReplicaGroup group, Replica own)
     /// The row of this node's replica, or a claim if it has none and the key belongs to this node's share. Both are
     /// null if the first round is a prepare. For later operations, the row shows whether the term is still held.
     /// </returns>
-    public (Register? Row, ShareClaim? Claim) Look()
+    public (Register? Row, ShareClaim? Claim) Find()
     {
         if (_isTaken) return (own.TryReadRow(key, out var current) ? current : null, null);
-        var claim = group.Share?.TryClaim(key, group.Terms); // before the row is read (rule R57)
-        if (claim is null && group.Parked.IsEmpty) return default;
+        var claim = cluster.Share?.TryClaim(key, cluster.Terms); // before the row is read (rule R57)
+        if (claim is null && cluster.Parked.IsEmpty) return default;
         if (!own.TryReadRow(key, out var row)) return default; // not absent: a claim stays in doubt
         if (row is null && claim?.Term > own.Store.State.Floor.Ballot) return (null, claim);
         if (row is null) claim?.InvalidateShare(); // keys were erased that are newer than the share term
@@ -40,7 +40,7 @@ internal sealed class FirstTerm(Key key, ReplicaGroup group, Replica own)
     /// has taken the key over meanwhile: an accept under the old term would be refused, and after many changes by the
     /// other node its outcome could be unknown (rule R16).
     /// </summary>
-    public void Give((Register? Row, ShareClaim? Claim) found, Proposer proposer)
+    public void ApplyTo((Register? Row, ShareClaim? Claim) found, Proposer proposer)
     {
         var (row, claim) = found;
         if (_isTaken)
@@ -50,14 +50,14 @@ internal sealed class FirstTerm(Key key, ReplicaGroup group, Replica own)
             return;
         }
         _isTaken = true;
-        var configuration = group.Terms.ConfigurationEpoch;
+        var configuration = cluster.Terms.ConfigurationEpoch;
         if (claim is not null)
         {
             Claim = claim;
             var revision = Math.Max(claim.Revision, own.Store.State.Floor.Revision);
             proposer.Resume(claim.Term, Entry.Unwritten(claim.Epoch, revision), claim.ConfigurationEpoch);
         }
-        else if (group.Parked.TryTake(row, own.Store.Identity.Node, configuration) is { } term)
+        else if (cluster.Parked.TryTake(row, own.Store.Identity.Node, configuration) is { } term)
             proposer.Resume(term.Last, term.Chosen, configuration);
     }
 

@@ -11,18 +11,18 @@ namespace OrleansKv.Silo;
 /// Closes connections to the silo and gateway ports that do not begin as Orleans does. Orleans refuses them as well,
 /// but keeps receiving until the connection is closed, without a bound: garbage would fill the memory of the node.
 /// </summary>
-internal static class SiloDoor
+internal static class SiloPortGuard
 {
     /// <summary>Orleans begins with a preamble: its length in four bytes, then at most this many bytes.</summary>
     private const int LongestPreamble = 1024;
 
     /// <summary>Connections to a port; the next one is closed, because the process may not open more files.</summary>
-    private static readonly int MostOpen = OpenFiles.Current.Silos;
+    private static readonly int MaxOpen = OpenFiles.Current.Silos;
 
     /// <summary>Connections that have not sent anything yet; the next one is closed.</summary>
-    private static readonly int MostSilent = Math.Min(256, MostOpen / 2);
+    private static readonly int MaxSilent = Math.Min(256, MaxOpen / 2);
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
 
     /// <summary>Must be configured after TLS, to see what is inside it.</summary>
     public static void Guard(ISiloBuilder silo) => silo.Configure<SiloConnectionOptions>(options =>
@@ -38,7 +38,7 @@ internal static class SiloDoor
         {
             try
             {
-                if (Interlocked.Increment(ref open) <= MostOpen && await IsOrleansAsync(connection))
+                if (Interlocked.Increment(ref open) <= MaxOpen && await IsOrleansAsync(connection))
                     await next(connection);
                 else
                     connection.Abort();
@@ -53,7 +53,7 @@ internal static class SiloDoor
         {
             try
             {
-                return Interlocked.Increment(ref silent) <= MostSilent && await BeginsAsOrleansAsync(connection);
+                return Interlocked.Increment(ref silent) <= MaxSilent && await BeginsAsOrleansAsync(connection);
             }
             finally
             {
@@ -65,7 +65,7 @@ internal static class SiloDoor
     private static async Task<bool> BeginsAsOrleansAsync(ConnectionContext connection)
     {
         var input = connection.Transport.Input;
-        using var limit = new CancellationTokenSource(Patience, TimeProvider.System);
+        using var limit = new CancellationTokenSource(MaxWait, TimeProvider.System);
         try
         {
             var read = await input.ReadAtLeastAsync(sizeof(int), limit.Token);

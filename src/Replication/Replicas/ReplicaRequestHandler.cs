@@ -7,7 +7,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>Answers requests to a replica, from its own node and from peers.</summary>
-internal static class ReplicaService
+internal static class ReplicaRequestHandler
 {
     public static void Answer(Replica replica, PeerRequest request, Action<PeerReply> reply)
     {
@@ -129,6 +129,6 @@ internal sealed class LocalLink(NodeId node, Replica replica, Func<bool> hasVote
     public void Send(PeerRequest request, Action<PeerReply> reply)
     {
         if (!hasVote()) reply(NoVote);
-        else ReplicaService.Answer(replica, request, reply);
+        else ReplicaRequestHandler.Answer(replica, request, reply);
     }
 }

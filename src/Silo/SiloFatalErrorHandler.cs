@@ -6,7 +6,7 @@ namespace OrleansKv.Silo;
 /// A silo that finds itself declared dead must stop. Its process need not: the replica in it does not depend on the
 /// silo.
 /// </summary>
-internal sealed class SiloDeath(TaskCompletionSource<string> dead) : IFatalErrorHandler
+internal sealed class SiloFatalErrorHandler(TaskCompletionSource<string> dead) : IFatalErrorHandler
 {
     public bool IsUnexpected(Exception exception) => exception is not ThreadAbortException;
 

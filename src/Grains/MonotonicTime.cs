@@ -9,7 +9,7 @@ namespace OrleansKv.Grains;
 /// collection. After a clock was set back by more than the idle age, every activation failed with an
 /// <see cref="ArgumentException"/> until the clock had caught up.
 /// </remarks>
-internal sealed class SteadyTime(TimeProvider clock) : TimeProvider
+internal sealed class MonotonicTime(TimeProvider clock) : TimeProvider
 {
     private readonly DateTimeOffset _start = clock.GetUtcNow();
     private readonly long _began = clock.GetTimestamp();

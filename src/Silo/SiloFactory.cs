@@ -18,7 +18,7 @@ namespace OrleansKv.Silo;
 /// <summary>
 /// Builds the silo of a node: its ports, its membership table, its failure detection, the store's grains.
 /// </summary>
-internal static class SiloBuilding
+internal static class SiloFactory
 {
     /// <summary>
     /// Idle grains are deactivated after this time: each holds its key's last entry.
@@ -43,7 +43,7 @@ internal static class SiloBuilding
         {
             Configure(silo, options, address);
             if (options.Certificates is { } certificates) silo.UseCertificates(certificates);
-            SiloDoor.Guard(silo);
+            SiloPortGuard.Guard(silo);
             if (membership == MembershipOptions.Quorum)
                 silo.Services.AddSingleton<IMembershipTable>(
                     new QuorumMembershipTable(replica.SystemKeys, ClusterName.Default));

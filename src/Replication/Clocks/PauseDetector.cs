@@ -4,7 +4,7 @@ namespace OrleansKv.Replication.Clocks;
 /// Notices that this process did not run for a while: it was stopped by a signal, or its container was paused. The
 /// changes that waited in its sockets may be as old, and their senders may have repeated them elsewhere (rule R17).
 /// </summary>
-public sealed class PauseWatch(TimeProvider time)
+public sealed class PauseDetector(TimeProvider time)
 {
     /// <summary>
     /// Shorter than the clients of this project wait for an answer, and longer than a busy machine delays a tick.

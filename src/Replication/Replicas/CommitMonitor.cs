@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Replicas;
 /// hangs, and the node asks the others to own its keys.
 /// </summary>
 /// <param name="patience">A commit in progress for longer means that the disk hangs.</param>
-internal sealed class CommitWatch(NodeId node, TimeProvider time, TimeSpan patience, ILogger log)
+internal sealed class CommitMonitor(NodeId node, TimeProvider time, TimeSpan patience, ILogger log)
 {
     /// <summary>A sync of a healthy disk takes a few milliseconds; etcd warns from the same time.</summary>
     internal static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(100);

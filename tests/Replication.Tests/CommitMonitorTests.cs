@@ -3,13 +3,13 @@ using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication;
 
-public sealed class CommitWatchTests
+public sealed class CommitMonitorTests
 {
     private readonly FakeTimeProvider _time = new();
     private readonly NotedLog _log = new();
-    private readonly CommitWatch _watch;
+    private readonly CommitMonitor _watch;
 
-    public CommitWatchTests() => _watch = new(NodeId.Parse("A"), _time, TimeSpan.FromSeconds(1), _log);
+    public CommitMonitorTests() => _watch = new(NodeId.Parse("A"), _time, TimeSpan.FromSeconds(1), _log);
 
     [Fact]
     public void Slow_commits_are_logged_together_with_their_number_and_the_longest_time()
