@@ -2,6 +2,7 @@ using System.CommandLine;
 using OrleansKv.Cli.Backups;
 using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Http;
+using static OrleansKv.Cli.Commands.ClientOptions;
 
 namespace OrleansKv.Cli.Commands;
 
@@ -34,13 +35,13 @@ internal static class BackupCommands
         const string does = "Write every key with its value, type, expiry and revision to one compressed file.";
         var command = new Command("backup", does) { file, rate, force };
         options.AddTo(command);
-        command.Options.Add(ClientOptions.NewApplication());
+        command.Options.Add(NewApplication());
         command.SetAction(async (parsed, cancellation) =>
         {
             using var connection = options.Connect(parsed, terminal, RetryPolicy.Patient);
             var chosen = new BackupOptions(
                 parsed.GetRequiredValue(file), parsed.GetValue(rate), parsed.GetValue(force),
-                ClientOptions.Json(parsed));
+                IsJson(parsed));
             return await new Backup(terminal, connection.Client, connection.Servers, chosen).RunAsync(cancellation);
         });
         return command;
@@ -60,10 +61,10 @@ internal static class BackupCommands
         const string does = "Restore a backup into an empty cluster; an interrupted restore resumes where it stopped.";
         var command = new Command("restore", does) { file, dryRun };
         options.AddTo(command);
-        command.Options.Add(ClientOptions.NewApplication());
+        command.Options.Add(NewApplication());
         command.SetAction(async (parsed, cancellation) =>
         {
-            var (name, json) = (parsed.GetRequiredValue(file), ClientOptions.Json(parsed));
+            var (name, json) = (parsed.GetRequiredValue(file), IsJson(parsed));
             using var reader = await BackupReader.OpenAsync(terminal, name, cancellation);
             var expired = Verification.Verify(reader, terminal.Time.GetUtcNow(), cancellation);
             if (parsed.GetValue(dryRun))
@@ -87,12 +88,12 @@ internal static class BackupCommands
             Description = "Required: changes that only the lost disks had are gone.",
         };
         const string does = "After the loss of a majority of the disks, save what one surviving data folder holds.";
-        var command = new Command("recover", does) { folder, file, accept, ClientOptions.JsonOption };
+        var command = new Command("recover", does) { folder, file, accept, NewJson() };
         command.SetAction((parsed, cancellation) =>
         {
             var (from, to) = (parsed.GetRequiredValue(folder), parsed.GetRequiredValue(file));
             if (!parsed.GetValue(accept)) throw Recovery.NotAccepted(from, to);
-            return new Recovery(terminal, Home.Of(terminal), from, to, ClientOptions.Json(parsed))
+            return new Recovery(terminal, Home.Of(terminal), from, to, IsJson(parsed))
                 .RunAsync(cancellation);
         });
         return command;

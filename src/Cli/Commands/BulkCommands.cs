@@ -29,7 +29,7 @@ internal static class BulkCommands
             var pipe = Devices.OpenInput(terminal, name);
             return await new Import(
                 pipe is null ? terminal : terminal with { OpenIn = () => pipe }, connection.Client, connection.Servers,
-                pipe is null ? name : null, ClientOptions.Json(parsed))
+                pipe is null ? name : null, ClientOptions.IsJson(parsed))
                 .RunAsync(cancellation);
         });
         return command;
@@ -58,7 +58,7 @@ internal static class BulkCommands
             using var connection = options.Connect(parsed, terminal);
             var name = parsed.GetRequiredValue(file);
             return await new Export(
-                terminal, connection.Client, connection.Servers, name, ClientOptions.Json(parsed))
+                terminal, connection.Client, connection.Servers, name, ClientOptions.IsJson(parsed))
                 .RunAsync(Store.Prefix.Of(parsed.GetValue(prefix) ?? ""), cancellation);
         });
         return command;

@@ -2,58 +2,57 @@ using System.CommandLine;
 using System.Security.Cryptography.X509Certificates;
 using OrleansKv.Cli.Certificates;
 using OrleansKv.Cli.Clusters;
+using static OrleansKv.Cli.Commands.ClientOptions;
 
 namespace OrleansKv.Cli.Commands;
 
 /// <summary>certs create, renew and show.</summary>
-internal static class CertificateCommands
+internal sealed class CertificateCommands(Terminal terminal)
 {
     private const int DefaultDays = 365;
 
-    private static readonly Option<bool> Json = ClientOptions.JsonOption;
-
-    private static readonly Option<string?> Client = new("--client")
+    private readonly Option<string?> _client = new("--client")
     {
         Description = "The certificate of an Orleans client with this name, instead of those of the nodes.",
         HelpName = "name",
     };
 
-    private static readonly Option<string[]> Host = new("--host")
+    private readonly Option<string[]> _host = new("--host")
     {
         Description = "Another host name or IP address that HTTP clients use for the nodes; may be repeated.",
         HelpName = "host",
     };
 
-    private static readonly Option<int> Days = new("--days")
+    private readonly Option<int> _days = new("--days")
     {
         Description = $"How long the certificates are valid (default {DefaultDays}).",
         HelpName = "days",
         DefaultValueFactory = _ => DefaultDays,
     };
 
-    public static Command All(Terminal terminal)
+    public Command All()
     {
-        Days.RequireRange(1, 3650, "days");
+        _days.RequireRange(1, 3650, "days");
         return new("certs", "Create, renew and show the certificates of the cluster.")
         {
-            Create(terminal), Renew(terminal), Show(terminal),
+            Create(), Renew(), Show(),
         };
     }
 
-    private static Command Create(Terminal terminal)
+    private Command Create()
     {
         const string does = "Create the CA of the cluster, and the certificates that are missing.";
-        var command = new Command("create", does) { Client, Host, Days, Json };
+        var command = new Command("create", does) { _client, _host, _days, NewJson() };
         command.SetAction(parsed =>
         {
             var authority = new ClusterAuthority(terminal, Home.Of(terminal));
-            var names = authority.Create(parsed.GetValue(Client), parsed.GetValue(Host) ?? [], parsed.GetValue(Days));
-            return Report(terminal, authority, names, parsed.GetValue(Json));
+            var names = authority.Create(parsed.GetValue(_client), parsed.GetValue(_host) ?? [], parsed.GetValue(_days));
+            return Report(authority, names, IsJson(parsed));
         });
         return command;
     }
 
-    private static Command Renew(Terminal terminal)
+    private Command Renew()
     {
         var node = new Argument<string?>("node")
         {
@@ -64,41 +63,41 @@ internal static class CertificateCommands
         {
             Description = "Add a new CA for all later certificates; those of the old one stay valid.",
         };
-        var command = new Command("renew", "Replace certificates.") { node, Client, Host, Days, ca, Json };
+        var command = new Command("renew", "Replace certificates.") { node, _client, _host, _days, ca, NewJson() };
         command.SetAction(parsed =>
         {
             var authority = new ClusterAuthority(terminal, Home.Of(terminal));
             if (parsed.GetValue(ca))
             {
                 authority.RenewAuthority();
-                return Report(terminal, authority, ["ca"], parsed.GetValue(Json));
+                return Report(authority, ["ca"], IsJson(parsed));
             }
             var names = authority.Renew(
-                parsed.GetValue(node), parsed.GetValue(Client), parsed.GetValue(Host) ?? [], parsed.GetValue(Days));
-            return Report(terminal, authority, names, parsed.GetValue(Json));
+                parsed.GetValue(node), parsed.GetValue(_client), parsed.GetValue(_host) ?? [], parsed.GetValue(_days));
+            return Report(authority, names, IsJson(parsed));
         });
         return command;
     }
 
-    private static Command Show(Terminal terminal)
+    private Command Show()
     {
-        var command = new Command("show", "Show who each certificate is for, and when it expires.") { Json };
+        var command = new Command("show", "Show who each certificate is for, and when it expires.") { NewJson() };
         command.SetAction(parsed =>
         {
             var folder = new ClusterAuthority(terminal, Home.Of(terminal)).Folder;
             foreach (var authority in folder.Authorities())
-                Line(terminal, "ca", authority, parsed.GetValue(Json));
+                Line("ca", authority, IsJson(parsed));
             foreach (var name in folder.Names())
             {
                 using var certificate = folder.Read(name);
-                Line(terminal, name, certificate, parsed.GetValue(Json));
+                Line(name, certificate, IsJson(parsed));
             }
             return ExitCode.Ok;
         });
         return command;
     }
 
-    private static int Report(Terminal terminal, ClusterAuthority authority, IReadOnlyList<string> names, bool json)
+    private int Report(ClusterAuthority authority, IReadOnlyList<string> names, bool json)
     {
         var folder = authority.Folder.Path;
         if (json) Print.Json(terminal.Out, w =>
@@ -112,7 +111,7 @@ internal static class CertificateCommands
         return ExitCode.Ok;
     }
 
-    private static void Line(Terminal terminal, string name, X509Certificate2 certificate, bool json)
+    private void Line(string name, X509Certificate2 certificate, bool json)
     {
         var hosts = CertificateMaker.NamesIn(certificate);
         var left = (int)(certificate.NotAfter - terminal.Time.GetUtcNow()).TotalDays;

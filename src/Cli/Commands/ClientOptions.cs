@@ -13,10 +13,7 @@ internal sealed class ClientOptions
     private const string ContextName = "--context";
     private const string ServerName = "--server";
     private const string ApplicationName = "--application";
-
-    /// <summary>Of all commands.</summary>
-    public static readonly Option<bool> JsonOption =
-        new("--json") { Description = "Print JSON for scripts, errors included." };
+    private const string JsonName = "--json";
 
     private readonly Option<string[]> _server =
         NewServer("A, B, C, a host, host:port or a URL; may be repeated. Without it any node may answer.");
@@ -46,6 +43,9 @@ internal sealed class ClientOptions
     public ClientOptions() : this(RetryPolicy.Within(null).Deadline)
     {
     }
+
+    /// <summary>Options are never static: an option keeps every command that it was added to.</summary>
+    public static Option<bool> NewJson() => new(JsonName) { Description = "Print JSON for scripts, errors included." };
 
     public static Option<string[]> NewServer(string description) =>
         new(ServerName, "-s") { Description = description, HelpName = "server" };
@@ -89,7 +89,7 @@ internal sealed class ClientOptions
         command.Options.Add(_timeout);
         command.Options.Add(_ca);
         command.Options.Add(_token);
-        command.Options.Add(JsonOption);
+        command.Options.Add(NewJson());
     }
 
     /// <exception cref="CliException">
@@ -112,7 +112,7 @@ internal sealed class ClientOptions
     public static string? ContextOf(ParseResult parsed, Terminal terminal) =>
         Target.Of(terminal, new(ServersIn(parsed), ContextIn(parsed))).Name;
 
-    public static bool Json(ParseResult parsed) => parsed.GetValue(JsonOption);
+    public static bool IsJson(ParseResult parsed) => ValueIn<bool>(parsed, JsonName);
 
     public Connection Connect(ParseResult parsed, Terminal terminal) =>
         Connect(parsed, terminal, RetryPolicy.Within);

@@ -21,18 +21,18 @@ internal static class CommandTree
             using var connection = client.Connect(parsed, terminal);
             var (servers, isChosen) = ForPrompt(connection);
             return await new PromptSession(
-                terminal, connection.Home, connection.Client, servers, ClientOptions.Json(parsed))
+                terminal, connection.Home, connection.Client, servers, ClientOptions.IsJson(parsed))
                 .RunAsync(asks: !isChosen, cancellation);
         });
         foreach (var command in LocalCommands.All(terminal)) root.Subcommands.Add(command);
-        foreach (var command in StoreCommandLine.All(terminal)) root.Subcommands.Add(command);
+        foreach (var command in new StoreCommandLine(terminal).All()) root.Subcommands.Add(command);
         foreach (var command in BulkCommands.All(terminal)) root.Subcommands.Add(command);
         foreach (var command in BackupCommands.All(terminal)) root.Subcommands.Add(command);
         foreach (var command in LockCommands.All(terminal)) root.Subcommands.Add(command);
         root.Subcommands.Add(ContextCommands.All(terminal));
         root.Subcommands.Add(CompletionCommand.Make(terminal));
-        root.Subcommands.Add(CertificateCommands.All(terminal));
-        root.Subcommands.Add(TokenCommands.All(terminal));
+        root.Subcommands.Add(new CertificateCommands(terminal).All());
+        root.Subcommands.Add(new TokenCommands(terminal).All());
         root.Subcommands.Add(ConfigCommands.All(terminal));
         HelpPage.On(root);
         VersionAction.On(root);

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Local;
+using static OrleansKv.Cli.Commands.ClientOptions;
 
 namespace OrleansKv.Cli.Commands;
 
@@ -24,14 +25,14 @@ internal static class ConfigCommands
             HelpName = "node",
         };
         const string does = "Verify a cluster file and the environment, show every option, and start nothing.";
-        var command = new Command("check", does) { file, node, ClientOptions.JsonOption };
+        var command = new Command("check", does) { file, node, NewJson() };
         command.SetAction(async (parsed, cancellation) =>
         {
             var home = Home.Of(terminal);
             var arguments = new List<string>();
             if ((parsed.GetValue(file) ?? FileOf(home, terminal)) is { } path) arguments.AddRange(["--config", path]);
             if (parsed.GetValue(node) is { } name) arguments.AddRange(["--node", name]);
-            if (ClientOptions.Json(parsed)) arguments.Add("--json");
+            if (IsJson(parsed)) arguments.Add("--json");
             return await RunAsync(NodeLauncher.Of(terminal, home).Check(arguments), terminal, cancellation);
         });
         return command;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
 using OrleansKv.Cli.Clusters;
+using static OrleansKv.Cli.Commands.ClientOptions;
 
 namespace OrleansKv.Cli.Commands;
 
@@ -9,16 +10,14 @@ internal static class ContextCommands
 {
     private const int LongestName = 64;
 
-    private static readonly Option<bool> Json = ClientOptions.JsonOption;
-
     public static Command All(Terminal terminal)
     {
-        var context = new Command("context", "Name other clusters, and choose the one that commands use.") { Json };
-        context.SetAction(parsed => List(terminal, parsed.GetValue(Json)));
+        var context = new Command("context", "Name other clusters, and choose the one that commands use.") { NewJson() };
+        context.SetAction(parsed => List(terminal, IsJson(parsed)));
         context.Subcommands.Add(Add(terminal));
         context.Subcommands.Add(Use(terminal));
-        var list = new Command("list", "Show the contexts; * marks the one in use.") { Json };
-        list.SetAction(parsed => List(terminal, parsed.GetValue(Json)));
+        var list = new Command("list", "Show the contexts; * marks the one in use.") { NewJson() };
+        list.SetAction(parsed => List(terminal, IsJson(parsed)));
         context.Subcommands.Add(list);
         context.Subcommands.Add(Remove(terminal));
         return context;
@@ -55,12 +54,12 @@ internal static class ContextCommands
             Description = "The file with the token for it. Only the name of the file is stored.",
             HelpName = "file",
         };
-        var add = new Command("add", "Name a cluster.") { name, servers, ca, token, Json };
+        var add = new Command("add", "Name a cluster.") { name, servers, ca, token, NewJson() };
         add.SetAction(parsed => Add(
             terminal, parsed.GetRequiredValue(name),
-            new(Target.Split(parsed.GetRequiredValue(servers)), ClientOptions.ValueIn<string?>(parsed, ca.Name),
-                ClientOptions.ValueIn<string?>(parsed, token.Name)),
-            parsed.GetValue(Json)));
+            new(Target.Split(parsed.GetRequiredValue(servers)), ValueIn<string?>(parsed, ca.Name),
+                ValueIn<string?>(parsed, token.Name)),
+            IsJson(parsed)));
         return add;
     }
 
@@ -95,7 +94,7 @@ internal static class ContextCommands
     private static Command Use(Terminal terminal)
     {
         var name = NameOf(terminal, "A context; 'local' is the cluster on this machine.");
-        var use = new Command("use", "Make commands use a cluster from now on.") { name, Json };
+        var use = new Command("use", "Make commands use a cluster from now on.") { name, NewJson() };
         use.SetAction(parsed =>
         {
             var file = ContextFile.Read(terminal.Environment);
@@ -103,7 +102,7 @@ internal static class ContextCommands
             var isLocal = chosen == Context.Local;
             var where = isLocal ? "the nodes on this machine" : string.Join(", ", file[chosen].Nodes());
             (file with { Current = isLocal ? null : chosen }).Write(terminal.Environment);
-            Say(terminal, parsed.GetValue(Json), chosen, $"Commands use '{chosen}' now: {where}.");
+            Say(terminal, IsJson(parsed), chosen, $"Commands use '{chosen}' now: {where}.");
             foreach (var variable in new[] { "KV_SERVERS", "KV_CONTEXT" })
                 if (terminal.Environment(variable) is { Length: > 0 })
                     terminal.Error.WriteLine(
@@ -116,7 +115,7 @@ internal static class ContextCommands
     private static Command Remove(Terminal terminal)
     {
         var name = NameOf(terminal, "A context.");
-        var remove = new Command("remove", "Remove a context, but not its cluster or its files.") { name, Json };
+        var remove = new Command("remove", "Remove a context, but not its cluster or its files.") { name, NewJson() };
         remove.SetAction(parsed =>
         {
             var file = ContextFile.Read(terminal.Environment);
@@ -128,7 +127,7 @@ internal static class ContextCommands
             var wasInUse = file.Current == removed;
             (wasInUse ? file with { Current = null } : file).Write(terminal.Environment);
             var now = wasInUse ? " Commands use the nodes on this machine now." : "";
-            Say(terminal, parsed.GetValue(Json), removed, $"Removed.{now}");
+            Say(terminal, IsJson(parsed), removed, $"Removed.{now}");
             return ExitCode.Ok;
         });
         return remove;

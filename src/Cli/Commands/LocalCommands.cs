@@ -2,27 +2,26 @@ using System.CommandLine;
 using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Diagnosis;
 using OrleansKv.Cli.Local;
+using static OrleansKv.Cli.Commands.ClientOptions;
 
 namespace OrleansKv.Cli.Commands;
 
 /// <summary>up, down, restart, status and server ...: the nodes on this machine.</summary>
 internal static class LocalCommands
 {
-    private static readonly Option<bool> Json = ClientOptions.JsonOption;
-
     public static IEnumerable<Command> All(Terminal terminal)
     {
         ServerCommands Servers(ParseResult parsed) =>
-            new(terminal, HomeOf(terminal, parsed.GetValue(Json)), parsed.GetValue(Json));
+            new(terminal, HomeOf(terminal, IsJson(parsed)), IsJson(parsed));
         yield return Up(terminal);
-        var down = new Command("down", "Stop all nodes.") { Json };
+        var down = new Command("down", "Stop all nodes.") { NewJson() };
         down.SetAction((parsed, _) => Servers(parsed).DownAsync());
         yield return down;
         yield return Restart(terminal);
         yield return Status(terminal, isLocal: false);
 
         const string does = "Show the nodes live, or start, stop, kill, show or run one.";
-        var server = new Command("server", does) { Json };
+        var server = new Command("server", does) { NewJson() };
         server.SetAction((parsed, cancellation) => Servers(parsed).LiveAsync(cancellation));
         server.Subcommands.Add(Named("start", "Start a node and wait until it serves.", Required.No,
             (parsed, name, cancellation) => Servers(parsed).StartAsync(name, cancellation)));
@@ -67,11 +66,11 @@ internal static class LocalCommands
             Description = "Run the nodes without silos, until the next 'up' of a stopped cluster.",
         };
         const string does = "Create the cluster if needed, and start the nodes on this machine.";
-        var up = new Command("up", does) { detach, ports, membership, standalone, Json };
+        var up = new Command("up", does) { detach, ports, membership, standalone, NewJson() };
         up.SetAction((parsed, cancellation) =>
         {
             var options = new UpOptions(
-                parsed.GetValue(detach), parsed.GetValue(ports), parsed.GetValue(Json),
+                parsed.GetValue(detach), parsed.GetValue(ports), IsJson(parsed),
                 parsed.GetValue(membership) is { } word ? word == "sqlite" : null, parsed.GetValue(standalone));
             return new UpCommand(terminal, HomeOf(terminal, options.Json), options).RunAsync(cancellation);
         });
@@ -90,7 +89,7 @@ internal static class LocalCommands
         replace.SetAction(async (parsed, cancellation) =>
         {
             using var connection = client.Connect(parsed, terminal);
-            using var replacement = new DiskReplacement(terminal, connection, ClientOptions.Json(parsed));
+            using var replacement = new DiskReplacement(terminal, connection, IsJson(parsed));
             return await replacement.RunAsync(
                 parsed.GetValue(name)!, wait: !parsed.GetValue(detach), cancellation);
         });
@@ -114,7 +113,7 @@ internal static class LocalCommands
         verify.SetAction(async (parsed, cancellation) =>
         {
             using var connection = client.Connect(parsed, terminal);
-            using var verification = new ReplicaVerification(terminal, connection, ClientOptions.Json(parsed));
+            using var verification = new ReplicaVerification(terminal, connection, IsJson(parsed));
             return await verification.RunAsync(parsed.GetValue(rate), cancellation);
         });
         return verify;
@@ -128,7 +127,7 @@ internal static class LocalCommands
         doctor.SetAction(async (parsed, cancellation) =>
         {
             using var connection = client.Connect(parsed, terminal);
-            using var examiner = new Doctor(terminal, connection, ClientOptions.Json(parsed));
+            using var examiner = new Doctor(terminal, connection, IsJson(parsed));
             return await examiner.RunAsync(cancellation);
         });
         return doctor;
@@ -142,7 +141,7 @@ internal static class LocalCommands
         top.SetAction(async (parsed, cancellation) =>
         {
             using var connection = client.Connect(parsed, terminal);
-            return await new ServerCommands(terminal, connection.Home, ClientOptions.Json(parsed))
+            return await new ServerCommands(terminal, connection.Home, IsJson(parsed))
                 .TopAsync(connection.Servers.Servers, cancellation);
         });
         return top;
@@ -154,10 +153,10 @@ internal static class LocalCommands
         {
             Description = "One node at a time, while the others serve; the next one only when it has caught up.",
         };
-        var restart = new Command("restart", "Stop all nodes and start them again.") { rolling, Json };
+        var restart = new Command("restart", "Stop all nodes and start them again.") { rolling, NewJson() };
         restart.SetAction((parsed, cancellation) =>
         {
-            var json = parsed.GetValue(Json);
+            var json = IsJson(parsed);
             var command = new RestartCommand(terminal, HomeOf(terminal, json), json);
             return parsed.GetValue(rolling) ? command.RollAsync(cancellation) : command.RunAsync(cancellation);
         });
@@ -173,14 +172,14 @@ internal static class LocalCommands
             Description = "First wait until the nodes serve and have caught up: then the next one may be restarted.",
         };
         var command = Named("status", "Show the processes and the status of the nodes.", Required.No, StatusAsync);
-        command.Options.Add(ClientOptions.NewServer(which));
-        command.Options.Add(ClientOptions.NewContext());
+        command.Options.Add(NewServer(which));
+        command.Options.Add(NewContext());
         command.Options.Add(wait);
         return command;
 
         Task<int> StatusAsync(ParseResult parsed, string? name, CancellationToken cancellation)
         {
-            var options = new TargetOptions(ClientOptions.ServersIn(parsed), ClientOptions.ContextIn(parsed));
+            var options = new TargetOptions(ServersIn(parsed), ContextIn(parsed));
             if (isLocal && options is { Servers.Count: 0, Context: null })
                 options = options with { Context = Context.Local };
             if (name is not null && options.Servers.Count > 0)
@@ -190,7 +189,7 @@ internal static class LocalCommands
                 throw CliException.Usage(
                     $"'status {name}' shows a node on this machine, and the context '{context}' is in use: "
                     + $"use 'server status {name}', or --server with a server of the context.");
-            var commands = new ServerCommands(terminal, target.Home, parsed.GetValue(Json));
+            var commands = new ServerCommands(terminal, target.Home, IsJson(parsed));
             return target.IsWholeLocalCluster || name is not null
                 ? commands.StatusAsync(name, cancellation, parsed.GetValue(wait))
                 : commands.StatusOfAsync(target.Servers.Servers, cancellation, parsed.GetValue(wait));
@@ -211,7 +210,7 @@ internal static class LocalCommands
         Func<ParseResult, string?, CancellationToken, Task<int>> action)
     {
         var name = NameArgument(required);
-        var command = new Command(word, description) { name, Json };
+        var command = new Command(word, description) { name, NewJson() };
         command.SetAction((parsed, cancellation) => action(parsed, parsed.GetValue(name), cancellation));
         return command;
     }

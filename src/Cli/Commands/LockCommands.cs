@@ -24,7 +24,7 @@ internal static class LockCommands
         return With(command, terminal, (parsed, client, cancellation) =>
         {
             var (name, _, words) = holding.Split(parsed, mayHaveValue: false);
-            return new LockRun(terminal, client, name, ClientOptions.Json(parsed))
+            return new LockRun(terminal, client, name, ClientOptions.IsJson(parsed))
                 .RunAsync(holding.Options(parsed, parsed.GetValue(value)), holding.Wait(parsed), words, cancellation);
         });
     }
@@ -44,7 +44,7 @@ internal static class LockCommands
         return With(command, terminal, (parsed, client, cancellation) =>
         {
             var (name, given, words) = holding.Split(parsed, mayHaveValue: true);
-            var (isCandidate, json) = (given is not null || words.Length > 0, ClientOptions.Json(parsed));
+            var (isCandidate, json) = (given is not null || words.Length > 0, ClientOptions.IsJson(parsed));
             if (isCandidate ? parsed.GetValue(watch) : holding.HasOptions(parsed))
                 throw CliException.Usage(
                     "--watch is for observers, --ttl and --wait are for candidates, which name a value or a command.");
@@ -64,7 +64,7 @@ internal static class LockCommands
         };
         return With(
             new("locks", "List the locks and elections, with their holders and waiters.") { prefix }, terminal,
-            (parsed, client, cancellation) => new LockReport(terminal, client, ClientOptions.Json(parsed))
+            (parsed, client, cancellation) => new LockReport(terminal, client, ClientOptions.IsJson(parsed))
                 .ListAsync(parsed.GetValue(prefix) ?? "", cancellation));
     }
 

@@ -5,103 +5,101 @@ using OrleansKv.Cli.Store;
 namespace OrleansKv.Cli.Commands;
 
 /// <summary>The commands on the store as command lines.</summary>
-internal static class StoreCommandLine
+internal sealed class StoreCommandLine(Terminal terminal)
 {
-    private static readonly Argument<string> Key =
+    private readonly Argument<string> _key =
         new("key") { Description = "Any text up to 1 KiB." };
 
-    private static readonly Argument<string> ValueArgument = new("value")
+    private readonly Argument<string> _value = new("value")
     {
         Description = "Text, @file, @- for standard input, or @@text for text that begins with @.",
     };
 
-    private static readonly Option<long?> IfRevision = new("--if-revision")
+    private readonly Option<long?> _ifRevision = new("--if-revision")
     {
         Description = "Only if the key is at this revision.",
         HelpName = "revision",
     };
 
-    private static readonly Option<bool> IfAbsent =
+    private readonly Option<bool> _ifAbsent =
         new("--if-absent") { Description = "Only if there is no such key." };
 
-    private static readonly Option<double?> Ttl = new("--ttl")
+    private readonly Option<double?> _ttl = new("--ttl")
     {
         Description = "Seconds until the key expires, such as 60 or 1.5.",
         HelpName = "seconds",
         CustomParser = result => OptionParsing.TimeToLive(result),
     };
 
-    private static readonly Option<string?> Type = new("--type")
+    private readonly Option<string?> _type = new("--type")
     {
         Description = "Media type to store with the value; application/json checks that it is JSON.",
         HelpName = "type",
     };
 
-    private static readonly Option<string?> From = new("--from")
+    private readonly Option<string?> _from = new("--from")
     {
         Description = "Only this key and higher ones.",
         HelpName = "key",
     };
 
-    private static readonly Option<string?> To = new("--to")
+    private readonly Option<string?> _to = new("--to")
     {
         Description = "Only keys below this one.",
         HelpName = "key",
     };
 
-    private static readonly Option<bool> Reverse = new("--reverse") { Description = "Begin with the highest key." };
+    private readonly Option<bool> _reverse = new("--reverse") { Description = "Begin with the highest key." };
 
-    public static IEnumerable<Command> All(Terminal terminal)
+    public IEnumerable<Command> All()
     {
-        yield return Set(terminal);
-        yield return Get(terminal);
-        yield return Upd(terminal);
-        yield return Del(terminal);
-        yield return Keys(terminal);
-        yield return Take(terminal);
-        yield return Clear(terminal);
-        yield return Count("incr", "Add to a number; an absent key counts as 0.", by => by, terminal);
-        yield return Count("decr", "Subtract from a number.", by => -by, terminal);
+        yield return Set();
+        yield return Get();
+        yield return Upd();
+        yield return Del();
+        yield return Keys();
+        yield return Take();
+        yield return Clear();
+        yield return Count("incr", "Add to a number; an absent key counts as 0.", by => by);
+        yield return Count("decr", "Subtract from a number.", by => -by);
         yield return Plain(
-            "ttl", "Show the remaining time to live.", key => new StoreCommand.TimeToLive(key), terminal);
-        yield return Touch(terminal);
-        yield return Plain("persist", "Remove the time to live.", key => new StoreCommand.Touch(key, null), terminal);
-        yield return GetMany(terminal);
-        yield return SetMany(terminal);
-        yield return Watch(terminal);
+            "ttl", "Show the remaining time to live.", key => new StoreCommand.TimeToLive(key));
+        yield return Touch();
+        yield return Plain("persist", "Remove the time to live.", key => new StoreCommand.Touch(key, null));
+        yield return GetMany();
+        yield return SetMany();
+        yield return Watch();
     }
 
-    private static Command Set(Terminal terminal) => Make(
-        terminal,
-        new("set", "Store a value.") { Key, ValueArgument, IfRevision, IfAbsent, Ttl, Type },
+    private Command Set() => Make(
+        new("set", "Store a value.") { _key, _value, _ifRevision, _ifAbsent, _ttl, _type },
         async (parsed, cancellation) =>
         {
-            if (parsed.GetValue(IfAbsent) && parsed.GetValue(IfRevision) is not null)
+            if (parsed.GetValue(_ifAbsent) && parsed.GetValue(_ifRevision) is not null)
                 throw CliException.Usage("Use --if-absent or --if-revision, not both.");
             return await PutAsync(
-                parsed, terminal, parsed.GetValue(IfAbsent) ? Condition.Absent : default, cancellation);
+                parsed, parsed.GetValue(_ifAbsent) ? Condition.Absent : default, cancellation);
         });
 
-    private static Command Upd(Terminal terminal) => Make(
-        terminal,
-        new("upd", "Replace a value that exists.") { Key, ValueArgument, IfRevision, Ttl, Type },
-        (parsed, cancellation) => PutAsync(parsed, terminal, Condition.Exists, cancellation));
+    private Command Upd() => Make(
+        new("upd", "Replace a value that exists.") { _key, _value, _ifRevision, _ttl, _type },
+        (parsed, cancellation) => PutAsync(parsed, Condition.Exists, cancellation));
 
-    private static Command Get(Terminal terminal)
+    private Command Get()
     {
         var raw = new Option<bool>("--raw") { Description = "Write the bytes unchanged, without a trailing newline." };
         return Make(
-            terminal, new("get", "Show the value of a key.") { Key, raw },
+            new("get", "Show the value of a key.") { _key, raw },
             (parsed, _) => Task.FromResult<StoreCommand>(
-                new StoreCommand.Get(parsed.GetRequiredValue(Key), parsed.GetValue(raw))));
+                new StoreCommand.Get(parsed.GetRequiredValue(_key), parsed.GetValue(raw))));
     }
 
-    private static Command Del(Terminal terminal) => Make(
-        terminal, new("del", "Delete a key.") { Key, IfRevision },
+    private Command Del() => Make(
+        new("del", "Delete a key.") { _key, _ifRevision },
         (parsed, _) => Task.FromResult<StoreCommand>(
-            new StoreCommand.Delete(parsed.GetRequiredValue(Key), ConditionOf(parsed, default))));
+            new StoreCommand.Delete(parsed.GetRequiredValue(_key), ConditionOf(parsed, default))));
 
-    private static Command Keys(Terminal terminal)
+    private Command Keys()
     {
         var prefix = new Argument<string>("prefix")
         {
@@ -116,7 +114,7 @@ internal static class StoreCommandLine
         limit.RequireRange(1, int.MaxValue, "keys");
         var count = new Option<bool>("--count") { Description = "Show only the number of keys." };
         return Make(
-            terminal, new("keys", "List keys in order.") { prefix, limit, From, To, Reverse, count }, (parsed, _) =>
+            new("keys", "List keys in order.") { prefix, limit, _from, _to, _reverse, count }, (parsed, _) =>
             {
                 var (range, most) = (RangeOf(parsed, prefix), parsed.GetValue(limit));
                 if (!parsed.GetValue(count)) return Task.FromResult<StoreCommand>(new StoreCommand.Keys(range, most));
@@ -126,28 +124,28 @@ internal static class StoreCommandLine
             });
     }
 
-    private static Command Take(Terminal terminal)
+    private Command Take()
     {
         var prefix = new Argument<string>("prefix") { Description = "What the keys of the queue begin with." };
         return Make(
-            terminal, new("take", "Delete the first key with a prefix, and show it.") { prefix, From, To, Reverse },
+            new("take", "Delete the first key with a prefix, and show it.") { prefix, _from, _to, _reverse },
             (parsed, _) => Task.FromResult<StoreCommand>(new StoreCommand.Take(RangeOf(parsed, prefix))));
     }
 
     /// <summary>The node checks the bounds.</summary>
-    private static KeyRange RangeOf(ParseResult parsed, Argument<string> prefix) => new()
+    private KeyRange RangeOf(ParseResult parsed, Argument<string> prefix) => new()
     {
         Prefix = Prefix.Of(parsed.GetValue(prefix) ?? ""),
-        From = parsed.GetValue(From) is { Length: > 0 } from ? from : null,
-        To = parsed.GetValue(To) is { Length: > 0 } to ? to : null,
-        Descending = parsed.GetValue(Reverse),
+        From = parsed.GetValue(_from) is { Length: > 0 } from ? from : null,
+        To = parsed.GetValue(_to) is { Length: > 0 } to ? to : null,
+        Descending = parsed.GetValue(_reverse),
     };
 
-    private static Command Clear(Terminal terminal)
+    private Command Clear()
     {
         var yes = new Option<bool>("--yes", "-y") { Description = "Do not ask." };
         const string does = "Delete every key, atomically.";
-        return Make(terminal, new("clear", does) { yes }, async (parsed, cancellation) =>
+        return Make(new("clear", does) { yes }, async (parsed, cancellation) =>
         {
             if (!parsed.GetValue(yes) && !terminal.Interactive)
                 throw CliException.Usage("This deletes every key: without a terminal, confirm it with --yes.");
@@ -159,7 +157,7 @@ internal static class StoreCommandLine
         });
     }
 
-    private static Command Count(string name, string does, Func<long, long> sign, Terminal terminal)
+    private Command Count(string name, string does, Func<long, long> sign)
     {
         var by = new Argument<long>("by") { Description = "The amount.", DefaultValueFactory = _ => 1 };
         by.Validators.Add(result =>
@@ -168,16 +166,16 @@ internal static class StoreCommandLine
                 result.AddError("This number does not fit: use an integer above -9223372036854775808.");
         });
         return Make(
-            terminal, new(name, does) { Key, by }, (parsed, _) => Task.FromResult<StoreCommand>(
-                new StoreCommand.Increment(parsed.GetRequiredValue(Key), sign(parsed.GetValue(by)))));
+            new(name, does) { _key, by }, (parsed, _) => Task.FromResult<StoreCommand>(
+                new StoreCommand.Increment(parsed.GetRequiredValue(_key), sign(parsed.GetValue(by)))));
     }
 
-    private static Command Plain(string name, string does, Func<string, StoreCommand> word, Terminal terminal) =>
+    private Command Plain(string name, string does, Func<string, StoreCommand> word) =>
         Make(
-            terminal, new(name, does) { Key },
-            (parsed, _) => Task.FromResult(word(parsed.GetRequiredValue(Key))));
+            new(name, does) { _key },
+            (parsed, _) => Task.FromResult(word(parsed.GetRequiredValue(_key))));
 
-    private static Command Touch(Terminal terminal)
+    private Command Touch()
     {
         var seconds = new Argument<double>("seconds")
         {
@@ -185,12 +183,12 @@ internal static class StoreCommandLine
             CustomParser = result => OptionParsing.TimeToLive(result) ?? 0,
         };
         return Make(
-            terminal, new("touch", "Set the time to live, from now; the value is kept.") { Key, seconds },
+            new("touch", "Set the time to live, from now; the value is kept.") { _key, seconds },
             (parsed, _) => Task.FromResult<StoreCommand>(
-                new StoreCommand.Touch(parsed.GetRequiredValue(Key), parsed.GetValue(seconds))));
+                new StoreCommand.Touch(parsed.GetRequiredValue(_key), parsed.GetValue(seconds))));
     }
 
-    private static Command GetMany(Terminal terminal)
+    private Command GetMany()
     {
         var keys = new Argument<string[]>("key")
         {
@@ -198,11 +196,11 @@ internal static class StoreCommandLine
             Arity = ArgumentArity.OneOrMore,
         };
         return Make(
-            terminal, new("mget", "Show several values.") { keys },
+            new("mget", "Show several values.") { keys },
             (parsed, _) => Task.FromResult<StoreCommand>(new StoreCommand.GetMany(parsed.GetRequiredValue(keys))));
     }
 
-    private static Command SetMany(Terminal terminal)
+    private Command SetMany()
     {
         var pairs = new Argument<string[]>("key value")
         {
@@ -211,7 +209,7 @@ internal static class StoreCommandLine
         };
         const string does = "Store several values, each independently.";
         return Make(
-            terminal, new("mset", does) { pairs }, async (parsed, cancellation) =>
+            new("mset", does) { pairs }, async (parsed, cancellation) =>
             {
                 var given = parsed.GetRequiredValue(pairs);
                 if (given.Length % 2 != 0)
@@ -224,7 +222,7 @@ internal static class StoreCommandLine
             });
     }
 
-    private static Command Watch(Terminal terminal)
+    private Command Watch()
     {
         var prefix = new Argument<string>("prefix")
         {
@@ -240,15 +238,15 @@ internal static class StoreCommandLine
         };
         const string does = "Show changes as they happen, until Ctrl-C.";
         return Make(
-            terminal, new("watch", does) { prefix, keysOnly, snapshot, count },
+            new("watch", does) { prefix, keysOnly, snapshot, count },
             (parsed, _) => Task.FromResult<StoreCommand>(new StoreCommand.Watch(
                 Prefix.Of(parsed.GetValue(prefix) ?? ""), !parsed.GetValue(keysOnly), parsed.GetValue(snapshot),
                 parsed.GetValue(count))));
     }
 
     /// <summary>A command that talks to servers: converts its arguments into a store command.</summary>
-    private static Command Make(
-        Terminal terminal, Command command, Func<ParseResult, CancellationToken, Task<StoreCommand>> word)
+    private Command Make(
+        Command command, Func<ParseResult, CancellationToken, Task<StoreCommand>> word)
     {
         var options = new ClientOptions();
         options.AddTo(command);
@@ -257,24 +255,24 @@ internal static class StoreCommandLine
         {
             var wanted = await word(parsed, cancellation);
             using var connection = options.Connect(parsed, terminal);
-            await new StoreCommandRunner(connection.Client, terminal, ClientOptions.Json(parsed))
+            await new StoreCommandRunner(connection.Client, terminal, ClientOptions.IsJson(parsed))
                 .RunAsync(wanted, connection.Servers, cancellation);
             return ExitCode.Ok;
         });
         return command;
     }
 
-    private static async Task<StoreCommand> PutAsync(
-        ParseResult parsed, Terminal terminal, Condition condition, CancellationToken cancellation)
+    private async Task<StoreCommand> PutAsync(
+        ParseResult parsed, Condition condition, CancellationToken cancellation)
     {
-        var argument = parsed.GetRequiredValue(ValueArgument);
+        var argument = parsed.GetRequiredValue(_value);
         var content =
-            await Content.FromArgumentAsync(argument, parsed.GetValue(Type), terminal, cancellation);
+            await Content.FromArgumentAsync(argument, parsed.GetValue(_type), terminal, cancellation);
         return new StoreCommand.Set(
-            parsed.GetRequiredValue(Key), content, ConditionOf(parsed, condition),
-            parsed.GetValue(Ttl));
+            parsed.GetRequiredValue(_key), content, ConditionOf(parsed, condition),
+            parsed.GetValue(_ttl));
     }
 
-    private static Condition ConditionOf(ParseResult parsed, Condition otherwise) =>
-        parsed.GetValue(IfRevision) is { } revision ? Condition.At(revision) : otherwise;
+    private Condition ConditionOf(ParseResult parsed, Condition otherwise) =>
+        parsed.GetValue(_ifRevision) is { } revision ? Condition.At(revision) : otherwise;
 }

@@ -8,23 +8,23 @@ using OrleansKv.Cli.Clusters;
 namespace OrleansKv.Cli.Commands;
 
 /// <summary>token create, list, revoke and bootstrap.</summary>
-internal static class TokenCommands
+internal sealed class TokenCommands(Terminal terminal)
 {
     private const string Target = "/_/tokens";
 
-    private static readonly Option<string?> Out = new("--out")
+    private readonly Option<string?> _out = new("--out")
     {
         Description = "Write the token to this new file, which only you can read, instead of showing it.",
         HelpName = "file",
     };
 
-    public static Command All(Terminal terminal) =>
+    public Command All() =>
         new("token", "Create, list and revoke the tokens of clients.")
         {
-            Create(terminal), List(terminal), Revoke(terminal), Bootstrap(terminal),
+            Create(), List(), Revoke(), Bootstrap(),
         };
 
-    private static Command Create(Terminal terminal)
+    private Command Create()
     {
         var name = NameArgument();
         var role = new Option<string>("--role")
@@ -41,40 +41,40 @@ internal static class TokenCommands
         application.Description = "Only keys of this application.";
         var command = new Command("create", "Create a token and show it once.")
         {
-            name, role, prefix, application, Out,
+            name, role, prefix, application, _out,
         };
-        return With(command, terminal, (parsed, connection, json, cancellation) => CreateAsync(
-            terminal, connection, parsed.GetRequiredValue(name), parsed.GetRequiredValue(role),
-            parsed.GetValue(prefix) ?? [], parsed.GetValue(Out), json, cancellation));
+        return With(command, (parsed, connection, json, cancellation) => CreateAsync(
+            connection, parsed.GetRequiredValue(name), parsed.GetRequiredValue(role),
+            parsed.GetValue(prefix) ?? [], parsed.GetValue(_out), json, cancellation));
     }
 
-    private static Command Bootstrap(Terminal terminal)
+    private Command Bootstrap()
     {
         const string does = "Create the first token, 'admin', with the certificate of a node on its machine.";
-        return With(new("bootstrap", does) { Out }, terminal, (parsed, connection, json, cancellation) =>
+        return With(new("bootstrap", does) { _out }, (parsed, connection, json, cancellation) =>
             connection.Client.Access.Certificate is null
                 ? throw CliException.Usage(
                     "You cannot read the private key of any node: run this on the machine of a node, as the user of the"
                     + " node, with KV_HOME as the folder of its cluster file, and without a token.")
-                : CreateAsync(terminal, connection, "admin", "admin", [], parsed.GetValue(Out), json, cancellation));
+                : CreateAsync(connection, "admin", "admin", [], parsed.GetValue(_out), json, cancellation));
     }
 
-    private static Command List(Terminal terminal) => With(
-        new("list", "Show the tokens, without their secrets."), terminal,
+    private Command List() => With(
+        new("list", "Show the tokens, without their secrets."),
         async (_, connection, json, cancellation) =>
         {
             var reply = await connection.Client.SendAndCheckAsync(
                 connection.Servers, new(HttpMethod.Get, Target), cancellation);
             using var answer = JsonDocument.Parse(reply.Body);
             foreach (var token in answer.RootElement.GetProperty("tokens").EnumerateArray())
-                Show(terminal, token, json);
+                Show(token, json);
         });
 
-    private static Command Revoke(Terminal terminal)
+    private Command Revoke()
     {
         var name = NameArgument();
         const string does = "Revoke a token; every node refuses it after 10 seconds at most.";
-        return With(new("revoke", does) { name }, terminal, async (parsed, connection, json, cancellation) =>
+        return With(new("revoke", does) { name }, async (parsed, connection, json, cancellation) =>
         {
             var revoked = parsed.GetRequiredValue(name);
             var request = new KvRequest(HttpMethod.Delete, $"{Target}?name={Uri.EscapeDataString(revoked)}");
@@ -83,8 +83,8 @@ internal static class TokenCommands
         });
     }
 
-    private static async Task CreateAsync(
-        Terminal terminal, Connection connection, string name, string role, string[] prefixes, string? file, bool json,
+    private async Task CreateAsync(
+        Connection connection, string name, string role, string[] prefixes, string? file, bool json,
         CancellationToken cancellation)
     {
         var token = NewToken.Make();
@@ -132,7 +132,7 @@ internal static class TokenCommands
         writer.WriteEndObject();
     }
 
-    private static void Show(Terminal terminal, JsonElement token, bool json)
+    private void Show(JsonElement token, bool json)
     {
         string Text(string name) => token.GetProperty(name).GetString()!;
         var prefixes = token.GetProperty("prefixes").EnumerateArray().Select(p => p.GetString()!).ToArray();
@@ -152,15 +152,15 @@ internal static class TokenCommands
     private static Argument<string> NameArgument() =>
         new("name") { Description = "What the token is for: letters, digits and hyphens." };
 
-    private static Command With(
-        Command command, Terminal terminal, Func<ParseResult, Connection, bool, CancellationToken, Task> run)
+    private Command With(
+        Command command, Func<ParseResult, Connection, bool, CancellationToken, Task> run)
     {
         var client = new ClientOptions();
         client.AddTo(command);
         command.SetAction(async (parsed, cancellation) =>
         {
             using var connection = client.Connect(parsed, terminal);
-            await run(parsed, connection, ClientOptions.Json(parsed), cancellation);
+            await run(parsed, connection, ClientOptions.IsJson(parsed), cancellation);
             return ExitCode.Ok;
         });
         return command;
