@@ -17,7 +17,7 @@ internal sealed class ApplicationEndpoint(
     IKeyValueStore store, IWatchable watches, KeyNames names, IServiceProvider services)
 {
     /// <summary>Clients choose the names, so the endpoints are kept for this many applications at most.</summary>
-    private const int MostKept = 1000;
+    private const int MaxCached = 1000;
 
     private readonly ConcurrentDictionary<string, Endpoints> _kept = [];
 
@@ -42,7 +42,7 @@ internal sealed class ApplicationEndpoint(
     {
         if (!_kept.TryGetValue(application, out var own))
         {
-            if (_kept.Count >= MostKept) _kept.Clear();
+            if (_kept.Count >= MaxCached) _kept.Clear();
             _kept[application] = own = Make(new(application, store, watches));
         }
         var method = context.Request.Method;

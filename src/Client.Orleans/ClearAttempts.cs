@@ -10,14 +10,14 @@ internal sealed class ClearAttempts(GrainAttempts store, TimeProvider time)
 {
     private long? _epoch;
 
-    public async Task<Attempt<WriteResult>> NextAsync(TimeSpan patience, CancellationToken cancellation)
+    public async Task<Attempt<WriteResult>> NextAsync(TimeSpan maxWait, CancellationToken cancellation)
     {
         var start = time.GetTimestamp();
         if (_epoch is null)
-            switch (await store.FindEpochAsync(patience, cancellation).ConfigureAwait(false))
+            switch (await store.FindEpochAsync(maxWait, cancellation).ConfigureAwait(false))
             {
                 case Attempt<long?>.Answered(null, _):
-                    return await OnceAsync(patience, cancellation).ConfigureAwait(false);
+                    return await OnceAsync(maxWait, cancellation).ConfigureAwait(false);
                 case Attempt<long?>.Answered(var epoch, _):
                     _epoch = epoch;
                     break;
@@ -28,16 +28,16 @@ internal sealed class ClearAttempts(GrainAttempts store, TimeProvider time)
                 case Attempt<long?>.Lost(var reason, _): // nothing was deleted yet
                     return new Attempt<WriteResult>.Busy(reason, null);
             }
-        var left = patience - time.GetElapsedTime(start);
+        var left = maxWait - time.GetElapsedTime(start);
         return left > TimeSpan.Zero
             ? await store.ClearEpochAsync(_epoch!.Value, left, cancellation).ConfigureAwait(false)
             : new Attempt<WriteResult>.Busy("no time was left", null);
     }
 
     /// <summary>At a node of an older version, whose clear must not be repeated: an unknown outcome is final.</summary>
-    private async Task<Attempt<WriteResult>> OnceAsync(TimeSpan patience, CancellationToken cancellation)
+    private async Task<Attempt<WriteResult>> OnceAsync(TimeSpan maxWait, CancellationToken cancellation)
     {
-        var end = await store.ClearAsync(patience, cancellation).ConfigureAwait(false);
+        var end = await store.ClearAsync(maxWait, cancellation).ConfigureAwait(false);
         return end is Attempt<WriteResult>.Lost(var reason, _)
             ? new Attempt<WriteResult>.Answered(new WriteResult.Unknown(reason), true)
             : end;

@@ -15,7 +15,7 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
     private const int HighestPort = 65_535;
 
     /// <summary>The first packet of a connection may be lost, and is sent again after a second.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     /// <summary>Names are resolved and gateways are probed this often, and whenever no gateway is left.</summary>
     public static TimeSpan RefreshPeriod => TimeSpan.FromSeconds(10);
@@ -53,7 +53,7 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
     private static async Task<bool> AnswersAsync(IPEndPoint gateway)
     {
 #pragma warning disable RS0030 // a real socket
-        using var limit = new CancellationTokenSource(Patience, TimeProvider.System);
+        using var limit = new CancellationTokenSource(MaxWait, TimeProvider.System);
 #pragma warning restore RS0030
         using var socket = new Socket(gateway.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try

@@ -26,29 +26,29 @@ internal sealed class GrainAttempts(IGrainFactory grains, TimeProvider time)
     }
 
     public Task<Attempt<ReadResult>> ReadAsync(
-        string key, TimeSpan patience, CancellationToken cancellation) =>
+        string key, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyRead, ReadResult>(
-            (store, stop) => store.GetAsync(key, stop), Classify, patience, cancellation);
+            (store, stop) => store.GetAsync(key, stop), Classify, maxWait, cancellation);
 
     public Task<Attempt<WriteResult>> ChangeAsync(
-        string key, KeyChange change, TimeSpan patience, CancellationToken cancellation) =>
+        string key, KeyChange change, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(
-            (store, stop) => store.ChangeAsync(key, change, stop), Classify, patience, cancellation);
+            (store, stop) => store.ChangeAsync(key, change, stop), Classify, maxWait, cancellation);
 
     /// <summary>Of a node that knows no other clear: it must not be sent twice.</summary>
-    public Task<Attempt<WriteResult>> ClearAsync(TimeSpan patience, CancellationToken cancellation) =>
+    public Task<Attempt<WriteResult>> ClearAsync(TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(
-            (store, stop) => store.ClearAsync(stop), Classify, patience, cancellation);
+            (store, stop) => store.ClearAsync(stop), Classify, maxWait, cancellation);
 
     /// <returns>The epoch that a clear names in all its attempts; null: the node is too old for such clears.</returns>
-    public Task<Attempt<long?>> FindEpochAsync(TimeSpan patience, CancellationToken cancellation)
+    public Task<Attempt<long?>> FindEpochAsync(TimeSpan maxWait, CancellationToken cancellation)
     {
         return TryAsync<KeyWrite?, long?>(BeginAsync, begun => begun?.ToResult() switch
         {
             null => new Attempt<long?>.Answered(null, true),
             WriteResult.Committed { Revision: var epoch } => new Attempt<long?>.Answered(epoch, true),
             _ => new Attempt<long?>.Busy(begun.Reason ?? "", null),
-        }, patience, cancellation);
+        }, maxWait, cancellation);
 
         static async Task<KeyWrite?> BeginAsync(IStoreGrain store, CancellationToken stop)
         {
@@ -64,12 +64,12 @@ internal sealed class GrainAttempts(IGrainFactory grains, TimeProvider time)
     }
 
     public Task<Attempt<WriteResult>> ClearEpochAsync(
-        long epoch, TimeSpan patience, CancellationToken cancellation) =>
+        long epoch, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(
-            (store, stop) => store.ClearEpochAsync(epoch, stop), Classify, patience, cancellation);
+            (store, stop) => store.ClearEpochAsync(epoch, stop), Classify, maxWait, cancellation);
 
     public Task<Attempt<KeyPage>> ListAsync(
-        ListQuery query, bool withValues, TimeSpan patience, CancellationToken cancellation) =>
+        ListQuery query, bool withValues, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyPage, KeyPage>(
             (store, stop) => query.IsPlain // older nodes have only this call
                 ? store.ListAsync(query.Prefix, query.After, query.Limit, withValues, stop)
@@ -77,21 +77,21 @@ internal sealed class GrainAttempts(IGrainFactory grains, TimeProvider time)
             page => page.Error is { } error
                 ? new Attempt<KeyPage>.Busy(error, null)
                 : new Attempt<KeyPage>.Answered(page, true),
-            patience, cancellation);
+            maxWait, cancellation);
 
-    public Task<Attempt<ClusterStatus>> StatusAsync(TimeSpan patience, CancellationToken cancellation) =>
+    public Task<Attempt<ClusterStatus>> StatusAsync(TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<ClusterStatus, ClusterStatus>(
             (store, stop) => store.GetStatusAsync(stop),
-            status => new Attempt<ClusterStatus>.Answered(status, true), patience, cancellation);
+            status => new Attempt<ClusterStatus>.Answered(status, true), maxWait, cancellation);
 
     /// <exception cref="RequestRefusedException">The store rejected the arguments.</exception>
     private async Task<Attempt<TResult>> TryAsync<TReply, TResult>(
         Func<IStoreGrain, CancellationToken, Task<TReply>> call, Func<TReply, Attempt<TResult>> classify,
-        TimeSpan patience, CancellationToken cancellation)
+        TimeSpan maxWait, CancellationToken cancellation)
     {
         if (FindStore() is not { } store)
             return new Attempt<TResult>.Refused("the Orleans client has not connected to the cluster yet");
-        using var timeout = new CancellationTokenSource(patience, time);
+        using var timeout = new CancellationTokenSource(maxWait, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         try
         {
@@ -107,7 +107,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, TimeProvider time)
         {
             if (cancellation.IsCancellationRequested) throw Attempts.Canceled(e, cancellation);
             return new Attempt<TResult>.Lost(timeout.IsCancellationRequested
-                ? $"no answer within {patience.TotalSeconds:0.#} s"
+                ? $"no answer within {maxWait.TotalSeconds:0.#} s"
                 : e.Message);
         }
     }

@@ -45,7 +45,7 @@ internal sealed class GrainKeyValueClient : IKeyValueClient
         var ending = await RunAsync<ReadResult>(
             new("get", Repetition.Read, given.Deadline), (p, c) => _store.ReadAsync(valid, p, c),
             cancellationToken).ConfigureAwait(false);
-        return ending is Ending<ReadResult>.Answered(var result, _)
+        return ending is RetryResult<ReadResult>.Answered(var result, _)
             ? result
             : new ReadResult.Unavailable(ending.WhyNot);
     }
@@ -216,14 +216,14 @@ internal sealed class GrainKeyValueClient : IKeyValueClient
         }
     }
 
-    private async Task<Ending<TReply>> RunAsync<TReply>(
+    private async Task<RetryResult<TReply>> RunAsync<TReply>(
         Operation operation, Func<TimeSpan, CancellationToken, Task<Attempt<TReply>>> attempt,
         CancellationToken cancellationToken)
     {
         var ending = await _loop.RunAsync<TReply>(
-            operation, Cluster, (_, patience, stop) => attempt(patience, stop), cancellationToken)
+            operation, Cluster, (_, maxWait, stop) => attempt(maxWait, stop), cancellationToken)
                 .ConfigureAwait(false);
-        if (ending is Ending<TReply>.Unknown(var reason)) _logger.OutcomeUnknown(operation.Name, reason);
+        if (ending is RetryResult<TReply>.Unknown(var reason)) _logger.OutcomeUnknown(operation.Name, reason);
         return ending;
     }
 
@@ -233,16 +233,16 @@ internal sealed class GrainKeyValueClient : IKeyValueClient
         _logger.AttemptFailed(operation, reason);
     }
 
-    private static WriteResult ResultOf(Ending<WriteResult> ending) => ending switch
+    private static WriteResult ResultOf(RetryResult<WriteResult> ending) => ending switch
     {
-        Ending<WriteResult>.Answered(var result, _) => result,
-        Ending<WriteResult>.Unavailable => new WriteResult.NotApplied(ending.WhyNot),
+        RetryResult<WriteResult>.Answered(var result, _) => result,
+        RetryResult<WriteResult>.Unavailable => new WriteResult.NotApplied(ending.WhyNot),
         _ => new WriteResult.Unknown(ending.WhyNot),
     };
 
     /// <exception cref="StoreUnavailableException">There was none.</exception>
-    private static T Answer<T>(Ending<T> ending) =>
-        ending is Ending<T>.Answered(var reply, _) ? reply : throw new StoreUnavailableException(ending.WhyNot);
+    private static T Answer<T>(RetryResult<T> ending) =>
+        ending is RetryResult<T>.Answered(var reply, _) ? reply : throw new StoreUnavailableException(ending.WhyNot);
 
     private static KeyEntry EntryOf(string key, KeyRead read) => new(
         key, read.Revision,

@@ -26,7 +26,7 @@ internal static class KeyChangeFactory
     {
         var ttl = timeToLive is { } span ? (long)Math.Ceiling(span.TotalMilliseconds) : 0;
         var fingerprint = IdempotencyKeys.Fingerprint(options.Condition, value, ttl, kind, by);
-        var id = IdempotencyKeys.ToOperationId(key, options.IdOrFresh());
+        var id = IdempotencyKeys.ToOperationId(key, options.IdempotencyKeyOrNew());
         return KeyChange.From(new(id, value, options.Condition, 0, fingerprint, kind, by) { Ttl = ttl });
     }
 }

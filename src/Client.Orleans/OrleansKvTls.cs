@@ -52,7 +52,7 @@ internal sealed class Handshakes(ClusterCertificates certificates)
     /// A node that refuses the certificate of the client closes the connection, as it does when it stops. So the
     /// client gives up only after this many in a row.
     /// </summary>
-    private const int MostClosed = 10;
+    private const int MaxClosed = 10;
 
     /// <summary>What Orleans says of a node that has closed the connection before it named its cluster.</summary>
     private const string ClosedEarly = "Connection terminated prematurely";
@@ -78,7 +78,7 @@ internal sealed class Handshakes(ClusterCertificates certificates)
             Volatile.Write(ref _closed, 0);
         }
         catch (InvalidOperationException e) when (
-            e.Message == ClosedEarly && HasHandshake(connection) && Interlocked.Increment(ref _closed) >= MostClosed)
+            e.Message == ClosedEarly && HasHandshake(connection) && Interlocked.Increment(ref _closed) >= MaxClosed)
         {
             throw new AuthenticationException(
                 "The nodes close each connection after the handshake. They may refuse the certificate of this client "

@@ -48,7 +48,7 @@ public sealed record WriteOptions
 
     /// <summary>Its idempotency key, or a new one.</summary>
 #pragma warning disable RS0030 // unique among all clients; a repeated write is given its id
-    internal string IdOrFresh() => IdempotencyKey ?? Guid.NewGuid().ToString("N");
+    internal string IdempotencyKeyOrNew() => IdempotencyKey ?? Guid.NewGuid().ToString("N");
 #pragma warning restore RS0030
 }
 

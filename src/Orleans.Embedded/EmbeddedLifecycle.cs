@@ -16,21 +16,21 @@ internal sealed class EmbeddedLifecycle(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>How long the majority is kept for silos that are not stopping: their signals may be late.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(3);
 
     /// <summary>For the request that other silos deactivate their grains, which they finish later.</summary>
-    private static readonly TimeSpan RequestPatience = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Silos that are stopped together have announced it by then.</summary>
-    private static readonly TimeSpan Together = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan AnnounceTime = TimeSpan.FromMilliseconds(200);
 
     private bool _isSiloUp;
 
     /// <summary>The nodes that are up, have a vote and are not stopping.</summary>
-    private int Staying =>
+    private int RemainingVoters =>
         node.Host.Cluster.Links.Count(link => link.IsVoting && !node.Host.Yielding.Contains(link.Node));
 
-    private bool IsDispensable => Staying >= Tally.Quorum(node.Host.Cluster.Voters);
+    private bool IsDispensable => RemainingVoters >= Tally.Quorum(node.Host.Cluster.Voters);
 
     private SiloAddress Self => services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
 
@@ -72,7 +72,7 @@ internal sealed class EmbeddedLifecycle(
     private async Task DeactivateOthersAsync(CancellationToken cancellation)
     {
         var (cluster, since) = (node.Host.Cluster, time.GetTimestamp());
-        while (Staying > 0 && time.GetElapsedTime(since) < Together)
+        while (RemainingVoters > 0 && time.GetElapsedTime(since) < AnnounceTime)
             await Task.Delay(Pause, time, CancellationToken.None);
         SiloAddress[] others =
         [
@@ -80,11 +80,12 @@ internal sealed class EmbeddedLifecycle(
                 .Where(silo => silo.Status == SiloStatus.Active && !silo.SiloAddress.Equals(Self))
                 .Select(silo => silo.SiloAddress),
         ];
-        if (Staying == 0 && others.Length < cluster.Links.Count(link => link.IsVoting)) return; // all are stopping
+        if (RemainingVoters == 0 && others.Length < cluster.Links.Count(link => link.IsVoting))
+            return; // all are stopping
         if (others.Length == 0) return;
         var management = services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0);
         await management.ForceActivationCollection(others, TimeSpan.Zero, cancellation)
-            .WaitAsync(RequestPatience, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            .WaitAsync(RequestTimeout, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>
@@ -101,7 +102,7 @@ internal sealed class EmbeddedLifecycle(
                 var others = (await table.ReadAllAsync(cancellation)).Members.Select(member => member.Item1)
                     .Where(silo => silo.Status != SiloStatus.Dead && !silo.SiloAddress.Equals(Self)).ToArray();
                 if (others.Length == 0) return;
-                if (time.GetElapsedTime(since) >= Patience && !others.Any(silo => silo.Status.IsTerminating()))
+                if (time.GetElapsedTime(since) >= MaxWait && !others.Any(silo => silo.Status.IsTerminating()))
                 {
                     Log.EndsMajority(log, others.Length);
                     return;

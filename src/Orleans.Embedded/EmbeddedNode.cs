@@ -32,13 +32,13 @@ internal sealed class EmbeddedNode(
     private static readonly TimeSpan NoticePause = TimeSpan.FromSeconds(10);
 
     /// <summary>How long a stopping silo waits for a majority: a broken stream is usually back sooner.</summary>
-    private static readonly TimeSpan MajorityPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MajorityTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>How long after the host's timeout a silo may still try to record its stop.</summary>
     private static readonly TimeSpan Overtime = TimeSpan.FromSeconds(3);
 
     /// <summary>HTTP clients get 4 s of it. A disk that hangs would never let the replica close.</summary>
-    private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(10);
 
     private readonly OrleansKvEmbeddedOptions _options = given.Value;
     private readonly ILogger _log = logs.CreateLogger<EmbeddedNode>();
@@ -132,7 +132,7 @@ internal sealed class EmbeddedNode(
             if (HasMajority) reached = time.GetTimestamp();
             if (!timeout.IsCancellationRequested) inTime = time.GetTimestamp();
             var isStranded =
-                time.GetElapsedTime(reached) >= MajorityPatience || time.GetElapsedTime(inTime) >= Overtime;
+                time.GetElapsedTime(reached) >= MajorityTimeout || time.GetElapsedTime(inTime) >= Overtime;
             if (isStranded && !_isStranded) Log.Stranded(_log);
             _isStranded = isStranded;
         }
@@ -145,11 +145,11 @@ internal sealed class EmbeddedNode(
         _isStranded = true;
         try
         {
-            await Task.Run(CloseAsync).WaitAsync(ClosePatience, time); // it blocks while it waits for the disk
+            await Task.Run(CloseAsync).WaitAsync(CloseTimeout, time); // it blocks while it waits for the disk
         }
         catch (TimeoutException)
         {
-            Log.NotClosed(_log, (int)ClosePatience.TotalSeconds);
+            Log.NotClosed(_log, (int)CloseTimeout.TotalSeconds);
         }
     }
 

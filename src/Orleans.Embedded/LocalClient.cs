@@ -17,7 +17,7 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
 
     private const string Stranded = "The silo is stopping, and the store is unavailable.";
 
-    private static readonly string[] Here = ["the replica of this silo"];
+    private static readonly string[] LocalTarget = ["the replica of this silo"];
     private static readonly TimeSpan WatchPause = TimeSpan.FromMilliseconds(200);
 
     private readonly RetryLoop<string> _loop = new(new(), time, random) { Transport = "embedded" };
@@ -41,7 +41,7 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
                     var read => new Attempt<ReadResult>.Answered(read, true),
                 },
             cancellationToken).ConfigureAwait(false);
-        return ending is Ending<ReadResult>.Answered(var result, _)
+        return ending is RetryResult<ReadResult>.Answered(var result, _)
             ? result
             : new ReadResult.Unavailable(ending.WhyNot);
     }
@@ -116,7 +116,7 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
                 var found => new Attempt<ListResult>.Answered(found, true),
             },
             cancellationToken).ConfigureAwait(false);
-        return ending is Ending<ListResult>.Answered(var page, _)
+        return ending is RetryResult<ListResult>.Answered(var page, _)
             ? new([.. page.Keys.Select(EntryOf)], page.Cursor, page.Count)
             : throw new StoreUnavailableException(ending.WhyNot);
 
@@ -154,8 +154,8 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
             cancellationToken).ConfigureAwait(false);
         return ending switch
         {
-            Ending<WriteResult>.Answered(var result, _) => result,
-            Ending<WriteResult>.Unavailable => new WriteResult.NotApplied(ending.WhyNot),
+            RetryResult<WriteResult>.Answered(var result, _) => result,
+            RetryResult<WriteResult>.Unavailable => new WriteResult.NotApplied(ending.WhyNot),
             _ => new WriteResult.Unknown(ending.WhyNot),
         };
     }
@@ -228,11 +228,11 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
     /// Begins on this thread, but outside the scheduler of a calling grain: the store's own continuations must not wait
     /// for that grain's turns.
     /// </summary>
-    private Task<Ending<T>> RunAsync<T>(
+    private Task<RetryResult<T>> RunAsync<T>(
         Operation operation, Func<CancellationToken, Task<Attempt<T>>> attempt, CancellationToken cancellationToken)
     {
-        var begin = new Task<Task<Ending<T>>>(
-            () => _loop.RunAsync<T>(operation, Here, (_, _, stop) => attempt(stop), cancellationToken));
+        var begin = new Task<Task<RetryResult<T>>>(
+            () => _loop.RunAsync<T>(operation, LocalTarget, (_, _, stop) => attempt(stop), cancellationToken));
         begin.RunSynchronously(TaskScheduler.Default);
         return begin.Unwrap();
     }

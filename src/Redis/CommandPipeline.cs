@@ -23,7 +23,7 @@ internal sealed class ReplySlot(CommandPipeline pipeline) : TaskCompletionSource
     public bool IsDue { get; set; }
 
     /// <summary>Of a reply that found no room before it was due: completes when it is.</summary>
-    public TaskCompletionSource? Turn { get; set; }
+    public TaskCompletionSource? BecameDue { get; set; }
 
     public bool TryReserve(long bytes) => pipeline.TryReserve(this, bytes);
 }
@@ -42,7 +42,7 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
     private readonly Channel<ReplySlot?> _replies = Channel.CreateUnbounded<ReplySlot?>(
         new() { SingleReader = true, AllowSynchronousContinuations = true });
 
-    private TaskCompletionSource? _relief;
+    private TaskCompletionSource? _wakeup;
     private int _window = RedisLimits.FirstWindow;
     private int _running;
     private int _unsent;
@@ -153,7 +153,7 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
                 (slot.Reserved, _bytes) = (bytes, _bytes + more);
                 return true;
             }
-            if (!slot.IsDue) slot.Turn ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+            if (!slot.IsDue) slot.BecameDue ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
             return false;
         }
     }
@@ -166,7 +166,7 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
         lock (_gate)
         {
             slot.IsDue = true;
-            slot.Turn?.SetResult();
+            slot.BecameDue?.SetResult();
         }
         return slot.Task;
     }
@@ -179,7 +179,7 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
         {
             _bytes -= slot.Reply.Size;
             if (--_unsent == 0 && !_isSubscribed) activity(_isBusy = false);
-            Relieve();
+            WakeWaiters();
         }
     }
 
@@ -187,10 +187,10 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
     {
         if (earlier is not null) await Task.WhenAll(earlier);
         var reply = await call.RunAsync();
-        if (slot.Turn is { } turn && reply.IsError(CommandException.TryAgain))
+        if (slot.BecameDue is { } due && reply.IsError(CommandException.TryAgain))
         {
             // Nothing was changed, and later commands on its keys still wait.
-            await turn.Task;
+            await due.Task;
             reply = await call.RunAsync();
         }
         call.Session.NoteOutcome(call.Command, reply);
@@ -208,7 +208,7 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
                 ? RedisLimits.LargeWindow
                 : Math.Min(_window + 1, RedisLimits.Window);
             if (--_running == 0) node.Admission.Leave(0);
-            Relieve();
+            WakeWaiters();
         }
         slot.SetResult();
     }
@@ -237,21 +237,21 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
     {
         while (true)
         {
-            Task relief;
+            Task wakeup;
             lock (_gate)
             {
                 if (isOver()) return;
-                relief = (_relief ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+                wakeup = (_wakeup ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             }
-            await relief;
+            await wakeup;
         }
     }
 
     /// <summary>Wakes the waiters, unless more than half of the window runs: the reader would wait again.</summary>
-    private void Relieve()
+    private void WakeWaiters()
     {
         if (_running > _window / 2) return;
-        _relief?.SetResult();
-        _relief = null;
+        _wakeup?.SetResult();
+        _wakeup = null;
     }
 }

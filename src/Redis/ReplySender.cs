@@ -80,10 +80,10 @@ internal sealed class ReplySender(ConnectionContext connection, CommandPipeline 
 
     private async Task<FlushResult> InTimeAsync(Task<FlushResult> flush)
     {
-        var patience = SlowClients.PatienceOf(node.Limits, node.Admission.IsScarce(isListing: false));
+        var maxWait = SlowClients.TimeoutOf(node.Limits, node.Admission.IsScarce(isListing: false));
         try
         {
-            return await flush.WaitAsync(patience, node.Time);
+            return await flush.WaitAsync(maxWait, node.Time);
         }
         catch (TimeoutException)
         {

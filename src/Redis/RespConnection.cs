@@ -94,7 +94,7 @@ internal sealed class RespConnection : IDisposable
     {
         if (_part is not { Bytes: < ApiLimits.SentAtATime }) _part = (_node.Time.GetTimestamp(), 0);
         var isScarce = _taken > ApiLimits.SentAtATime && _node.Admission.IsScarce(isListing: false);
-        var left = TimeSpan.FromSeconds(isScarce ? ApiLimits.ScarcePatience : _node.Limits.HeaderSeconds)
+        var left = TimeSpan.FromSeconds(isScarce ? ApiLimits.ScarceSeconds : _node.Limits.HeaderSeconds)
             - _node.Time.GetElapsedTime(_part.Value.Since);
         using var late = new CancellationTokenSource(left.Ticks > 0 ? left : default, _node.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, _end.Token);

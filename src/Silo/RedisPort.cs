@@ -26,8 +26,8 @@ internal static class RedisPort
 
     public static void Add(NodeHttp http, NodeAddress self, ReplicaHost host)
     {
-        http.Builder.WebHost.ConfigureKestrel(kestrel => self.RedisListener?.Listen(kestrel, RedisDoor.UseRedis));
-        http.Builder.Services.AddRedisDoor(new(
+        http.Builder.WebHost.ConfigureKestrel(kestrel => self.RedisListener?.Listen(kestrel, RespServer.UseRedis));
+        http.Builder.Services.AddRedis(new(
             () => host.Cluster.Clock is { IsKnown: true } clock ? clock.Latest : host.Cluster.UnixNow,
             http.Open.ActivityOf, http.Requests.Add));
     }

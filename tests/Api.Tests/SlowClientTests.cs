@@ -11,7 +11,7 @@ public sealed class SlowClientTests : ApiTest
     /// <summary>Eight of them do not fit into the buffers of a connection.</summary>
     private static readonly byte[] Longest = [.. Enumerable.Repeat((byte)0xff, Limits.ValueBytes)];
 
-    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(ApiLimits.ScarcePatience);
+    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(ApiLimits.ScarceSeconds);
 
     [Fact]
     public async Task A_client_that_does_not_read_the_answer_to_a_batch_does_not_hold_up_changes()

@@ -39,13 +39,13 @@ public sealed class WorkLimitTests
     {
         var limit = new WorkLimit(_time);
         for (var i = 0; i < 20; i++) Measure(limit, TimeSpan.FromSeconds(2.5));
-        Assert.Equal(WorkLimit.Least, limit.Limit);
+        Assert.Equal(WorkLimit.MinBytes, limit.Limit);
         for (var i = 0; i < 20; i++)
         {
             while (limit.TryEnter(MiB) is not null) { }
             Measure(limit, TimeSpan.FromMilliseconds(100));
         }
-        Assert.True(limit.Limit > WorkLimit.First, $"{limit.Limit}");
+        Assert.True(limit.Limit > WorkLimit.InitialBytes, $"{limit.Limit}");
     }
 
     [Fact]
@@ -53,7 +53,7 @@ public sealed class WorkLimitTests
     {
         var limit = new WorkLimit(_time);
         for (var i = 0; i < 20; i++) Measure(limit, TimeSpan.FromMilliseconds(200));
-        Assert.Equal(WorkLimit.First, limit.Limit);
+        Assert.Equal(WorkLimit.InitialBytes, limit.Limit);
     }
 
     [Fact]

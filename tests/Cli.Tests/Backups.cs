@@ -121,11 +121,11 @@ public class Backups
     public async Task A_backup_reads_no_more_keys_a_second_than_its_rate_and_does_not_make_up_for_a_stall()
     {
         var time = new FakeTimeProvider();
-        var pace = new Pace(keysPerSecond: 100, time);
-        await LastsAsync(500, pace.WaitAsync(50, 0, default));
-        await LastsAsync(1000, pace.WaitAsync(50, 50 * Pace.KeyBytes, default));
+        var throttle = new Throttle(keysPerSecond: 100, time);
+        await LastsAsync(500, throttle.WaitAsync(50, 0, default));
+        await LastsAsync(1000, throttle.WaitAsync(50, 50 * Throttle.KeyBytes, default));
         time.Advance(TimeSpan.FromMinutes(1));
-        await LastsAsync(100, pace.WaitAsync(110, Pace.KeyBytes - 1, default)); // a second is made up for
+        await LastsAsync(100, throttle.WaitAsync(110, Throttle.KeyBytes - 1, default)); // a second is made up for
 
         async Task LastsAsync(int milliseconds, Task wait)
         {

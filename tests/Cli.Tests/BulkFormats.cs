@@ -147,7 +147,7 @@ public class BulkFormats
     public async Task A_line_without_an_end_is_refused_and_the_next_one_is_read()
     {
         var input = new MemoryStream(Encoding.UTF8.GetBytes(new string('x', 200_000) + "\nshort\n\nlast"));
-        var lines = new ByteLines(input, longest: 100_000);
+        var lines = new ByteLines(input, maxBytes: 100_000);
         Assert.True((await lines.NextAsync(default))!.Value.IsCut);
         foreach (var line in new[] { "short", "", "last" })
         {

@@ -39,11 +39,11 @@ public sealed class Histories : IDisposable
     public void Only_the_newest_lines_are_kept_and_for_this_user_alone()
     {
         var history = new History(File);
-        for (var i = 0; i < History.MostLines + 10; i++) history.Add($"GET k{i}");
-        Assert.Equal(History.MostLines, history.Lines.Count);
+        for (var i = 0; i < History.MaxLines + 10; i++) history.Add($"GET k{i}");
+        Assert.Equal(History.MaxLines, history.Lines.Count);
         var again = new History(File);
         Assert.Equal("GET k10", again.Lines[0]);
-        Assert.Equal(History.MostLines, System.IO.File.ReadAllLines(File).Length);
+        Assert.Equal(History.MaxLines, System.IO.File.ReadAllLines(File).Length);
         if (OperatingSystem.IsWindows()) return;
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, System.IO.File.GetUnixFileMode(File));
         Assert.Equal(

@@ -74,7 +74,7 @@ public sealed class LocalNodes : IAsyncLifetime
         var home = new Home(_folder.Path);
         using var cluster = new LocalCluster(home, home.Cluster(), TimeProvider.System)
         {
-            StopPatience = TimeSpan.FromMilliseconds(300),
+            StopTimeout = TimeSpan.FromMilliseconds(300),
         };
         Assert.Equal(Stopped.Killed, await cluster.StopAsync("A", CancellationToken.None));
         Assert.Equal(Stopped.Cleanly, await cluster.StopAsync("B", CancellationToken.None));

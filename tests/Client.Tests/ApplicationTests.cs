@@ -33,7 +33,7 @@ public sealed class ApplicationTests
             KeyRequests.Get(Key.From("_"), raw: false), KeyRequests.Increment(Key.From("k"), 1, new()),
             BatchRequest.Request([new BatchOperation.Get("k")]), new(HttpMethod.Get, "/_/anything-new?x=1"),
         ];
-        Assert.All(requests, r => Assert.Equal("/_/apps/shop" + r.PathAndQuery, r.Within("shop").PathAndQuery));
+        Assert.All(requests, r => Assert.Equal("/_/apps/shop" + r.PathAndQuery, r.ForApplication("shop").PathAndQuery));
     }
 
     [Theory]

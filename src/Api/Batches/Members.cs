@@ -6,7 +6,7 @@ namespace OrleansKv.Api.Batches;
 internal sealed class Members
 {
     /// <summary>A put takes nine. Each costs some 100 bytes of memory more than its text.</summary>
-    private const int Most = 9;
+    private const int MaxMembers = 9;
 
     private static readonly JsonReaderOptions Options = new() { MaxDepth = ApiLimits.JsonDepth + 1 };
 
@@ -22,8 +22,8 @@ internal sealed class Members
         var members = new Members();
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            if (members._texts.Count == Most)
-                return Problems.BadRequest($"An operation has at most {Most} members.");
+            if (members._texts.Count == MaxMembers)
+                return Problems.BadRequest($"An operation has at most {MaxMembers} members.");
             if (TextOf(ref reader) is not { } name)
                 return Problems.BadRequest("The operation has a member whose name is not Unicode.");
             reader.Read();

@@ -36,21 +36,21 @@ internal static class ApiLimits
     /// The least and the most time, in seconds, that a client may take to accept them, whatever the slowest rate: one
     /// that does not read is cut off within a minute.
     /// </summary>
-    public const int LeastSendPatience = 5;
+    public const int MinSendSeconds = 5;
 
-    /// <inheritdoc cref="LeastSendPatience"/>
-    public const int MostSendPatience = 20;
+    /// <inheritdoc cref="MinSendSeconds"/>
+    public const int MaxSendSeconds = 20;
 
     /// <summary>
     /// The same for a client that holds what others need, because more than half of it is in use. It also has no longer
     /// to send as much of a body. So slow clients never hold more than half.
     /// </summary>
-    public const int ScarcePatience = 1;
+    public const int ScarceSeconds = 1;
 
     /// <summary>
     /// How long a watcher may take to accept a value while others wait for its share of the memory for values.
     /// </summary>
-    public static readonly TimeSpan WatcherPatience = TimeSpan.FromMilliseconds(500);
+    public static readonly TimeSpan WatcherTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Events with smaller values, in bytes, do not count in that memory.</summary>
     public const int SmallValue = 16 * 1024;

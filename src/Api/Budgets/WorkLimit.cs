@@ -23,10 +23,10 @@ internal sealed class WorkLimit(TimeProvider clock)
     /// Some 60 small changes. One request is always admitted, whatever its size: it shows whether the node is faster
     /// again.
     /// </summary>
-    internal const long Least = 512 * 1024;
+    internal const long MinBytes = 512 * 1024;
 
     /// <summary>Before anything is measured: what a slow disk stores before the deadline.</summary>
-    internal const long First = 8 * 1024 * 1024;
+    internal const long InitialBytes = 8 * 1024 * 1024;
 
     private const double Growth = 1.25;
     private const double Reduction = 0.5;
@@ -35,13 +35,13 @@ internal sealed class WorkLimit(TimeProvider clock)
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(100);
 
     /// <summary>A body that takes longer to arrive gives its place back, and needs one again at its end.</summary>
-    private static readonly TimeSpan BodyPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan BodyTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
 
     /// <summary>The places of bodies that have not arrived completely, oldest first.</summary>
     private readonly Queue<Place> _arriving = new();
-    private double _limit = First;
+    private double _limit = InitialBytes;
     private long _admitted;
     private long _steppedAt = clock.GetTimestamp();
     private bool _wasReached;
@@ -83,7 +83,7 @@ internal sealed class WorkLimit(TimeProvider clock)
             _weightedTime += weight * clock.GetElapsedTime(started, now).TotalSeconds;
             if (clock.GetElapsedTime(_steppedAt, now) < Step) return;
             var factor = Target.TotalSeconds * _weight / Math.Max(_weightedTime, double.Epsilon);
-            if (factor < 1) _limit = Math.Max(Least, _limit * Math.Max(factor, Reduction));
+            if (factor < 1) _limit = Math.Max(MinBytes, _limit * Math.Max(factor, Reduction));
             else if (_wasReached) _limit *= Math.Min(factor, Growth);
             (_steppedAt, _wasReached, _weight, _weightedTime) = (now, false, 0, 0);
         }
@@ -110,7 +110,7 @@ internal sealed class WorkLimit(TimeProvider clock)
     private void GiveUpSlowBodies()
     {
         while (_arriving.TryPeek(out var oldest)
-            && (oldest.HasArrived || clock.GetElapsedTime(oldest.Since) > BodyPatience))
+            && (oldest.HasArrived || clock.GetElapsedTime(oldest.Since) > BodyTimeout))
         {
             _arriving.Dequeue();
             if (!oldest.HasArrived) GiveUp(oldest);

@@ -16,7 +16,7 @@ internal sealed class StatusRelay(
     private const int MaxBytes = 64 * 1024;
 
     /// <summary>A healthy node answers in milliseconds, and the console waits with its picture.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
     private readonly HttpClient _client = new(new SocketsHttpHandler
     {
@@ -53,7 +53,7 @@ internal sealed class StatusRelay(
         using var request = new HttpRequestMessage(HttpMethod.Get, $"{context.Request.Scheme}://{address}/_/cluster");
         if (context.Request.Headers.Authorization is [{ } credentials])
             request.Headers.TryAddWithoutValidation(HeaderNames.Authorization, credentials);
-        using var limit = new CancellationTokenSource(Patience, time);
+        using var limit = new CancellationTokenSource(MaxWait, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, context.RequestAborted);
         try
         {

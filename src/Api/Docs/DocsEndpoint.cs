@@ -114,7 +114,7 @@ internal sealed class DocsPage
             foreach (var parameter in parameters.EnumerateArray().Select(Resolve))
                 _html.Append($"<dt><code>{Text(parameter, "name")}</code> ")
                     .Append($"<small>{Text(parameter, "in")}</small></dt>")
-                    .Append($"<dd>{Text(parameter, "description")} <small>{Facts(parameter)}</small></dd>");
+                    .Append($"<dd>{Text(parameter, "description")} <small>{Constraints(parameter)}</small></dd>");
             _html.Append("</dl>");
         }
         if (operation.TryGetProperty("requestBody", out var body))
@@ -130,7 +130,7 @@ internal sealed class DocsPage
     }
 
     /// <summary>"required; increment or touch", "1 to 1000; default 100": what its schema says.</summary>
-    private static string Facts(JsonElement parameter)
+    private static string Constraints(JsonElement parameter)
     {
         var schema = parameter.GetProperty("schema");
         var facts = new List<string>();

@@ -21,7 +21,7 @@ internal sealed record Problem(int Status, string Name, string Title, string Det
     /// <summary>
     /// Nothing was applied and the condition is temporary: the same request may succeed soon.
     /// </summary>
-    public bool IsPassing { get; init; }
+    public bool IsTransient { get; init; }
 
     /// <summary>Writes further members.</summary>
     public Action<System.Text.Json.Utf8JsonWriter>? Extension { get; init; }
@@ -33,7 +33,7 @@ internal sealed record Problem(int Status, string Name, string Title, string Det
         if (Allow is not null) response.Headers.Allow = Allow;
         if (Challenge is not null) response.Headers.WWWAuthenticate = Challenge;
         if (Revision is { } revision) response.Headers.ETag = EntityTag.Of(revision);
-        if (IsPassing) response.Headers.RetryAfter = ApiLimits.RetryAfter;
+        if (IsTransient) response.Headers.RetryAfter = ApiLimits.RetryAfter;
         var body = JsonBody.Rent();
         var json = body.Writer;
         json.WriteStartObject();

@@ -33,7 +33,7 @@ internal static class Problems
     public static Problem TokensUnknown() => new(
         StatusCodes.Status503ServiceUnavailable, "unavailable", "The token cannot be checked",
         "No majority of the nodes answers; the request was not carried out.")
-    { IsPassing = true };
+    { IsTransient = true };
 
     public static Problem NoTokens() => new(
         StatusCodes.Status409Conflict, "no-tokens", "This cluster does not use tokens",
@@ -101,12 +101,12 @@ internal static class Problems
     public static Problem TooManyRequests() => new(
         StatusCodes.Status429TooManyRequests, "too-many-requests", "Too many requests from this address",
         "The request was not carried out.")
-    { IsPassing = true };
+    { IsTransient = true };
 
     public static Problem Overloaded() => new(
         StatusCodes.Status503ServiceUnavailable, "overloaded", "The node is overloaded",
         "The node is at its memory or request limit; the request was not carried out.")
-    { IsPassing = true };
+    { IsTransient = true };
 
     public static Problem ParameterTooLong(string name) => new(
         StatusCodes.Status413PayloadTooLarge, "parameter-too-long", "The query is too long",
@@ -152,7 +152,7 @@ internal static class Problems
 /// <summary>Text of a client in the answer that refuses it.</summary>
 internal static class Quoted
 {
-    private const int Longest = 100;
+    private const int MaxLength = 100;
 
     /// <summary>
     /// Enough to recognize it: a text may be as long as the body that it comes from, and longer in the answer, where
@@ -160,8 +160,8 @@ internal static class Quoted
     /// </summary>
     public static string Short(string text)
     {
-        if (text.Length <= Longest) return text;
-        var end = char.IsHighSurrogate(text[Longest - 1]) ? Longest - 1 : Longest;
+        if (text.Length <= MaxLength) return text;
+        var end = char.IsHighSurrogate(text[MaxLength - 1]) ? MaxLength - 1 : MaxLength;
         return string.Concat(text.AsSpan(0, end), "…");
     }
 }

@@ -25,7 +25,7 @@ internal static class ResultMap
             "The Idempotency-Key was used before",
             "An earlier, different request for this key had the same Idempotency-Key; nothing was changed."),
         WriteResult.NotApplied refused =>
-            Passing("not-applied", "The change was not applied", refused.Reason),
+            Transient("not-applied", "The change was not applied", refused.Reason),
         WriteResult.InsufficientStorage full => new(
             StatusCodes.Status507InsufficientStorage,
             "insufficient-storage",
@@ -61,20 +61,20 @@ internal static class ResultMap
         new(StatusCodes.Status409Conflict, name, title, detail);
 
     public static Problem Unavailable(string reason) =>
-        Passing("unavailable", "No majority of the nodes answered", reason);
+        Transient("unavailable", "No majority of the nodes answered", reason);
 
     /// <summary>An operation of a batch that ran out of time before it started.</summary>
-    public static Problem NotBegun() => Passing(
+    public static Problem NotBegun() => Transient(
         "not-applied", "The operation was not started", "The batch took too long; send this operation again.");
 
     public static Problem CannotWatch(string reason) =>
-        Passing("unavailable", "The node cannot accept a watch now", reason);
+        Transient("unavailable", "The node cannot accept a watch now", reason);
 
     public static Problem NotReady(string? reason) =>
-        Passing("not-ready", "The node is not ready", reason ?? "The node has not reached a majority yet.");
+        Transient("not-ready", "The node is not ready", reason ?? "The node has not reached a majority yet.");
 
-    private static Problem Passing(string name, string title, string detail) =>
-        new(StatusCodes.Status503ServiceUnavailable, name, title, detail) { IsPassing = true };
+    private static Problem Transient(string name, string title, string detail) =>
+        new(StatusCodes.Status503ServiceUnavailable, name, title, detail) { IsTransient = true };
 
     public static Problem ConditionFailed(long? revision) => new(
         StatusCodes.Status412PreconditionFailed, "condition-failed", "The condition is not met",

@@ -32,10 +32,10 @@ internal static class SlowClients
     {
         var services = context.RequestServices;
         var limits = services.GetRequiredService<IOptions<ApiOptions>>().Value;
-        var patience = PatienceOf(limits, RequestBudget.IsScarce(context));
+        var maxWait = TimeoutOf(limits, RequestBudget.IsScarce(context));
         try
         {
-            await transfer.WaitAsync(patience, services.GetRequiredService<TimeProvider>());
+            await transfer.WaitAsync(maxWait, services.GetRequiredService<TimeProvider>());
             return true;
         }
         catch (TimeoutException)
@@ -45,10 +45,10 @@ internal static class SlowClients
     }
 
     /// <summary>How long a client may take for the next part.</summary>
-    public static TimeSpan PatienceOf(ApiOptions limits, bool isScarce) => TimeSpan.FromSeconds(isScarce
-        ? ApiLimits.ScarcePatience
+    public static TimeSpan TimeoutOf(ApiOptions limits, bool isScarce) => TimeSpan.FromSeconds(isScarce
+        ? ApiLimits.ScarceSeconds
         : Math.Clamp(
-            ApiLimits.SentAtATime / limits.MinBytesPerSecond, ApiLimits.LeastSendPatience, ApiLimits.MostSendPatience));
+            ApiLimits.SentAtATime / limits.MinBytesPerSecond, ApiLimits.MinSendSeconds, ApiLimits.MaxSendSeconds));
 
     private static async ValueTask AcceptedAsync(HttpContext context, ValueTask<FlushResult> sending)
     {

@@ -15,7 +15,7 @@ internal sealed class Gate(TimeProvider time, ILoggerFactory logs, ISystemStore?
     private const string Scheme = "Bearer ";
 
     /// <summary>How often the token of an open watch is checked.</summary>
-    private static readonly TimeSpan Turn = TokenCache.Fresh;
+    private static readonly TimeSpan RecheckInterval = TokenCache.RefreshAge;
 
     /// <summary>A restore sends thousands of requests.</summary>
     private static readonly TimeSpan RestorePause = TimeSpan.FromMinutes(1);
@@ -81,8 +81,8 @@ internal sealed class Gate(TimeProvider time, ILoggerFactory logs, ISystemStore?
         if (context.Features.Get<CertificateOwner>() is not null || SecretOf(context) is not { } secret) return;
         var revocation = new Revocation();
         context.Features.Set(revocation);
-        var turn = time.CreateTimer(_ => _ = CheckAsync(), null, Turn, Turn);
-        context.Response.RegisterForDisposeAsync(turn);
+        var timer = time.CreateTimer(_ => _ = CheckAsync(), null, RecheckInterval, RecheckInterval);
+        context.Response.RegisterForDisposeAsync(timer);
 
         // The context must not be used here: it may be another request's by then.
         async Task CheckAsync()

@@ -2,15 +2,15 @@ namespace OrleansKv.Api.Security;
 
 /// <summary>
 /// The tokens as this node has read them last. A request costs no read; a revoked token is refused after <see
-/// cref="Longest"/> at most, on every node.
+/// cref="MaxAge"/> at most, on every node.
 /// </summary>
 internal sealed class TokenCache(ISystemStore store, TimeProvider time)
 {
     /// <summary>A table that is older is read again while it is still used.</summary>
-    public static readonly TimeSpan Fresh = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan RefreshAge = TimeSpan.FromSeconds(5);
 
     /// <summary>A table that is older is not used: if no majority answers, no token can be checked.</summary>
-    public static readonly TimeSpan Longest = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(10);
 
     /// <summary>For an unknown token the table is read again, but not more often than this.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
@@ -23,8 +23,8 @@ internal sealed class TokenCache(ISystemStore store, TimeProvider time)
     public async ValueTask<Parsed<AccessToken?>> FindAsync(string secret)
     {
         var known = _snapshot;
-        if (known is null || AgeOf(known) > Longest) known = await ReadAsync(Fresh);
-        else if (AgeOf(known) > Fresh) _ = ReadAsync(Fresh);
+        if (known is null || AgeOf(known) > MaxAge) known = await ReadAsync(RefreshAge);
+        else if (AgeOf(known) > RefreshAge) _ = ReadAsync(RefreshAge);
         if (known is null) return Problems.TokensUnknown();
         if (known.Table.Find(secret) is { } token) return token;
         // It may have been created a moment ago, at another node.

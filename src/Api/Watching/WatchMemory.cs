@@ -69,7 +69,7 @@ internal sealed class WatchMemory(IOptions<ApiOptions> options, TimeProvider clo
                 return true;
             }
             if (_shares.First is { Value: var oldest }
-                && clock.GetElapsedTime(oldest.Since) > ApiLimits.WatcherPatience)
+                && clock.GetElapsedTime(oldest.Since) > ApiLimits.WatcherTimeout)
                 Return(slow = oldest);
         }
         slow?.CutOff();

@@ -16,7 +16,7 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
     /// <summary>Keys in one page; fewer where the rate is low, so that no page is a burst of more than 0.2 s.</summary>
     private const int PageKeys = 200;
 
-    private readonly Pace _pace = new(options.Rate, terminal.Time);
+    private readonly Throttle _pace = new(options.Rate, terminal.Time);
     private BackupTotals _totals;
     private int _version = 1;
 
@@ -119,7 +119,7 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
 internal sealed record BackupOptions(string File, double Rate, bool Replaces, bool Json);
 
 /// <summary>Bounds the load of a backup: so many keys a second, where a long value counts as several keys.</summary>
-internal sealed class Pace(double keysPerSecond, TimeProvider time)
+internal sealed class Throttle(double keysPerSecond, TimeProvider time)
 {
     /// <summary>Bytes of values that count as one more key.</summary>
     public const int KeyBytes = 16 * 1024;

@@ -41,7 +41,7 @@ internal sealed class Restore(
         : [];
 
     /// <param name="Entries">How many entries of the file it settles, with those that are left out.</param>
-    private sealed record Part(long Entries, string? Application, bool HasReminders, ReadOnlyMemory<byte> Records);
+    private sealed record Chunk(long Entries, string? Application, bool HasReminders, ReadOnlyMemory<byte> Records);
 
     /// <summary>The only application to restore; null: the ordinary keys, and the applications that are new.</summary>
     private string? Named => client.Access.Application;
@@ -108,7 +108,7 @@ internal sealed class Restore(
         var (number, isAtReminders) = (0, false);
         try
         {
-            foreach (var part in Parts(_progress!.Done.Entries))
+            foreach (var part in Chunks(_progress!.Done.Entries))
             {
                 while (part.HasReminders && !isAtReminders && sent.Count > 0) await SettleAsync(sent);
                 isAtReminders |= part.HasReminders;
@@ -146,7 +146,7 @@ internal sealed class Restore(
         ? reader.Entries()
         : reader.Entries().Where(entry => !IsReminder(entry)).Concat(reader.Entries().Where(IsReminder));
 
-    private IEnumerable<Part> Parts(long skip)
+    private IEnumerable<Chunk> Chunks(long skip)
     {
         var (records, totals, entries) = (new ArrayBufferWriter<byte>(), new BackupTotals(), 0L);
         (string? Application, bool IsReminder) kind = default;
@@ -166,10 +166,10 @@ internal sealed class Restore(
         }
         if (entries > 0) yield return End();
 
-        Part End()
+        Chunk End()
         {
             BackupCodec.Write(records, new BackupItem.End(totals, 0));
-            var part = new Part(entries, kind.Application, kind.IsReminder, records.WrittenMemory);
+            var part = new Chunk(entries, kind.Application, kind.IsReminder, records.WrittenMemory);
             (records, totals, entries) = (new(), new(), 0);
             return part;
         }
@@ -190,7 +190,7 @@ internal sealed class Restore(
         return false;
     }
 
-    private async Task<RestoreCounts> SendAsync(Part part, int number, CancellationToken cancellation)
+    private async Task<RestoreCounts> SendAsync(Chunk part, int number, CancellationToken cancellation)
     {
         var request = new KvRequest(HttpMethod.Post, "/_/restore")
         {

@@ -6,7 +6,7 @@ namespace OrleansKv.Cli.Backups;
 /// <summary>The cluster that a backup is restored into: empty, and with revisions above those saved.</summary>
 internal sealed class RestoreTarget(Terminal terminal, StoreClient client, ServerChoice servers)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
@@ -54,7 +54,7 @@ internal sealed class RestoreTarget(Terminal terminal, StoreClient client, Serve
     {
         var clear = new KvRequest(HttpMethod.Post, $"/clear?floor={revision}");
         await client.SendAndCheckAsync(servers, clear, cancellation);
-        for (var began = terminal.Time.GetTimestamp(); terminal.Time.GetElapsedTime(began) < Patience;)
+        for (var began = terminal.Time.GetTimestamp(); terminal.Time.GetElapsedTime(began) < MaxWait;)
         {
             var (_, epoch) = await IdentifyAsync(cancellation);
             if (epoch > epochBefore) return epoch;

@@ -14,7 +14,7 @@ internal readonly record struct RawEntry(long Number, long Line, ReadOnlyMemory<
 /// The JSON values of a stream, one after the other or in an array, with line breaks anywhere. What is not JSON affects
 /// only its own line, or the lines of its own entry.
 /// </summary>
-internal sealed class EntryReader(Stream stream, int longest = ByteLines.Longest)
+internal sealed class EntryReader(Stream stream, int longest = ByteLines.MaxBytes)
 {
     private static readonly JsonReaderOptions Deep = new() { MaxDepth = ValueEncoding.Deep.MaxDepth };
 

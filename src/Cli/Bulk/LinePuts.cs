@@ -32,9 +32,10 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
         }
         // Only a batch can say when a key expires: a time to live would count from when it arrives.
         var isBatch = puts.Count > 1 || puts is [{ Options.ExpiresAt: not null }];
-        var stored = isBatch ? await TogetherAsync(puts, servers, cancellation) : [false];
+        var stored = isBatch ? await PutBatchAsync(puts, servers, cancellation) : [false];
         foreach (var (put, isStored) in puts.Zip(stored))
-            ended.Complete(put.Line.Number, isStored ? LineEnd.Imported : await AloneAsync(put, servers, cancellation));
+            ended.Complete(
+                put.Line.Number, isStored ? LineEnd.Imported : await PutOneAsync(put, servers, cancellation));
     }
 
     /// <returns>Null if the line has expired: the time that remains counts from now, not from its reading.</returns>
@@ -53,7 +54,7 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
     }
 
     /// <returns>For each line whether it is stored.</returns>
-    private async Task<bool[]> TogetherAsync(List<Put> puts, ServerChoice servers, CancellationToken cancellation)
+    private async Task<bool[]> PutBatchAsync(List<Put> puts, ServerChoice servers, CancellationToken cancellation)
     {
         var request = BatchRequest.Request(
             [.. puts.Select(put => new BatchOperation.Set(put.Line.Key, put.Value, put.Options))]);
@@ -64,7 +65,7 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
             .Select(result => result.GetProperty("status").GetInt32() is >= 200 and < 300)];
     }
 
-    private async Task<LineEnd> AloneAsync(Put put, ServerChoice servers, CancellationToken cancellation)
+    private async Task<LineEnd> PutOneAsync(Put put, ServerChoice servers, CancellationToken cancellation)
     {
         var key = KeyArgument.Parse(put.Line.Key);
         var request = KeyRequests.Set(key, put.Value.Bytes, put.Value.ContentType, put.Options);

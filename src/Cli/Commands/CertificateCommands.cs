@@ -46,7 +46,8 @@ internal sealed class CertificateCommands(Terminal terminal)
         command.SetAction(parsed =>
         {
             var authority = new ClusterAuthority(terminal, Home.Of(terminal));
-            var names = authority.Create(parsed.GetValue(_client), parsed.GetValue(_host) ?? [], parsed.GetValue(_days));
+            var names = authority.Create(
+                parsed.GetValue(_client), parsed.GetValue(_host) ?? [], parsed.GetValue(_days));
             return Report(authority, names, IsJson(parsed));
         });
         return command;

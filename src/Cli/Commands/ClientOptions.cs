@@ -32,11 +32,11 @@ internal sealed class ClientOptions
         HelpName = "file",
     };
 
-    /// <param name="patience">How long the command retries by default.</param>
-    public ClientOptions(TimeSpan patience)
+    /// <param name="maxWait">How long the command retries by default.</param>
+    public ClientOptions(TimeSpan maxWait)
     {
         _timeout.Description =
-            $"Seconds until the command gives up, retries included (default {patience.TotalSeconds:0}).";
+            $"Seconds until the command gives up, retries included (default {maxWait.TotalSeconds:0}).";
         _timeout.RequireRange(0.001, 86_400, "seconds");
     }
 

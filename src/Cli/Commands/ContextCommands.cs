@@ -12,7 +12,8 @@ internal static class ContextCommands
 
     public static Command All(Terminal terminal)
     {
-        var context = new Command("context", "Name other clusters, and choose the one that commands use.") { NewJson() };
+        const string does = "Name other clusters, and choose the one that commands use.";
+        var context = new Command("context", does) { NewJson() };
         context.SetAction(parsed => List(terminal, IsJson(parsed)));
         context.Subcommands.Add(Add(terminal));
         context.Subcommands.Add(Use(terminal));
@@ -82,7 +83,7 @@ internal static class ContextCommands
         file.Contexts[name] = new(
             [.. nodes.Select(node => node.Address)], Existing(context.Ca), Existing(context.TokenFile));
         file.Write(terminal.Environment);
-        Say(terminal, json, name, $"Added. 'kv context use {name}' makes all commands use it.");
+        Report(terminal, json, name, $"Added. 'kv context use {name}' makes all commands use it.");
         return ExitCode.Ok;
     }
 
@@ -102,7 +103,7 @@ internal static class ContextCommands
             var isLocal = chosen == Context.Local;
             var where = isLocal ? "the nodes on this machine" : string.Join(", ", file[chosen].Nodes());
             (file with { Current = isLocal ? null : chosen }).Write(terminal.Environment);
-            Say(terminal, IsJson(parsed), chosen, $"Commands use '{chosen}' now: {where}.");
+            Report(terminal, IsJson(parsed), chosen, $"Commands use '{chosen}' now: {where}.");
             foreach (var variable in new[] { "KV_SERVERS", "KV_CONTEXT" })
                 if (terminal.Environment(variable) is { Length: > 0 })
                     terminal.Error.WriteLine(
@@ -127,7 +128,7 @@ internal static class ContextCommands
             var wasInUse = file.Current == removed;
             (wasInUse ? file with { Current = null } : file).Write(terminal.Environment);
             var now = wasInUse ? " Commands use the nodes on this machine now." : "";
-            Say(terminal, IsJson(parsed), removed, $"Removed.{now}");
+            Report(terminal, IsJson(parsed), removed, $"Removed.{now}");
             return ExitCode.Ok;
         });
         return remove;
@@ -159,7 +160,7 @@ internal static class ContextCommands
         }
     }
 
-    private static void Say(Terminal terminal, bool json, string name, string text)
+    private static void Report(Terminal terminal, bool json, string name, string text)
     {
         if (json) Print.Json(terminal.Out, w => w.WriteString("name", name));
         else terminal.Out.WriteLine(text);

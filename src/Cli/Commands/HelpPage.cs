@@ -30,11 +30,11 @@ internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLin
         var code = inner.Invoke(parseResult);
         settings.Output = output;
         foreach (var line in page.ToString().TrimEnd().Split('\n'))
-            output.WriteLine(Mend(line.TrimEnd('\r'), parseResult.CommandResult.Command));
+            output.WriteLine(Reformat(line.TrimEnd('\r'), parseResult.CommandResult.Command));
         return code;
     }
 
-    private static string Mend(string line, Command command)
+    private static string Reformat(string line, Command command)
     {
         // The value of an option may be called <file> as well, and a described default is not repeated.
         if (line.StartsWith("  -", StringComparison.Ordinal))
@@ -46,11 +46,11 @@ internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLin
             return $"  kv {command.Name} {string.Join(' ', own)} [options] [{Program}]";
         }
         var text = new StringBuilder(line);
-        foreach (var argument in command.Arguments) Mend(text, argument);
+        foreach (var argument in command.Arguments) Reformat(text, argument);
         foreach (var sub in command.Subcommands.Where(s => IsAbout(line, s)))
             foreach (var argument in sub.Arguments)
             {
-                Mend(text, argument);
+                Reformat(text, argument);
                 if (argument.HasDefaultValue) text.Replace($" [default: {argument.GetDefaultValue()}]", "");
                 if (argument.Arity.MaximumNumberOfValues > 1)
                     text.Replace($"<{argument.Name}>   ", $"<{argument.Name}>...");
@@ -58,7 +58,7 @@ internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLin
         return text.ToString();
     }
 
-    private static void Mend(StringBuilder text, Argument argument)
+    private static void Reformat(StringBuilder text, Argument argument)
     {
         if (argument.Arity.MinimumNumberOfValues > 0) return;
         text.Replace($"[<{argument.Name}>]", $"[{argument.Name}]");

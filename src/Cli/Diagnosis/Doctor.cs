@@ -13,25 +13,25 @@ internal sealed class Doctor(Terminal terminal, Connection connection, bool json
     private const int Yellow = 33;
 
     /// <summary>A busy node is not to be reported as one that hangs.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// After a start a node looks for changes that it missed, and its silo joins the others. What has passed by then
     /// was no problem.
     /// </summary>
-    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan Glance = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan StartupGrace = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    private readonly NodeClient _nodes = new(terminal.Time, connection.Client.Access, Patience);
+    private readonly NodeClient _nodes = new(terminal.Time, connection.Client.Access, MaxWait);
 
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
         var began = terminal.Time.GetTimestamp();
         var (examination, findings) = await ExamineAsync(cancellation);
-        while (findings.Any(finding => finding.IsPassing) && !findings.Any(finding => finding.IsUrgent)
-            && terminal.Time.GetElapsedTime(began) < Settling)
+        while (findings.Any(finding => finding.IsTransient) && !findings.Any(finding => finding.IsUrgent)
+            && terminal.Time.GetElapsedTime(began) < StartupGrace)
         {
-            await Task.Delay(Glance, terminal.Time, cancellation);
+            await Task.Delay(PollInterval, terminal.Time, cancellation);
             (examination, findings) = await ExamineAsync(cancellation);
         }
         if (json) terminal.Out.WriteLine(JsonSerializer.Serialize([.. findings], FindingJson.Default.FindingArray));

@@ -80,7 +80,7 @@ internal sealed partial class Examination(
             return new(
                 $"{node.Node} is {conversion}: its store has an older format.",
                 "Wait: it serves when that is done. A restart would begin the conversion again.");
-        if (node.NoAnswer is { } answer && Stranger.IsMeant(answer))
+        if (node.NoAnswer is { } answer && ForeignAnswer.IsMeant(answer))
             return new(
                 $"{answer}.",
                 "Stop the program that has its address, or correct the address in the cluster file.", true);
@@ -146,12 +146,12 @@ internal sealed partial class Examination(
             yield return new(
                 $"{name} serves without grains, because its silo is {node.Silo}.",
                 "Requests take longer, and Orleans clients cannot use this node. It retries; its log has the reason.")
-            { IsPassing = HasNewNode };
+            { IsTransient = HasNewNode };
         foreach (var peer in node.Nodes.Where(peer => peer is { State: "up", CaughtUp: false, Lag: > 0 }))
             yield return new(
                 $"{name} has not caught up with {peer.Node}: {peer.Lag:N0} changes are missing.",
                 "It is fetching them. Do not stop another node until it has caught up.")
-            { IsPassing = HasNewNode };
+            { IsTransient = HasNewNode };
         foreach (var finding in Disk(node)) yield return finding;
         if (node.CertificateExpires is { } expires && expires - now < CertificateWarning)
             yield return new(
@@ -214,5 +214,5 @@ internal sealed record Finding(string Problem, string? Advice, bool IsUrgent = f
 {
     /// <summary>It is usual for some seconds after a start, and a node has just been started.</summary>
     [JsonIgnore]
-    public bool IsPassing { get; init; }
+    public bool IsTransient { get; init; }
 }

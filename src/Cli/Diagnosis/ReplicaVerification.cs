@@ -7,7 +7,7 @@ namespace OrleansKv.Cli.Diagnosis;
 /// <summary>'verify': has one node compare all replicas, and waits for the result.</summary>
 internal sealed class ReplicaVerification(Terminal terminal, Connection connection, bool json) : IDisposable
 {
-    private static readonly TimeSpan Glance = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>How long the node that compares may be silent.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
@@ -45,7 +45,7 @@ internal sealed class ReplicaVerification(Terminal terminal, Connection connecti
             }
             if (terminal.Time.GetElapsedTime(heard) > Silence)
                 throw new CliException(ExitCode.Unavailable, $"{server.Name} no longer answers: run this again.");
-            await Task.Delay(Glance, terminal.Time, cancellation);
+            await Task.Delay(PollInterval, terminal.Time, cancellation);
         }
     }
 

@@ -16,7 +16,7 @@ internal readonly record struct Candidates(IReadOnlyList<string> Texts, bool All
 internal sealed class Completer(
     Func<string, CancellationToken, Task<Candidates>> keys, Func<IReadOnlyList<string>> servers)
 {
-    private const int MostFiles = 200;
+    private const int MaxFiles = 200;
 
     public async Task<Completed> CompleteAsync(string text, int cursor, CancellationToken cancellation)
     {
@@ -85,10 +85,10 @@ internal sealed class Completer(
         {
             var folder = typed[..(typed.LastIndexOf('/') + 1)];
             var entries = new DirectoryInfo(folder.Length == 0 ? "." : folder)
-                .EnumerateFileSystemInfos(typed[folder.Length..] + "*").Take(MostFiles + 1)
+                .EnumerateFileSystemInfos(typed[folder.Length..] + "*").Take(MaxFiles + 1)
                 .Select(e => folder + e.Name + (e is DirectoryInfo ? "/" : ""))
                 .Order(StringComparer.Ordinal).ToList();
-            return new(entries, entries.Count <= MostFiles);
+            return new(entries, entries.Count <= MaxFiles);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {

@@ -10,7 +10,7 @@ namespace OrleansKv.Cli.Editing;
 internal sealed class History(string? path)
 {
     /// <summary>The number of lines kept; older ones are dropped.</summary>
-    public const int MostLines = 1_000;
+    public const int MaxLines = 1_000;
 
     /// <summary>A longer line is a pasted value and not worth recalling.</summary>
     private const int LongestKept = 1_024;
@@ -37,7 +37,7 @@ internal sealed class History(string? path)
     {
         if (line.Length == 0 || char.IsWhiteSpace(line[0]) || _lines.LastOrDefault() == line) return;
         _lines.Add(line);
-        if (_lines.Count > MostLines) _lines.RemoveAt(0);
+        if (_lines.Count > MaxLines) _lines.RemoveAt(0);
         if (path is not null && Kept(line) is { } kept && kept.Length <= LongestKept) Append(path, kept);
     }
 
@@ -60,8 +60,8 @@ internal sealed class History(string? path)
         {
             if (path is null || !File.Exists(path)) return [];
             var lines = File.ReadAllLines(path).Where(l => l.Length > 0).ToList();
-            if (lines.Count <= MostLines) return lines;
-            lines.RemoveRange(0, lines.Count - MostLines);
+            if (lines.Count <= MaxLines) return lines;
+            lines.RemoveRange(0, lines.Count - MaxLines);
             Rewrite(path, lines);
             return lines;
         }

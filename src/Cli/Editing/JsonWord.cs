@@ -8,12 +8,12 @@ internal static class JsonWord
 {
     public static readonly JsonReaderOptions Deep = new() { MaxDepth = 1000 };
 
-    public static bool Begins(char first) => first is '{' or '[';
+    public static bool IsOpening(char first) => first is '{' or '[';
 
     /// <returns>Where it ends; null if the word that begins there is not exactly one object or array.</returns>
     public static int? EndOf(string line, int begin)
     {
-        if (!Begins(line[begin])) return null;
+        if (!IsOpening(line[begin])) return null;
         var rest = Encoding.UTF8.GetBytes(line[begin..]);
         var reader = new Utf8JsonReader(rest, Deep);
         try

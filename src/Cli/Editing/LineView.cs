@@ -10,14 +10,14 @@ namespace OrleansKv.Cli.Editing;
 /// <param name="Column">Cells between the left edge and the cursor.</param>
 internal readonly record struct LineView(string Row, int Column)
 {
-    private const int LeastRoom = 10;
+    private const int MinRoom = 10;
 
     /// <param name="width">Of the terminal, in cells.</param>
     public static LineView Of(string prompt, string text, int cursor, int width)
     {
         var left = Cells.Width(prompt);
         // The last column is left empty: some terminals wrap when it is written.
-        var room = Math.Max(LeastRoom, width - left - 1);
+        var room = Math.Max(MinRoom, width - left - 1);
         var before = Cells.Width(text.AsSpan(0, cursor));
         var skip = before < room ? 0 : ((before - room) / (room / 2) + 1) * (room / 2);
         var row = new StringBuilder(prompt);

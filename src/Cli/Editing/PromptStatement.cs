@@ -66,7 +66,7 @@ internal sealed class PromptStatement
         for (var place = 1; place < tokens.Count; place++)
         {
             var begin = tokens[place].Begin;
-            if (Vocabulary.At(word, place - 1) != Completes.Value || !JsonWord.Begins(text[begin])) continue;
+            if (Vocabulary.At(word, place - 1) != Completes.Value || !JsonWord.IsOpening(text[begin])) continue;
             var scan = new JsonScan();
             scan.Add(text[begin..]);
             if (scan is { IsBroken: false, IsWhole: false }) return scan;

@@ -52,7 +52,7 @@ internal static class Splitter
         {
             var c = line[at];
             if (quote != '\0' && c == quote) quote = '\0';
-            else if (strict && quote == '\0' && c == '"' && JsonWord.Begins(line[begin])) throw BrokenJson();
+            else if (strict && quote == '\0' && c == '"' && JsonWord.IsOpening(line[begin])) throw BrokenJson();
             else if (c == '\\' && quote != '\'')
             {
                 if (at + 1 == line.Length)

@@ -7,11 +7,11 @@ using OrleansKv.Client.Retrying;
 namespace OrleansKv.Cli.Http;
 
 /// <summary>Queries one node, with a short timeout and without retries.</summary>
-/// <param name="patience">Longest wait for an answer; 2 s when null.</param>
-internal sealed partial class NodeClient(TimeProvider time, Access? access = null, TimeSpan? patience = null)
+/// <param name="maxWait">Longest wait for an answer; 2 s when null.</param>
+internal sealed partial class NodeClient(TimeProvider time, Access? access = null, TimeSpan? maxWait = null)
     : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
     private readonly Attempts _attempts = new(time, access: access);
 
     /// <summary>A node's status, or why there is none.</summary>
@@ -88,7 +88,7 @@ internal sealed partial class NodeClient(TimeProvider time, Access? access = nul
     public void Dispose() => _attempts.Dispose();
 
     private Task<Attempt<KvReply>> TryAsync(Server server, string path, CancellationToken cancellation) =>
-        _attempts.TryAsync(server, new(HttpMethod.Get, path), patience ?? Patience, cancellation);
+        _attempts.TryAsync(server, new(HttpMethod.Get, path), maxWait ?? MaxWait, cancellation);
 
     [GeneratedRegex("^[A-Z] is (converting, [0-9]+ %)")]
     private static partial Regex Converting();

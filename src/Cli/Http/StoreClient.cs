@@ -36,9 +36,9 @@ internal sealed class StoreClient : IDisposable
         ServerChoice choice, KvRequest request, CancellationToken cancellation) =>
         await _sender.SendAsync("command", choice.Servers, request, null, cancellation) switch
         {
-            Ending<KvReply>.Answered(var reply, _) => reply,
-            Ending<KvReply>.Unavailable end => throw Unavailable(end, choice.Servers),
-            Ending<KvReply>.Unknown(var reason) => throw new CliException(
+            RetryResult<KvReply>.Answered(var reply, _) => reply,
+            RetryResult<KvReply>.Unavailable end => throw Unavailable(end, choice.Servers),
+            RetryResult<KvReply>.Unknown(var reason) => throw new CliException(
                 ExitCode.Unknown,
                 $"Outcome unknown: the change may have taken effect, or may still take effect ({reason})."),
             var other => throw new InvalidOperationException($"{other} is not handled."),
@@ -88,7 +88,7 @@ internal sealed class StoreClient : IDisposable
 
     public void Dispose() => _sender.Dispose();
 
-    private static CliException Unavailable(Ending<KvReply>.Unavailable end, IReadOnlyList<Server> servers)
+    private static CliException Unavailable(RetryResult<KvReply>.Unavailable end, IReadOnlyList<Server> servers)
     {
         var (what, hint) = (servers, end.Unreached) switch
         {
@@ -152,7 +152,7 @@ internal sealed class FailoverNotices(TextWriter output)
         lock (_gate)
             _states[server.Name] = !serves ? $"does not serve ({reason})"
                 : why == Down ? "is down"
-                : Stranger.IsMeant(why) ? reason["it ".Length..]
+                : ForeignAnswer.IsMeant(why) ? reason["it ".Length..]
                 : $"did not answer ({reason})";
     }
 

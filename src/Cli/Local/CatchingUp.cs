@@ -8,10 +8,10 @@ namespace OrleansKv.Cli.Local;
 /// </summary>
 internal sealed class CatchingUp(TimeProvider time, Func<string, CancellationToken, Task<ClusterStatus?>> statusOf)
 {
-    private static readonly TimeSpan Glance = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Catching up may take long, as long as the lag becomes smaller.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(60);
 
     /// <summary>Whether a node without a status converts its store: the wait for that has no limit.</summary>
     public Func<string, CancellationToken, Task<bool>> IsConverting { get; init; } = (_, _) => Task.FromResult(false);
@@ -23,7 +23,7 @@ internal sealed class CatchingUp(TimeProvider time, Func<string, CancellationTok
         while (true)
         {
             var status = await statusOf(node, cancellation);
-            if (status is { Ready: true } && Behind(status) is null && (status.Silo is "up" or "none"))
+            if (status is { Ready: true } && LaggingPeer(status) is null && (status.Silo is "up" or "none"))
                 return null;
             if (status is { Silo: null })
                 return $"{node} runs the first release, which cannot serve beside this one: upgrade all nodes at the "
@@ -31,21 +31,21 @@ internal sealed class CatchingUp(TimeProvider time, Func<string, CancellationTok
             if (status is null && await IsConverting(node, cancellation)) since = time.GetTimestamp();
             if (status?.Nodes.Max(n => n.Lag) is { } lag && lag < least)
                 (least, since) = (lag, time.GetTimestamp());
-            if (time.GetElapsedTime(since) > Patience) return Reason(node, status);
-            await Task.Delay(Glance, time, cancellation);
+            if (time.GetElapsedTime(since) > MaxWait) return Reason(node, status);
+            await Task.Delay(PollInterval, time, cancellation);
         }
     }
 
     /// <returns>A node whose changes are not all known yet; null when there is none.</returns>
-    private static NodeStatus? Behind(ClusterStatus status) =>
+    private static NodeStatus? LaggingPeer(ClusterStatus status) =>
         status.Nodes.FirstOrDefault(n => n.State is not "self" && (n.State is not "up" || n.CaughtUp is not true));
 
     private static string Reason(string node, ClusterStatus? status)
     {
-        var seconds = Patience.TotalSeconds;
+        var seconds = MaxWait.TotalSeconds;
         if (status is null) return $"{node} does not answer";
         if (!status.Ready) return $"{node} is not ready: {NodeMessage.WithoutName(node, status.Problem ?? "")}";
-        return Behind(status) is { } other
+        return LaggingPeer(status) is { } other
             ? $"{node} has not caught up with {other.Node} ({other.State}) within {seconds:0} s"
             : $"the silo of {node} is {status.Silo} after {seconds:0} s";
     }

@@ -7,13 +7,13 @@ namespace OrleansKv.Cli.Local;
 /// <summary>'node replace': starts the replacement of a disk and waits until the new one has its vote.</summary>
 internal sealed class DiskReplacement(Terminal terminal, Connection connection, bool json) : IDisposable
 {
-    private static readonly TimeSpan Glance = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Between two lines that differ in their numbers only.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
     /// <summary>For a node that was started a moment ago.</summary>
-    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
     private readonly NodeClient _nodes = new(terminal.Time, connection.Client.Access);
 
@@ -23,7 +23,7 @@ internal sealed class DiskReplacement(Terminal terminal, Connection connection, 
         await WaitForConnectionAsync(node, cancellation);
         var start = new KvRequest(HttpMethod.Post, $"/_/cluster?replace={node}");
         await connection.Client.SendAndCheckAsync(connection.Servers, start, cancellation);
-        Say($"The new disk of {node} is being filled from the other nodes. It gets its vote when that is done.");
+        Report($"The new disk of {node} is being filled from the other nodes. It gets its vote when that is done.");
         if (wait && !await WaitAsync(node, cancellation)) return ExitCode.Interrupted;
         return ExitCode.Ok;
     }
@@ -47,11 +47,11 @@ internal sealed class DiskReplacement(Terminal terminal, Connection connection, 
     private async Task WaitForConnectionAsync(string node, CancellationToken cancellation)
     {
         var since = terminal.Time.GetTimestamp();
-        for (var isFirst = true; terminal.Time.GetElapsedTime(since) < StartPatience; isFirst = false)
+        for (var isFirst = true; terminal.Time.GetElapsedTime(since) < StartTimeout; isFirst = false)
         {
             if ((await SeenAsync(node, cancellation))?.State is not ("unreachable" or "suspected")) return;
-            if (isFirst) Say($"Waiting until {node} is connected to the other nodes.");
-            await Task.Delay(Glance, terminal.Time, cancellation);
+            if (isFirst) Report($"Waiting until {node} is connected to the other nodes.");
+            await Task.Delay(PollInterval, terminal.Time, cancellation);
         }
     }
 
@@ -63,17 +63,17 @@ internal sealed class DiskReplacement(Terminal terminal, Connection connection, 
             var seen = await SeenAsync(node, cancellation);
             if (seen is { Voter: true })
             {
-                Say($"{node} has its vote: its new disk holds everything.");
+                Report($"{node} has its vote: its new disk holds everything.");
                 return true;
             }
             var progress = await ProgressAsync(node, seen?.Http, cancellation);
             // Numbers change all the time; whatever else is said is news.
             if (Words(progress) != Words(shown) || terminal.Time.GetElapsedTime(shownAt) > Pause)
             {
-                if (progress != shown) Say(progress);
+                if (progress != shown) Report(progress);
                 (shown, shownAt) = (progress, terminal.Time.GetTimestamp());
             }
-            await Task.Delay(Glance, terminal.Time, cancellation);
+            await Task.Delay(PollInterval, terminal.Time, cancellation);
         }
     }
 
@@ -102,7 +102,7 @@ internal sealed class DiskReplacement(Terminal terminal, Connection connection, 
 
     private static string Words(string line) => string.Concat(line.Where(letter => !char.IsDigit(letter)));
 
-    private void Say(string line)
+    private void Report(string line)
     {
         if (!json) terminal.Out.WriteLine(line);
     }

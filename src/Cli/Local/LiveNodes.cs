@@ -91,7 +91,7 @@ internal sealed class LiveNodes(Terminal terminal, IReadOnlyList<NodeSampler> sa
         var console = terminal.DrawOn(picture);
         console.Profile.Width = terminal.Width;
         console.Write(LiveTable.Of([.. samplers.Select((s, i) =>
-            new LiveRow(s.Node, s.Latest, actions?.Doing(s.Node), actions is not null && i == _selected))]));
+            new LiveRow(s.Node, s.Latest, actions?.InProgress(s.Node), actions is not null && i == _selected))]));
         picture.WriteLine($"  {(actions is null ? ViewKeys : ActionKeys)}");
         picture.WriteLine();
         foreach (var line in Messages()) picture.WriteLine("  " + Print.Visible(line));

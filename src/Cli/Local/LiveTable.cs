@@ -10,15 +10,15 @@ internal sealed record LiveRow(string Node, NodeSample? Sample, string? Doing, b
 /// <summary>Draws the live table; it fits 80 columns.</summary>
 internal static class LiveTable
 {
-    private static readonly string[] Heads =
+    private static readonly string[] Headers =
         ["Node", "State", "Pid", "Up", "Owns", "Keys", "Grains", "Lag", "Disk", "Ops/s", "Memory"];
 
     public static Table Of(IReadOnlyList<LiveRow> rows)
     {
         var table = new Table().Border(TableBorder.Simple);
-        for (var i = 0; i < Heads.Length; i++)
+        for (var i = 0; i < Headers.Length; i++)
         {
-            var column = new TableColumn(Heads[i]) { NoWrap = true, Padding = new(0, 0) };
+            var column = new TableColumn(Headers[i]) { NoWrap = true, Padding = new(0, 0) };
             table.AddColumn(i > 1 ? column.RightAligned() : column);
         }
         foreach (var row in rows) table.AddRow([.. Cells(row).Select(Screens.Cell)]);

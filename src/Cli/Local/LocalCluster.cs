@@ -10,9 +10,9 @@ namespace OrleansKv.Cli.Local;
 /// <summary>Starts, stops and monitors the nodes of one home.</summary>
 internal sealed class LocalCluster(Home home, LocalClusterFile file, TimeProvider time) : IDisposable
 {
-    public static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan PortPatience = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Glance = TimeSpan.FromMilliseconds(50);
+    public static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PortTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly NodeClient _nodes = new(time, home.Access);
 
@@ -22,7 +22,7 @@ internal sealed class LocalCluster(Home home, LocalClusterFile file, TimeProvide
     public Home Home { get; } = home;
 
     /// <summary>How long a node may take to end before it is killed.</summary>
-    public TimeSpan StopPatience { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     public IReadOnlyList<string> Names { get; } = [.. file.Nodes.Keys];
 
@@ -79,7 +79,7 @@ internal sealed class LocalCluster(Home home, LocalClusterFile file, TimeProvide
     /// <param name="progress">Gets a line for every tenth of a conversion.</param>
     /// <returns>Null when it is ready; otherwise why it is not.</returns>
     public async Task<NotReady?> WaitReadyAsync(
-        Started node, TimeSpan patience, CancellationToken cancellation, TextWriter? progress = null)
+        Started node, TimeSpan maxWait, CancellationToken cancellation, TextWriter? progress = null)
     {
         var (start, told) = (time.GetTimestamp(), "");
         while (true)
@@ -97,20 +97,20 @@ internal sealed class LocalCluster(Home home, LocalClusterFile file, TimeProvide
             }
             var status = answer.Status;
             start = Math.Max(start, Volatile.Read(ref _converting));
-            if (time.GetElapsedTime(start) > patience) return new(true, Reason(status));
+            if (time.GetElapsedTime(start) > maxWait) return new(true, Reason(status));
             // It will not change without the operator.
             if (status?.Problem is { } problem && NodeMessage.SaysNoVote(node.Node, problem)) return new(true, problem);
-            await Task.Delay(Glance, time, cancellation);
+            await Task.Delay(PollInterval, time, cancellation);
         }
     }
 
-    /// <summary>Asks the node to stop; after <see cref="StopPatience"/> it is killed.</summary>
+    /// <summary>Asks the node to stop; after <see cref="StopTimeout"/> it is killed.</summary>
     public async Task<Stopped> StopAsync(string node, CancellationToken cancellation)
     {
         await CheckPlaceAsync(node, cancellation);
         if (Pid(node) is not { } pid) return Stopped.WasNotRunning;
         Signal.Send(pid, Signal.Terminate);
-        var ended = await GoneAsync(node, StopPatience, cancellation);
+        var ended = await WaitForExitAsync(node, StopTimeout, cancellation);
         return ended ? Stopped.Cleanly : await KillAsync(node, cancellation);
     }
 
@@ -119,7 +119,7 @@ internal sealed class LocalCluster(Home home, LocalClusterFile file, TimeProvide
         await CheckPlaceAsync(node, cancellation);
         if (Pid(node) is not { } pid) return Stopped.WasNotRunning;
         Signal.Send(pid, Signal.Kill);
-        return await GoneAsync(node, StopPatience, cancellation)
+        return await WaitForExitAsync(node, StopTimeout, cancellation)
             ? Stopped.Killed
             : throw new CliException(
                 ExitCode.Internal,
@@ -144,19 +144,19 @@ internal sealed class LocalCluster(Home home, LocalClusterFile file, TimeProvide
         var start = time.GetTimestamp();
         while (await NodeClient.IsTakenAsync(Server(node), cancellation))
         {
-            if (time.GetElapsedTime(start) > PortPatience) return false;
-            await Task.Delay(Glance, time, cancellation);
+            if (time.GetElapsedTime(start) > PortTimeout) return false;
+            await Task.Delay(PollInterval, time, cancellation);
         }
         return true;
     }
 
-    private async Task<bool> GoneAsync(string node, TimeSpan patience, CancellationToken cancellation)
+    private async Task<bool> WaitForExitAsync(string node, TimeSpan maxWait, CancellationToken cancellation)
     {
         var start = time.GetTimestamp();
         while (Pid(node) is not null)
         {
-            if (time.GetElapsedTime(start) > patience) return false;
-            await Task.Delay(Glance, time, cancellation);
+            if (time.GetElapsedTime(start) > maxWait) return false;
+            await Task.Delay(PollInterval, time, cancellation);
         }
         Home.PidFile(node).Delete();
         return true;

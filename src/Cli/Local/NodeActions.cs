@@ -7,20 +7,20 @@ namespace OrleansKv.Cli.Local;
 /// <summary>Starts, stops and kills nodes in the background while the table keeps being redrawn.</summary>
 internal sealed class NodeActions(Terminal terminal, Home home, LocalCluster cluster)
 {
-    private readonly ConcurrentDictionary<string, string> _doing = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, string> _inProgress = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, Task> _tasks = new(StringComparer.Ordinal);
 
     /// <summary>How the last action ended.</summary>
     public string Message { get; private set; } = "";
 
     /// <summary>"starting", "stopping" or "killing"; null if no action is in progress.</summary>
-    public string? Doing(string node) => _doing.GetValueOrDefault(node);
+    public string? InProgress(string node) => _inProgress.GetValueOrDefault(node);
 
     public void Start(string node) => Begin(node, "starting", async cancellation =>
     {
         var program = NodeLauncher.Of(terminal, home);
         var started = await cluster.StartAsync(node, program, cancellation);
-        var problem = await cluster.WaitReadyAsync(started, LocalCluster.StartPatience, cancellation);
+        var problem = await cluster.WaitReadyAsync(started, LocalCluster.StartTimeout, cancellation);
         return problem?.Reason ?? $"{node} is ready (pid {started.Pid})";
     });
 
@@ -35,7 +35,7 @@ internal sealed class NodeActions(Terminal terminal, Home home, LocalCluster clu
 
     private void Begin(string node, string doing, Func<CancellationToken, Task<string>> action)
     {
-        if (!_doing.TryAdd(node, doing)) return;
+        if (!_inProgress.TryAdd(node, doing)) return;
         Message = "";
         _tasks[node] = RunAsync(node, action);
     }
@@ -52,7 +52,7 @@ internal sealed class NodeActions(Terminal terminal, Home home, LocalCluster clu
         }
         finally
         {
-            _doing.TryRemove(node, out _);
+            _inProgress.TryRemove(node, out _);
         }
     }
 }

@@ -7,7 +7,7 @@ namespace OrleansKv.Cli.Local;
 internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
 {
     /// <summary>What was stopped is started again, also when a pipe behind the command, as | head, has ended.</summary>
-    private readonly Terminal _steady = terminal with { Out = new SteadyWriter(terminal.Out) };
+    private readonly Terminal _steady = terminal with { Out = new DeferredErrorWriter(terminal.Out) };
 
     /// <summary>Clients are not served meanwhile.</summary>
     public async Task<int> RunAsync(CancellationToken cancellation)
@@ -17,7 +17,7 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
         if (cancellation.IsCancellationRequested)
             throw new CliException(ExitCode.Interrupted, "Interrupted: the nodes are stopped. 'kv up' starts them.");
         var code = await new UpCommand(_steady, home, new(Detach: true, null, json)).RunAsync(cancellation);
-        ((SteadyWriter)_steady.Out).Check();
+        ((DeferredErrorWriter)_steady.Out).Check();
         return code;
     }
 
@@ -31,7 +31,7 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
         await CheckAllAsync(cluster, cancellation);
         for (var i = 0; i < cluster.Names.Count; i++)
             await RestartAsync(cluster, program, i, cancellation);
-        ((SteadyWriter)_steady.Out).Check();
+        ((DeferredErrorWriter)_steady.Out).Check();
         return ExitCode.Ok;
     }
 
@@ -65,13 +65,13 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
         if (end == Stopped.Killed) terminal.Error.WriteLine(Stopping.OfStop(cluster, node, end));
         // What was stopped is started again, whatever the user has pressed meanwhile.
         var started = await cluster.StartAsync(node, program, CancellationToken.None);
-        var notReady = await cluster.WaitReadyAsync(started, LocalCluster.StartPatience, cancellation);
+        var notReady = await cluster.WaitReadyAsync(started, LocalCluster.StartTimeout, cancellation);
         var problem = notReady is null
             ? await cluster.CatchingUp.WaitAsync(node, cancellation)
             : notReady.Running ? $"{node} is not ready: {NodeMessage.WithoutName(node, notReady.Reason)}"
             : notReady.Reason;
         if (problem is not null) throw Abandoned(cluster, index, problem);
-        Tell(started, terminal.Time.GetElapsedTime(begin).TotalSeconds);
+        Report(started, terminal.Time.GetElapsedTime(begin).TotalSeconds);
     }
 
     private static CliException Abandoned(LocalCluster cluster, int index, string problem)
@@ -89,7 +89,7 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
             + $" majority.{rest}");
     }
 
-    private void Tell(Started node, double seconds)
+    private void Report(Started node, double seconds)
     {
         if (!json)
             _steady.Out.WriteLine($"{node.Node} restarted and caught up in {seconds:0.0} s (pid {node.Pid}).");

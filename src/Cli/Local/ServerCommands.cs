@@ -155,9 +155,9 @@ internal sealed class ServerCommands(Terminal terminal, Home home, bool json)
     {
         // A single node of a stopped cluster never becomes ready.
         var hasMajority = cluster.Names.Count(name => cluster.Pid(name) is not null) > cluster.Names.Count / 2;
-        var patience = TimeSpan.FromSeconds(hasMajority ? 20 : 5);
-        var problem = node.Fresh ? await cluster.WaitReadyAsync(node, patience, cancellation, terminal.Error) : null;
-        new StartReport(terminal, cluster, json).Tell(node, problem);
+        var maxWait = TimeSpan.FromSeconds(hasMajority ? 20 : 5);
+        var problem = node.Fresh ? await cluster.WaitReadyAsync(node, maxWait, cancellation, terminal.Error) : null;
+        new StartReport(terminal, cluster, json).Report(node, problem);
         return problem switch
         {
             null => ExitCode.Ok,

@@ -16,26 +16,26 @@ internal static class Stopping
     public static async Task StopAsync(Terminal terminal, LocalCluster cluster, string node, bool json)
     {
         var end = await cluster.StopAsync(node, CancellationToken.None);
-        Tell(terminal, node, end, OfStop(cluster, node, end), json);
+        Report(terminal, node, end, OfStop(cluster, node, end), json);
     }
 
     public static async Task KillAsync(Terminal terminal, LocalCluster cluster, string node, bool json)
     {
         var end = await cluster.KillAsync(node, CancellationToken.None);
-        Tell(terminal, node, end, OfKill(node, end), json);
+        Report(terminal, node, end, OfKill(node, end), json);
     }
 
     public static string OfStop(LocalCluster cluster, string node, Stopped end) => end switch
     {
         Stopped.WasNotRunning => $"{node} was not running",
         Stopped.Cleanly => $"{node} stopped",
-        _ => $"{node} did not stop within {cluster.StopPatience.TotalSeconds:0} s and was killed",
+        _ => $"{node} did not stop within {cluster.StopTimeout.TotalSeconds:0} s and was killed",
     };
 
     public static string OfKill(string node, Stopped end) =>
         end == Stopped.WasNotRunning ? $"{node} was not running" : $"{node} killed";
 
-    private static void Tell(Terminal terminal, string node, Stopped end, string text, bool json)
+    private static void Report(Terminal terminal, string node, Stopped end, string text, bool json)
     {
         if (!json)
         {
@@ -59,9 +59,9 @@ internal static class Stopping
 internal sealed class StartReport(Terminal terminal, LocalCluster cluster, bool json)
 {
     /// <param name="problem">Null if the node serves, or was already running.</param>
-    public void Tell(Started node, NotReady? problem)
+    public void Report(Started node, NotReady? problem)
     {
-        if (json) TellJson(node, problem);
+        if (json) ReportJson(node, problem);
         else if (problem is { Running: false, Reason: var reason }) terminal.Error.WriteLine(reason);
         else if (problem is { Reason: var why })
             terminal.Error.WriteLine(
@@ -71,7 +71,7 @@ internal sealed class StartReport(Terminal terminal, LocalCluster cluster, bool 
             $"{node.Node} is ready at {cluster.Server(node.Node).Address} (pid {node.Pid}).");
     }
 
-    private void TellJson(Started node, NotReady? problem) => Print.Json(terminal.Out, w =>
+    private void ReportJson(Started node, NotReady? problem) => Print.Json(terminal.Out, w =>
     {
         w.WriteString("node", node.Node);
         w.WriteString("state", problem switch

@@ -84,8 +84,8 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
     /// <returns>Null if the node is ready.</returns>
     private async Task<NotReady?> WaitAsync(LocalCluster cluster, Started node, CancellationToken cancellation)
     {
-        var problem = await cluster.WaitReadyAsync(node, LocalCluster.StartPatience, cancellation, terminal.Error);
-        if (options.Json) new StartReport(terminal, cluster, json: true).Tell(node, problem);
+        var problem = await cluster.WaitReadyAsync(node, LocalCluster.StartTimeout, cancellation, terminal.Error);
+        if (options.Json) new StartReport(terminal, cluster, json: true).Report(node, problem);
         else if (problem is { Running: true })
             terminal.Error.WriteLine(
                 $"{node.Node} is running but not ready: "
@@ -110,7 +110,7 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
 /// <summary>Prints a line whenever a node changes state.</summary>
 internal sealed class NodeStateReporter(Terminal terminal, LocalCluster cluster, bool json)
 {
-    private static readonly TimeSpan Glance = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
     private readonly Dictionary<string, string> _states = [];
 
     public async Task RunAsync(CancellationToken cancellation)
@@ -118,12 +118,12 @@ internal sealed class NodeStateReporter(Terminal terminal, LocalCluster cluster,
         foreach (var node in cluster.Names) _states[node] = "ready";
         while (true)
         {
-            foreach (var node in cluster.Names) Tell(await cluster.ReportAsync(node, cancellation));
-            await Task.Delay(Glance, terminal.Time, cancellation);
+            foreach (var node in cluster.Names) Report(await cluster.ReportAsync(node, cancellation));
+            await Task.Delay(PollInterval, terminal.Time, cancellation);
         }
     }
 
-    private void Tell(NodeReport report)
+    private void Report(NodeReport report)
     {
         var state = Screens.State(report);
         if (_states[report.Node] == state) return;

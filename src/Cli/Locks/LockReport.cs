@@ -36,7 +36,8 @@ internal sealed class LockReport(Terminal terminal, IKeyValueClient client, bool
         var locks = new SortedDictionary<string, (KeyEntry? Held, int Waiters)>(StringComparer.Ordinal);
         await foreach (var entry in client.ListAsync(LockKeys.Prefix + prefix, values: true, cancellation))
         {
-            if (LockKeys.Around(entry.Key) is not { } keys || !keys.Name.StartsWith(prefix, StringComparison.Ordinal))
+            if (LockKeys.Containing(entry.Key) is not { } keys
+                || !keys.Name.StartsWith(prefix, StringComparison.Ordinal))
                 continue;
             var (held, waiters) = locks.GetValueOrDefault(keys.Name);
             if (entry.Key == keys.Holder) locks[keys.Name] = (entry, waiters);

@@ -36,7 +36,7 @@ internal sealed class ProcessTree(int root, TimeProvider time)
     {
         _isSignaled = true;
         if (OperatingSystem.IsWindows()) return; // a console sends its events to all of its processes
-        var members = Living();
+        var members = RunningPids();
         // The terminal has sent its keys to the whole group, and many programs take a second Ctrl-C as "abort".
         if (signal is PosixSignal.SIGINT or PosixSignal.SIGQUIT && IsInForeground()) return;
         foreach (var member in members)
@@ -61,14 +61,14 @@ internal sealed class ProcessTree(int root, TimeProvider time)
             return;
         }
         var start = time.GetTimestamp();
-        foreach (var member in Living()) Signal.Send(member, Signal.Terminate);
-        while (Living().Length > 0 && time.GetElapsedTime(start) + LookEvery < windDown)
+        foreach (var member in RunningPids()) Signal.Send(member, Signal.Terminate);
+        while (RunningPids().Length > 0 && time.GetElapsedTime(start) + LookEvery < windDown)
             await Task.Delay(LookEvery, time);
-        foreach (var member in Living()) Signal.Send(member, Signal.Kill);
+        foreach (var member in RunningPids()) Signal.Send(member, Signal.Kill);
     }
 
     /// <returns>Parents before their children: a shell must not see its child end, and start the next one.</returns>
-    private int[] Living()
+    private int[] RunningPids()
     {
         var all = (OperatingSystem.IsLinux() ? FromProc() : FromPs()).Where(p => !p.State.StartsWith('Z')).ToArray();
         var children = all.ToLookup(p => p.Parent, p => p.Id);

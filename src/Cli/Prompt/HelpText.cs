@@ -24,7 +24,7 @@ internal static class HelpText
         {
             // A long usage is shortened here; HELP word shows all of it.
             var usage = word.Usage.Length <= 24 ? word.Usage : word.Name + " " + Short(word);
-            output.WriteLine($"  {usage,-24} {Brief(word)}");
+            output.WriteLine($"  {usage,-24} {FirstClause(word)}");
         }
         output.WriteLine("HELP word has the details.");
         foreach (var line in Writing) output.WriteLine(line);
@@ -40,7 +40,7 @@ internal static class HelpText
     private static string Short(WordHelp word) =>
         word.Usage[(word.Name.Length + 1)..].Split(" [")[0] + " ...";
 
-    private static string Brief(WordHelp word) => word.Does.Split(';')[0];
+    private static string FirstClause(WordHelp word) => word.Does.Split(';')[0];
 
     private static IEnumerable<string> Wrap(string text, int width)
     {

@@ -242,7 +242,7 @@ internal sealed class KeyPrefixes(TimeProvider time, Access access) : IDisposabl
     /// <summary>More than fit on a screen; beyond that the user has to type a longer prefix anyway.</summary>
     private const int MaxKeys = 100;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
     private readonly Attempts _attempts = new(time, access: access);
 
     public async Task<Candidates> FindAsync(
@@ -251,7 +251,7 @@ internal sealed class KeyPrefixes(TimeProvider time, Access access) : IDisposabl
         var request = KeyListing.Page(new(prefix, null, MaxKeys));
         foreach (var server in servers.Servers)
         {
-            var attempt = await _attempts.TryAsync(server, request, Patience, cancellation);
+            var attempt = await _attempts.TryAsync(server, request, MaxWait, cancellation);
             if (attempt is Attempt<KvReply>.Answered({ Succeeded: true } reply, _)) return Read(reply.Body);
             // A refused connection fails immediately; a silent server costs its second only once.
             if (attempt is not Attempt<KvReply>.Refused) break;

@@ -7,12 +7,12 @@ internal readonly record struct ByteLine(ReadOnlyMemory<byte> Bytes, bool IsCut)
 /// The lines of a stream as bytes, so that a line that is not UTF-8 does not affect others. A line ends with \n or
 /// \r\n; a byte order mark before the first line is skipped.
 /// </summary>
-internal sealed class ByteLines(Stream stream, int longest = ByteLines.Longest)
+internal sealed class ByteLines(Stream stream, int maxBytes = ByteLines.MaxBytes)
 {
     /// <summary>
     /// The longest line that is kept, in bytes: the longest value with every character as \u0041, twice over.
     /// </summary>
-    public const int Longest = 16 * 1024 * 1024;
+    public const int MaxBytes = 16 * 1024 * 1024;
 
     private static ReadOnlySpan<byte> Mark => [0xEF, 0xBB, 0xBF];
 
@@ -32,7 +32,7 @@ internal sealed class ByteLines(Stream stream, int longest = ByteLines.Longest)
             var at = _buffer.AsSpan(_begin + seen, _end - _begin - seen).IndexOf((byte)'\n');
             if (at >= 0) return Take(seen + at, 1, isCut);
             seen = _end - _begin;
-            if (seen > longest) (_end, seen, isCut) = (_begin, 0, true);
+            if (seen > maxBytes) (_end, seen, isCut) = (_begin, 0, true);
             Grow();
             var read = await stream.ReadAsync(_buffer.AsMemory(_end), cancellation);
             _end += read;
@@ -46,7 +46,7 @@ internal sealed class ByteLines(Stream stream, int longest = ByteLines.Longest)
         _begin += length + lineEnd;
         if (line.Span.EndsWith("\r"u8)) line = line[..^1];
         if (Number++ == 0 && line.Span.StartsWith(Mark)) line = line[Mark.Length..];
-        return new(line, isCut || line.Length > longest);
+        return new(line, isCut || line.Length > maxBytes);
     }
 
     private void Grow()

@@ -98,7 +98,7 @@ internal sealed class Output(Stream inner, bool isOptional = false) : Stream
 /// <summary>
 /// Standard output of a command that must not end halfway, such as a restart: a failure is reported at the end.
 /// </summary>
-internal sealed class SteadyWriter(TextWriter inner) : TextWriter
+internal sealed class DeferredErrorWriter(TextWriter inner) : TextWriter
 {
     private readonly Lock _gate = new();
     private OutputLostException? _lost;

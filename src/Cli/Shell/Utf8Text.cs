@@ -51,7 +51,7 @@ internal sealed class Utf8Input(Stream stream) : TextReader
 #pragma warning restore RS0030
         if (line.IsCut)
             throw CliException.Usage(
-                $"Line {_lines.Number} of standard input is longer than {ByteLines.Longest} bytes.");
+                $"Line {_lines.Number} of standard input is longer than {ByteLines.MaxBytes} bytes.");
         try
         {
             return Utf8Text.Decode(line.Bytes.Span);

@@ -16,10 +16,10 @@ namespace OrleansKv.Cli.Store;
 internal static class QuickGet
 {
     /// <summary>A node that needs longer is left to the ordinary command, which asks the others too.</summary>
-    private const int PatienceMicroseconds = 500_000;
+    private const int TimeoutMicroseconds = 500_000;
 
     /// <summary>Longer answers are left to the ordinary command.</summary>
-    private const int MostBytes = 64 * 1024;
+    private const int MaxBytes = 64 * 1024;
 
     private static ReadOnlySpan<byte> EndOfHeaders => "\r\n\r\n"u8;
 
@@ -78,10 +78,10 @@ internal static class QuickGet
         using var socket = new Socket(node.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         socket.Connect(node);
         socket.Send(Encoding.ASCII.GetBytes($"GET {target} HTTP/1.1\r\nHost: {node}\r\nConnection: close\r\n\r\n"));
-        var answer = new byte[MostBytes];
+        var answer = new byte[MaxBytes];
         var length = 0;
         // A timeout of the socket would start the thread that asynchronous sockets need.
-        while (length < answer.Length && socket.Poll(PatienceMicroseconds, SelectMode.SelectRead)
+        while (length < answer.Length && socket.Poll(TimeoutMicroseconds, SelectMode.SelectRead)
             && socket.Receive(answer.AsSpan(length)) is > 0 and var more) length += more;
         return Parse(answer.AsSpan(0, length));
     }
@@ -95,8 +95,8 @@ internal static class QuickGet
         if (!int.TryParse(Find(headers, "Content-Length: "), out var bytes) || bytes != body.Length) return null;
         return headers[0] switch
         {
-            "HTTP/1.1 200 OK" when NodeSigns.RevisionIn(Find(headers, "ETag: ")) is not null
-                && !NodeSigns.IsPage(Find(headers, "Content-Type: ")) => (200, body.ToArray()),
+            "HTTP/1.1 200 OK" when AnswerOrigin.RevisionIn(Find(headers, "ETag: ")) is not null
+                && !AnswerOrigin.IsPage(Find(headers, "Content-Type: ")) => (200, body.ToArray()),
             "HTTP/1.1 404 Not Found" when ProblemText.TypeOf(body.ToArray()) is not null => (404, []),
             _ => null,
         };

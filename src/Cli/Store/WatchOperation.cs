@@ -10,7 +10,7 @@ namespace OrleansKv.Cli.Store;
 internal sealed class WatchOperation(Terminal terminal, Access access, bool json)
 {
     /// <summary>How long to wait for the first server; once accepted, a watch is resumed without a limit.</summary>
-    private static readonly TimeSpan FirstPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan FirstTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Two heartbeats, which come every 10 s: a node that is silent for longer is considered hung.</summary>
     private static readonly WatchTiming Timing =
@@ -59,12 +59,12 @@ internal sealed class WatchOperation(Terminal terminal, Access access, bool json
             case WatchStep.Rejected(var reply):
                 throw CliException.Usage(ProblemText.Describe(reply));
             case WatchStep.Lost(var server, var reason, _):
-                Lose(server, reason.TrimEnd('.'), servers);
+                ReportLost(server, reason.TrimEnd('.'), servers);
                 break;
         }
     }
 
-    private void Lose(Server server, string reason, ServerChoice servers)
+    private void ReportLost(Server server, string reason, ServerChoice servers)
     {
         _reasons[server.Name] = reason;
         if (_everOpened && !_reportedLoss)
@@ -73,7 +73,7 @@ internal sealed class WatchOperation(Terminal terminal, Access access, bool json
             _reportedLoss = true;
         }
         var triedAll = _reasons.Count == servers.Servers.Count;
-        if (_everOpened || !triedAll || terminal.Time.GetElapsedTime(_begin) <= FirstPatience) return;
+        if (_everOpened || !triedAll || terminal.Time.GetElapsedTime(_begin) <= FirstTimeout) return;
         var reasons = string.Join("; ", _reasons.Select(r => NodeMessage.WithName(r.Key, r.Value)));
         throw new CliException(ExitCode.Unavailable, $"No server accepted the watch ({reasons}).");
     }

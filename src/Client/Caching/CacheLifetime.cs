@@ -19,7 +19,7 @@ internal readonly record struct CacheLifetime(TimeSpan? Sliding, DateTimeOffset?
     private const string AbsoluteName = "absolute";
 
     /// <summary>Shorter than the store accepts: such an entry would have expired on arrival.</summary>
-    private static readonly TimeSpan Least = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan MinLifetime = TimeSpan.FromMilliseconds(1);
 
     public string ContentType
     {
@@ -52,7 +52,7 @@ internal readonly record struct CacheLifetime(TimeSpan? Sliding, DateTimeOffset?
     {
         var left = Absolute - now;
         if (Sliding is { } sliding && !(left < sliding)) left = sliding;
-        return left < Least ? Least : left;
+        return left < MinLifetime ? MinLifetime : left;
     }
 
     private static TimeSpan? TimeOf(string type) =>

@@ -149,7 +149,7 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IDisposable
     /// <summary>Closes the connections; operations in progress fail.</summary>
     public void Dispose() => _pool.Dispose();
 
-    private Task<Ending<KvReply>> SendAsync(
+    private Task<RetryResult<KvReply>> SendAsync(
         string name, KvRequest request, TimeSpan? deadline, CancellationToken cancellationToken) =>
         _pool.SendAsync(name, request, deadline, cancellationToken);
 }

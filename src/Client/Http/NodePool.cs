@@ -45,14 +45,14 @@ internal sealed class NodePool : IDisposable
     /// <summary>The node to try first.</summary>
     public Server Current => _choice.Servers[0];
 
-    public async Task<Ending<KvReply>> SendAsync(
+    public async Task<RetryResult<KvReply>> SendAsync(
         string name, KvRequest request, TimeSpan? deadline, CancellationToken cancellation)
     {
         var ending =
             await _sender.SendAsync(name, _choice.Servers, request, deadline, cancellation).ConfigureAwait(false);
-        if (ending is Ending<KvReply>.Unknown(var reason)) _logger.OutcomeUnknown(name, reason);
+        if (ending is RetryResult<KvReply>.Unknown(var reason)) _logger.OutcomeUnknown(name, reason);
         // A request that meets the last moment of a stopping node would have an unknown outcome.
-        if (ending is Ending<KvReply>.Answered({ Succeeded: true, IsLast: true } reply, _)) Leave(reply.Server);
+        if (ending is RetryResult<KvReply>.Answered({ Succeeded: true, IsLast: true } reply, _)) Leave(reply.Server);
         return ending;
     }
 

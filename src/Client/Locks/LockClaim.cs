@@ -7,7 +7,7 @@ namespace OrleansKv.Client;
 internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions options)
 {
     /// <summary>The deadline of a request that is repeated anyway: a node that hangs costs no more.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     /// <summary>Between requests that failed.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
@@ -53,7 +53,7 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
 
     /// <returns>False if the key is gone, or belongs to another holder.</returns>
     /// <exception cref="KeyValueException">The store did not confirm it; the deadline is unchanged.</exception>
-    public async Task<bool> RenewAsync(TimeSpan? patience, CancellationToken cancellation)
+    public async Task<bool> RenewAsync(TimeSpan? maxWait, CancellationToken cancellation)
     {
         var record = new LockRecord(options.Value, _id, Token);
         while (true)
@@ -61,7 +61,7 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
             var change = WriteOptions.IfRevision(_revision) with
             {
                 TimeToLive = options.TimeToLive,
-                Deadline = patience,
+                Deadline = maxWait,
             };
             var sent = _time.GetTimestamp();
             var result = await client.TrySetAsync(key, record.ToValue(), change, cancellation).ConfigureAwait(false);
@@ -73,7 +73,7 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
             if (failed.Revision is null) return false;
             // An earlier renewal may have been applied. The id alone would not prove it: a delayed request can create
             // the key again after another caller held it. Only renewals write the token.
-            var read = await client.TryGetAsync(key, new() { Deadline = patience }, cancellation).ConfigureAwait(false);
+            var read = await client.TryGetAsync(key, new() { Deadline = maxWait }, cancellation).ConfigureAwait(false);
             if (read.OrThrow() is not { } found || LockRecord.Read(found.Value) != record) return false;
             _revision = found.Revision;
         }
@@ -137,11 +137,11 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
     {
         if (_revision == 0)
         {
-            var read = await client.TryGetAsync(key, new() { Deadline = Patience }).ConfigureAwait(false);
+            var read = await client.TryGetAsync(key, new() { Deadline = MaxWait }).ConfigureAwait(false);
             if (read.OrThrow() is not { } found || LockRecord.Read(found.Value).Id != _id) return true;
             _revision = found.Revision;
         }
-        var change = WriteOptions.IfRevision(_revision) with { Deadline = Patience };
+        var change = WriteOptions.IfRevision(_revision) with { Deadline = MaxWait };
         var result = await client.TryDeleteAsync(key, change).ConfigureAwait(false);
         if (result is WriteResult.ConditionFailed { Revision: not null })
         {

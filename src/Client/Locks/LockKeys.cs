@@ -43,7 +43,7 @@ internal sealed class LockKeys
         Encoding.UTF8.GetByteCount(name) is > 0 and <= NameBytes && Key.TryCreate(Prefix + name, out _, out _);
 
     /// <returns>The lock that a key below <see cref="Prefix"/> would belong to; null if it has no valid name.</returns>
-    public static LockKeys? Around(string key) =>
+    public static LockKeys? Containing(string key) =>
         key.LastIndexOf('/') is var end && end > Prefix.Length && IsName(key[Prefix.Length..end])
             ? new(key[Prefix.Length..end])
             : null;

@@ -7,13 +7,13 @@ public sealed class LockLease : IAsyncDisposable
     /// Leases of one process that watch their key. A node serves 1,000 watches, and they are not only for locks; the
     /// other leases notice a deletion at their next renewal.
     /// </summary>
-    private const int MostWatching = 100;
+    private const int MaxWatching = 100;
 
     /// <summary>Most locks are released sooner, and are spared the watch.</summary>
     private static readonly TimeSpan WatchAfter = TimeSpan.FromMilliseconds(250);
 
     private static readonly TimeSpan LongestPeriod = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan LeastPatience = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MinAttemptTime = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan TimerResolution = TimeSpan.FromMilliseconds(1);
     private static int _watching;
 
@@ -123,7 +123,7 @@ public sealed class LockLease : IAsyncDisposable
         await KeySignal.PauseAsync(WatchAfter < UntilRenewal ? WatchAfter : UntilRenewal, Time, _ended.Token)
             .ConfigureAwait(false);
         if (_ended.IsCancellationRequested) return;
-        var watches = Interlocked.Increment(ref _watching) <= MostWatching;
+        var watches = Interlocked.Increment(ref _watching) <= MaxWatching;
         if (!watches) Interlocked.Decrement(ref _watching);
         using var signal = watches ? new KeySignal(_client, _keys.Holder, put => !_claim.IsRenewal(put.Value!)) : null;
         for (var wait = UntilRenewal; ;)
@@ -139,10 +139,10 @@ public sealed class LockLease : IAsyncDisposable
     private async Task<bool> TryRenewAsync()
     {
         // Half of what is left: if this node hangs, there is time for another one.
-        var patience = Math.Clamp(_claim.Left.Ticks / 2, LeastPatience.Ticks, LockClaim.Patience.Ticks);
+        var maxWait = Math.Clamp(_claim.Left.Ticks / 2, MinAttemptTime.Ticks, LockClaim.MaxWait.Ticks);
         try
         {
-            if (await _claim.RenewAsync(TimeSpan.FromTicks(patience), _ended.Token).ConfigureAwait(false))
+            if (await _claim.RenewAsync(TimeSpan.FromTicks(maxWait), _ended.Token).ConfigureAwait(false))
             {
                 Renewed?.Invoke();
                 return true;

@@ -52,7 +52,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
         {
             Dispose();
             if (lease is null)
-                await KeySignal.EndOfAsync(GiveUpAsync(), LockClaim.Patience, _time, CancellationToken.None)
+                await KeySignal.EndOfAsync(GiveUpAsync(), LockClaim.MaxWait, _time, CancellationToken.None)
                     .ConfigureAwait(false);
         }
     }
@@ -84,7 +84,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
         {
             try
             {
-                if (await TakeTurnAsync(stop.Token).ConfigureAwait(false)) return true;
+                if (await TryOrWaitAsync(stop.Token).ConfigureAwait(false)) return true;
             }
             catch (KeyValueException e) when (LockClaim.IsOutage(e))
             {
@@ -100,7 +100,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
     }
 
     /// <summary>Looks once, and waits until there is a reason to look again.</summary>
-    private async Task<bool> TakeTurnAsync(CancellationToken stop)
+    private async Task<bool> TryOrWaitAsync(CancellationToken stop)
     {
         if (UntilRenewal <= TimeSpan.Zero || _news == KeySignal.News.None || _news.HasFlag(KeySignal.News.Cleared))
             await KeepPlaceAsync(stop).ConfigureAwait(false);
@@ -133,7 +133,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
 
     private async Task<WriteResult.Committed> SetAsync(string key, TimeSpan life, CancellationToken stop)
     {
-        var change = new WriteOptions { TimeToLive = life, Deadline = LockClaim.Patience };
+        var change = new WriteOptions { TimeToLive = life, Deadline = LockClaim.MaxWait };
         var writing = client.TrySetAsync(key, Value.FromText(options.Value), change, CancellationToken.None);
         return (await WriteAsync(writing, stop).ConfigureAwait(false)).OrThrow(key);
     }
@@ -146,7 +146,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
 
     private async Task<bool> HasLeftAsync(string place, CancellationToken stop) =>
         _news.HasFlag(KeySignal.News.Removed)
-        || (await client.TryGetAsync(place, new() { Deadline = LockClaim.Patience }, stop).ConfigureAwait(false))
+        || (await client.TryGetAsync(place, new() { Deadline = LockClaim.MaxWait }, stop).ConfigureAwait(false))
             .OrThrow() is null;
 
     /// <returns>The last place before this waiter's; the holder's key if there is none.</returns>
@@ -185,7 +185,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
         if (_place is null) return;
         try
         {
-            var change = new WriteOptions { Deadline = LockClaim.Patience };
+            var change = new WriteOptions { Deadline = LockClaim.MaxWait };
             // The second request goes to another node.
             if (await client.TryDeleteAsync(_place, change).ConfigureAwait(false)
                 is WriteResult.Unknown or WriteResult.NotApplied)

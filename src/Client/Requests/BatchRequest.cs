@@ -84,7 +84,7 @@ internal static class BatchRequest
         if (options.Condition.Kind == ConditionKind.Absent) json.WriteString("ifNoneMatch"u8, "*"u8);
         if (options.Condition.Kind == ConditionKind.Revision)
             json.WriteNumber("ifMatch"u8, options.Condition.Revision);
-        json.WriteString("idempotencyKey"u8, options.IdOrFresh());
+        json.WriteString("idempotencyKey"u8, options.IdempotencyKeyOrNew());
     }
 
     private static WriteOptions? OptionsOf(BatchOperation operation) => operation switch

@@ -8,9 +8,9 @@ internal static class BatchResults
 {
     /// <exception cref="RequestRefusedException">The batch as a whole was rejected.</exception>
     public static IReadOnlyList<BatchResult> Of(
-        IReadOnlyList<BatchOperation> operations, Ending<KvReply> ending)
+        IReadOnlyList<BatchOperation> operations, RetryResult<KvReply> ending)
     {
-        if (ending is not Ending<KvReply>.Answered(var reply, _) || reply.Status >= 500)
+        if (ending is not RetryResult<KvReply>.Answered(var reply, _) || reply.Status >= 500)
             return [.. operations.Select(o => Unanswered(o, ending))];
         using var document = Parse(ReplyMap.Body(ending));
         return [.. operations.Zip(ResultsIn(document), (operation, result) => Of(operation, result, reply.Lost))];
@@ -63,7 +63,7 @@ internal static class BatchResults
     };
 
     /// <summary>The batch as a whole failed: so did each operation.</summary>
-    private static BatchResult Unanswered(BatchOperation operation, Ending<KvReply> ending) =>
+    private static BatchResult Unanswered(BatchOperation operation, RetryResult<KvReply> ending) =>
         operation is BatchOperation.Get
             ? new BatchResult.Read(ReplyMap.Read(ending))
             : new BatchResult.Written(ReplyMap.Write(ending));

@@ -51,5 +51,5 @@ internal static class KeyRequests
     public static KvRequest Clear() => new(HttpMethod.Post, "/clear");
 
     private static KvRequest Change(HttpMethod method, string path, WriteOptions options) =>
-        new KvRequest(method, path) { IdempotencyKey = options.IdOrFresh() }.Under(options.Condition);
+        new KvRequest(method, path) { IdempotencyKey = options.IdempotencyKeyOrNew() }.WithCondition(options.Condition);
 }

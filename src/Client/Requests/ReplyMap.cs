@@ -7,17 +7,17 @@ namespace OrleansKv.Client;
 internal static class ReplyMap
 {
     /// <exception cref="RequestRefusedException">The request was rejected.</exception>
-    public static ReadResult Read(Ending<KvReply> ending) => ending switch
+    public static ReadResult Read(RetryResult<KvReply> ending) => ending switch
     {
-        Ending<KvReply>.Answered(var reply, _) => Read(reply),
+        RetryResult<KvReply>.Answered(var reply, _) => Read(reply),
         _ => new ReadResult.Unavailable(ending.WhyNot),
     };
 
     /// <exception cref="RequestRefusedException">The request was rejected.</exception>
-    public static WriteResult Write(Ending<KvReply> ending) => ending switch
+    public static WriteResult Write(RetryResult<KvReply> ending) => ending switch
     {
-        Ending<KvReply>.Answered(var reply, _) => Write(reply),
-        Ending<KvReply>.Unavailable => new WriteResult.NotApplied(ending.WhyNot),
+        RetryResult<KvReply>.Answered(var reply, _) => Write(reply),
+        RetryResult<KvReply>.Unavailable => new WriteResult.NotApplied(ending.WhyNot),
         _ => new WriteResult.Unknown(ending.WhyNot),
     };
 
@@ -41,11 +41,11 @@ internal static class ReplyMap
     /// <summary>The body of an answer, which must be a success.</summary>
     /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
     /// <exception cref="RequestRefusedException">The request was rejected.</exception>
-    public static ReadOnlyMemory<byte> Body(Ending<KvReply> ending) => ending switch
+    public static ReadOnlyMemory<byte> Body(RetryResult<KvReply> ending) => ending switch
     {
-        Ending<KvReply>.Answered({ Succeeded: true } reply, _) => reply.Body,
-        Ending<KvReply>.Answered({ Status: >= 500 } reply, _) => throw new StoreUnavailableException($"{reply}"),
-        Ending<KvReply>.Answered(var reply, _) => throw ProblemText.Refusal(reply),
+        RetryResult<KvReply>.Answered({ Succeeded: true } reply, _) => reply.Body,
+        RetryResult<KvReply>.Answered({ Status: >= 500 } reply, _) => throw new StoreUnavailableException($"{reply}"),
+        RetryResult<KvReply>.Answered(var reply, _) => throw ProblemText.Refusal(reply),
         _ => throw new StoreUnavailableException(ending.WhyNot),
     };
 

@@ -17,7 +17,7 @@ internal abstract record Attempt<TReply>
     public sealed record Refused(string Reason) : Attempt<TReply>
     {
         /// <summary>Something answered that is not a node.</summary>
-        public bool IsByStranger { get; init; }
+        public bool IsForeign { get; init; }
     }
 
     /// <summary>The node answered that it did nothing, and that a retry may succeed.</summary>
@@ -30,15 +30,15 @@ internal abstract record Attempt<TReply>
         /// <summary>When the node received it, for the repeats; null if it did not say.</summary>
         public string? Received { get; init; }
 
-        /// <inheritdoc cref="Refused.IsByStranger"/>
-        public bool IsByStranger { get; init; }
+        /// <inheritdoc cref="Refused.IsForeign"/>
+        public bool IsForeign { get; init; }
     }
 }
 
 /// <summary>How an operation ended, after all its attempts.</summary>
-internal abstract record Ending<TReply>
+internal abstract record RetryResult<TReply>
 {
-    private Ending()
+    private RetryResult()
     {
     }
 
@@ -59,16 +59,16 @@ internal abstract record Ending<TReply>
     };
 
     /// <param name="Lost">How the answer to an earlier attempt of the change was lost; null: none was.</param>
-    public sealed record Answered(TReply Reply, string? Lost = null) : Ending<TReply>;
+    public sealed record Answered(TReply Reply, string? Lost = null) : RetryResult<TReply>;
 
     /// <summary>No node served it: a change was definitely not applied.</summary>
     /// <param name="Reasons">The last reason of each node.</param>
     /// <param name="Unreached">Whether nothing answered at all.</param>
     /// <param name="OutOfTime">Whether the deadline ended it.</param>
-    public sealed record Unavailable(string Reasons, bool Unreached, bool OutOfTime) : Ending<TReply>;
+    public sealed record Unavailable(string Reasons, bool Unreached, bool OutOfTime) : RetryResult<TReply>;
 
     /// <summary>A change may have taken effect, or may still.</summary>
-    public sealed record Unknown(string Reason) : Ending<TReply>;
+    public sealed record Unknown(string Reason) : RetryResult<TReply>;
 }
 
 /// <summary>What the retry loop must know about an operation.</summary>

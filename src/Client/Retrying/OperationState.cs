@@ -6,7 +6,7 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
     private readonly Dictionary<string, string> _reasons = [];
     private string? _lost;
     private int _losses;
-    private bool _metStranger;
+    private bool _metForeignServer;
 
     public long Start { get; } = start;
 
@@ -28,7 +28,7 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
     /// node than what the node answered before.
     /// </param>
     /// <returns>Null if another attempt must be made.</returns>
-    public Ending<TReply>? Settle(string target, Attempt<TReply> attempt, bool isCut)
+    public RetryResult<TReply>? Settle(string target, Attempt<TReply> attempt, bool isCut)
     {
         IsBegun = true;
         switch (attempt)
@@ -37,7 +37,7 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
                 return Check(answered);
             case Attempt<TReply>.Refused refused:
                 _reasons[target] = refused.Reason;
-                _metStranger |= refused.IsByStranger;
+                _metForeignServer |= refused.IsForeign;
                 return null;
             case Attempt<TReply>.Busy busy:
                 OnlyRefused = false;
@@ -45,20 +45,20 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
                 WaitFor(busy.RetryAfter);
                 return null;
             case Attempt<TReply>.Lost lost:
-                OnlyRefused &= lost.IsByStranger;
-                _metStranger |= lost.IsByStranger;
+                OnlyRefused &= lost.IsForeign;
+                _metForeignServer |= lost.IsForeign;
                 WaitFor(lost.RetryAfter);
-                return Lose(target, lost.Reason, isCut);
+                return NoteLoss(target, lost.Reason, isCut);
             default:
                 throw new InvalidOperationException($"Attempt {attempt} is unknown.");
         }
     }
 
-    public Ending<TReply> GiveUp(bool outOfTime) => _lost is not null
-        ? new Ending<TReply>.Unknown(_lost)
-        : new Ending<TReply>.Unavailable(
+    public RetryResult<TReply> GiveUp(bool outOfTime) => _lost is not null
+        ? new RetryResult<TReply>.Unknown(_lost)
+        : new RetryResult<TReply>.Unavailable(
             string.Join("; ", _reasons.Select(r => NodeMessage.WithName(r.Key, r.Value.TrimEnd('.')))),
-            OnlyRefused && !_metStranger, outOfTime);
+            OnlyRefused && !_metForeignServer, outOfTime);
 
     private void WaitFor(TimeSpan? pause)
     {
@@ -69,14 +69,14 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
     /// After a lost answer, a refused retry says nothing about the first attempt.
     /// </summary>
     /// <returns>Null if no answer was lost.</returns>
-    public Ending<TReply>.Unknown? AfterLoss(string refusal) =>
+    public RetryResult<TReply>.Unknown? AfterLoss(string refusal) =>
         _lost is null ? null : new($"{_lost}; the retry was refused: {refusal}");
 
-    private Ending<TReply> Check(Attempt<TReply>.Answered answered) =>
+    private RetryResult<TReply> Check(Attempt<TReply>.Answered answered) =>
         (answered.Succeeded ? null : AfterLoss($"{answered.Reply}"))
-        ?? (Ending<TReply>)new Ending<TReply>.Answered(answered.Reply, _lost);
+        ?? (RetryResult<TReply>)new RetryResult<TReply>.Answered(answered.Reply, _lost);
 
-    private Ending<TReply>.Unknown? Lose(string target, string reason, bool isCut)
+    private RetryResult<TReply>.Unknown? NoteLoss(string target, string reason, bool isCut)
     {
         if (!isCut || !_reasons.ContainsKey(target)) _reasons[target] = reason;
         if (!operation.IsChange) return null;

@@ -13,7 +13,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     /// With less time than this, a retry would be cut off before it connects, and it would be unknown whether it
     /// was sent.
     /// </summary>
-    private static readonly TimeSpan LeastPatience = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan MinAttemptTime = TimeSpan.FromMilliseconds(20);
 
     private readonly SuspectedTargets<TTarget> _suspected = new(time);
 
@@ -31,7 +31,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
 
     /// <param name="targets">In the order in which they are tried, those suspected last.</param>
     /// <param name="attempt">Makes one attempt, within the given time.</param>
-    public Task<Ending<TReply>> RunAsync<TReply>(
+    public Task<RetryResult<TReply>> RunAsync<TReply>(
         Operation operation, IReadOnlyList<TTarget> targets,
         Func<TTarget, TimeSpan, CancellationToken, Task<Attempt<TReply>>> attempt,
         CancellationToken cancellation) =>
@@ -39,7 +39,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
             ? MeasureAsync(operation, Transport, targets, attempt, cancellation)
             : RepeatAsync(operation, targets, attempt, cancellation);
 
-    private async Task<Ending<TReply>> MeasureAsync<TReply>(
+    private async Task<RetryResult<TReply>> MeasureAsync<TReply>(
         Operation operation, string transport, IReadOnlyList<TTarget> targets,
         Func<TTarget, TimeSpan, CancellationToken, Task<Attempt<TReply>>> attempt,
         CancellationToken cancellation)
@@ -61,7 +61,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
         }
     }
 
-    private async Task<Ending<TReply>> RepeatAsync<TReply>(
+    private async Task<RetryResult<TReply>> RepeatAsync<TReply>(
         Operation operation, IReadOnlyList<TTarget> targets,
         Func<TTarget, TimeSpan, CancellationToken, Task<Attempt<TReply>>> attempt,
         CancellationToken cancellation)
@@ -72,13 +72,13 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
             foreach (var target in _suspected.Order(targets))
             {
                 var left = run.Deadline - time.GetElapsedTime(run.Start);
-                if (left < (run.IsBegun ? LeastPatience : TimeSpan.Zero)) return run.GiveUp(outOfTime: true);
-                var patience = left < policy.AttemptTimeout ? left : policy.AttemptTimeout;
+                if (left < (run.IsBegun ? MinAttemptTime : TimeSpan.Zero)) return run.GiveUp(outOfTime: true);
+                var maxWait = left < policy.AttemptTimeout ? left : policy.AttemptTimeout;
                 try
                 {
-                    var end = await attempt(target, patience, cancellation).ConfigureAwait(false);
+                    var end = await attempt(target, maxWait, cancellation).ConfigureAwait(false);
                     Note(operation, targets, target, end);
-                    if (run.Settle($"{target}", end, isCut: patience == left) is { } ending) return ending;
+                    if (run.Settle($"{target}", end, isCut: maxWait == left) is { } ending) return ending;
                 }
                 catch (RequestRefusedException e) when (run.AfterLoss(e.Message) is { } unknown)
                 {
@@ -114,7 +114,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     }
 
     /// <returns>The end, if the pause would exceed the deadline or all nodes refused for too long.</returns>
-    private async Task<Ending<TReply>?> PauseAsync<TReply>(
+    private async Task<RetryResult<TReply>?> PauseAsync<TReply>(
         OperationState<TReply> run, int round, CancellationToken cancellation)
     {
         var elapsed = time.GetElapsedTime(run.Start);

@@ -27,20 +27,20 @@ internal sealed class Attempts : IDisposable
 
     /// <exception cref="OperationCanceledException">It has the caller's token.</exception>
     public async Task<Attempt<KvReply>> TryAsync(
-        Server server, KvRequest request, TimeSpan patience, CancellationToken cancellation)
+        Server server, KvRequest request, TimeSpan maxWait, CancellationToken cancellation)
     {
         var start = _time.GetTimestamp();
-        var (reply, failure) = await SendAsync(server, request, patience, cancellation).ConfigureAwait(false);
+        var (reply, failure) = await SendAsync(server, request, maxWait, cancellation).ConfigureAwait(false);
         if (reply is null) return failure!;
-        if (NodeSigns.Has(request, reply)) return Classify(reply);
-        var left = patience - _time.GetElapsedTime(start);
-        return left > TimeSpan.Zero && NodeSigns.MayHave(request, reply)
-            && await IsNodeAsync(server, NodeSigns.Question(request), left, cancellation).ConfigureAwait(false)
+        if (AnswerOrigin.Has(request, reply)) return Classify(reply);
+        var left = maxWait - _time.GetElapsedTime(start);
+        return left > TimeSpan.Zero && AnswerOrigin.MayHave(request, reply)
+            && await IsNodeAsync(server, AnswerOrigin.Question(request), left, cancellation).ConfigureAwait(false)
                 ? Classify(reply)
-                : OfStranger(request, reply);
+                : OfForeignServer(request, reply);
     }
 
-    /// <summary>Returns an answer whose body has not arrived yet; the patience applies to its headers only.</summary>
+    /// <summary>Returns an answer whose body has not arrived yet; the time limit applies to its headers only.</summary>
     /// <exception cref="HttpRequestException">There was no answer.</exception>
     public Task<HttpResponseMessage> OpenAsync(
         Server server, KvRequest request, CancellationToken cancellation) =>
@@ -48,9 +48,9 @@ internal sealed class Attempts : IDisposable
 
     /// <summary>An answer, or how the attempt to get one failed.</summary>
     private async Task<(KvReply? Reply, Attempt<KvReply>? Failure)> SendAsync(
-        Server server, KvRequest request, TimeSpan patience, CancellationToken cancellation)
+        Server server, KvRequest request, TimeSpan maxWait, CancellationToken cancellation)
     {
-        using var timeout = new CancellationTokenSource(patience, _time);
+        using var timeout = new CancellationTokenSource(maxWait, _time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         using var message = ToMessage(server, request);
         var address = message.RequestUri;
@@ -65,15 +65,15 @@ internal sealed class Attempts : IDisposable
         {
             if (cancellation.IsCancellationRequested) throw Canceled(e, cancellation);
             return (null, timeout.IsCancellationRequested
-                ? new Attempt<KvReply>.Lost($"no answer within {patience.TotalSeconds:0.#} s")
+                ? new Attempt<KvReply>.Lost($"no answer within {maxWait.TotalSeconds:0.#} s")
                 : FailureOf(e, isRedirected: message.RequestUri != address));
         }
     }
 
     private async Task<bool> IsNodeAsync(
-        Server server, KvRequest question, TimeSpan patience, CancellationToken cancellation) =>
-        await SendAsync(server, question, patience, cancellation).ConfigureAwait(false) is ({ } reply, _)
-        && NodeSigns.Has(question, reply);
+        Server server, KvRequest question, TimeSpan maxWait, CancellationToken cancellation) =>
+        await SendAsync(server, question, maxWait, cancellation).ConfigureAwait(false) is ({ } reply, _)
+        && AnswerOrigin.Has(question, reply);
 
     /// <param name="reply">From a node.</param>
     private static Attempt<KvReply> Classify(KvReply reply) => reply.Status switch
@@ -84,15 +84,15 @@ internal sealed class Attempts : IDisposable
     };
 
     /// <summary>A proxy may have passed a change on to a node, and replaced the answer.</summary>
-    private static Attempt<KvReply> OfStranger(KvRequest request, KvReply reply)
+    private static Attempt<KvReply> OfForeignServer(KvRequest request, KvReply reply)
     {
-        var reason = Stranger.Describe(reply);
+        var reason = ForeignAnswer.Describe(reply);
         // From a proxy, which may need a moment to find a node that answers.
         if (reply.Status is >= 502 and <= 504 or 429)
             return new Attempt<KvReply>.Lost(reason, reply.RetryAfter ?? ProxyPause);
         return request.Repetition == Repetition.Read
-            ? new Attempt<KvReply>.Refused(reason) { IsByStranger = true }
-            : new Attempt<KvReply>.Lost(reason) { IsByStranger = true };
+            ? new Attempt<KvReply>.Refused(reason) { IsForeign = true }
+            : new Attempt<KvReply>.Lost(reason) { IsForeign = true };
     }
 
     public async Task<KvReply> ReadAsync(
@@ -101,12 +101,12 @@ internal sealed class Attempts : IDisposable
         var body = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
         return new(
             server, (int)response.StatusCode, body, ContentType(response.Content.Headers),
-            NodeSigns.RevisionIn(response.Headers.ETag?.Tag), RetryAfter(response.Headers.RetryAfter))
+            AnswerOrigin.RevisionIn(response.Headers.ETag?.Tag), RetryAfter(response.Headers.RetryAfter))
         {
             ExpiresAt = ExpiryOf(response),
             Received = response.Headers.NonValidated.TryGetValues("Idempotency-Received", out var at) ? $"{at}" : null,
             IsLast = response.Headers.ConnectionClose == true,
-            IsMarked = NodeSigns.AreMarked(response.Headers),
+            IsMarked = AnswerOrigin.AreMarked(response.Headers),
             Location = response.Headers.Location is { } target ? new(new Uri(server.Address), target) : null,
         };
     }
@@ -138,7 +138,7 @@ internal sealed class Attempts : IDisposable
 
     private HttpRequestMessage ToMessage(Server server, KvRequest request)
     {
-        var message = request.Within(_access.Application).ToMessage(server);
+        var message = request.ForApplication(_access.Application).ToMessage(server);
         _access.Authorize(message);
         return message;
     }
@@ -187,20 +187,20 @@ internal sealed class Sender(RetryLoop<Server> loop, Attempts attempts) : IDispo
 {
     public Attempts Attempts => attempts;
 
-    public async Task<Ending<KvReply>> SendAsync(
+    public async Task<RetryResult<KvReply>> SendAsync(
         string name, IReadOnlyList<Server> servers, KvRequest request, TimeSpan? deadline,
         CancellationToken cancellation)
     {
         var age = new RepeatAge(attempts.Time);
         var ending = await loop.RunAsync<KvReply>(
             new(name, request.Repetition, deadline), servers,
-            (server, patience, stop) => request.Repetition == Repetition.Read
-                ? attempts.TryAsync(server, request, patience, stop)
+            (server, maxWait, stop) => request.Repetition == Repetition.Read
+                ? attempts.TryAsync(server, request, maxWait, stop)
                 : age.TryAsync(since => attempts.TryAsync(
-                    server, request with { Age = since, Received = age.Received }, patience, stop)),
+                    server, request with { Age = since, Received = age.Received }, maxWait, stop)),
             cancellation).ConfigureAwait(false);
-        return ending is Ending<KvReply>.Answered(var reply, { } lost)
-            ? new Ending<KvReply>.Answered(reply with { Lost = lost })
+        return ending is RetryResult<KvReply>.Answered(var reply, { } lost)
+            ? new RetryResult<KvReply>.Answered(reply with { Lost = lost })
             : ending;
     }
 

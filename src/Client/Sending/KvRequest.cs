@@ -50,7 +50,7 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
         _ => Repetition.InWindow,
     };
 
-    public KvRequest Under(Condition condition) => condition.Kind switch
+    public KvRequest WithCondition(Condition condition) => condition.Kind switch
     {
         ConditionKind.Exists => this with { IfMatch = "*" },
         ConditionKind.Absent => this with { IfNoneMatch = "*" },
@@ -60,7 +60,7 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
 
     /// <summary>The same request for the keys of an application, unless it is about the cluster itself.</summary>
     /// <param name="application">Null: none.</param>
-    public KvRequest Within(string? application) =>
+    public KvRequest ForApplication(string? application) =>
         (Application ?? application) is { } name && !IsAboutCluster
             ? this with { PathAndQuery = $"/{Applications.Prefix}{name}{PathAndQuery}" }
             : this;

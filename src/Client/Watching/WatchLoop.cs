@@ -97,7 +97,7 @@ internal sealed class WatchLoop(
         try
         {
             var response = await attempts.OpenAsync(server, request, linked.Token).ConfigureAwait(false);
-            if (NodeSigns.IsWatch(response)) return (response, null);
+            if (AnswerOrigin.IsWatch(response)) return (response, null);
             using (response)
                 return (null, Refusal(
                     server, request, await attempts.ReadAsync(server, response, linked.Token).ConfigureAwait(false)));
@@ -111,7 +111,8 @@ internal sealed class WatchLoop(
 
     private WatchStep Refusal(Server server, KvRequest request, KvReply reply)
     {
-        if (!NodeSigns.Has(request, reply)) return new WatchStep.Lost(server, Stranger.Describe(reply), WasOpen: false);
+        if (!AnswerOrigin.Has(request, reply))
+            return new WatchStep.Lost(server, ForeignAnswer.Describe(reply), WasOpen: false);
         if (reply.Status == 410)
         {
             (_token, _snapshot, _delivered) = (null, true, false);
@@ -147,7 +148,7 @@ internal sealed class WatchLoop(
             {
                 var data = JsonDocument.Parse(
                     items.Current.Data is { Length: > 0 } text ? text : "{}"u8.ToArray(), ValueEncoding.Deep);
-                if (NodeSigns.IsEvent(items.Current.EventType, data.RootElement)) return (data, null);
+                if (AnswerOrigin.IsEvent(items.Current.EventType, data.RootElement)) return (data, null);
                 data.Dispose();
                 reason = "an event is not from an OrleansKv node";
             }

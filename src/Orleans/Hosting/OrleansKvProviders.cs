@@ -36,7 +36,7 @@ public static class OrleansKvProviders
         silo.Services.AddSingleton<IMembershipTable>(s => Create<ApplicationMembershipTable>(s, store(s)));
         silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, SiloLeases>(
             s => Create<SiloLeases>(s, store(s))));
-        silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, TableTurns>(
+        silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, TableLock>(
             s => new(store(s))));
         return silo;
     }

@@ -35,7 +35,7 @@ internal sealed class SiloLeases(
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
 
     /// <summary>For a connection, whose first packet is sent again after a second.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     /// <summary>Between two looks at the leases.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
@@ -78,7 +78,7 @@ internal sealed class SiloLeases(
         try
         {
             using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            await socket.ConnectAsync(address, cancellation).AsTask().WaitAsync(Patience, Time, cancellation);
+            await socket.ConnectAsync(address, cancellation).AsTask().WaitAsync(MaxWait, Time, cancellation);
             return false;
         }
         catch (SocketException e)

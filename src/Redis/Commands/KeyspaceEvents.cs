@@ -102,7 +102,7 @@ internal sealed class KeyspaceEvents
             throw CommandException.NotDone((opening as WatchOpening.Unavailable)?.Reason ?? "");
         var subscription = new Subscription(call.Session, topic, pattern, prefix);
         var ready = subscription.StartAsync(events);
-        await ((Task)ready.WaitAsync(RedisLimits.WatchPatience, call.Node.Time))
+        await ((Task)ready.WaitAsync(RedisLimits.WatchTimeout, call.Node.Time))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (ready.IsCompleted && await ready) return subscription;
         await subscription.DisposeAsync();

@@ -61,7 +61,7 @@ internal static class ScanCommands
             keys.AddRange(page.Keys.Where(listed => pattern.Matches(listed.Key.Text))
                 .Select(listed => call.Hold(RespReply.Bulk(listed.Key.Text), "use SCAN")));
             if ((after = page.Cursor) is null) return RespReply.Array(keys);
-            if (call.Node.Time.GetElapsedTime(since) > RedisLimits.KeysPatience)
+            if (call.Node.Time.GetElapsedTime(since) > RedisLimits.KeysTimeout)
                 throw new CommandException("ERR there are too many keys to look at in one command: use SCAN");
         }
     }

@@ -61,19 +61,19 @@ internal sealed class KeyDraft(ReadResult.Found? found)
     public bool Has(byte[] bytes) => String?.Bytes.Span.SequenceEqual(bytes) == true;
 
     /// <summary>Makes it a string, and keeps the expiry.</summary>
-    public void Set(Value value) => Become(RedisType.String, value, null, null);
+    public void Set(Value value) => Replace(RedisType.String, value, null, null);
 
     public void Delete()
     {
-        Become(RedisType.None, null, null, null);
+        Replace(RedisType.None, null, null, null);
         Expiry = default;
     }
 
     /// <summary>Notes a change of the hash or the list. As in Redis, an empty one does not exist.</summary>
     public void Altered(RedisType type)
     {
-        if (type == RedisType.Hash && Hash.Count > 0) Become(type, null, _hash, null);
-        else if (type == RedisType.List && List.Count > 0) Become(type, null, null, _list);
+        if (type == RedisType.Hash && Hash.Count > 0) Replace(type, null, _hash, null);
+        else if (type == RedisType.List && List.Count > 0) Replace(type, null, null, _list);
         else Delete();
     }
 
@@ -100,6 +100,6 @@ internal sealed class KeyDraft(ReadResult.Found? found)
     /// <returns>False if there is no such key.</returns>
     private bool Is(RedisType type) => Exists && (Type == type ? true : throw CommandException.WrongType);
 
-    private void Become(RedisType type, Value? value, OrderedDictionary<string, string>? hash, List<string>? list) =>
+    private void Replace(RedisType type, Value? value, OrderedDictionary<string, string>? hash, List<string>? list) =>
         (Type, _value, _hash, _list, _isRewritten, Edits) = (type, value, hash, list, true, Edits + 1);
 }

@@ -122,7 +122,7 @@ internal sealed class KeyEditor(Keyspace keys, TimeProvider time)
         return true;
     }
 
-    private bool EndIfLate(Edit edit) => time.GetElapsedTime(edit.Since) > RedisLimits.EditPatience
+    private bool EndIfLate(Edit edit) => time.GetElapsedTime(edit.Since) > RedisLimits.EditTimeout
         && edit.TrySetException(CommandException.NotDone("Other changes of the key kept coming first."));
 
     private Win? LastWin(Key key) => _wins[SlotOf(key)] is { } win && win.Key == key ? win : null;

@@ -79,7 +79,7 @@ internal sealed class Keyspace(
         }
     }
 
-    /// <summary>Tries with growing pauses, for <see cref="RedisLimits.RoomPatience"/>.</summary>
+    /// <summary>Tries with growing pauses, for <see cref="RedisLimits.RoomTimeout"/>.</summary>
     /// <exception cref="CommandException">There is still no room.</exception>
     public async ValueTask WaitForRoomAsync(Func<bool> tryTake)
     {
@@ -87,7 +87,7 @@ internal sealed class Keyspace(
         while (!tryTake())
         {
             var waited = time.GetElapsedTime(since);
-            if (waited >= RedisLimits.RoomPatience) throw CommandException.Overloaded;
+            if (waited >= RedisLimits.RoomTimeout) throw CommandException.Overloaded;
             await Task.Delay(FirstPause + (waited / 4), time);
         }
     }

@@ -43,14 +43,14 @@ internal static class RedisLimits
     /// How long a command waits for room in the budgets of the node. Redis clients do not expect to be refused, so a
     /// burst is slowed down instead.
     /// </summary>
-    public static readonly TimeSpan RoomPatience = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan RoomTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>After this time no further compare-and-set is tried: clients commonly give up after 5 s.</summary>
-    public static readonly TimeSpan EditPatience = TimeSpan.FromSeconds(2.5);
+    public static readonly TimeSpan EditTimeout = TimeSpan.FromSeconds(2.5);
 
     /// <summary>How long a watch may take to begin; later commands of its connection wait for it.</summary>
-    public static readonly TimeSpan WatchPatience = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>After this time KEYS gives up; it holds one of the few places for listings.</summary>
-    public static readonly TimeSpan KeysPatience = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan KeysTimeout = TimeSpan.FromSeconds(10);
 }

@@ -81,7 +81,7 @@ public sealed class AuthTests : RespTest
         await client.AskAsync("AUTH reader");
         await subscriber.AskAsync("AUTH reader", "SUBSCRIBE __keyspace@0__:k");
         await _system.CompareAndSetAsync(TokenTable.Name, TokenTable.Empty.ToValue()!, 1, default);
-        _time.Advance(TokenCache.Longest + TimeSpan.FromSeconds(1));
+        _time.Advance(TokenCache.MaxAge + TimeSpan.FromSeconds(1));
         Watch.Tell(new(WatchKind.Put, "t", Key.From("k")));
         Assert.StartsWith("-NOAUTH", await client.AskAsync("GET k"));
         Assert.Equal(RespClient.Closed, await subscriber.ReadAsync());

@@ -63,7 +63,7 @@ public abstract class RespTest : IAsyncLifetime
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.ConfigureEndpointDefaults(listeners.Add);
-            kestrel.Listen(IPAddress.Loopback, 0, RedisDoor.UseRedis);
+            kestrel.Listen(IPAddress.Loopback, 0, RespServer.UseRedis);
             kestrel.Listen(IPAddress.Loopback, 0);
         });
         builder.Logging.AddProvider(log);
@@ -71,7 +71,7 @@ public abstract class RespTest : IAsyncLifetime
             .AddSingleton<IClusterView>(new FixedView()).AddSingleton<IClusterControl>(new ScriptedControl())
             .AddSingleton(new OperationIdAllocator(NodeId.Parse("A"), Guid.NewGuid()))
             .AddKeyValueApi(Limits)
-            .AddRedisDoor(new(() => time.GetUtcNow().ToUnixTimeMilliseconds(), _ => _ => { }, () => { }));
+            .AddRedis(new(() => time.GetUtcNow().ToUnixTimeMilliseconds(), _ => _ => { }, () => { }));
         if (system is not null) builder.Services.AddSingleton(system);
         var app = builder.Build();
         app.MapKeyValueApi();

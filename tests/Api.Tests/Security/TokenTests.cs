@@ -44,7 +44,7 @@ public sealed class TokenTests : SecuredTest
     {
         await SendAsync("reader", "GET", "/k");
         var reads = Settings.Reads;
-        Time.Advance(TokenCache.Fresh);
+        Time.Advance(TokenCache.RefreshAge);
         Assert.Equal(404, (await SendAsync("reader", "GET", "/k")).Status);
         Assert.Equal(reads, Settings.Reads);
         Settings.IsDown = true;
@@ -80,7 +80,7 @@ public sealed class TokenTests : SecuredTest
             new MemoryStore(Time), new FixedView(), Time, system: Settings);
         Assert.Equal(404, (await SendAsync("reader", "GET", "/k")).Status);
         (await other.SendAsync("DELETE", "/_/tokens?name=reader", null, ("Authorization", "Bearer admin"))).Is(204);
-        Time.Advance(TokenCache.Longest + TimeSpan.FromMilliseconds(1));
+        Time.Advance(TokenCache.MaxAge + TimeSpan.FromMilliseconds(1));
         Assert.Equal(401, (await SendAsync("reader", "GET", "/k")).Status);
     }
 
@@ -89,7 +89,7 @@ public sealed class TokenTests : SecuredTest
     {
         Assert.Equal(404, (await SendAsync("reader", "GET", "/k")).Status);
         Settings.IsDown = true;
-        Time.Advance(TokenCache.Longest - TimeSpan.FromMilliseconds(1));
+        Time.Advance(TokenCache.MaxAge - TimeSpan.FromMilliseconds(1));
         Assert.Equal(404, (await SendAsync("reader", "GET", "/k")).Status);
         Time.Advance(TimeSpan.FromMilliseconds(2));
         var answer = await SendAsync("reader", "GET", "/_/keys");
@@ -103,7 +103,7 @@ public sealed class TokenTests : SecuredTest
         using var open = await Node.OpenAsync("/_/watch", ("Authorization", "Bearer reader"));
         Assert.True(open.IsSuccessStatusCode);
         (await SendAsync("admin", "DELETE", "/_/tokens?name=reader")).Is(204);
-        Time.Advance(TokenCache.Longest);
+        Time.Advance(TokenCache.MaxAge);
         await Watch.Left.WaitAsync(Poll.Patience);
     }
 
@@ -113,7 +113,7 @@ public sealed class TokenTests : SecuredTest
         using var open = await Node.OpenAsync("/_/watch?prefix=app/", ("Authorization", "Bearer reader"));
         (await SendAsync("admin", "DELETE", "/_/tokens?name=reader")).Is(204);
         (await CreateAsync("reader", """["other/"]""")).Is(201);
-        Time.Advance(TokenCache.Longest);
+        Time.Advance(TokenCache.MaxAge);
         await Watch.Left.WaitAsync(Poll.Patience);
     }
 

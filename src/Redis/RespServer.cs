@@ -10,10 +10,10 @@ using OrleansKv.Redis.Wire;
 namespace OrleansKv.Redis;
 
 /// <summary>The store over the protocol of Redis. The contract for clients is docs/redis.md.</summary>
-public static class RedisDoor
+public static class RespServer
 {
     /// <summary>Adds its services. It needs those of HTTP too, whose tokens and budgets it shares.</summary>
-    public static IServiceCollection AddRedisDoor(this IServiceCollection services, RedisHosting hosting) => services
+    public static IServiceCollection AddRedis(this IServiceCollection services, RedisHosting hosting) => services
         .AddSingleton(hosting)
         .AddSingleton<Keyspace>()
         .AddSingleton<KeyEditor>()

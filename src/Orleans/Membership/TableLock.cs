@@ -7,7 +7,7 @@ namespace OrleansKv.Providers.Membership;
 /// lost compare-and-set of the table, and longer after each further one.
 /// </summary>
 /// <remarks>The turn is a key that expires. It only saves time: a silo that does not get it proceeds without.</remarks>
-internal sealed class TableTurns(ProviderStore store) : ILifecycleParticipant<ISiloLifecycle>
+internal sealed class TableLock(ProviderStore store) : ILifecycleParticipant<ISiloLifecycle>
 {
     // The stages in which Orleans writes these statuses. When it stops, it writes ShuttingDown in that of Active.
     private const int Joining = ServiceLifecycleStage.AfterRuntimeGrainServices;
@@ -15,15 +15,15 @@ internal sealed class TableTurns(ProviderStore store) : ILifecycleParticipant<IS
     private const int Dead = ServiceLifecycleStage.RuntimeInitialize + 1;
 
     /// <summary>A store that is down must not delay the stop of a silo.</summary>
-    private static readonly WriteOptions Quick = new() { Deadline = TimeSpan.FromMilliseconds(500) };
+    private static readonly WriteOptions ShortDeadline = new() { Deadline = TimeSpan.FromMilliseconds(500) };
 
-    private static readonly WriteOptions Turn =
-        Quick with { Condition = Condition.Absent, TimeToLive = TimeSpan.FromSeconds(1) };
+    private static readonly WriteOptions Acquire =
+        ShortDeadline with { Condition = Condition.Absent, TimeToLive = TimeSpan.FromSeconds(1) };
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
     /// <summary>About as long as Orleans would pause.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(3);
 
     private readonly string _key = $"{ProviderKeys.Cluster(store.ClusterId)}turn";
 
@@ -33,26 +33,26 @@ internal sealed class TableTurns(ProviderStore store) : ILifecycleParticipant<IS
     /// <summary>Stages start in ascending order, and stop in descending order.</summary>
     public void Participate(ISiloLifecycle lifecycle)
     {
-        Subscribe(Joining - 1, TakeAsync, null);
+        Subscribe(Joining - 1, AcquireAsync, null);
         Subscribe(Joining + 1, ReleaseAsync, null);
-        Subscribe(Active - 1, TakeAsync, ReleaseAsync);
-        Subscribe(Active + 1, ReleaseAsync, TakeAsync);
-        Subscribe(Dead + 1, null, TakeAsync);
+        Subscribe(Active - 1, AcquireAsync, ReleaseAsync);
+        Subscribe(Active + 1, ReleaseAsync, AcquireAsync);
+        Subscribe(Dead + 1, null, AcquireAsync);
         Subscribe(Dead - 1, null, ReleaseAsync);
 
         void Subscribe(int stage, Func<CancellationToken, Task>? start, Func<CancellationToken, Task>? stop) =>
             lifecycle.Subscribe(
-                nameof(TableTurns), stage, start ?? (_ => Task.CompletedTask), stop ?? (_ => Task.CompletedTask));
+                nameof(TableLock), stage, start ?? (_ => Task.CompletedTask), stop ?? (_ => Task.CompletedTask));
     }
 
-    private async Task TakeAsync(CancellationToken cancellation)
+    private async Task AcquireAsync(CancellationToken cancellation)
     {
         var start = SiloLeases.Time.GetTimestamp();
-        var result = await TryChangeAsync(Value.FromText(""), Turn, cancellation);
-        while (result is WriteResult.ConditionFailed && SiloLeases.Time.GetElapsedTime(start) < Patience)
+        var result = await TryChangeAsync(Value.FromText(""), Acquire, cancellation);
+        while (result is WriteResult.ConditionFailed && SiloLeases.Time.GetElapsedTime(start) < MaxWait)
         {
             await Task.Delay(Pause, SiloLeases.Time, CancellationToken.None);
-            result = await TryChangeAsync(Value.FromText(""), Turn, cancellation);
+            result = await TryChangeAsync(Value.FromText(""), Acquire, cancellation);
         }
         _held = (result as WriteResult.Committed)?.Revision;
     }
@@ -61,7 +61,7 @@ internal sealed class TableTurns(ProviderStore store) : ILifecycleParticipant<IS
     {
         if (_held is not { } revision) return;
         _held = null;
-        await TryChangeAsync(null, Quick with { Condition = Condition.At(revision) }, cancellation);
+        await TryChangeAsync(null, ShortDeadline with { Condition = Condition.At(revision) }, cancellation);
     }
 
     /// <returns>Null if it failed or was canceled.</returns>

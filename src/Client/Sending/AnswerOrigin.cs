@@ -16,7 +16,7 @@ namespace OrleansKv.Client;
 /// Errors of nodes have a problem type of the store. Successes are recognized by what nodes have always sent: the
 /// revision in an ETag, or JSON of the documented form. A proxy may weaken an ETag, or drop it with other headers.
 /// </remarks>
-internal static class NodeSigns
+internal static class AnswerOrigin
 {
     /// <summary>The header of answers without a body, which have no other sign. Old nodes do not send it.</summary>
     private const string Mark = "Served-By";
@@ -182,10 +182,10 @@ internal static class NodeSigns
 }
 
 /// <summary>What answered at the address of a node without being one, for messages.</summary>
-internal static partial class Stranger
+internal static partial class ForeignAnswer
 {
     /// <summary>Enough to recognize a page or a program by.</summary>
-    private const int Longest = 80;
+    private const int MaxLength = 80;
 
     /// <summary>Titles are at the beginning of a page.</summary>
     private const int Searched = 16 * 1024;
@@ -214,7 +214,7 @@ internal static partial class Stranger
     private static string Short(string text)
     {
         var line = Blanks().Replace(text, " ").Trim();
-        return line.Length <= Longest ? line : line[..Longest] + "...";
+        return line.Length <= MaxLength ? line : line[..MaxLength] + "...";
     }
 
     [GeneratedRegex("<title[^>]*>([^<]*)</title>", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
