@@ -36,3 +36,30 @@ public class Proposal(Change? change, long deadline)
         ? new WriteResult.Unknown(reason)
         : new WriteResult.NotApplied(reason);
 }
+
+/// <summary>All in milliseconds.</summary>
+/// <param name="RoundTimeout">Longest wait for a majority in one round.</param>
+/// <param name="MinBackOff">Shortest random back-off after a lost round.</param>
+/// <param name="MaxBackOff">Longest random back-off after many lost rounds.</param>
+public sealed record ProposerTiming(long RoundTimeout, long MinBackOff, long MaxBackOff)
+{
+    public static readonly ProposerTiming Default = new(RoundTimeout: 1000, MinBackOff: 1, MaxBackOff: 200);
+}
+
+/// <summary>What the shell must do for a proposer.</summary>
+public abstract record Effect
+{
+    private Effect()
+    {
+    }
+
+    /// <summary>
+    /// Sends a request to every voter; <see cref="Proposer.Receive"/> gets the replies with the round.
+    /// </summary>
+    /// <param name="ConfigurationEpoch">Only answers of this configuration epoch may be counted (rule R45).</param>
+    public sealed record Broadcast(long Round, Request.OfKey Request, long ConfigurationEpoch) : Effect;
+
+    /// <summary>Completes an operation.</summary>
+    /// <param name="Entry">The chosen entry that the operation saw; null when none is proven chosen.</param>
+    public sealed record Complete(Proposal Proposal, WriteResult Result, Entry? Entry) : Effect;
+}

@@ -10,6 +10,7 @@ using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Operations;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Hosting;
@@ -114,4 +115,15 @@ internal sealed class NodeHttp
         using var limit = new CancellationTokenSource(RequestTimeout, _time);
         await _app!.StopAsync(limit.Token);
     }
+}
+
+/// <summary>The system keys of the replicas, for the tokens of the API.</summary>
+internal sealed class SystemStore(SystemKeys keys) : ISystemStore
+{
+    public Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken) =>
+        keys.GetAsync(name, cancellationToken);
+
+    public Task<WriteResult> CompareAndSetAsync(
+        string name, Value value, long? revision, CancellationToken cancellationToken) =>
+        keys.CompareAndSetAsync(name, value, revision, cancellationToken);
 }

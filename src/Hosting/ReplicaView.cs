@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Http;
 using OrleansKv.Api;
 using OrleansKv.Replication;
 
@@ -26,4 +27,23 @@ internal class ReplicaView(ReplicaHost host, RequestCount requests, TimeProvider
     public Task<string?> ReplaceDiskAsync(NodeId node) => host.ReplaceAsync(node, ReplaceTimeout);
 
     public string? Verify(long bytesPerSecond) => host.Verify(bytesPerSecond);
+}
+
+/// <summary>Counts the requests of clients to the store, without queries about the node itself.</summary>
+internal sealed class RequestCount
+{
+    private long _count;
+
+    public long Count => Volatile.Read(ref _count);
+
+    public void Add() => Interlocked.Increment(ref _count);
+
+    public RequestDelegate Before(RequestDelegate next) => context =>
+    {
+        var path = context.Request.Path;
+        if (!path.StartsWithSegments("/_/cluster") && !path.StartsWithSegments("/_/health")
+            && !path.StartsWithSegments("/_/ui") && !path.StartsWithSegments("/_/metrics"))
+            Add();
+        return next(context);
+    };
 }

@@ -51,3 +51,116 @@ public static class NodeMetrics
             "Deleted keys on the disk, as counted by the last scrub.");
     }
 }
+
+/// <summary>The status of the node, as in GET /_/cluster, as gauges. It is made once for each collection.</summary>
+internal sealed class StatusMetrics
+{
+    private const string Node = "orleanskv.node";
+    private const string State = "orleanskv.state";
+
+    /// <summary>The gauges of one collection are read within a few milliseconds.</summary>
+    private static readonly TimeSpan Fresh = TimeSpan.FromMilliseconds(100);
+
+    private static readonly string[] PeerStates = ["up", "suspected", "unreachable", "not a voter", "joining"];
+
+    private readonly Meter _meter;
+    private readonly IClusterView _view;
+    private readonly TimeProvider _time;
+    private volatile Snapshot? _last;
+
+    public StatusMetrics(Meter meter, IClusterView view, TimeProvider time)
+    {
+        (_meter, _view, _time) = (meter, view, time);
+        AddNode();
+        AddPeers();
+        AddChecks();
+    }
+
+    private ClusterStatus Status
+    {
+        get
+        {
+            if (_last is { } last && _time.GetElapsedTime(last.At) < Fresh) return last.Status;
+            var status = _view.Status;
+            _last = new(status, _time.GetTimestamp());
+            return status;
+        }
+    }
+
+    private void AddNode()
+    {
+        Gauge("orleanskv.node.ready", null, "1: the node serves reads and writes.", s => Flag(s.Ready));
+        Gauge(
+            "orleanskv.silo.up", null, "1: requests go through grains.",
+            s => s.Silo == "none" ? null : Flag(s.Silo == "up"));
+        Gauge("orleanskv.store.size", "By", "Size of the files of the store.", s => Self(s)?.DiskBytes);
+        Gauge("orleanskv.store.keys", "{key}", "Keys that have a value.", s => Self(s)?.Keys);
+        Gauge("orleanskv.disk.full", null, "1: the node refuses values.", s => Flag(Self(s)?.DiskFull == true));
+        Gauge(
+            "orleanskv.certificate.remaining", "s", "Time until the certificate of the node expires.",
+            s => s.CertificateExpires is { } expires ? (expires - _time.GetUtcNow()).TotalSeconds : null);
+    }
+
+    private void AddPeers()
+    {
+        OfNodes("orleanskv.node.voter", null, "1: the node has a vote.", _ => true, node => Flag(node.Voter));
+        OfNodes(
+            "orleanskv.clock.offset", "s", "By how much a clock is ahead of the median.", _ => true,
+            node => node.ClockOffsetSeconds);
+        OfNodes(
+            "orleanskv.peer.lag", "{change}", "Changes of the peer that this node has not examined yet.", IsPeer,
+            node => node.Lag);
+        OfNodes(
+            "orleanskv.peer.silence", "s", "How long the peer has left a request unanswered.", IsPeer,
+            node => node.SilentSeconds);
+        _meter.CreateObservableGauge(
+            "orleanskv.peer.state",
+            () => from node in Status.Nodes
+                  where IsPeer(node)
+                  from state in PeerStates
+                  select new Measurement<int>(node.State == state ? 1 : 0, new(Node, node.Node), new(State, state)),
+            null, "1: the peer is in this state.");
+    }
+
+    private void AddChecks()
+    {
+        Gauge("orleanskv.scrub.age", "s", "Time since the last scrub ended.", s => Age(s.Scrub?.LastEnd));
+        Gauge(
+            "orleanskv.scrub.failed", null, "1: the last scrub was not completed.",
+            s => s.Scrub?.LastEnd is null ? null : Flag(s.Scrub.LastProblem is not null));
+        Gauge(
+            "orleanskv.verification.age", "s", "Time since the last comparison of all replicas ended.",
+            s => Age(s.Verification?.Ended));
+        Gauge(
+            "orleanskv.verification.failed", null, "1: the last comparison was not completed.",
+            s => s.Verification?.Ended is null ? null : Flag(s.Verification.Problem is not null));
+        Gauge(
+            "orleanskv.verification.differences", "{key}", "Keys that differed between the replicas.",
+            s => s.Verification?.Different);
+    }
+
+    private void Gauge(string name, string? unit, string description, Func<ClusterStatus, double?> read) =>
+        _meter.CreateObservableGauge<double>(
+            name, () => read(Status) is { } value ? [new(value)] : [], unit, description);
+
+    private void OfNodes(
+        string name, string? unit, string description, Predicate<NodeStatus> which, Func<NodeStatus, double?> read) =>
+        _meter.CreateObservableGauge(
+            name,
+            () => from node in Status.Nodes
+                  where which(node)
+                  let value = read(node)
+                  where value is not null
+                  select new Measurement<double>(value.Value, new KeyValuePair<string, object?>(Node, node.Node)),
+            unit, description);
+
+    private double? Age(DateTimeOffset? end) => end is { } at ? (_time.GetUtcNow() - at).TotalSeconds : null;
+
+    private static NodeStatus? Self(ClusterStatus status) => status.Nodes.FirstOrDefault(node => !IsPeer(node));
+
+    private static bool IsPeer(NodeStatus node) => node.State != "self";
+
+    private static double Flag(bool value) => value ? 1 : 0;
+
+    private sealed record Snapshot(ClusterStatus Status, long At);
+}

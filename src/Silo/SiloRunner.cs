@@ -5,8 +5,10 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans;
+using Orleans.Runtime;
 using OrleansKv.Consensus;
 using OrleansKv.Grains.Placement;
+using OrleansKv.Hosting;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
@@ -263,4 +265,45 @@ internal enum SiloState
 
     /// <summary>Not now: the node serves without a silo, and retries.</summary>
     Down,
+}
+
+/// <summary>
+/// A silo that finds itself declared dead must stop. Its process need not: the replica in it does not depend on the
+/// silo.
+/// </summary>
+internal sealed class SiloFatalErrorHandler(TaskCompletionSource<string> dead) : IFatalErrorHandler
+{
+    public bool IsUnexpected(Exception exception) => exception is not ThreadAbortException;
+
+    public void OnFatalException(
+        object? sender = null, string? context = null, Exception? exception = null) =>
+        dead.TrySetResult(Explain(context ?? exception?.Message ?? "a fatal error"));
+
+    private static string Explain(string text) => text.Contains("told I am dead", StringComparison.Ordinal)
+        ? "the other silos declared it dead, because it did not answer them for some seconds"
+        : text.Split(" Reason:", 2)[0];
+}
+
+/// <summary>A node with the state of its silo. While the silo is not up, the node proposes changes itself.</summary>
+internal sealed class NodeView(ReplicaHost host, SiloRunner runner, RequestCount requests, TimeProvider time)
+    : ReplicaView(host, requests, time)
+{
+    public override ClusterStatus Status
+    {
+        get
+        {
+            var replica = base.Status;
+            return replica with { Silo = Name(runner.State), Problem = replica.Problem ?? runner.Problem };
+        }
+    }
+
+    protected override double? OwnedShare => runner.OwnedShare;
+
+    private static string Name(SiloState silo) => silo switch
+    {
+        SiloState.None => "none",
+        SiloState.Starting => "starting",
+        SiloState.Up => "up",
+        _ => "down",
+    };
 }

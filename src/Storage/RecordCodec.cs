@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Consensus.Codec;
@@ -57,5 +58,83 @@ internal static class RecordCodec
     {
         var (key, change) = (EntryCodec.ReadKey(ref from), from.Number());
         return new(key, from.Flag() ? EntryCodec.ReadRegister(ref from) : null, change);
+    }
+}
+
+/// <summary>A row of the changes family: which key was stored under a change number, and with which ballot.</summary>
+internal static class ChangeRow
+{
+    /// <summary>Big-endian, so that rows are in the order of their numbers.</summary>
+    public static byte[] Key(long change)
+    {
+        var key = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(key, change);
+        return key;
+    }
+
+    public static ReadOnlySpan<byte> Encode(ByteWriter to, StoredRow row)
+    {
+        var changed = ChangedKey.Of(row.Change, row.Key, row.Register!);
+        RecordEnvelope.Begin(to);
+        EntryCodec.Write(to, changed.Key);
+        EntryCodec.Write(to, changed.Accepted);
+        to.Number(changed.ExpiresAt);
+        return RecordEnvelope.End(to);
+    }
+
+    /// <param name="folder">The data folder, for the message.</param>
+    /// <exception cref="StoreException">The row is damaged.</exception>
+    public static ChangedKey Read(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, string folder)
+    {
+        if (key.Length != sizeof(long)) throw StoreErrors.Damaged(folder, "a change number is not 8 bytes long");
+        var change = BinaryPrimitives.ReadInt64BigEndian(key);
+        try
+        {
+            var from = RecordEnvelope.Open(value);
+            var changed = new ChangedKey(
+                change, EntryCodec.ReadKey(ref from), EntryCodec.ReadBallot(ref from), from.Number());
+            from.ExpectEnd();
+            return changed;
+        }
+        catch (CodecException e)
+        {
+            throw StoreErrors.Damaged(folder, $"the row of change {change}: {e.Message}", e);
+        }
+    }
+}
+
+/// <summary>The envelope of every stored value: a format version, the content, the CRC-32C of both.</summary>
+internal static class RecordEnvelope
+{
+    public const byte Version = 1;
+
+    private const int Overhead = 1 + sizeof(uint);
+
+    public static void Begin(ByteWriter to, byte version = Version)
+    {
+        to.Clear();
+        to.Byte(version);
+    }
+
+    public static ReadOnlySpan<byte> End(ByteWriter to)
+    {
+        to.UInt32(Crc32C.Of(to.Written));
+        return to.Written;
+    }
+
+    /// <summary>Checks the envelope and returns a reader of the content.</summary>
+    /// <exception cref="CodecException">The bytes are damaged.</exception>
+    /// <exception cref="StoreException">
+    /// The bytes are intact, but of a version that this program does not know.
+    /// </exception>
+    public static ByteReader Open(ReadOnlySpan<byte> bytes, byte version = Version)
+    {
+        if (bytes.Length < Overhead) throw new CodecException("it is too short");
+        var body = bytes[..^sizeof(uint)];
+        var checksum = new ByteReader(bytes[^sizeof(uint)..]).UInt32();
+        if (Crc32C.Of(body) != checksum) throw new CodecException("its checksum does not match");
+        // The checksum is checked first: a version that it confirms was written by another program.
+        if (body[0] != version) throw StoreErrors.UnknownVersion("A record of the store", body[0], version);
+        return new(body[1..]);
     }
 }

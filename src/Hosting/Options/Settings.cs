@@ -87,3 +87,62 @@ public sealed class Settings
     private static bool IsPart(Setting part, Setting whole) =>
         part.Option.Name.StartsWith(whole.Option.Name + ".", StringComparison.Ordinal);
 }
+
+/// <summary>A value that was given for an option.</summary>
+/// <param name="Source">The flag, the variable or the cluster file that has it.</param>
+public sealed record Setting(NodeOption Option, JsonNode Value, string Source)
+{
+    /// <summary>True: the source is the cluster file.</summary>
+    public bool IsFromFile { get; init; }
+
+    /// <summary>For messages: what has the value.</summary>
+    public string Where => IsFromFile ? $"{Option.Name} in {Source}" : Source;
+
+    /// <summary>The value as people read it; never a secret.</summary>
+    public string Shown => Option.IsSecret ? "(secret)" : Value.GetValueKind() switch
+    {
+        JsonValueKind.String => Value.GetValue<string>(),
+        JsonValueKind.Array when Option.Kind == OptionKind.List => string.Join(", ", Value.AsArray()),
+        _ => Value.ToJsonString(),
+    };
+
+    /// <returns>Null if the option allows the value.</returns>
+    public string? Problem()
+    {
+        if (Option.Allows(Value)) return null;
+        if (Option.Kind != OptionKind.Number) return $"{Where} is '{Shown}': use {Option.Allowed}";
+        var isWhole = Value.GetValueKind() == JsonValueKind.Number && Value.AsValue().TryGetValue(out long _);
+        return $"{Where} is {(isWhole ? Shown : $"'{Shown}', which is not a whole number in digits")}:"
+            + $" set it to a value from {Option.Allowed}";
+    }
+}
+
+/// <summary>Collects what is wrong, so that an operator sees everything at the first attempt.</summary>
+public sealed class OptionProblems
+{
+    private readonly List<string> _found = [];
+
+    public IReadOnlyList<string> Found => _found;
+
+    public void Add(string problem) => _found.Add(problem);
+
+    /// <returns>The default if the function finds a problem.</returns>
+    public T? Collect<T>(Func<T> read)
+    {
+        try
+        {
+            return read();
+        }
+        catch (StartException e)
+        {
+            _found.AddRange(e.Problems);
+            return default;
+        }
+    }
+
+    /// <exception cref="StartException">There are problems.</exception>
+    public void ThrowIfAny()
+    {
+        if (_found.Count > 0) throw new StartException(_found);
+    }
+}

@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Replicas;

@@ -92,7 +92,7 @@ internal static class OtherVoters
     {
         var handler = new SocketsHttpHandler { UseProxy = false };
         if (cluster.Tls is { } tls && cluster.Nodes.Keys.Select(Open).FirstOrDefault(c => c is not null) is { } own)
-            handler.SslOptions = PeerTls.To(node, own);
+            handler.SslOptions = NodeTls.ToPeer(node, own);
         return handler;
 
         ClusterCertificates? Open(NodeId name)

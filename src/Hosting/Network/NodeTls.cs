@@ -8,13 +8,23 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace OrleansKv.Hosting.Network;
 
-/// <summary>TLS for a listener of Kestrel, with the newest certificate for each connection.</summary>
-public static class ServerTls
+/// <summary>TLS for the ports of a node and its connections to peers, always with the newest certificate.</summary>
+public static class NodeTls
 {
     public const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
 
     /// <summary>A client that is slower holds a socket for nothing.</summary>
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>For a connection to another node.</summary>
+    /// <param name="node">The node whose certificate the other side must have, whatever its address is.</param>
+    public static SslClientAuthenticationOptions ToPeer(NodeId node, ClusterCertificates certificates) => new()
+    {
+        EnabledSslProtocols = Protocols,
+        CertificateChainPolicy = ClusterCertificates.Trust([]),
+        LocalCertificateSelectionCallback = (_, _, _, _, _) => certificates.Current.Own,
+        RemoteCertificateValidationCallback = (_, remote, _, _) => certificates.OwnerOf(remote)?.Node == node,
+    };
 
     /// <summary>Only nodes of the cluster may connect.</summary>
     /// <param name="refused">Is called with the address and the reason when a certificate is refused.</param>

@@ -1,0 +1,181 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using OrleansKv.Replication.Cluster;
+
+namespace OrleansKv.Hosting.Options;
+
+/// <summary>The options in the cluster file: JSON, in which comments and trailing commas are allowed.</summary>
+internal sealed class FileContent(OptionTable table, OptionProblems problems, string path)
+{
+    private static readonly JsonDocumentOptions Format = new()
+    {
+        CommentHandling = JsonCommentHandling.Skip,
+        AllowTrailingCommas = true,
+        AllowDuplicateProperties = false,
+    };
+
+    private readonly Dictionary<string, Setting> _given = new(StringComparer.Ordinal);
+
+    public IEnumerable<Setting> Read()
+    {
+        try
+        {
+            if (JsonNode.Parse(File.ReadAllText(path), documentOptions: Format) is JsonObject root) Add("", root);
+            else problems.Add($"the cluster file {path} is not valid: it must be an object, {{ \"nodes\": ... }}");
+        }
+        catch (JsonException e)
+        {
+            problems.Add($"the cluster file {path} is not valid: {e.Message}");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            problems.Add($"the cluster file {path} cannot be read: {e.Message}");
+        }
+        return _given.Values;
+    }
+
+    private void Add(string prefix, JsonObject section)
+    {
+        foreach (var (key, value) in section)
+        {
+            var name = prefix + key;
+            var option = table.Find(name) is { IsInFile: true } known ? known : null;
+            if (value is JsonObject inner && table.IsSection(name))
+            {
+                // Without this, the node would start without TLS.
+                if (name.Equals("tls", StringComparison.OrdinalIgnoreCase) && inner.All(member => member.Value is null))
+                    problems.Add($"{name} in {path} is empty: write \"tls\": {{ \"cluster\": \"prod\" }}");
+                Add(name + ".", inner);
+            }
+            else if (option is null && table.IsSection(name))
+            {
+                if (value is not null) problems.Add($"{name} in {path} is {value.ToJsonString()}: use an object");
+            }
+            else if (option is null)
+                problems.Add($"{path} has the unknown option {name}: the closest is {Closest(name)}");
+            else if (value is null) continue; // the default
+            else if (!_given.TryAdd(option.Name, new(option, Number(option, value), path) { IsFromFile = true }))
+                problems.Add($"{path} has {option.Name} twice");
+        }
+    }
+
+    /// <summary>A number may be in quotes.</summary>
+    private static JsonNode Number(NodeOption option, JsonNode value) =>
+        option.Kind == OptionKind.Number && value.GetValueKind() == JsonValueKind.String
+            ? option.Parse(value.GetValue<string>())
+            : value;
+
+    private string Closest(string name) => Spelling.Closest(name, table.All.Where(option => option.IsInFile)
+        .SelectMany(option => new[] { option.Name, option.Name.Split('.')[0] }));
+}
+
+/// <summary>
+/// The options in variables such as ORLEANSKV_DISK__QUOTAMIB; their names are not case-sensitive. A variable that is
+/// empty counts as absent. A secret may be in a file that ORLEANSKV_..._FILE names.
+/// </summary>
+internal sealed partial class EnvironmentVariables(OptionTable table, OptionProblems problems)
+{
+    private const string File = "_FILE";
+
+    private readonly Dictionary<string, NodeOption> _known = table.All
+        .SelectMany(option => new[] { option.Variable, option.VariableOfName }
+            .Concat(option.IsSecret ? [option.VariableOfName + File] : [])
+            .Distinct().Select(name => (name, option)))
+        .ToDictionary(known => known.name, known => known.option, StringComparer.OrdinalIgnoreCase);
+
+    public Setting[] Read(IReadOnlyDictionary<string, string> variables)
+    {
+        var given = new Dictionary<NodeOption, Setting>();
+        foreach (var (name, text) in variables.OrderBy(variable => variable.Key, StringComparer.Ordinal))
+        {
+            if (text.Length == 0 || IsOfService(name, text)) continue;
+            if (!_known.TryGetValue(name, out var option))
+                problems.Add($"the variable {name} is unknown: the closest is {Spelling.Closest(name, _known.Keys)}");
+            else if (ValueOf(name, text, option) is not { } value) continue;
+            else if (!given.TryAdd(option, new(option, option.Parse(value), name)))
+                problems.Add($"{given[option].Source} and {name} are the same option: use one of them");
+        }
+        return [.. given.Values];
+    }
+
+    private string? ValueOf(string name, string text, NodeOption option)
+    {
+        if (!option.IsSecret || !name.EndsWith(File, StringComparison.OrdinalIgnoreCase)) return text;
+        try
+        {
+            return System.IO.File.ReadAllText(text).Trim();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            problems.Add($"{name} names a file that cannot be read: {e.Message}");
+            return null;
+        }
+    }
+
+    /// <summary>
+    /// Kubernetes adds these variables to every container if there is a service with the name orleanskv or
+    /// orleanskv-something.
+    /// </summary>
+    private static bool IsOfService(string name, string text) =>
+        ServiceHost().IsMatch(name) || (ServicePort().IsMatch(name) && text.Contains("://", StringComparison.Ordinal))
+        || ServicePart().IsMatch(name);
+
+    [GeneratedRegex("_SERVICE_(HOST|PORT(_[A-Z0-9_]+)?)$")]
+    private static partial Regex ServiceHost();
+
+    [GeneratedRegex("_PORT(_[0-9]+_(TCP|UDP|SCTP))?$")]
+    private static partial Regex ServicePort();
+
+    [GeneratedRegex("_PORT_[0-9]+_(TCP|UDP|SCTP)_(PROTO|PORT|ADDR)$")]
+    private static partial Regex ServicePart();
+}
+
+/// <summary>The options on the command line of a node: --data FOLDER, or --insecure alone.</summary>
+internal static class CommandLine
+{
+    /// <exception cref="StartException">An argument is unknown, or has no value.</exception>
+    public static Setting[] Read(OptionTable table, string[] arguments)
+    {
+        var given = new Dictionary<string, Setting>(StringComparer.Ordinal);
+        for (var i = 0; i < arguments.Length; i++)
+        {
+            var flag = arguments[i];
+            var option = table.All.FirstOrDefault(known => known.Flag == flag)
+                ?? throw new StartException($"'{flag}' is not a valid argument: use {Flags(table)}");
+            if (option.Kind == OptionKind.Switch) given[flag] = new(option, true, flag);
+            else if (++i < arguments.Length) given[flag] = new(option, option.Parse(arguments[i]), flag);
+            else throw new StartException($"'{flag}' is not a valid argument without a value: use {option.Allowed}");
+        }
+        return [.. given.Values];
+    }
+
+    private static string Flags(OptionTable table) =>
+        string.Join(", ", table.All.Select(option => option.Flag).OfType<string>());
+}
+
+/// <summary>Finds the name that was probably meant.</summary>
+internal static class Spelling
+{
+    /// <returns>The name that the fewest edits turn the word into.</returns>
+    public static string Closest(string word, IEnumerable<string> names) =>
+        names.MinBy(name => Edits(word.ToUpperInvariant(), name.ToUpperInvariant()))!;
+
+    /// <summary>Levenshtein's distance.</summary>
+    private static int Edits(string from, string to)
+    {
+        var row = Enumerable.Range(0, to.Length + 1).ToArray();
+        for (var i = 1; i <= from.Length; i++)
+        {
+            var diagonal = row[0];
+            row[0] = i;
+            for (var j = 1; j <= to.Length; j++)
+            {
+                var replaced = diagonal + (from[i - 1] == to[j - 1] ? 0 : 1);
+                diagonal = row[j];
+                row[j] = Math.Min(replaced, 1 + Math.Min(row[j], row[j - 1]));
+            }
+        }
+        return row[^1];
+    }
+}
