@@ -84,7 +84,7 @@ internal sealed class NodeHttp
         var services = Builder.Services;
         services.AddSingleton<IKeyValueStore>(host.Store).AddSingleton<IWatchable>(host.Watches).AddSingleton(host.Ids);
         services.AddSingleton<IClusterView>(view).AddSingleton<IClusterControl>(view);
-        services.AddSingleton<TimeProvider>(new StoreTime(host.Cluster));
+        services.AddSingleton<TimeProvider>(host.Cluster.StoreTime);
         if (_options.Certificates is { } certificates) // then tokens are checked
             services.AddSingleton(certificates).AddSingleton<ISystemStore>(new SystemStore(host.SystemKeys));
         _app = Builder.Build();

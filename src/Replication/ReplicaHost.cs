@@ -3,6 +3,7 @@ using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;

@@ -11,6 +11,7 @@ using OrleansKv.Grains.Placement;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Silo.Membership;
 
 namespace OrleansKv.Silo;

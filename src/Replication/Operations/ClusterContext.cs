@@ -88,20 +88,13 @@ public sealed record ClusterContext(
     /// <summary>The deadline of an operation that starts now.</summary>
     public long Deadline => Now + Timing.Operation;
 
-    /// <summary>By the clock of this node alone: it decides about no expiry. Never before 1970.</summary>
-    public long UnixNow => Math.Max(0, Time.GetUtcNow().ToUnixTimeMilliseconds());
+    public StoreTime StoreTime { get; } = new(Time, ImmutableArray<IVoterClock>.CastUp(Links));
+
+    /// <inheritdoc cref="StoreTime.OwnUnixNow"/>
+    public long UnixNow => StoreTime.OwnUnixNow;
 
     /// <summary>The time by which keys expire: the median of the clocks of all voters (rule R46).</summary>
-    public ClockReading Clock
-    {
-        get
-        {
-            Span<ClockReading> clocks = stackalloc ClockReading[Links.Length];
-            for (var i = 0; i < clocks.Length; i++)
-                clocks[i] = Links[i].Clock ?? new(UnixNow, UnixNow);
-            return ClockReading.Median(clocks);
-        }
-    }
+    public ClockReading Clock => StoreTime.Median;
 
     /// <summary>The feature level of the cluster, as this node knows it (rule R59).</summary>
     public Func<int> Level { get; init; } = () => FeatureLevel.First;

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Storage;
 
@@ -160,13 +161,8 @@ public readonly record struct PeerStatus(
     bool IsYielding = false);
 
 /// <summary>The link to one replica: that of this process, or that of a peer.</summary>
-public interface IReplicaLink
+public interface IReplicaLink : IVoterClock
 {
-    NodeId Node { get; }
-
-    /// <summary>Whether a request sent now is likely to be answered.</summary>
-    bool IsReachable { get; }
-
     /// <summary>Whether it is reachable, and its answers count for a majority.</summary>
     bool IsVoting => IsReachable;
 
@@ -177,9 +173,6 @@ public interface IReplicaLink
 
     /// <summary>Whether the program of the node answers the requests for ranges of keys (rule R63).</summary>
     bool TakesRanges => true;
-
-    /// <summary>The clock of the node; null if it is the clock of this process.</summary>
-    ClockReading? Clock => null;
 
     /// <summary>
     /// Sends a request and calls back exactly once: with the reply, or with Unreachable when no reply will arrive.

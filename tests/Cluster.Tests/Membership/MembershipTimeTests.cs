@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.Silo.Membership;
+using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Cluster.Tests.Membership;
 

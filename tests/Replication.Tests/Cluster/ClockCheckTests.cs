@@ -1,4 +1,4 @@
-using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Cluster;
@@ -12,7 +12,7 @@ public sealed class ClockCheckTests
     private readonly NotedLog _log = new();
     private readonly ClockCheck _check;
 
-    public ClockCheckTests() => _check = new(_bench.Cluster, _log);
+    public ClockCheckTests() => _check = new(_bench.Cluster.Self, _bench.Cluster.StoreTime, _log);
 
     [Theory]
     [InlineData(0L, 0L, null, "0 0 0")]

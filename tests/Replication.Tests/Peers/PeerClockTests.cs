@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Replication.Peers;

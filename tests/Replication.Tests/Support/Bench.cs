@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
 

@@ -2,12 +2,11 @@ using System.Globalization;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
-using OrleansKv.Replication.Operations;
 
-namespace OrleansKv.Replication.Background;
+namespace OrleansKv.Replication.Clocks;
 
 /// <summary>Finds clocks that are off, for the log and the status (rule R49).</summary>
-internal sealed class ClockCheck(ClusterContext cluster, ILogger log)
+internal sealed class ClockCheck(NodeId self, StoreTime time, ILogger log)
 {
     /// <summary>In milliseconds. NTP keeps clocks within a few of them.</summary>
     internal const long Tolerance = 1000;
@@ -38,22 +37,22 @@ internal sealed class ClockCheck(ClusterContext cluster, ILogger log)
     {
         if (IsMeasuring) return;
         var found = Find();
-        var concerns = found is { } problem && (problem.IsAlarm || problem.Nodes.Contains(cluster.Self));
+        var concerns = found is { } problem && (problem.IsAlarm || problem.Nodes.Contains(self));
         if (concerns == _isLogged) return;
         _isLogged = concerns;
-        if (concerns) Log.ClockOff(log, cluster.Self, found!.Text);
-        else Log.ClockRight(log, cluster.Self);
+        if (concerns) Log.ClockOff(log, self, found!.Text);
+        else Log.ClockRight(log, self);
     }
 
     /// <summary>After a start, or after the clock of this node was set, until the next pings.</summary>
-    private bool IsMeasuring => cluster.Links.Any(link => link.IsReachable && link.Clock is { IsKnown: false });
+    private bool IsMeasuring => time.Voters.Any(voter => voter.IsReachable && voter.Clock is { IsKnown: false });
 
     private Finding? Find()
     {
         if (IsMeasuring) return null;
         var offsets = Offsets();
         var off = offsets.Where(o => Math.Abs(o.Lead) > Tolerance).ToArray();
-        if (off.Length > cluster.Voters - Tally.Quorum(cluster.Voters))
+        if (off.Length > time.Voters.Length - Tally.Quorum(time.Voters.Length))
             return Alarm(
                 $"the clocks of {string.Join(" and ", off.Select(o => o.Node))} differ from each other and from the"
                 + " rest",
@@ -63,7 +62,7 @@ internal sealed class ClockCheck(ClusterContext cluster, ILogger log)
                 $"the clock of {one.Node} is {Seconds(one.Lead)} s {(one.Lead > 0 ? "ahead of" : "behind")} the clocks"
                 + " of the other nodes: synchronize it, for example by NTP. Keys expire by the other clocks",
                 [.. off.Select(o => o.Node)], IsAlarm: false);
-        var median = cluster.Clock;
+        var median = time.Median;
         if (offsets.Length < 2 || median.Latest - median.Earliest <= Tolerance) return null;
         // Of two clocks alone, none is the median: nothing shows which one is wrong.
         var (fast, slow) = (offsets.MaxBy(o => o.Clock.Earliest), offsets.MinBy(o => o.Clock.Latest));
@@ -82,12 +81,12 @@ internal sealed class ClockCheck(ClusterContext cluster, ILogger log)
 
     private Offset[] Offsets()
     {
-        var (median, own) = (cluster.Clock, cluster.UnixNow);
+        var (median, own) = (time.Median, time.OwnUnixNow);
         return
         [
-            .. cluster.Links
-                .Where(link => link.IsReachable)
-                .Select(link => (link.Node, Clock: link.Clock ?? new ClockReading(own, own)))
+            .. time.Voters
+                .Where(voter => voter.IsReachable)
+                .Select(voter => (voter.Node, Clock: voter.Clock ?? new ClockReading(own, own)))
                 .Where(node => node.Clock.IsKnown)
                 .Select(node => new Offset(node.Node, node.Clock, Lead(node.Clock, median))),
         ];
