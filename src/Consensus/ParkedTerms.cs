@@ -12,7 +12,7 @@ namespace OrleansKv.Consensus;
 /// </remarks>
 public sealed class ParkedTerms
 {
-    private const int DefaultCapacity = 10_000;
+    private const int PreallocateFrom = 10_000;
 
     private readonly Lock _gate = new();
     private readonly int _half;
@@ -47,7 +47,7 @@ public sealed class ParkedTerms
             if (_newer.Count >= _half) (_older, _newer) = (_newer, []);
             // By itself a full set doubles. The sets that it outgrows would be holes in the heap as large as itself;
             // the end of a new one takes no memory until it is used.
-            if (_newer.Count == DefaultCapacity) _newer.EnsureCapacity(_half);
+            if (_newer.Count == PreallocateFrom) _newer.EnsureCapacity(_half);
             _newer.Add(Parked.Of(term.Last));
         }
     }

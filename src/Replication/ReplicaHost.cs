@@ -3,7 +3,6 @@ using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
@@ -14,37 +13,22 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication;
 
 /// <summary>
-/// One node's replica with everything around it: the store, the links to the peers, the formation of the cluster,
-/// catch-up.
+/// One node's replica with everything around it: builds the parts, starts and stops them, and is what the rest of the
+/// node sees of them.
 /// </summary>
-public sealed class ReplicaHost : ITermSource, IAsyncDisposable
+public sealed class ReplicaHost : IAsyncDisposable
 {
-    /// <summary>In milliseconds.</summary>
-    private const int SeenPause = 1000;
-
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
     private readonly ReplicaOptions _options;
-    private readonly IAcceptorStore _disk;
-    private readonly INodeEnvironment _machine;
-    private readonly TermAllocator _terms;
     private readonly NodeMembership _membership;
     private readonly IPeerServer _server;
     private readonly ImmutableArray<PeerLink> _links;
-    private readonly CatchUpService _catchUp;
-    private readonly SharePreparer _sharePreparer;
-    private readonly Eraser _eraser;
-    private readonly Expirer _expirer;
-    private readonly Learner _learner;
-    private readonly LevelRaiser _levels;
     private readonly CommitMonitor _commits;
-    private readonly ClockCheck _clocks;
-    private readonly Scrubber? _scrubber;
-    private readonly Verifier _verifier;
-    private volatile bool _isStopping;
-    private long _diskBytes; // as of at most a second ago: files are counted for it
+    private readonly BackgroundWork _background;
+    private readonly ReplicaHealth _health;
     private readonly CancellationTokenSource _stop = new();
-    private Task _background = Task.CompletedTask;
+    private Task _running = Task.CompletedTask;
 
     /// <param name="fatal">
     /// The node must end: its disk failed, or it is in the wrong cluster. One line for the operator.
@@ -55,41 +39,31 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
         ReplicaOptions options, IAcceptorStore disk, ILoggerFactory logs, TimeProvider time,
         Action<Exception> fatal, string? noVote, int seed, INodeEnvironment machine)
     {
-        (_options, _disk, _machine) = (options, disk, machine);
+        _options = options;
         var log = logs.CreateLogger<ReplicaHost>();
         Ids = new(options.Node, disk.Identity.Starts.Current.Id);
         _commits = new(options.Node, time, TimeSpan.FromMilliseconds(options.Timing.Suspicion), log);
         Replica = new(disk, fatal, machine.Thread) { Watch = _commits };
         _membership = new(options, Replica, log, fatal, time, noVote);
-        _terms = new(options.Node, () => _membership.BallotBoot);
-        var node = new LocalNode(_membership, Replica, () => Store!, machine.Offload, () => OwnStatus, () => CopyPoint,
-            UpdatePeer, new(options.Node, time, log), () => _catchUp!.IsCaughtUp);
+        var node = new LocalNode(
+            _membership, Replica, () => Store!, machine.Offload, () => _health!.OwnStatus, () => _background!.CopyPoint,
+            news => _health!.UpdatePeer(news), new(options.Node, time, log), () => _background!.CatchUp.IsCaughtUp);
         _links = [.. options.Nodes.Where(n => n.Key != options.Node).OrderBy(n => n.Key)
             .Select(n => new PeerLink(
                 n.Key, n.Value.Peer, machine.Transport(n.Key, n.Value.Peer), node, options.Timing, time, log))];
         _server = machine.Server(node, logs);
         Cluster = new(
             options.Node, [machine.Local(new LocalLink(options.Node, Replica, () => _membership.HasVote)), .. _links],
-            this, Ids, options.Timing, time, Seeds(seed), () => _membership.HasVote)
+            new NodeTerms(options.Node, disk, _membership), Ids, options.Timing, time, Seeds(seed),
+            () => _membership.HasVote)
         {
             Level = () => disk.Level,
         };
         Store = new(Cluster, Replica, _links);
-        _clocks = new(Cluster, log);
         SystemKeys = new(Cluster, Store.Quorum);
-        var pace = new CatchUpPace(options.CatchUpRecords, time);
-        _catchUp = new(_links, Replica, Store.Quorum, Cluster, _membership, pace);
-        _sharePreparer = new(Cluster, _links, _catchUp);
-        _learner = new(_links, Replica, Cluster, _membership, pace);
-        _levels = new(_links, Replica, Cluster, _membership, log);
         Watches = new(Replica, Store, Cluster, () => _membership.Voting, log);
-        _expirer = new(Replica, Store, Cluster, log);
-        if (disk is RocksStore store && options.ScrubBytes is > 0 and var rate)
-            _scrubber = new(store, Cluster, rate, log, Replica.Fail);
-        _verifier = new(
-            Cluster, Replica, Store.Quorum, options.VerifyBytes, () => _scrubber?.Status.Progress is not null, log,
-            _stop.Token);
-        _eraser = new(disk, new(Cluster, Store.Quorum), Cluster, log, Replica.Fail);
+        _background = new(options, Replica, _membership, _links, Cluster, Store, Watches, _commits, log, _stop.Token);
+        _health = new(options, disk, _membership, _links, Cluster, _commits, _background, machine);
     }
 
     public OperationIdAllocator Ids { get; }
@@ -104,8 +78,6 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
 
     public WatchHub Watches { get; }
 
-    public long Epoch => _disk.State.Epoch;
-
     /// <summary>The cluster whose store this is (rule R34); null until it is formed.</summary>
     public Guid? ClusterId => _membership.Configuration?.ClusterId;
 
@@ -113,74 +85,20 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
     /// Whether this node serves reads and writes: it has a vote, and so do enough reachable nodes for a majority. While
     /// it is stopping or its disk hangs, clients are to use other nodes.
     /// </summary>
-    public bool IsReady => !IsYielding && ReachesVotes;
+    public bool IsReady => _health.IsReady;
 
     /// <summary>
     /// The nodes that must not own keys at present, because they are stopping or their disks hang.
     /// </summary>
-    public NodeSet Yielding
-    {
-        get
-        {
-            var all = IsYielding ? default(NodeSet).With(_options.Node) : default;
-            foreach (var link in _links)
-                if (link.IsYielding)
-                    all = all.With(link.Node);
-            return all;
-        }
-    }
-
-    private bool IsYielding => _isStopping || _commits.HangsFor is not null;
-
-    private bool ReachesVotes =>
-        _membership.HasVote && 1 + _links.Count(l => l.IsVoting) >= Tally.Quorum(Cluster.Voters);
+    public NodeSet Yielding => _health.Yielding;
 
     /// <summary>Why this disk has no vote; null while it has one, or has not met the others yet.</summary>
     public string? NoVoteReason => _membership.NoVoteReason;
 
     /// <summary>The status as known to the replica, without the silo's.</summary>
-    public ClusterStatus Status => _clocks.AddTo(WithDisk(
-        new StatusReport(_options, _disk, _membership, _links, _catchUp, _learner, _scrubber, _verifier).Make(
-            IsReady, _isStopping, _commits.HangsFor, Cluster.NoRoom?.Reason, _machine.CertificateExpires)));
-
-    private ClusterStatus WithDisk(ClusterStatus status)
-    {
-        try
-        {
-            if (_disk is not RocksStore { Use: var use }) return status;
-            var (count, longest) = _commits.Recent;
-            var hangsFor = _commits.HangsFor?.TotalSeconds;
-            return status with { Disk = new(use.FreeBytes, use.DiskBytes, count, longest.TotalSeconds, hangsFor) };
-        }
-        catch (StoreException e)
-        {
-            return status with { Problem = e.Message.TrimEnd('.') }; // its folder is gone: the next commit stops it
-        }
-    }
+    public ClusterStatus Status => _health.Status;
 
     internal SeenDisks Seen => _membership.Seen;
-
-    private PeerReply.CopyPoint CopyPoint
-    {
-        get
-        {
-            // In this order: the last row of an older clear epoch raises the floor before the node is tidy, and after
-            // a clear in between it is not tidy any more.
-            var (epoch, isTidy) = (Epoch, _eraser.IsTidy);
-            var state = _disk.State;
-            return new(state.Epoch, state.Floor.Revision, isTidy && state.Epoch == epoch);
-        }
-    }
-
-    private PeerStatus OwnStatus =>
-        new(_membership.HasVote, _disk.LastChange, _disk.Keys ?? _disk.Count, Volatile.Read(ref _diskBytes),
-            Cluster.UnixNow, Epoch, IsFull: _disk.Room != DiskRoom.Ample, IsYielding);
-
-    public long ConfigurationEpoch => _membership.CountingEpoch;
-
-    public Ballot NewTerm() => _terms.NewTerm();
-
-    public void Observe(Ballot ballot) => _terms.Observe(ballot);
 
     /// <summary>Measures the node from now on. Without this call nothing is measured.</summary>
     /// <param name="view">The status that the node reports.</param>
@@ -190,10 +108,10 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
         var commits = new CommitMetrics(meter);
         (Store.Metrics, Replica.Metrics, _commits.Metrics) = (new(meter, Cluster.Time), commits, commits);
         NodeMetrics.Observe(meter, Cluster, Replica, Watches, _links);
-        if (_disk is RocksStore store)
+        if (Replica.Store is RocksStore store)
         {
             store.Synced = commits.Synced;
-            NodeMetrics.Observe(meter, store, () => _scrubber?.Tombstones);
+            NodeMetrics.Observe(meter, store, () => _background.Scrubber?.Tombstones);
         }
         _ = new StatusMetrics(meter, view, Cluster.Time);
     }
@@ -203,12 +121,7 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
     {
         await _server.StartAsync();
         foreach (var link in _links) link.Start();
-        _background = Task.WhenAll(
-            _catchUp.RunAsync(_stop.Token), _sharePreparer.RunAsync(_stop.Token), _eraser.RunAsync(_stop.Token),
-            _expirer.RunAsync(_stop.Token), _learner.RunAsync(_stop.Token), Watches.RunAsync(_stop.Token),
-            _levels.RunAsync(_stop.Token), WatchReadinessAsync(), KeepSeenAsync(), WatchPausesAsync(),
-            _scrubber?.RunAsync(_stop.Token) ?? Task.CompletedTask, _verifier.RunAsync(),
-            new RunFinder(Replica, Cluster).RunAsync(_stop.Token));
+        _running = _background.RunAsync(() => _health.HasMajority);
         _membership.Start();
     }
 
@@ -237,93 +150,26 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
 
     /// <summary>Begins to compare all replicas (rules R53 to R55); <see cref="Status"/> shows how far it is.</summary>
     /// <returns>Why not; null when a comparison is in progress.</returns>
-    public string? Verify(long bytesPerSecond) => _verifier.Begin(bytesPerSecond);
+    public string? Verify(long bytesPerSecond) => _background.Verifier.Begin(bytesPerSecond);
 
     /// <summary>
     /// Called before the node stops: it is no longer ready, and its peers own its keys. It still serves.
     /// </summary>
     /// <returns>Completes when all reachable peers know, or after the timeout of a round.</returns>
-    public async Task PrepareToStopAsync()
-    {
-        _isStopping = true;
-        await Task.WhenAll(_links.Select(TellAsync));
-
-        async Task TellAsync(PeerLink link)
-        {
-            var known = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            var patience = TimeSpan.FromMilliseconds(_options.Timing.Round);
-            var news = new PeerRequest.News(_options.Node, OwnStatus);
-            if (!link.TrySend(news, _ => known.TrySetResult(), patience)) return;
-            await Task.WhenAny(known.Task, Cluster.PauseAsync(_options.Timing.Round, _stop.Token));
-        }
-    }
+    public Task PrepareToStopAsync() => _health.AnnounceStopAsync(_stop.Token);
 
     public async ValueTask DisposeAsync()
     {
         await Watches.EndAsync();
         await _stop.CancelAsync();
         foreach (var link in _links) await link.DisposeAsync(); // ends the waits for answers
-        await _background;
-        await _verifier.Running;
+        await _running;
+        await _background.Verifier.Running;
         await _server.DisposeAsync();
-        await StoreSeenAsync();
+        await _background.StoreSeenAsync();
         Replica.Dispose();
         Watches.Dispose();
         _stop.Dispose();
-    }
-
-    /// <summary>
-    /// What was seen of the peers is stored with the next commit; without one, within a second (rule R39). Slow commits
-    /// and wrong clocks are logged at the same times, and the store is measured.
-    /// </summary>
-    private async Task KeepSeenAsync()
-    {
-        for (var storing = Task.CompletedTask; !_stop.IsCancellationRequested;)
-        {
-            MeasureStore();
-            await Cluster.PauseAsync(SeenPause, _stop.Token);
-            _commits.Report();
-            _clocks.Report();
-            if (storing.IsCompleted) storing = StoreSeenAsync(); // on a disk that hangs it does not complete
-        }
-    }
-
-    /// <summary>Does nothing else: what waits for the disk would look like a pause.</summary>
-    private async Task WatchPausesAsync()
-    {
-        for (; !_stop.IsCancellationRequested; Cluster.Pauses.Tick()) await Cluster.PauseAsync(SeenPause, _stop.Token);
-    }
-
-    private void MeasureStore()
-    {
-        try
-        {
-            Volatile.Write(ref _diskBytes, _disk.DiskBytes);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // The folder cannot be listed at the moment; the last size stays.
-        }
-    }
-
-    private void UpdatePeer(PeerRequest.News news)
-    {
-        foreach (var link in _links)
-            if (link.Node == news.Node)
-                link.Update(news.Status);
-    }
-
-    private async Task StoreSeenAsync()
-    {
-        if (_membership.NoVoteReason is not null || !Seen.IsDirty) return;
-        try
-        {
-            await Replica.AmendAsync(Seen.AddTo);
-        }
-        catch (IOException)
-        {
-            // The queue is full, and the next commit stores it; or the store has failed, and the node ends.
-        }
     }
 
     private static Func<int> Seeds(int seed)
@@ -335,15 +181,39 @@ public sealed class ReplicaHost : ITermSource, IAsyncDisposable
         };
     }
 
-    /// <summary>
-    /// Records the first time that a majority was reached: from then on this node is authoritative for its cluster.
-    /// </summary>
-    private async Task WatchReadinessAsync()
+    private sealed class NodeTerms(NodeId node, IAcceptorStore disk, NodeMembership membership) : ITermSource
     {
-        while (!_stop.IsCancellationRequested && !_membership.IsServing)
-        {
-            if (ReachesVotes) _membership.Serve();
-            await Cluster.PauseAsync(_options.Timing.Ping, _stop.Token);
-        }
+        private readonly TermAllocator _terms = new(node, () => membership.BallotBoot);
+
+        public long Epoch => disk.State.Epoch;
+
+        public long ConfigurationEpoch => membership.CountingEpoch;
+
+        public Ballot NewTerm() => _terms.NewTerm();
+
+        public void Observe(Ballot ballot) => _terms.Observe(ballot);
     }
+}
+
+/// <summary>
+/// What a node uses of its machine besides disk and clock: threads and transports. The host of a node implements it
+/// with sockets and TLS; the simulation has another implementation, and runs everything else of a node unchanged.
+/// </summary>
+internal interface INodeEnvironment
+{
+    /// <summary>When the certificate of the node expires; null without TLS.</summary>
+    DateTimeOffset? CertificateExpires => null;
+
+    /// <summary>Creates the thread of the writer of a replica.</summary>
+    IWriterThread Thread(string name);
+
+    /// <summary>Runs the work on another thread.</summary>
+    void Offload(Action work);
+
+    /// <summary>The way to the node's own replica.</summary>
+    IReplicaLink Local(IReplicaLink link) => link;
+
+    IPeerTransport Transport(NodeId peer, string address);
+
+    IPeerServer Server(ILocalNode self, ILoggerFactory logs);
 }

@@ -65,7 +65,7 @@ public sealed class ForgedNumberTests
             Assert.Equal(new PeerReply.Protocol(new Reply.CurrentEpoch(highest)), installed);
         }
         await ServesAsync(cluster);
-        Assert.True(cluster["A"].Epoch > 1_000_000_000);
+        Assert.True(cluster["A"].Cluster.Terms.Epoch > 1_000_000_000);
     }
 
     private static async Task ServesAsync(TestCluster cluster)

@@ -1,0 +1,144 @@
+using System.Collections.Immutable;
+using Microsoft.Extensions.Logging;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Watching;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Background;
+
+/// <summary>Everything that a replica does without being asked: one loop each, from its start until it stops.</summary>
+internal sealed class BackgroundWork
+{
+    /// <summary>In milliseconds.</summary>
+    private const int TickInterval = 1000;
+
+    private readonly Replica _replica;
+    private readonly NodeMembership _membership;
+    private readonly ClusterContext _cluster;
+    private readonly WatchHub _watches;
+    private readonly CommitMonitor _commits;
+    private readonly SharePreparer _sharePreparer;
+    private readonly LevelRaiser _levels;
+    private readonly Expirer _expirer;
+    private readonly Eraser _eraser;
+    private readonly CancellationToken _stop;
+    private long _diskBytes;
+
+    public BackgroundWork(
+        ReplicaOptions options, Replica replica, NodeMembership membership, ImmutableArray<PeerLink> links,
+        ClusterContext cluster, NodeStore store, WatchHub watches, CommitMonitor commits, ILogger log,
+        CancellationToken stop)
+    {
+        (_replica, _membership, _cluster) = (replica, membership, cluster);
+        (_watches, _commits, _stop) = (watches, commits, stop);
+        Clocks = new(cluster.Self, cluster.StoreTime, log);
+        var pace = new CatchUpPace(options.CatchUpRecords, cluster.Time);
+        CatchUp = new(links, replica, store.Quorum, cluster, membership, pace);
+        _sharePreparer = new(cluster, links, CatchUp);
+        Learner = new(links, replica, cluster, membership, pace);
+        _levels = new(links, replica, cluster, membership, log);
+        _expirer = new(replica, store, cluster, log);
+        if (replica.Store is RocksStore rocks && options.ScrubBytes is > 0 and var rate)
+            Scrubber = new(rocks, cluster, rate, log, replica.Fail);
+        Verifier = new(
+            cluster, replica, store.Quorum, options.VerifyBytes, () => Scrubber?.Status.Progress is not null, log,
+            stop);
+        _eraser = new(replica.Store, new(cluster, store.Quorum), cluster, log, replica.Fail);
+    }
+
+    public CatchUpService CatchUp { get; }
+
+    public Learner Learner { get; }
+
+    /// <summary>Null if the disk is not scrubbed.</summary>
+    public Scrubber? Scrubber { get; }
+
+    public Verifier Verifier { get; }
+
+    public ClockCheck Clocks { get; }
+
+    /// <summary>The size of the store as of at most a second ago: files are counted for it.</summary>
+    public long DiskBytes => Volatile.Read(ref _diskBytes);
+
+    public PeerReply.CopyPoint CopyPoint
+    {
+        get
+        {
+            // In this order: the last row of an older clear epoch raises the floor before the node is tidy, and after
+            // a clear in between it is not tidy any more.
+            var (epoch, isTidy) = (_replica.Store.State.Epoch, _eraser.IsTidy);
+            var state = _replica.Store.State;
+            return new(state.Epoch, state.Floor.Revision, isTidy && state.Epoch == epoch);
+        }
+    }
+
+    /// <param name="hasMajority">Whether this node and enough reachable peers have a vote.</param>
+    public Task RunAsync(Func<bool> hasMajority) => Task.WhenAll(
+        CatchUp.RunAsync(_stop), _sharePreparer.RunAsync(_stop), _eraser.RunAsync(_stop), _expirer.RunAsync(_stop),
+        Learner.RunAsync(_stop), _watches.RunAsync(_stop), _levels.RunAsync(_stop), AwaitMajorityAsync(hasMajority),
+        TickAsync(), DetectPausesAsync(), Scrubber?.RunAsync(_stop) ?? Task.CompletedTask, Verifier.RunAsync(),
+        new RunFinder(_replica, _cluster).RunAsync(_stop));
+
+    public async Task StoreSeenAsync()
+    {
+        if (_membership.NoVoteReason is not null || !_membership.Seen.IsDirty) return;
+        try
+        {
+            await _replica.AmendAsync(_membership.Seen.AddTo);
+        }
+        catch (IOException)
+        {
+            // The queue is full, and the next commit stores it; or the store has failed, and the node ends.
+        }
+    }
+
+    /// <summary>
+    /// Records the first time that a majority was reached: from then on this node is authoritative for its cluster.
+    /// </summary>
+    private async Task AwaitMajorityAsync(Func<bool> hasMajority)
+    {
+        while (!_stop.IsCancellationRequested && !_membership.IsServing)
+        {
+            if (hasMajority()) _membership.Serve();
+            await _cluster.PauseAsync(_cluster.Timing.Ping, _stop);
+        }
+    }
+
+    /// <summary>
+    /// What was seen of the peers is stored with the next commit; without one, within a second (rule R39). Slow commits
+    /// and wrong clocks are logged at the same times, and the store is measured.
+    /// </summary>
+    private async Task TickAsync()
+    {
+        for (var storing = Task.CompletedTask; !_stop.IsCancellationRequested;)
+        {
+            MeasureStore();
+            await _cluster.PauseAsync(TickInterval, _stop);
+            _commits.Report();
+            Clocks.Report();
+            if (storing.IsCompleted) storing = StoreSeenAsync(); // on a disk that hangs it does not complete
+        }
+    }
+
+    /// <summary>Does nothing else: what waits for the disk would look like a pause.</summary>
+    private async Task DetectPausesAsync()
+    {
+        for (; !_stop.IsCancellationRequested; _cluster.Pauses.Tick()) await _cluster.PauseAsync(TickInterval, _stop);
+    }
+
+    private void MeasureStore()
+    {
+        try
+        {
+            Volatile.Write(ref _diskBytes, _replica.Store.DiskBytes);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The folder cannot be listed at the moment; the last size stays.
+        }
+    }
+}
