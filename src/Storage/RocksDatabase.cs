@@ -50,7 +50,7 @@ internal sealed class RocksDatabase : IDisposable
         (_folder, _path) = (folder, path);
         LogCheck.Run(folder, path, options.IsSalvage);
         _limit = new(kept: options.MemtableBytes);
-        _longestCompaction = options.LongestCompaction;
+        _longestCompaction = options.LevelBytes;
         _limit.Adjust(new DriveInfo(folder).AvailableFreeSpace);
         using var all = new RocksOptions(options, _limit);
         var logs = options.IsSalvage ? LogCheck.CopyReadable(path) : null;

@@ -98,7 +98,7 @@ internal sealed class RocksOptions : IDisposable
         rocksdb_options_set_compression(handle, Uncompressed);
         rocksdb_options_set_target_file_size_base(handle, (ulong)options.LevelBytes / FilesOfLevel);
         rocksdb_options_set_max_bytes_for_level_base(handle, (ulong)options.LevelBytes);
-        rocksdb_options_set_max_compaction_bytes(handle, (ulong)options.LongestCompaction);
+        rocksdb_options_set_max_compaction_bytes(handle, (ulong)options.LevelBytes);
         var table = rocksdb_block_based_options_create();
         rocksdb_block_based_options_set_block_cache(table, cache);
         rocksdb_block_based_options_set_block_size(table, 8 * 1024);

@@ -56,7 +56,7 @@ public sealed class RocksStore : IAcceptorStore
 
     public long? Keys => _keys.Count;
 
-    public Floor? Highest => Count >= _options.SweptRows ? _keys.Highest : null;
+    public Floor? Highest => Count >= Sweep.MinRows ? _keys.Highest : null;
 
     public long Erasures => _keys.Erasures;
 

@@ -43,12 +43,6 @@ public sealed record StoreOptions
     public int BlobBytes { get; init; } = 128;
 
     /// <summary>
-    /// From this number of rows a clear sweeps the store. Default 2,000: fewer are erased within a second, and every
-    /// sweep is followed by a compaction.
-    /// </summary>
-    public long SweptRows { get; init; } = 2000;
-
-    /// <summary>
     /// Free bytes on the disk below which values are refused, so that deletes can still be committed. Null, the
     /// default: 256 MiB or 5% of the disk, whichever is less.
     /// </summary>
@@ -91,11 +85,8 @@ public sealed record StoreOptions
         };
     }
 
-    /// <summary>Bytes of the keys, and of small records, in the first sorted level.</summary>
+    /// <summary>Bytes of keys and small records in the first sorted level, and in one compaction.</summary>
     internal long LevelBytes { get; private init; } = 64 * 1024 * 1024;
-
-    /// <summary>Bytes of keys, and of small records, that a compaction copies at a time.</summary>
-    internal long LongestCompaction => LevelBytes;
 
     /// <summary>Whether a log that is no longer needed is kept, to be written over.</summary>
     internal bool HasSpareLog { get; private init; } = true;

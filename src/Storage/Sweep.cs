@@ -8,6 +8,9 @@ namespace OrleansKv.Storage;
 /// </summary>
 public static class Sweep
 {
+    /// <summary>Fewer rows are erased within a second, and every sweep is followed by a compaction.</summary>
+    internal const long MinRows = 2000;
+
     /// <summary>The writer reads and writes what is kept, and all changes wait for that.</summary>
     private const int MaxKeptRows = 10_000;
     private const long MaxKeptBytes = 16 << 20;

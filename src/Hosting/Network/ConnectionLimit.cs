@@ -8,9 +8,9 @@ namespace OrleansKv.Hosting.Network;
 /// Bounds the open connections of a port. When there are too many, the one that has been idle longest is closed, not
 /// the new one: so no number of idle connections shuts out a health check, an operator or another node.
 /// </summary>
-/// <param name="most">Open connections. A busy one is never closed, so there may be more if all are busy.</param>
+/// <param name="max">Open connections. A busy one is never closed, so there may be more if all are busy.</param>
 /// <param name="reserve">How many more; then new ones are closed.</param>
-public sealed class ConnectionLimit(int most, int reserve = ConnectionLimit.Reserve)
+public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reserve)
 {
     private const int Reserve = 64;
 
@@ -20,11 +20,11 @@ public sealed class ConnectionLimit(int most, int reserve = ConnectionLimit.Rese
     private readonly LinkedList<Use> _idle = new();
     private int _open;
 
-    /// <param name="most">As configured.</param>
+    /// <param name="max">As configured.</param>
     /// <param name="files">What the limit of open files leaves for these connections, the reserve included.</param>
-    public static ConnectionLimit Within(int most, int files) => most + Reserve <= files
-        ? new(most)
-        : new(Math.Min(most, files - (files / 8)), Math.Min(Reserve, files / 8));
+    public static ConnectionLimit Within(int max, int files) => max + Reserve <= files
+        ? new(max)
+        : new(Math.Min(max, files - (files / 8)), Math.Min(Reserve, files / 8));
 
     /// <summary>For the listener, before anything else that takes memory.</summary>
     public ConnectionDelegate Count(ConnectionDelegate next) => async connection =>
@@ -80,11 +80,11 @@ public sealed class ConnectionLimit(int most, int reserve = ConnectionLimit.Rese
         idle = null;
         lock (_gate)
         {
-            if (_open >= most)
+            if (_open >= max)
             {
                 idle = _idle.First?.Value;
                 if (idle is not null) Leave(idle);
-                else if (_open >= most + reserve) return false;
+                else if (_open >= max + reserve) return false;
             }
             _open++;
             _idle.AddLast(use.Place);

@@ -21,7 +21,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
     private const int PerMillisecond = 1000;
 
     /// <summary>A boot number in a ballot has a configuration epoch above its 32 bits for the start (R44).</summary>
-    private const long LastBallotBoot = (long)Limits.LastConfiguration << 32;
+    internal const long LastBallotBoot = (long)Limits.LastConfiguration << 32;
 
     private static readonly long LastTime = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 

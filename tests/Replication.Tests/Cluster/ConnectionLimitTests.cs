@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Cluster;
 
 public sealed class ConnectionLimitTests
 {
-    private readonly ConnectionLimit _limit = new(most: 3, reserve: 1);
+    private readonly ConnectionLimit _limit = new(max: 3, reserve: 1);
     private readonly List<string> _closed = [];
 
     [Fact]

@@ -8,8 +8,6 @@ namespace OrleansKv.Replication.Peers;
 /// <summary>Each number of a message at the end of its range, and one beyond it.</summary>
 public sealed class NumberRangeTests
 {
-    private const long LastBallotBoot = (long)Limits.LastConfiguration << 32;
-
     private static readonly DateTimeOffset Now = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private static readonly long Highest = Now.ToUnixTimeMilliseconds() * 1000;
     private static readonly long LastTime = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
@@ -28,7 +26,7 @@ public sealed class NumberRangeTests
     {
         ["promised counter"] = (Highest, n => Protocol(new Reply.Rejected(new(n, B, 1, 1)))),
         ["promised seq"] = (Highest, n => Protocol(new Reply.Rejected(new(1, B, 1, n)))),
-        ["promised boot"] = (LastBallotBoot, n => Protocol(new Reply.Rejected(new(1, B, n, 1)))),
+        ["promised boot"] = (NumberRange.LastBallotBoot, n => Protocol(new Reply.Rejected(new(1, B, n, 1)))),
         ["stale epoch"] = (Highest, n => Protocol(new Reply.StaleEpoch(n))),
         ["current epoch"] = (Highest, n => Protocol(new Reply.CurrentEpoch(n))),
         ["revision of a promise"] =
