@@ -1,3 +1,5 @@
+using OrleansKv.Simulation.Shares;
+
 namespace OrleansKv.Simulation;
 
 public sealed class SafetyTests(Xunit.Abstractions.ITestOutputHelper output)
@@ -47,5 +49,36 @@ public sealed class SafetyTests(Xunit.Abstractions.ITestOutputHelper output)
         }
         output.WriteLine($"{known} of {all} operations have a known end");
         Assert.InRange(known, all / 4, all - all / 100);
+    }
+}
+
+/// <summary>What random runs are too rare to meet.</summary>
+public sealed class ScenarioTests
+{
+    [Fact]
+    public void A_change_proposed_twice_is_looked_up_by_its_lowest_revision() =>
+        Assert.Null(LowestRevision.Check(1));
+
+    [Fact]
+    public void An_answer_under_a_newer_epoch_is_not_counted_under_the_older_one() =>
+        Assert.Null(MixedEpochs.Check(1));
+}
+
+/// <summary>New keys that need no prepare (rules R56 to R58), step by step.</summary>
+public sealed class ShareTests
+{
+    [Fact]
+    public void No_order_of_steps_loses_a_key_that_began_under_a_share_term()
+    {
+        var (first, count) = Seeds.Asked(usually: 2000, inLongRuns: 100_000);
+        var claims = 0L;
+        for (var seed = first; seed < first + count; seed++)
+        {
+            var walk = new ShareWalk(seed);
+            if (Record.Exception(walk.Run) is not null) Assert.Fail(ShareWalk.Check(seed));
+            claims += walk.Claims;
+        }
+        Report.Line($"walks from seed {first}: {count} seeds, {claims} keys that began without a prepare");
+        Assert.True(claims > count / 2 || Seeds.AreChosen);
     }
 }

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace OrleansKv.Simulation;
 
 /// <summary>Seeds run one after the other, and what they add up to.</summary>
@@ -81,5 +83,49 @@ internal sealed class Search(
         var undecided = Undecided.Count == 0 ? "" : $" (seeds {string.Join(", ", Undecided)})";
         return $"{_seeds} seeds, {_operations} operations, {_unknown} of them with an unknown end,"
             + $" {Violations.Count} violations, {Undecided.Count} undecided{undecided}; {_coverage}";
+    }
+}
+
+/// <summary>
+/// What the environment asks for: KV_SEED repeats one seed, KV_SEEDS runs so many, KV_THEME bends all of
+/// them to one kind of trouble.
+/// </summary>
+internal static class Seeds
+{
+    public static string? Theme => Environment.GetEnvironmentVariable("KV_THEME");
+
+    /// <summary>A few seeds that somebody asked for need not show all that the usual ones do.</summary>
+    public static bool AreChosen => Number("KV_SEED") is not null || Number("KV_SEEDS") is not null;
+
+    /// <param name="usually">How many of them, unless the environment asks for other ones.</param>
+    /// <param name="inLongRuns">How many with KV_LONG.</param>
+    public static (int First, int Count) Asked(int usually, int inLongRuns)
+    {
+        if (Number("KV_SEED") is { } seed) return (seed, 1);
+        var isLong = Environment.GetEnvironmentVariable("KV_LONG") is not null;
+        return (1, Number("KV_SEEDS") ?? (isLong ? inLongRuns : usually));
+    }
+
+    public static int? Number(string variable) =>
+        int.TryParse(
+            Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number)
+            ? number
+            : null;
+}
+
+/// <summary>
+/// What a run shows besides its verdict: a test's own output is not seen, so it goes to the file that
+/// KV_REPORT names, which ./test.sh prints.
+/// </summary>
+internal static class Report
+{
+    private static readonly Lock Gate = new();
+
+    public static void Control(string name, string by) => Line($"  caught {by}: {name}");
+
+    public static void Line(string text)
+    {
+        if (Environment.GetEnvironmentVariable("KV_REPORT") is not { Length: > 0 } file) return;
+        lock (Gate) File.AppendAllText(file, text + '\n');
     }
 }

@@ -1,25 +1,7 @@
 namespace OrleansKv.Simulation;
 
-/// <summary>The cluster a history is about, and what its disks know.</summary>
-internal interface IChronicle
-{
-    /// <summary>Orders what happens at one millisecond.</summary>
-    long Stamp();
-
-    void Note(Key? key, FormattableString what);
-
-    /// <summary>A client was told that its change is committed at this revision.</summary>
-    void Acknowledged(Key key, Change change, long revision);
-
-    /// <summary>A client was shown this.</summary>
-    void Shown(Key key, long revision, Value value);
-
-    /// <summary>Where the change took effect: once, or never, or again after its window.</summary>
-    IReadOnlyList<long> Revisions(Key key, Change change);
-}
-
 /// <summary>What clients asked and were told, in the order of the world's stamps.</summary>
-internal sealed class History(IChronicle world)
+internal sealed class History(SimulatedWorld world)
 {
     private readonly List<Attempt> _attempts = [];
 

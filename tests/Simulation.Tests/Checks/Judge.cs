@@ -57,3 +57,51 @@ internal sealed class Judge(History history)
             first.Returned);
     }
 }
+
+/// <summary>How histories were checked, one key of one seed each.</summary>
+/// <param name="Alone">By what clients were told and nothing else.</param>
+/// <param name="Unknown">Operations among those whose client never learned how they ended.</param>
+/// <param name="GaveUp">Tried that way until the search had cost too much.</param>
+/// <param name="Helped">Too many answers were missing: only with what the disks know of their fate.</param>
+internal readonly record struct Coverage(long Alone, long Unknown, long GaveUp, long Helped)
+{
+    public static Coverage operator +(Coverage a, Coverage b) =>
+        new(a.Alone + b.Alone, a.Unknown + b.Unknown, a.GaveUp + b.GaveUp, a.Helped + b.Helped);
+
+    public override string ToString() =>
+        $"{Alone} histories checked by the clients' answers alone, with {Unknown} missing;"
+        + $" {GaveUp + Helped} with the disks' word for the missing ones"
+        + $" ({GaveUp} after a search that gave up)";
+}
+
+/// <summary>A promise of the design was broken.</summary>
+/// <param name="Key">Null: not about one key.</param>
+/// <param name="stamp">When it showed; MaxValue: at the end of the trace.</param>
+internal sealed class Violation(Key? key, string message, long stamp = long.MaxValue) : Exception(message)
+{
+    public Key? Key { get; } = key;
+
+    public long Stamp { get; } = stamp;
+}
+
+/// <summary>One seed of one kind of simulation.</summary>
+internal interface ISimulation
+{
+    History History { get; }
+
+    Judge Judge { get; }
+
+    /// <returns>Null when every promise was kept.</returns>
+    Violation? Run();
+
+    /// <summary>Runs a seed, and if it fails, runs it again with a trace.</summary>
+    /// <returns>Null when every promise was kept, else what a reader needs to see why not.</returns>
+    static string? Explain(int seed, object plan, Func<Trace?, ISimulation> create)
+    {
+        if (create(null).Run() is null) return null;
+        var trace = new Trace();
+        return create(trace).Run() is { } broken
+            ? $"seed {seed}: {broken.Message}\n{plan}\n{string.Join('\n', trace.Tail(broken.Key, broken.Stamp))}"
+            : $"seed {seed} fails only without a trace: the simulation is not deterministic";
+    }
+}

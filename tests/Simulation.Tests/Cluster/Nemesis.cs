@@ -9,21 +9,13 @@ internal sealed class Nemesis(World world)
     {
         Repeat(world.Plan.CrashEvery, Crash);
         Repeat(world.Plan.PauseEvery, Pause);
-        Repeat(world.Plan.PartitionEvery, Partition);
+        Repeat(world.Plan.PartitionEvery, node => world.Partition(node.Id, 300));
         Repeat(world.Plan.DiskLossEvery, LoseDisk);
         Repeat(world.Plan.ClockJumpEvery, JumpClock);
     }
 
-    private void Repeat(long every, Action<SimulatedNode> trouble)
-    {
-        if (every == 0) return;
-        world.After(world.Dice.Around(every), () =>
-        {
-            if (world.IsCalm) return;
-            trouble(world.Dice.Pick([.. world.Living]));
-            Repeat(every, trouble);
-        });
-    }
+    private void Repeat(long every, Action<SimulatedNode> trouble) =>
+        world.Repeat(every, () => trouble(world.Dice.Pick([.. world.Living])));
 
     private void Crash(SimulatedNode node)
     {
@@ -58,18 +50,5 @@ internal sealed class Nemesis(World world)
         if (node.Life is null) return;
         node.Jump(world.Dice.Between(-300, 300));
         node.Pause(world.Dice.Around(300));
-    }
-
-    private void Partition(SimulatedNode node)
-    {
-        var direction = world.Dice.Pick(1, 2, 3);
-        world.Note(null, $"{node} is cut off, direction {direction}");
-        foreach (var other in world.Nodes)
-        {
-            if (other == node || world.Dice.Chance(0.3)) continue;
-            if (direction != 1) world.Network.Cut(node.Id, other.Id);
-            if (direction != 2) world.Network.Cut(other.Id, node.Id);
-        }
-        world.After(world.Dice.Around(300), world.Network.Heal);
     }
 }

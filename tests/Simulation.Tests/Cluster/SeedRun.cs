@@ -27,16 +27,8 @@ internal sealed class SeedRun : ISimulation
 
     public static string? CheckTheme(int seed, string theme) => Check(Plan.FromSeed(seed, theme));
 
-    public static string? Check(Plan plan)
-    {
-        if (new SeedRun(plan).Run() is null) return null;
-        var trace = new Trace();
-        var broken = new SeedRun(plan, trace).Run();
-        return broken is null
-            ? $"seed {plan.Seed} fails only without a trace: the simulation is not deterministic"
-            : $"seed {plan.Seed}: {broken.Message}\n{plan}\n"
-                + string.Join('\n', trace.Tail(broken.Key, broken.Stamp));
-    }
+    public static string? Check(Plan plan) =>
+        ISimulation.Explain(plan.Seed, plan, trace => new SeedRun(plan, trace));
 
     public Violation? Run()
     {
@@ -70,9 +62,7 @@ internal sealed class SeedRun : ISimulation
     /// <summary>Just enough replicas to serve, whichever they are: nothing may need the others.</summary>
     private void HealMajority()
     {
-        _world.Note(null, $"a majority heals");
-        _world.IsCalm = true;
-        _world.Network.Heal();
+        _world.Calm($"a majority heals");
         foreach (var node in _world.Nodes) node.LearnClock();
         if (_world.Configuration is null) AwaitFounding();
         foreach (var node in _world.Living.OrderBy(_ => _world.Dice.Random.Next()).ToList()) Settle(node);
@@ -132,12 +122,10 @@ internal sealed class SeedRun : ISimulation
         foreach (var node in Serving)
             foreach (var key in _world.Keys)
             {
-                Demand(node, key, () => new ChangeRequest(_world, key, NewPut(), _ => { }));
+                Demand(node, key, () => new ChangeRequest(_world, key, _world.NewPut(), _ => { }));
                 Demand(node, key, () => new GetRequest(_world, key, _ => { }));
             }
     }
-
-    private Change NewPut() => Change.Set(_world.NewId(), Attempt.ValueOf(100_000 + (int)_world.Stamp()));
 
     /// <summary>
     /// Not always immediately: a proposer that slept through more changes than an entry remembers sends its

@@ -101,3 +101,103 @@ internal sealed class SimulatedStore(World world, Life life)
         });
     }
 }
+
+/// <summary>
+/// One quorum read: all replicas together, or its own first so that others need not send what it has.
+/// </summary>
+internal sealed class QuorumRead(World world, Life life, Key key, Action<ReadTally> done)
+{
+    private const int Epochs = 3;
+    private ReadTally _tally = new(world.Plan.Voters);
+    private bool _isOver;
+    private int _attempts;
+
+    public void Start(long epoch)
+    {
+        _attempts++;
+        var tally = _tally = new(world.Plan.Voters);
+        life.Post(world.Plan.RoundTimeout, () => End(tally));
+        if (world.Dice.Chance(0.5))
+        {
+            foreach (var node in world.Nodes) Ask(node.Id, epoch, tally);
+            return;
+        }
+        life.Call(life.Node.Id, new Request.Read(key, epoch, Ballot.None), reply =>
+        {
+            Add(life.Node.Id, reply, tally);
+            foreach (var node in world.Nodes)
+                if (node != life.Node)
+                    Ask(node.Id, epoch, tally);
+        });
+    }
+
+    private void Ask(NodeId node, long epoch, ReadTally tally) =>
+        life.Call(node, new Request.Read(key, epoch, tally.Known), reply => Add(node, reply, tally));
+
+    private void Add(NodeId from, Reply reply, ReadTally tally)
+    {
+        if (_isOver || tally != _tally) return;
+        tally.Add(from, reply);
+        if (tally.Verdict == ReadVerdict.Chosen) End(tally);
+        else if (tally.StaleEpoch > 0 && _attempts < Epochs) Start(tally.StaleEpoch);
+        else if (tally.Verdict == ReadVerdict.Undecided) End(tally);
+    }
+
+    private void End(ReadTally tally)
+    {
+        if (_isOver || tally != _tally) return;
+        _isOver = true;
+        done(tally);
+    }
+}
+
+/// <summary>One clear: the highest epoch at a majority, then the next one at a majority.</summary>
+internal sealed class ClearRun(World world, Life life, long deadline, Action<WriteResult> done)
+{
+    private int _round;
+    private long _highest;
+    private bool _isSent;
+
+    public void Ask()
+    {
+        _highest = 0;
+        Round(new Request.AskEpoch(), () => Install(_highest + 1), Ask);
+    }
+
+    /// <summary>
+    /// Repeated with the same number: a clear that took effect must not wipe what came after it.
+    /// </summary>
+    private void Install(long epoch)
+    {
+        _isSent = true;
+        var committed = new WriteResult.Committed(0, false);
+        Round(new Request.InstallEpoch(epoch), () => done(committed), () => Install(epoch));
+    }
+
+    private void Round(Request request, Action won, Action again)
+    {
+        var round = ++_round;
+        var tally = new Tally(world.Plan.Voters);
+        foreach (var node in world.Nodes)
+            life.Call(node.Id, request, reply =>
+            {
+                if (round != _round || !tally.Add(node.Id, IsYes(request, reply)) || !tally.IsWon) return;
+                _round++;
+                won();
+            });
+        life.Post(world.Plan.RoundTimeout, () =>
+        {
+            if (round != _round) return;
+            _round++; // an answer that comes after this must start nothing
+            if (world.Now < deadline) again();
+            else if (_isSent) done(new WriteResult.Unknown("No majority."));
+            else done(new WriteResult.NotApplied("No majority."));
+        });
+    }
+
+    private bool IsYes(Request request, Reply reply)
+    {
+        if (reply is Reply.CurrentEpoch at) _highest = Math.Max(_highest, at.Epoch);
+        return reply is Reply.CurrentEpoch || (request is Request.InstallEpoch && reply is Reply.StaleEpoch);
+    }
+}

@@ -6,27 +6,20 @@ namespace OrleansKv.Simulation;
 /// <summary>
 /// One simulated cluster: its clock, its events in the order of their time, its nodes and their network.
 /// </summary>
-internal sealed class World : IChronicle
+internal sealed class World : SimulatedWorld
 {
-    /// <summary>Unix milliseconds when it begins, by a clock that is right.</summary>
-    public const long Start = 1_000_000;
-
     private readonly PriorityQueue<Action, (long At, long Order)> _events = new();
+    private long _now;
     private long _order;
-    private long _stamp;
-    private ulong _ids;
     private readonly Dictionary<Guid, uint> _joined = [];
     private int _disks;
     private int _lostDisks;
 
     public World(Plan plan, Trace? trace)
+        : base(plan.Seed, plan.Voters, plan.Keys, plan.HasSystemKey, trace)
     {
         Plan = plan;
-        Trace = trace;
-        Dice = new(plan.Seed);
-        Keys = KeysOf(plan.Keys, plan.HasSystemKey);
         Chosen = new(plan.Voters);
-        History = new(this);
         Network = new(this);
         Nodes = [.. Enumerable.Range(1, plan.Voters).Select(i => new SimulatedNode(this, new((byte)i)))];
         Names = string.Join(',', Nodes);
@@ -35,16 +28,9 @@ internal sealed class World : IChronicle
 
     public Plan Plan { get; }
 
-    /// <summary>Null: nothing is written down, which is most of the speed.</summary>
-    public Trace? Trace { get; }
-
-    public Dice Dice { get; }
-    public IReadOnlyList<Key> Keys { get; }
     public ChosenLog Chosen { get; }
-    public History History { get; }
     public Network Network { get; }
     public IReadOnlyList<SimulatedNode> Nodes { get; }
-    public int Quorum => Plan.Voters / 2 + 1;
 
     /// <summary>The nodes of the cluster file.</summary>
     public string Names { get; }
@@ -57,11 +43,7 @@ internal sealed class World : IChronicle
         ? Living.Count() - _lostDisks > Quorum
         : Voters.Count() > Quorum;
 
-    /// <summary>Milliseconds since the start.</summary>
-    public long Now { get; private set; }
-
-    /// <summary>No trouble is made any more.</summary>
-    public bool IsCalm { get; set; }
+    public override long Now => _now;
 
     /// <summary>All nodes but one that never starts.</summary>
     public IEnumerable<SimulatedNode> Living => Plan.OneIsDead ? Nodes.Take(Nodes.Count - 1) : Nodes;
@@ -73,11 +55,6 @@ internal sealed class World : IChronicle
     public SimulatedNode OwnerOf(Key key) => Nodes[key.Text[^1] % Nodes.Count];
 
     public SimulatedNode Node(NodeId id) => Nodes[id.Number - 1];
-
-    /// <summary>Orders what happens at one millisecond.</summary>
-    public long Stamp() => ++_stamp;
-
-    public OperationId NewId() => new(1UL << 63, ++_ids);
 
     public Guid NewDiskId() => new(++_disks, 0, 0, new byte[8]);
 
@@ -95,13 +72,6 @@ internal sealed class World : IChronicle
             throw new Violation(null, "a second cluster was formed");
     }
 
-    /// <param name="withSystemKey">One key more, which belongs to the store.</param>
-    public static IReadOnlyList<Key> KeysOf(int count, bool withSystemKey)
-    {
-        var keys = Enumerable.Range(0, count).Select(i => Key.From($"k{i}"));
-        return withSystemKey && Key.TryCreateAny("_/membership/k", out var own, out _) ? [.. keys, own] : [.. keys];
-    }
-
     public void LoseDisk(SimulatedNode node)
     {
         _lostDisks++;
@@ -114,7 +84,7 @@ internal sealed class World : IChronicle
         foreach (var node in Nodes) node.Disk.Found(Configuration);
     }
 
-    public void After(long delay, Action action) => _events.Enqueue(action, (Now + delay, ++_order));
+    public override void After(long delay, Action action) => _events.Enqueue(action, (Now + delay, ++_order));
 
     /// <summary>Runs until the condition holds, or the time is over.</summary>
     /// <returns>Whether it held.</returns>
@@ -125,22 +95,50 @@ internal sealed class World : IChronicle
         {
             if (!_events.TryPeek(out _, out var next) || next.At > end)
             {
-                Now = end;
+                _now = end;
                 return until();
             }
-            Now = next.At;
+            _now = next.At;
             _events.Dequeue()();
         }
         return true;
     }
 
-    public void Note(Key? key, FormattableString what) => Trace?.Add(Now, _stamp, key, what);
-
-    public void Acknowledged(Key key, OrleansKv.Change change, long revision) =>
+    public override void Acknowledged(Key key, OrleansKv.Change change, long revision) =>
         Chosen.Acknowledged(key, change.Id, revision);
 
-    public void Shown(Key key, long revision, Value value) => Chosen.Shown(key, revision, value);
+    public override void Shown(Key key, long revision, Value value) => Chosen.Shown(key, revision, value);
 
-    public IReadOnlyList<long> Revisions(Key key, OrleansKv.Change change) =>
+    public override IReadOnlyList<long> Revisions(Key key, OrleansKv.Change change) =>
         Chosen.Revisions(key, change.Id);
+}
+
+/// <summary>Loses, delays, reorders and duplicates what nodes send each other; cuts are one-way.</summary>
+internal sealed class Network(World world)
+{
+    /// <summary>
+    /// Hands a message to whichever process lives there when it arrives, perhaps twice, perhaps never.
+    /// </summary>
+    /// <returns>False if it was lost immediately.</returns>
+    public bool Send(NodeId from, NodeId to, Action<Life> arrive)
+    {
+        if (from == to)
+        {
+            world.After(0, () => world.Node(to).Arrive(arrive));
+            return true;
+        }
+        if (world.IsCut(from, to)) return false;
+        if (!world.IsCalm && world.Dice.Chance(world.Plan.Loss)) return false;
+        world.After(Delay(), () => world.Node(to).Arrive(arrive));
+        if (!world.IsCalm && world.Dice.Chance(world.Plan.Duplication))
+            world.After(Delay(), () => world.Node(to).Arrive(arrive));
+        return true;
+    }
+
+    private long Delay()
+    {
+        if (world.IsCalm) return world.Dice.Between(1, 3);
+        var late = world.Dice.Chance(world.Plan.Late) ? world.Plan.LateBy : 0;
+        return world.Dice.Between(1, world.Plan.Delay + late);
+    }
 }

@@ -1,5 +1,6 @@
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Watching;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Mutants;
@@ -44,6 +45,30 @@ internal static class ListingMutants
             typeof(Sweep), "Plan", "system.Union(clear.Rows.Keys)", "clear.Rows.Keys"))
         {
             Theme = "cleared-lists",
+        },
+    ];
+}
+
+/// <summary>Wrong readings of how changes reach those who watch; simulated as whole hosts.</summary>
+internal static class WatchMutants
+{
+    public static IReadOnlyList<Mutant> All { get; } =
+    [
+        .. Written.Select(mutant => mutant with { Check = typeof(Shells.WatchRun).FullName! }),
+    ];
+
+    private static IEnumerable<Mutant> Written =>
+    [
+        new("the progress of a watermark is taken after the feed was read", 200, new Edit(
+            typeof(ChangeFeed), "ReadNew", "Append(page, isWhole ? before : 0, peers);",
+            "Append(page, isWhole ? before : 0, progress());"))
+        {
+            Theme = "slow-feed",
+        },
+        new("a watcher does not notice that a deletion was erased", 200, new Edit(
+            typeof(Watcher), "NextAsync", "if (MayHaveMissed(Position)) yield break;", ""))
+        {
+            Theme = "erased",
         },
     ];
 }

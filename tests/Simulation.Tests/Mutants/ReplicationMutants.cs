@@ -10,9 +10,8 @@ internal static class ReplicationMutants
 {
     public static IReadOnlyList<Mutant> All { get; } =
     [
-        .. Written.Concat(BackwardMutants.All).Concat(ReplacementMutants.All).Concat(ClockMutants.All)
-            .Concat(SystemKeyMutants.OfHosts).Concat(VerificationMutants.All).Concat(RepeatMutants.All)
-            .Concat(ListingMutants.All)
+        .. Written.Concat(DiskMutants.All).Concat(ClockMutants.All).Concat(RepeatMutants.All)
+            .Concat(SystemKeyMutants.OfHosts).Concat(ListingMutants.All)
             .Select(mutant => mutant with { Check = typeof(Shells.ShellRun).FullName! }),
     ];
 

@@ -35,7 +35,7 @@ internal sealed class ShareWalk
         PartialErasing = Dice.Pick(0, 0.05, 0.5);
         (_clears, _crashes) = (Dice.Pick(0, 0.002, 0.01), Dice.Pick(0, 0.002, 0.005));
         Nodes = [.. Enumerable.Range(1, 3).Select(i => new ShareNode(this, new((byte)i)))];
-        Keys = [.. World.KeysOf(2, withSystemKey: false)];
+        Keys = [.. SimulatedWorld.KeysOf(2, withSystemKey: false)];
         Voters = NodeSet.Of(Nodes.Select(node => node.Id));
     }
 

@@ -39,7 +39,7 @@ internal sealed class Connection
     /// <param name="stream">The way on which the other side hears of it.</param>
     private void Tell(End from, ByteStream stream) => _world.Loop.After(_world.Network.Delay(), () =>
     {
-        if (_world.Network.IsCut(from.Node.Id, stream.To.Node.Id))
+        if (_world.IsCut(from.Node.Id, stream.To.Node.Id))
             _world.Loop.After(Retry, () => Tell(from, stream));
         else stream.To.Process.Schedule(0, stream.Fail);
     });
@@ -92,7 +92,7 @@ internal sealed class ByteStream(ShellWorld world, Connection connection, End fr
     private void Deliver()
     {
         if (connection.IsBroken) return;
-        if (world.Network.IsCut(from.Node.Id, to.Node.Id))
+        if (world.IsCut(from.Node.Id, to.Node.Id))
         {
             world.Loop.After(Retry, Deliver);
             return;

@@ -13,20 +13,12 @@ internal sealed class ShellNemesis(ShellWorld world)
     {
         Repeat(world.Plan.CrashEvery, Crash);
         Repeat(world.Plan.PauseEvery, Pause);
-        Repeat(world.Plan.PartitionEvery, Partition);
+        Repeat(world.Plan.PartitionEvery, node => world.Partition(node.Id, 500));
         if (world.Plan.ClockError > 0) Repeat(300, TurnClock);
     }
 
-    private void Repeat(long every, Action<ShellNode> trouble)
-    {
-        if (every == 0) return;
-        world.Loop.After(world.Dice.Around(every), () =>
-        {
-            if (world.IsCalm) return;
-            trouble(world.Dice.Pick([.. world.Nodes]));
-            Repeat(every, trouble);
-        });
-    }
+    private void Repeat(long every, Action<ShellNode> trouble) =>
+        world.Repeat(every, () => trouble(world.Dice.Pick([.. world.Nodes])));
 
     private void Crash(ShellNode node)
     {
@@ -83,17 +75,4 @@ internal sealed class ShellNemesis(ShellWorld world)
     private long Most(ShellNode node) => (node.Id.Number + world.Plan.Seed) % world.Plan.Voters > world.Quorum - 1
         ? world.Plan.ClockError
         : ShellPlan.ClockSkew;
-
-    private void Partition(ShellNode node)
-    {
-        var direction = world.Dice.Pick(1, 2, 3);
-        world.Note(null, $"{node.Id} is cut off, direction {direction}");
-        foreach (var other in world.Nodes)
-        {
-            if (other == node || world.Dice.Chance(0.3)) continue;
-            if (direction != 1) world.Network.Cut(node.Id, other.Id);
-            if (direction != 2) world.Network.Cut(other.Id, node.Id);
-        }
-        world.Loop.After(world.Dice.Around(500), world.Network.Heal);
-    }
 }

@@ -1,18 +1,11 @@
 namespace OrleansKv.Simulation.Shells;
 
-/// <summary>Which way is open, how long a message takes, and who calls whom.</summary>
+/// <summary>How long a message takes, and who calls whom.</summary>
 internal sealed class ShellNetwork(ShellWorld world)
 {
     private const long ConnectTimeout = 1000;
 
-    private readonly bool[,] _cut = new bool[Limits.Voters + 1, Limits.Voters + 1];
     private readonly List<Connection> _open = [];
-
-    public void Cut(NodeId from, NodeId to) => _cut[from.Number, to.Number] = true;
-
-    public void Heal() => Array.Clear(_cut);
-
-    public bool IsCut(NodeId from, NodeId to) => _cut[from.Number, to.Number];
 
     public long Delay()
     {
@@ -28,7 +21,7 @@ internal sealed class ShellNetwork(ShellWorld world)
         from.Process.Schedule(ConnectTimeout, () => done.TrySetException(new IOException("timed out")));
         world.Loop.After(Delay(), () =>
         {
-            if (IsCut(from.Node.Id, to.Id)) return;
+            if (world.IsCut(from.Node.Id, to.Id)) return;
             if (to.Process is { } process) process.Schedule(0, () => _ = AnswerAsync(there));
             else Back(() => done.TrySetException(new HttpRequestException("refused")));
         });
@@ -49,7 +42,7 @@ internal sealed class ShellNetwork(ShellWorld world)
 
         void Back(Action action) => world.Loop.After(Delay(), () =>
         {
-            if (!IsCut(to.Id, from.Node.Id)) from.Process.Schedule(0, action);
+            if (!world.IsCut(to.Id, from.Node.Id)) from.Process.Schedule(0, action);
         });
     }
 

@@ -1,5 +1,6 @@
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Operations;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Shells;
@@ -128,4 +129,45 @@ internal sealed class ShellNode
         process?.Kill();
         if (process is not null) _world.Network.Ended(process);
     }
+}
+
+/// <summary>
+/// A node's grains, as its silo has them: each key's activation is asked, and now and then a second one.
+/// </summary>
+internal sealed class ShellGrains(ShellWorld world, ShellNode node) : IKeyGrains
+{
+    public int Active => 0;
+
+    public NodeId? OwnerOf(Key key) => world.OwnerOf(key).Id;
+
+    public Task<WriteResult> ChangeAsync(Key key, Change change, long deadline) =>
+        Activation(key).ChangeAsync(change, deadline);
+
+    public Task<ReadResult> ReadAsync(Key key, long deadline) => Activation(key).ReadAsync(deadline);
+
+    private ShellGrain Activation(Key key) =>
+        node.Grain(key, world.Dice.Chance(world.Plan.Duplicate) ? 1 : 0);
+}
+
+/// <summary>A key's activation as the Orleans nodes have it: one proposer, until it is given up.</summary>
+internal sealed class ShellGrain
+{
+    private readonly KeyProposer _proposer;
+    private readonly KeyOperations _operations;
+    private readonly Key _key;
+
+    public ShellGrain(Key key, ReplicaHost host)
+    {
+        _key = key;
+        _proposer = new(key, host.Cluster, host.Replica);
+        _operations = new(host.Cluster, _proposer);
+    }
+
+    /// <summary>What it has begun it ends; nothing more is asked of it.</summary>
+    public void GiveUp() => _proposer.Dispose();
+
+    public Task<WriteResult> ChangeAsync(Change change, long deadline) =>
+        _operations.ChangeAsync(_key, change, deadline);
+
+    public Task<ReadResult> ReadAsync(long deadline) => _operations.ReadAsync(_key, deadline);
 }

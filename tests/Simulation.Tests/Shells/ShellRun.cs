@@ -33,16 +33,8 @@ internal sealed class ShellRun : ISimulation
     /// <inheritdoc cref="Check(int)"/>
     public static string? CheckTheme(int seed, string theme) => Check(ShellPlan.FromSeed(seed, theme));
 
-    public static string? Check(ShellPlan plan)
-    {
-        if (new ShellRun(plan).Run() is null) return null;
-        var trace = new Trace();
-        var broken = new ShellRun(plan, trace).Run();
-        return broken is null
-            ? $"seed {plan.Seed} fails only without a trace: the simulation is not deterministic"
-            : $"seed {plan.Seed}: {broken.Message}\n{plan}\n"
-                + string.Join('\n', trace.Tail(broken.Key, broken.Stamp));
-    }
+    public static string? Check(ShellPlan plan) =>
+        ISimulation.Explain(plan.Seed, plan, trace => new ShellRun(plan, trace));
 
     public Violation? Run()
     {
@@ -94,9 +86,7 @@ internal sealed class ShellRun : ISimulation
 
     private void Calm()
     {
-        _world.Note(null, $"all is calm");
-        _world.IsCalm = true;
-        _world.Network.Heal();
+        _world.Calm($"all is calm");
         foreach (var node in _world.Nodes) Settle(node, isChosen: true);
         Settle("after the trouble");
         _world.Watchers.Demand("after the trouble");
@@ -106,9 +96,7 @@ internal sealed class ShellRun : ISimulation
     private void EndReplacement()
     {
         if (_world.Plan.Replacements == 0) return;
-        _world.Note(null, $"the operator ends its work");
-        _world.IsCalm = true;
-        _world.Network.Heal();
+        _world.Calm($"the operator ends its work");
         KeepUp();
         if (!_world.Loop.Run(HealTime, () => _world.Operator.IsIdle))
             throw new Violation(null, "the replacement of a disk does not end");
@@ -124,9 +112,7 @@ internal sealed class ShellRun : ISimulation
     /// <summary>Just enough replicas to serve, whichever they are: nothing may need the others.</summary>
     private void HealMajority()
     {
-        _world.Note(null, $"a majority heals");
-        _world.IsCalm = true;
-        _world.Network.Heal();
+        _world.Calm($"a majority heals");
         // A cluster that is not formed yet needs all of them.
         var count = _world.Witness.Cluster is null ? _world.Plan.Voters : _world.Quorum;
         var chosen = _world.Nodes.Where(n => n.IsVoter).OrderBy(_ => _world.Dice.Random.Next()).Take(count);
@@ -200,12 +186,10 @@ internal sealed class ShellRun : ISimulation
         foreach (var node in up)
             foreach (var key in _world.Keys)
             {
-                Demand(key, done => _ask.Change(node, key, NewPut(), r => done(r is WriteResult.Committed)));
+                Demand(key, done => _ask.Change(node, key, _world.NewPut(), r => done(r is WriteResult.Committed)));
                 Demand(key, done => _ask.Get(node, key, r => done(r is not ReadResult.Unavailable)));
             }
     }
-
-    private Change NewPut() => Change.Set(_world.NewId(), Attempt.ValueOf(100_000 + (int)_world.Stamp()));
 
     /// <summary>
     /// Not always immediately: a stream that broke unnoticed is given up only after silence, a proposer that slept

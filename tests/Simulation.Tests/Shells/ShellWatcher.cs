@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+
 namespace OrleansKv.Simulation.Shells;
 
 /// <summary>
@@ -97,4 +99,106 @@ internal sealed class ShellWatcher(ShellWorld world)
 
     /// <summary>The same client, as if it had lost its connection now.</summary>
     private ShellWatcher Twin() => new(world) { _keys = _keys.Copy(), _token = _token };
+}
+
+/// <summary>
+/// The clients that watch. Some lose their connection and come back when everything has settled, so that no later event
+/// hides what their tokens skip.
+/// </summary>
+internal sealed class ShellWatchers(ShellWorld world)
+{
+    private const long Patience = 30_000;
+
+    private readonly List<ShellWatcher> _connected = [];
+    private readonly List<ShellWatcher> _away = [];
+
+    public void Start()
+    {
+        for (var i = 0; i < world.Plan.Watchers; i++)
+        {
+            var watcher = new ShellWatcher(world);
+            _connected.Add(watcher);
+            world.Loop.After(world.Dice.Around(100), watcher.Resume);
+        }
+    }
+
+    /// <summary>Adds a client that has lost its connection.</summary>
+    public void Add(ShellWatcher away) => _away.Add(away);
+
+    /// <summary>Each client must come to know the last revision of each key.</summary>
+    public void Demand(string when)
+    {
+        foreach (var watcher in _away) watcher.Resume();
+        List<ShellWatcher> all = [.. _connected, .. _away];
+        for (var end = world.Loop.Now + Patience; all.Exists(watcher => watcher.Missed is not null);)
+        {
+            if (world.Loop.Now >= end) throw Missing(all, when);
+            world.Loop.Run(20, () => false);
+        }
+        foreach (var watcher in _away) watcher.Leave();
+        _away.Clear();
+    }
+
+    private Violation Missing(List<ShellWatcher> all, string when)
+    {
+        var watcher = all.First(watcher => watcher.Missed is not null);
+        var key = watcher.Missed!.Value;
+        var chosen = world.Chosen(key) is { } entry ? $"revision {entry.Revision}" : "no value";
+        return watcher.IsServed
+            ? new(key, $"a watcher knows {watcher.Shows(key)} {when}, and the key has {chosen}")
+            : new(key, $"a watcher hears nothing {when}");
+    }
+}
+
+/// <summary>What a client knows of each key, by the events of its watch and by what it has read.</summary>
+internal sealed class WatchedKeys(ShellWorld world)
+{
+    private readonly Dictionary<Key, Known> _keys = [];
+
+    /// <summary>How often all was discarded: an answer to an earlier read counts no longer.</summary>
+    public int Discarded { get; private set; }
+
+    public WatchedKeys Copy()
+    {
+        var copy = new WatchedKeys(world) { Discarded = Discarded };
+        foreach (var (key, known) in _keys) copy._keys[key] = known;
+        return copy;
+    }
+
+    public void Read(Key key, long revision)
+    {
+        var known = _keys.GetValueOrDefault(key);
+        if (revision > known.Revision) _keys[key] = known with { Revision = revision, IsThere = true };
+    }
+
+    public void Receive(WatchEvent told)
+    {
+        if (told.Kind is WatchKind.Resync or WatchKind.Clear) Discard(told.Kind);
+        if (told.Key is not { } key) return;
+        var known = _keys.GetValueOrDefault(key);
+        if (told.Revision < known.Delivered)
+            world.Fail(new(key, $"a watcher receives revision {told.Revision} after {known.Delivered}"));
+        if (told.Revision >= known.Revision)
+            known = known with { Revision = told.Revision, IsThere = told.Kind == WatchKind.Put };
+        _keys[key] = known with { Delivered = told.Revision };
+    }
+
+    /// <summary>Whether the client knows of a key what is chosen; null: it has no value.</summary>
+    public bool IsRight(Key key, Entry? chosen)
+    {
+        var known = _keys.GetValueOrDefault(key);
+        return chosen is null ? !known.IsThere : known.IsThere && known.Revision == chosen.Revision;
+    }
+
+    public string Shows(Key key) => $"{_keys.GetValueOrDefault(key)}";
+
+    private void Discard(WatchKind why)
+    {
+        Discarded++;
+        foreach (var key in _keys.Keys.ToList())
+            _keys[key] = why == WatchKind.Resync ? default : _keys[key] with { IsThere = false };
+    }
+
+    /// <param name="Delivered">The revision of the last event.</param>
+    private readonly record struct Known(long Revision, bool IsThere, long Delivered);
 }

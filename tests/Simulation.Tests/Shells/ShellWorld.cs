@@ -4,22 +4,19 @@ using OrleansKv.Storage;
 namespace OrleansKv.Simulation.Shells;
 
 /// <summary>One simulated cluster of real hosts.</summary>
-internal sealed class ShellWorld : IChronicle
+internal sealed class ShellWorld : SimulatedWorld
 {
     private readonly List<ShellNode> _copies = [];
     private readonly NodeId[] _nodes;
     private int _starts;
-    private long _stamp;
-    private ulong _ids;
     private readonly HashSet<OperationId> _shared = [];
 
     public ShellWorld(ShellPlan plan, Trace? trace)
+        : base(plan.Seed, plan.Voters, plan.Keys, plan.HasSystemKey, trace)
     {
-        (Plan, Trace, Dice) = (plan, trace, new(plan.Seed));
+        Plan = plan;
         Loop = new(Dice);
-        Keys = World.KeysOf(plan.Keys, plan.HasSystemKey);
         Witness = new(this);
-        History = new(this);
         Network = new(this);
         Operator = new(this);
         Verifier = new(this);
@@ -31,35 +28,27 @@ internal sealed class ShellWorld : IChronicle
 
     public ShellPlan Plan { get; }
 
-    /// <summary>Null: nothing is written down, which is most of the speed.</summary>
-    public Trace? Trace { get; }
-
-    public Dice Dice { get; }
     public Loop Loop { get; }
-    public IReadOnlyList<Key> Keys { get; }
     public Witness Witness { get; }
-    public History History { get; }
     public ShellNetwork Network { get; }
     public ShellOperator Operator { get; }
     public ShellVerifier Verifier { get; }
     public ShellWatchers Watchers { get; }
     public IReadOnlyList<ShellNode> Nodes { get; }
     public IReadOnlyDictionary<NodeId, (string Http, string Peer)> Addresses { get; }
+
     /// <summary>
     /// Nodes on copies of another's folder, under its name: they reach the others and are not reached.
     /// </summary>
     public IReadOnlyList<ShellNode> Copies => _copies;
 
-    public int Quorum => Tally.Quorum(Plan.Voters);
-
-    /// <summary>No trouble is made any more.</summary>
-    public bool IsCalm { get; set; }
+    public override long Now => Loop.Now;
 
     /// <summary>No clock that is right shows more, in Unix milliseconds.</summary>
-    public long LatestClock => World.Start + Loop.Now + ShellPlan.ClockSkew;
+    public long LatestClock => Start + Loop.Now + ShellPlan.ClockSkew;
 
     /// <summary>No clock that is right shows less.</summary>
-    public long EarliestClock => World.Start + Loop.Now - ShellPlan.ClockSkew;
+    public long EarliestClock => Start + Loop.Now - ShellPlan.ClockSkew;
 
     /// <summary>The keys that clients see.</summary>
     public IEnumerable<Key> ClientKeys => Keys.Where(key => !key.IsSystem);
@@ -71,8 +60,6 @@ internal sealed class ShellWorld : IChronicle
     public ShellNode OwnerOf(Key key) => Node(Rendezvous.Owner(key.Text, _nodes)!.Value);
 
     public ShellNode Node(NodeId id) => Nodes[id.Number - 1];
-
-    public OperationId NewId() => new(1UL << 63, ++_ids);
 
     /// <summary>From now on two requests go under this id.</summary>
     public void Share(OperationId id) => _shared.Add(id);
@@ -108,14 +95,12 @@ internal sealed class ShellWorld : IChronicle
 
     public void Fail(Violation violation) => Loop.Fail(violation);
 
-    public long Stamp() => ++_stamp;
+    public override void After(long delay, Action action) => Loop.After(delay, action);
 
-    public void Note(Key? key, FormattableString what) => Trace?.Add(Loop.Now, _stamp, key, what);
-
-    public void Acknowledged(Key key, Change change, long revision) =>
+    public override void Acknowledged(Key key, Change change, long revision) =>
         Witness.Acknowledged(key, change, revision);
 
-    public void Shown(Key key, long revision, Value value) => Witness.Shown(key, revision, value);
+    public override void Shown(Key key, long revision, Value value) => Witness.Shown(key, revision, value);
 
-    public IReadOnlyList<long> Revisions(Key key, Change change) => Witness.Revisions(key, change);
+    public override IReadOnlyList<long> Revisions(Key key, Change change) => Witness.Revisions(key, change);
 }

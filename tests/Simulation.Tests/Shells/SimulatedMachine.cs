@@ -75,3 +75,81 @@ internal sealed class SimulatedThread(Process process) : IWriterThread
     {
     }
 }
+
+/// <summary>One life's clocks: a monotonic one, and one that tells the hour more or less.</summary>
+internal sealed class SimulatedTime(Loop loop, Process process, Func<long> clockError) : TimeProvider
+{
+    private const long Started = 1_000_000;
+
+    public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+    public override long GetTimestamp() => (Started + loop.Now) * TimeSpan.TicksPerMillisecond;
+
+    public override DateTimeOffset GetUtcNow() =>
+        DateTimeOffset.FromUnixTimeMilliseconds(World.Start + loop.Now + clockError());
+
+    public override ITimer CreateTimer(
+        TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+    {
+        var timer = new SimulatedTimer(process, () => callback(state));
+        timer.Change(dueTime, period);
+        return timer;
+    }
+
+    private sealed class SimulatedTimer(Process process, Action callback) : ITimer
+    {
+        private long _version;
+
+        public bool Change(TimeSpan dueTime, TimeSpan period)
+        {
+            var version = ++_version;
+            if (dueTime != Timeout.InfiniteTimeSpan) Arm(dueTime, period, version);
+            return true;
+        }
+
+        public void Dispose() => _version++;
+
+        public ValueTask DisposeAsync()
+        {
+            Dispose();
+            return ValueTask.CompletedTask;
+        }
+
+        private void Arm(TimeSpan due, TimeSpan period, long version) =>
+            process.Schedule((long)Math.Ceiling(due.TotalMilliseconds), () =>
+            {
+                if (version != _version) return;
+                if (period != Timeout.InfiniteTimeSpan) Arm(period, period, version);
+                callback();
+            });
+    }
+}
+
+/// <summary>What hosts log, in the trace.</summary>
+internal sealed class NotedLogs(ShellWorld world) : ILoggerFactory, ILogger
+{
+    public ILogger CreateLogger(string categoryName) => this;
+
+    public void AddProvider(ILoggerProvider provider)
+    {
+    }
+
+    public void Dispose()
+    {
+    }
+
+    public IDisposable? BeginScope<TState>(TState state)
+        where TState : notnull => null;
+
+    public bool IsEnabled(LogLevel logLevel) => true;
+
+    /// <summary>An error is a bug that the host survived: it must not be there at all.</summary>
+    public void Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+        Func<TState, Exception?, string> formatter)
+    {
+        world.Note(null, $"{formatter(state, exception)}");
+        if (logLevel >= LogLevel.Error)
+            world.Fail(new Violation(null, $"a host logged {formatter(state, exception)} {exception}"));
+    }
+}

@@ -1,0 +1,87 @@
+using OrleansKv.Replication;
+using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Simulation.Mutants;
+
+/// <summary>Disks that went backward, are replaced or are damaged; simulated as whole hosts.</summary>
+internal static class DiskMutants
+{
+    public static IEnumerable<Mutant> All =>
+    [
+        .. Backward.Select(mutant => mutant with { Theme = "backward" }),
+        .. Replaced.Select(mutant => mutant with { Theme = "replaced" }),
+        .. Damaged.Select(mutant => mutant with { Theme = "damaged" }),
+    ];
+
+    /// <summary>Wrong readings of the rules by which a disk that went backward loses its vote.</summary>
+    private static IEnumerable<Mutant> Backward =>
+    [
+        new("a disk votes though a peer saw more of it", 200, new Edit(
+            typeof(StartHistory), "Contradicts", "if (later.Recovered < seen.Seen)", "if (later.Recovered < 0)")),
+        new("the change number that was seen is not durable", 500, new Edit(
+            typeof(SeenDisks), "AddTo", "if (entry.IsDirty && batch.Peers",
+            "if (entry.IsDirty && entry.Value.Seen < 0 && batch.Peers")),
+        new("a change number is compared with what the same start recovered", 50, new Edit(
+            typeof(StartHistory), "Contradicts", "Newest.AsSpan()[..age]",
+            "Newest.AsSpan()[..Math.Min(age + 1, Newest.Length)]")),
+        new("answers of a start count before it is stored", 500, new Edit(
+            typeof(SeenDisks), "AdmitAsync", "if (isDurable)", "if (isDurable && starts.Boot < 0)")),
+        new("a copy with the same boot number is accepted", 200, new Edit(
+            typeof(StartHistory), "Contradicts", "if (age < Newest.Length && Newest[age].Id != seen.Start)",
+            "if (age < 0)")),
+        new("an older boot number is accepted", 200, new Edit(
+            typeof(StartHistory), "Contradicts", "if (seen.Boot > Boot)",
+            "if (seen.Boot > Boot) return null; if (seen.Boot < 0)")),
+        new("a peer that knows better does not say so, and counts", 200,
+            new Edit(typeof(NodeMembership), "HelloTo", "Hello with { Seen = Seen.Of(peer) }", "Hello"),
+            new Edit(typeof(SeenDisks), "Contradiction", "? starts.Contradicts(seen) : null;", "? null : null;")),
+    ];
+
+    /// <summary>Wrong readings of the rules by which a disk is replaced.</summary>
+    private static IEnumerable<Mutant> Replaced =>
+    [
+        new("a new disk is filled from one voter", 500, new Edit(
+            typeof(Learner), "FillAsync", "filling.Voters.Select(voter => CopyAsync",
+            "filling.Voters.Take(1).Select(voter => CopyAsync")),
+        new("a new disk gets its vote before it is filled", 500, new Edit(
+            typeof(Learner), "CopyAsync",
+            "if (!await Copy(voter, link).TryCopyAsync(before.Epoch, cancellation)) return unreachable;",
+            "_ = Copy(voter, link);")),
+        new("a disk that is being filled votes", 500, new Edit(
+            typeof(NodeMembership), "HasVote", "HasVote => Mine is not null", "HasVote => _configuration is not null")),
+        new("the revisions of erased rows are not copied", 1000, new Edit(
+            typeof(Learner), "FillAsync", "copied.Max(point => point.Revision)", "0")),
+        new("every node decides about a replacement", 1000, new Edit(
+            typeof(ReplicaHost), "ReplaceAsync", "if (coordinator == _options.Node)", "if (coordinator != default)")),
+        new("a replaced disk votes when it comes back", 500,
+            new Edit(
+                typeof(Formation), "Join",
+                "Join(NodeId from, ClusterConfiguration other) => other.HasMember(self, diskId)",
+                "Join(NodeId from, ClusterConfiguration other) => other.Find(self) is not null"),
+            new Edit(
+                typeof(NodeMembership), "IsMine",
+                "voter.Node == _options.Node && voter.DiskId == _replica.Store.Identity.DiskId",
+                "voter.Node == _options.Node"),
+            new Edit(
+                typeof(NodeMembership), "IsMember", "?.HasMember(theirs.Node, theirs.DiskId) == true",
+                "?.Find(theirs.Node) is not null")),
+    ];
+
+    /// <summary>Wrong readings of how replicas are compared and repaired.</summary>
+    private static IEnumerable<Mutant> Damaged =>
+    [
+        new("a repair adopts what the damaged replica holds", 100, new Edit(
+            typeof(DisputedLink), "Send",
+            "if (request is PeerRequest.Protocol { Request: Request.Prepare }) reply(NotAsked);",
+            "if (request is null) reply(NotAsked);")),
+        new("a repair trusts one replica", 100, new Edit(
+            typeof(KeyComparison), "FindDisputed", "same.Length >= Tally.Quorum(held.Length)", "same.Length >= 1")),
+        new("a replica that is late counts as damaged", 300, new Edit(
+            typeof(KeyComparison), "LacksWhatItExamined",
+            "&& copy.Examined.GetValueOrDefault(newest.Node) >= newest.Copy.Change",
+            "")),
+    ];
+}
