@@ -14,6 +14,7 @@ public class Unused
         ["OrleansKv.Api.Budgets.WorkLimit.Limit"] = "shows that the limit of the work in progress recovers",
         ["OrleansKv.Replication.Background.ExpiryQueue.Count"] = "shows that the queue stays within its bound",
         ["OrleansKv.Replication.Operations.ProposerPool.Count"] = "shows that idle proposers are removed",
+        ["OrleansKv.Replication.ReplicaHost.Seen"] = "shows the simulation which disks a node has seen",
         ["OrleansKv.Storage.MemoryStore.Copy"] = "a copy of a simulated node's folder",
         ["OrleansKv.Storage.MemoryStore.Damage"] = "alters an entry below every checksum",
         ["OrleansKv.Storage.RocksStore.Database"] = "alters an entry below the caches",

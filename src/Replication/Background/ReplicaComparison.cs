@@ -40,7 +40,7 @@ internal sealed class ReplicaComparison(
     private int MaxAbsence => 4 * cluster.Timing.Operation;
 
     /// <summary>How long no open key may be settled, in milliseconds; 30 s by default.</summary>
-    private int Patience => 12 * cluster.Timing.Operation;
+    private int SettleTimeout => 12 * cluster.Timing.Operation;
 
     /// <summary>Bytes per second that each replica reads; may be changed at any time.</summary>
     public long Rate { get; set; }
@@ -124,7 +124,7 @@ internal sealed class ReplicaComparison(
     /// <summary>Looks at the open keys again, with pauses for catch-up, until all are settled.</summary>
     private async Task SettleAsync(CancellationToken cancellation)
     {
-        for (var end = cluster.Now + Patience; _open.Count > 0 && cluster.Now < end;)
+        for (var end = cluster.Now + SettleTimeout; _open.Count > 0 && cluster.Now < end;)
         {
             await cluster.PauseAsync(cluster.Timing.CatchUp, cancellation);
             if (cancellation.IsCancellationRequested) return;
@@ -132,7 +132,7 @@ internal sealed class ReplicaComparison(
             var open = _open.ToArray();
             _open.Clear();
             foreach (var page in open.Chunk(Page)) _open.AddRange(await CompareOnceAsync(page, cancellation));
-            if (_open.Count < before) end = cluster.Now + Patience;
+            if (_open.Count < before) end = cluster.Now + SettleTimeout;
         }
         if (_open.Exists(key => !key.IsDifferent))
             throw new IOException("a replica is still catching up, so its newest entries cannot be compared");
