@@ -49,7 +49,7 @@ internal sealed class ApplicationEndpoint(
         var isRead = method is "GET" or "HEAD";
         return name switch
         {
-            "clear" when method == "POST" && !query.Has(PostRequest.Op) =>
+            "clear" when method == "POST" && !query.Has(WriteEndpoint.Op) =>
                 new(Problems.BadRequest(Applications.NoClear)),
             "_/key" => own.Keys.AnswerNamedAsync(context, query),
             "_/keys" when isRead => own.Listing.AnswerAsync(context, query),

@@ -49,7 +49,6 @@ public static class KeyValueApi
         services.AddSingleton<ReadEndpoint>();
         services.AddSingleton<Admission>();
         services.AddSingleton<KeyNames>();
-        services.AddSingleton<ChangeFactory>();
         services.AddSingleton<WriteEndpoint>();
         services.AddSingleton<ListEndpoint>();
         services.AddSingleton<TakeEndpoint>();

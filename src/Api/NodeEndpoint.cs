@@ -1,7 +1,8 @@
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Http;
+using OrleansKv.Api.Keys;
 using OrleansKv.Api.Security;
 
 namespace OrleansKv.Api;
@@ -13,13 +14,13 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
     private const int DefaultVerification = 32;
     private const int FastestVerification = 1024;
 
-    private static readonly byte[] Greeting = """
+    private static readonly byte[] Greeting = Encoding.UTF8.GetBytes($$"""
         OrleansKv, a distributed key-value store.
 
         PUT    /{key}            set: {"value": <any JSON>} or any bytes; ?ttl=<seconds>
         GET    /{key}            read; add ?raw for the bytes as they were stored
         DELETE /{key}            delete
-        POST   /{key}?op=        increment (&by=) or touch (&ttl=)
+        POST   /{key}?op=        {{WriteEndpoint.Posted}}; &by= &ttl=
         POST   /_/batch          many operations in one request
         POST   /clear            delete everything
         GET    /_/keys           list; ?prefix= &limit= &cursor= &values=true &from= &to= &reverse=true &count=true
@@ -36,7 +37,7 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
         GET    /_/docs           all of this in detail; /_/openapi.json for machines
 
 
-        """u8.ToArray();
+        """);
 
     public async ValueTask<Problem?> GreetAsync(HttpContext context)
     {
@@ -118,10 +119,6 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
         return null;
     }
 }
-
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(ClusterStatus))]
-internal sealed partial class StatusJson : JsonSerializerContext;
 
 /// <summary>What an operator may ask of the cluster, through any node.</summary>
 public interface IClusterControl

@@ -78,7 +78,7 @@ internal sealed class Router(
         var isRead = method is "GET" or "HEAD";
         return name switch
         {
-            Clear when method == "POST" && !query.Has(PostRequest.Op) =>
+            Clear when method == "POST" && !query.Has(WriteEndpoint.Op) =>
                 writes.ClearAsync(context, query),
             "_/batch" when method == "POST" => batches.AnswerAsync(context),
             "_/batch" => new(Problems.NotAllowed(method, "POST")),

@@ -7,7 +7,7 @@ using OrleansKv.Grains;
 namespace OrleansKv.Client;
 
 /// <summary>The client over Orleans, through the store grain of a connected node.</summary>
-internal sealed class GrainKeyValueClient : IKeyValueClient
+internal sealed class GrainKeyValueClient : IChangeClient
 {
     private const string Transport = "orleans";
 
@@ -50,41 +50,8 @@ internal sealed class GrainKeyValueClient : IKeyValueClient
             : new ReadResult.Unavailable(ending.WhyNot);
     }
 
-    public async Task<WriteResult> TrySetAsync(
-        string key, Value value, WriteOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        var valid = Key.From(key, nameof(key));
-        ArgumentNullException.ThrowIfNull(value);
-        var given = options.Checked();
-        return await ChangeAsync("set", valid, given, KeyChangeFactory.Set(valid, value, given), cancellationToken)
-            .ConfigureAwait(false);
-    }
-
-    public async Task<WriteResult> TryDeleteAsync(
-        string key, WriteOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        var (valid, given) = (Key.Existing(key), options.CheckedOfExisting());
-        return await ChangeAsync("delete", valid, given, KeyChangeFactory.Delete(valid, given), cancellationToken)
-            .ConfigureAwait(false);
-    }
-
-    public async Task<WriteResult> TryIncrementAsync(
-        string key, long by = 1, WriteOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        var (valid, given) = (Key.From(key, nameof(key)), options.Checked());
-        var change = KeyChangeFactory.Increment(valid, by, given);
-        return await ChangeAsync("increment", valid, given, change, cancellationToken).ConfigureAwait(false);
-    }
-
-    public async Task<WriteResult> TryTouchAsync(
-        string key, TimeSpan? timeToLive, WriteOptions? options = null,
-        CancellationToken cancellationToken = default)
-    {
-        var (valid, given) = (Key.From(key, nameof(key)), options.CheckedOfExisting());
-        OptionChecks.CheckTimeToLive(timeToLive, nameof(timeToLive));
-        var change = KeyChangeFactory.Touch(valid, timeToLive, given);
-        return await ChangeAsync("touch", valid, given, change, cancellationToken).ConfigureAwait(false);
-    }
+    public async Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken) =>
+        await ChangeAsync(operation.Prepare().Identified(), cancellationToken).ConfigureAwait(false);
 
     public async Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default)
     {
@@ -97,12 +64,11 @@ internal sealed class GrainKeyValueClient : IKeyValueClient
         IReadOnlyList<BatchOperation> operations, TimeSpan? deadline = null,
         CancellationToken cancellationToken = default)
     {
-        OptionChecks.Check(operations);
+        var prepared = Array.ConvertAll(PreparedOperation.Of(operations), operation => operation.Identified());
         OptionChecks.CheckDeadline(deadline, nameof(deadline));
         var (start, within) = (_time.GetTimestamp(), deadline ?? _options.Retry.Deadline);
         // Timers fire a few milliseconds early. What began in that rest would end as unknown, not as not applied.
         var least = TimeSpan.FromMilliseconds(Math.Min(10, within.TotalMilliseconds / 2));
-        var prepared = operations.Select(Prepare).ToArray();
         var results = new BatchResult[prepared.Length];
         using var slots = new SemaphoreSlim(Parallel);
         await Task.WhenAll(Enumerable.Range(0, results.Length)
@@ -154,18 +120,18 @@ internal sealed class GrainKeyValueClient : IKeyValueClient
         Answer(await RunAsync<ClusterStatus>(
             new("status", Repetition.Read), _store.StatusAsync, cancellationToken).ConfigureAwait(false));
 
-    private async Task<WriteResult> ChangeAsync(
-        string name, Key key, WriteOptions options, KeyChange change, CancellationToken cancellationToken)
+    private async Task<WriteResult> ChangeAsync(PreparedOperation operation, CancellationToken cancellationToken)
     {
-        var age = new RepeatAge(_time);
+        var (age, change) = (new RepeatAge(_time), operation.Change!);
+        var sent = KeyChange.From(change);
         return ResultOf(await RunAsync<WriteResult>(
-            new(name, Operation.OfChange(options.Condition), options.Deadline),
+            new(change.Operation.CallName, Operation.OfChange(change.Condition), operation.Deadline),
             (p, c) => age.TryAsync(since => _store.ChangeAsync(
-                key.Text, since is { } passed ? change.Repeated(passed) : change, p, c)),
+                operation.Key.Text, since is { } passed ? sent.Repeated(passed) : sent, p, c)),
             cancellationToken).ConfigureAwait(false));
     }
 
-    private static BatchResult NotBegun(Prepared operation)
+    private static BatchResult NotBegun(PreparedOperation operation)
     {
         const string why = "The deadline of the batch had passed before this operation began.";
         return operation.Change is null
@@ -173,42 +139,15 @@ internal sealed class GrainKeyValueClient : IKeyValueClient
             : new BatchResult.Written(new WriteResult.NotApplied(why));
     }
 
-    /// <param name="operation">Has been checked.</param>
-    private static Prepared Prepare(BatchOperation operation)
+    private async Task<BatchResult> RunAsync(PreparedOperation operation, TimeSpan deadline, CancellationToken stop)
     {
-        var key = Key.Existing(operation.Key);
-        switch (operation)
-        {
-            case BatchOperation.Get:
-                return new("get", key, new(), null);
-            case BatchOperation.Set(_, var value, var options):
-                var set = options.Checked();
-                return new("set", key, set, KeyChangeFactory.Set(key, value, set));
-            case BatchOperation.Delete(_, var options):
-                var delete = options.CheckedOfExisting();
-                return new("delete", key, delete, KeyChangeFactory.Delete(key, delete));
-            case BatchOperation.Touch(_, var ttl, var options):
-                var touch = options.CheckedOfExisting();
-                return new("touch", key, touch, KeyChangeFactory.Touch(key, ttl, touch));
-            case BatchOperation.Increment(_, var by, var options):
-                var increment = options.Checked();
-                return new("increment", key, increment, KeyChangeFactory.Increment(key, by, increment));
-            default:
-                throw new InvalidOperationException($"{operation.GetType().Name} was not checked.");
-        }
-    }
-
-    private async Task<BatchResult> RunAsync(
-        Prepared operation, TimeSpan deadline, CancellationToken cancellationToken)
-    {
-        var (name, key, options, change) = operation;
         try
         {
-            return change is null
-                ? new BatchResult.Read(await TryGetAsync(key.Text, new() { Deadline = deadline }, cancellationToken)
-                    .ConfigureAwait(false))
-                : new BatchResult.Written(await ChangeAsync(
-                    name, key, options with { Deadline = deadline }, change, cancellationToken).ConfigureAwait(false));
+            return operation.Change is null
+                ? new BatchResult.Read(
+                    await TryGetAsync(operation.Key.Text, new() { Deadline = deadline }, stop).ConfigureAwait(false))
+                : new BatchResult.Written(
+                    await ChangeAsync(operation with { Deadline = deadline }, stop).ConfigureAwait(false));
         }
         catch (RequestRefusedException e)
         {
@@ -233,25 +172,13 @@ internal sealed class GrainKeyValueClient : IKeyValueClient
         _logger.AttemptFailed(operation, reason);
     }
 
-    private static WriteResult ResultOf(RetryResult<WriteResult> ending) => ending switch
-    {
-        RetryResult<WriteResult>.Answered(var result, _) => result,
-        RetryResult<WriteResult>.Unavailable => new WriteResult.NotApplied(ending.WhyNot),
-        _ => new WriteResult.Unknown(ending.WhyNot),
-    };
+    private static WriteResult ResultOf(RetryResult<WriteResult> ending) =>
+        ending is RetryResult<WriteResult>.Answered(var result, _) ? result : ending.Unanswered;
 
     /// <exception cref="StoreUnavailableException">There was none.</exception>
     private static T Answer<T>(RetryResult<T> ending) =>
         ending is RetryResult<T>.Answered(var reply, _) ? reply : throw new StoreUnavailableException(ending.WhyNot);
 
-    private static KeyEntry EntryOf(string key, KeyRead read) => new(
-        key, read.Revision,
-        read.Value is { } bytes ? new(bytes, read.ContentType ?? Value.Binary) : null, read.ExpiresAt);
-
-    /// <summary>
-    /// An operation of a batch as it was when the batch was called: it may be sent later, and its caller may use the
-    /// array again.
-    /// </summary>
-    /// <param name="Change">Null: a read.</param>
-    private sealed record Prepared(string Name, Key Key, WriteOptions Options, KeyChange? Change);
+    private static KeyEntry EntryOf(string key, KeyRead read) =>
+        new(key, read.Revision, Bytes.ToValue(read.Value, read.ContentType), read.ExpiresAt);
 }

@@ -70,6 +70,5 @@ internal sealed class GrainWatch(
         _ => throw new NotSupportedException($"{e.Kind} is not an event that this version of the client knows."),
     };
 
-    private static Value? ValueOf(KeyEvent e) =>
-        e.Value is { } bytes ? new(bytes, e.ContentType ?? Value.Binary) : null;
+    private static Value? ValueOf(KeyEvent e) => Bytes.ToValue(e.Value, e.ContentType);
 }

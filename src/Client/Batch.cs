@@ -1,30 +1,73 @@
 namespace OrleansKv.Client;
 
 /// <summary>
-/// One operation of a batch. A deadline in its options has no effect: the batch has one of its own.
+/// One operation on a key: for a batch, or for <see cref="ChangeCalls.TryChangeAsync"/>. In a batch, a deadline in its
+/// options has no effect: the batch has one of its own.
 /// </summary>
 /// <param name="Key">The key that it reads or changes.</param>
 public abstract record BatchOperation(string Key)
 {
+    /// <summary>Validates it, in the same way for every transport.</summary>
+    /// <exception cref="ArgumentException">It cannot be sent; the message says why.</exception>
+    internal virtual PreparedOperation Prepare() =>
+        throw new ArgumentException($"{GetType().Name} is not an operation of a batch.");
+
     /// <summary>Reads the key, linearizably.</summary>
-    public sealed record Get(string Key) : BatchOperation(Key);
+    public sealed record Get(string Key) : BatchOperation(Key)
+    {
+        internal override PreparedOperation Prepare() => new(OrleansKv.Key.Existing(Key), null);
+    }
 
     /// <summary>Stores a value.</summary>
-    public sealed record Set(string Key, Value Value, WriteOptions? Options = null) : BatchOperation(Key);
+    public sealed record Set(string Key, Value Value, WriteOptions? Options = null) : BatchOperation(Key)
+    {
+        internal override PreparedOperation Prepare() => PreparedOperation.Of(OperationTable.Put, Key, Options, Value);
+    }
 
     /// <summary>Deletes the key; the condition fails if there is no such key.</summary>
-    public sealed record Delete(string Key, WriteOptions? Options = null) : BatchOperation(Key);
+    public sealed record Delete(string Key, WriteOptions? Options = null) : BatchOperation(Key)
+    {
+        internal override PreparedOperation Prepare() => PreparedOperation.Of(OperationTable.Delete, Key, Options);
+    }
 
     /// <summary>Sets when the key expires; the condition fails if there is no such key.</summary>
     /// <param name="Key">The key that it changes.</param>
     /// <param name="TimeToLive">Null: never.</param>
     /// <param name="Options">Only the condition and the idempotency key are used.</param>
-    public sealed record Touch(string Key, TimeSpan? TimeToLive, WriteOptions? Options = null)
-        : BatchOperation(Key);
+    public sealed record Touch(string Key, TimeSpan? TimeToLive, WriteOptions? Options = null) : BatchOperation(Key)
+    {
+        internal override PreparedOperation Prepare() =>
+            PreparedOperation.Of(OperationTable.Touch, Key, Options, timeToLive: TimeToLive);
+    }
 
     /// <summary>Adds to the integer of the key; an absent key counts from 0.</summary>
-    public sealed record Increment(string Key, long By = 1, WriteOptions? Options = null)
-        : BatchOperation(Key);
+    public sealed record Increment(string Key, long By = 1, WriteOptions? Options = null) : BatchOperation(Key)
+    {
+        internal override PreparedOperation Prepare() =>
+            PreparedOperation.Of(OperationTable.Increment, Key, Options, by: By);
+    }
+}
+
+/// <summary>Changes that <see cref="IKeyValueClient"/> has no method for.</summary>
+/// <remarks>The calls without "Try" throw as those of <see cref="PlainCalls"/> do.</remarks>
+public static class ChangeCalls
+{
+    /// <summary>Carries out any one change, and returns its result.</summary>
+    /// <exception cref="ArgumentException">The operation is a read, or cannot be sent.</exception>
+    /// <exception cref="RequestRefusedException">A node rejected it.</exception>
+    public static async Task<WriteResult> TryChangeAsync(
+        this IKeyValueClient client, BatchOperation operation, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentNullException.ThrowIfNull(operation);
+        if (operation is BatchOperation.Get) throw new ArgumentException("A get is not a change.", nameof(operation));
+        if (client is IChangeClient own)
+            return await own.ChangeAsync(operation, cancellationToken).ConfigureAwait(false);
+        // A client of another author, such as a wrapper of ours, passes a batch on without knowing its operations.
+        var results = await client.BatchAsync([operation], operation.Prepare().Deadline, cancellationToken)
+            .ConfigureAwait(false);
+        return results[0] is BatchResult.Refused(var reason) ? throw reason : ((BatchResult.Written)results[0]).Result;
+    }
 }
 
 /// <summary>The result of the operation at the same position.</summary>

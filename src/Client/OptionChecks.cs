@@ -8,6 +8,8 @@ internal static class OptionChecks
     /// <summary>The most operations in one batch, as in the API.</summary>
     public const int BatchOperations = 1000;
 
+    private static readonly WriteOptions Defaults = new();
+
     /// <exception cref="ArgumentException">The deadline is not above 0.</exception>
     public static ReadOptions Checked(this ReadOptions? options)
     {
@@ -19,26 +21,16 @@ internal static class OptionChecks
     /// <exception cref="ArgumentException">An option cannot be sent; the message says which.</exception>
     public static WriteOptions Checked(this WriteOptions? options)
     {
-        options ??= new();
+        if (options is null) return Defaults;
         CheckDeadline(options.Deadline, nameof(options));
         CheckTimeToLive(options.TimeToLive, nameof(options));
+        if (options.Condition is { Kind: > ConditionKind.Revision, Tag: null })
+            throw new ArgumentException("Make the condition with a method of Condition.", nameof(options));
         if (options.IdempotencyKey is { } given && !IdempotencyKeys.IsValid(given))
             throw new ArgumentException(
                 $"The idempotency key must be 1 to {IdempotencyKeys.MaxLength} printable ASCII characters.",
                 nameof(options));
         return options;
-    }
-
-    /// <summary>For a delete or a touch: without a condition, the key must exist.</summary>
-    /// <exception cref="ArgumentException">An option cannot be sent; the message says which.</exception>
-    public static WriteOptions CheckedOfExisting(this WriteOptions? options)
-    {
-        var given = options.Checked();
-        if (given.Condition.Kind == ConditionKind.Absent)
-            throw new ArgumentException(
-                "The condition must not be Absent: a key that does not exist cannot be deleted or touched.",
-                nameof(options));
-        return given.Condition == Condition.Always ? given with { Condition = Condition.Exists } : given;
     }
 
     /// <exception cref="ArgumentException">The token is not the token of a watch.</exception>
@@ -65,60 +57,6 @@ internal static class OptionChecks
     {
         if (deadline <= TimeSpan.Zero)
             throw new ArgumentException("The deadline must be above 0.", paramName);
-    }
-
-    /// <summary>Validates the whole batch, so that nothing is sent if a part of it is invalid.</summary>
-    /// <exception cref="ArgumentException">An operation cannot be sent; the message says which.</exception>
-    public static void Check(IReadOnlyList<BatchOperation> operations)
-    {
-        ArgumentNullException.ThrowIfNull(operations);
-        if (operations.Count > BatchOperations)
-            throw new ArgumentException(
-                $"A batch has at most {BatchOperations} operations; this one has {operations.Count}.",
-                nameof(operations));
-        for (var i = 0; i < operations.Count; i++)
-        {
-            try
-            {
-                Check(operations[i]);
-            }
-            catch (ArgumentException e)
-            {
-                throw new ArgumentException($"Operation {i}: {Plain(e)}", nameof(operations), e);
-            }
-        }
-    }
-
-    /// <summary>In seconds, rounded up to whole milliseconds, the store's unit.</summary>
-    public static double Seconds(this TimeSpan timeToLive) =>
-        Math.Ceiling(timeToLive.TotalMilliseconds) / 1000;
-
-    private static void Check(BatchOperation operation)
-    {
-        ArgumentNullException.ThrowIfNull(operation);
-        if (operation is BatchOperation.Get or BatchOperation.Delete) Key.Existing(operation.Key, "Key");
-        else Key.From(operation.Key, "Key");
-        switch (operation)
-        {
-            case BatchOperation.Get:
-                return;
-            case BatchOperation.Set set:
-                ArgumentNullException.ThrowIfNull(set.Value, "Value");
-                set.Options.Checked();
-                return;
-            case BatchOperation.Increment increment:
-                increment.Options.Checked();
-                return;
-            case BatchOperation.Delete delete:
-                delete.Options.CheckedOfExisting();
-                return;
-            case BatchOperation.Touch touch:
-                touch.Options.CheckedOfExisting();
-                CheckTimeToLive(touch.TimeToLive, "TimeToLive");
-                return;
-            default:
-                throw new ArgumentException($"{operation.GetType().Name} is not an operation of a batch.");
-        }
     }
 
     /// <summary>Without the "(Parameter 'x')" that the framework adds.</summary>

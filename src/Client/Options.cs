@@ -26,8 +26,8 @@ public sealed record WriteOptions
     public Condition Condition { get; init; }
 
     /// <summary>
-    /// The time until the key expires, above 0 and at most 100 years; null: never. Used by a set, and by an increment
-    /// that creates its key.
+    /// The time until the key expires, above 0 and at most 100 years; null: never. Used by a set, and by any other
+    /// change that creates its key.
     /// </summary>
     public TimeSpan? TimeToLive { get; init; }
 
@@ -45,11 +45,6 @@ public sealed record WriteOptions
 
     /// <summary>Only if the key is at this revision: compare and set.</summary>
     public static WriteOptions IfRevision(long revision) => new() { Condition = Condition.At(revision) };
-
-    /// <summary>Its idempotency key, or a new one.</summary>
-#pragma warning disable RS0030 // unique among all clients; a repeated write is given its id
-    internal string IdempotencyKeyOrNew() => IdempotencyKey ?? Guid.NewGuid().ToString("N");
-#pragma warning restore RS0030
 }
 
 /// <summary>Options of a watch.</summary>

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Runtime.CompilerServices;
+using System.Text;
 using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Consensus;
@@ -17,6 +18,10 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
     private const byte HasFingerprint = 2;
     private const byte HasNumber = 4;
     private const byte HasTime = 8;
+    private const byte ReturnedValue = 16;
+    private const byte HasValue = 32;
+
+    /// <summary>Without a value.</summary>
     private const int LongestChange = 56;
 
     private readonly ReadOnlyMemory<byte> _bytes;
@@ -51,7 +56,7 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
     public AppliedChanges Replace(AppliedChange change, out AppliedChange pushedOut)
     {
         var rest = new ByteReader(_bytes.Span);
-        pushedOut = ReadOne(ref rest);
+        pushedOut = ReadOne(ref rest, withValue: false);
         return new(Count, change.Revision, Join(_bytes.Span[^rest.Remaining..], change),
             HaveTimes || change.SentBy != 0);
     }
@@ -61,10 +66,24 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
         var from = new ByteReader(_bytes.Span);
         while (from.Remaining > 0)
         {
-            var change = ReadOne(ref from);
-            if (change.Id == id) return change;
+            var start = from;
+            if (ReadOne(ref from, withValue: false).Id == id) return ReadOne(ref start, withValue: true);
         }
         return null;
+    }
+
+    /// <summary>The same changes in at most so many bytes: the oldest lose the values that they returned.</summary>
+    public AppliedChanges Within(int bytes)
+    {
+        if (Bytes <= bytes) return this;
+        var (changes, excess) = (ToArray(), Bytes - bytes);
+        for (var i = 0; i < changes.Length && excess > 0; i++)
+        {
+            if (changes[i].Value is not { } value) continue;
+            excess -= value.Bytes.Length + Encoding.UTF8.GetByteCount(value.ContentType);
+            changes[i] = changes[i] with { Value = null };
+        }
+        return Create(changes);
     }
 
     public void Write(ByteWriter to)
@@ -84,7 +103,7 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
         var (highest, haveTimes) = (0L, false);
         for (var i = 0; i < count; i++)
         {
-            var change = ReadOne(ref from);
+            var change = ReadOne(ref from, withValue: false);
             highest = Math.Max(highest, change.Revision);
             haveTimes |= change.SentBy != 0;
         }
@@ -109,13 +128,14 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
     {
         var changes = new AppliedChange[Count];
         var from = new ByteReader(_bytes.Span);
-        for (var i = 0; i < Count; i++) changes[i] = ReadOne(ref from);
+        for (var i = 0; i < Count; i++) changes[i] = ReadOne(ref from, withValue: true);
         return changes;
     }
 
     private static ReadOnlyMemory<byte> Join(ReadOnlySpan<byte> before, AppliedChange last)
     {
-        var to = new ByteWriter(before.Length + LongestChange);
+        var returned = last.Value is { } value ? value.Bytes.Length + Limits.ContentTypeBytes : 0;
+        var to = new ByteWriter(before.Length + LongestChange + returned);
         to.Raw(before);
         WriteOne(to, last);
         return to.WrittenMemory;
@@ -126,25 +146,33 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
         to.Byte((byte)((change.Created ? Created : 0)
             | (change.Fingerprint != 0 ? HasFingerprint : 0)
             | (change.Number is null ? 0 : HasNumber)
-            | (change.SentBy == 0 ? 0 : HasTime)));
+            | (change.SentBy == 0 ? 0 : HasTime)
+            | (change.ReturnedValue ? ReturnedValue : 0)
+            | (change.Value is null ? 0 : HasValue)));
         to.Number(change.Id.High);
         to.Number(change.Id.Low);
         to.Number(change.Revision);
         if (change.Fingerprint != 0) to.UInt32(change.Fingerprint);
         if (change.Number is { } number) to.Signed(number);
         if (change.SentBy != 0) to.Number(change.SentBy);
+        if (change.Value is { } value) to.Value(value);
     }
 
-    private static AppliedChange ReadOne(ref ByteReader from)
+    private static AppliedChange ReadOne(ref ByteReader from, bool withValue)
     {
         var flags = from.Byte();
-        if (flags > (Created | HasFingerprint | HasNumber | HasTime))
+        if (flags >= 2 * HasValue || (flags & (ReturnedValue | HasValue)) == HasValue)
             throw new CodecException("An operation id has unknown flags.");
         var id = new OperationId(from.UnsignedNumber(), from.UnsignedNumber());
         var revision = from.Number();
         var fingerprint = (flags & HasFingerprint) != 0 ? from.UInt32() : 0;
         long? number = (flags & HasNumber) != 0 ? from.Signed() : null;
         var sentBy = (flags & HasTime) != 0 ? from.Number() : 0;
-        return new(id, revision, (flags & Created) != 0, fingerprint, number, sentBy);
+        if ((flags & HasValue) != 0 && !withValue) from.SkipValue();
+        return new(id, revision, (flags & Created) != 0, fingerprint, number, sentBy)
+        {
+            ReturnedValue = (flags & ReturnedValue) != 0,
+            Value = (flags & HasValue) != 0 && withValue ? from.Value() : null,
+        };
     }
 }

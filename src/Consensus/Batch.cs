@@ -1,7 +1,3 @@
-using System.Buffers.Text;
-using System.Globalization;
-using System.Text;
-
 namespace OrleansKv.Consensus;
 
 /// <summary>
@@ -10,9 +6,13 @@ namespace OrleansKv.Consensus;
 /// </summary>
 public sealed class Batch
 {
-    /// <summary>The answer for a change that may be among those whose ids the entry has dropped.</summary>
-    public static readonly WriteResult.Unknown Forgotten =
-        new("An earlier attempt may have been applied; the entry no longer has its id.") { IsForgotten = true };
+    /// <summary>
+    /// The most that an entry holds in its value and its last changes: one longest value, with room for the ids. So
+    /// the values that changes returned never make a message or a record much longer (rule R66).
+    /// </summary>
+    private const int EntryBytes = Limits.ValueBytes + 2048;
+
+    private static readonly WriteResult Forgotten = OutcomeTable.Forgotten;
 
     private readonly List<(Proposal Proposal, WriteResult Result, long Revision)> _items = [];
 
@@ -73,20 +73,15 @@ public sealed class Batch
     private (WriteResult Result, Entry? After) Decide(Proposal proposal, Change change)
     {
         var found = Entry.Find(change.Id);
-        if (found is { } same && change.IsRequestOf(same)) return (same.Result, null);
+        if (found is { } same && change.IsRequestOf(same)) return (same.Result ?? Forgotten, null);
         if (proposal.WasSent && Entry.Since >= proposal.LowestRevision) return (Forgotten, null);
         if (found is not null) return (new WriteResult.IdempotencyMismatch(), null);
         if (MayHaveDropped(change)) return (Forgotten, null);
-        if (!change.Condition.Holds(Entry) || change.BuildsOnOverdueValue(Entry))
-            return (new WriteResult.ConditionFailed(RevisionInPlace), null);
-        return change.Kind switch
-        {
-            ChangeKind.Increment => Increment(change),
-            ChangeKind.Touch => Write(change, Entry.Value, change.ExpiresAt, change.ExpiresAt),
-            // The tombstone of an expiry keeps it (R26).
-            ChangeKind.Write => Write(change, change.Value, change.ExpiresAt),
-            _ => throw new InvalidOperationException($"There is no rule for {change.Kind}."),
-        };
+        if (!change.Condition.Holds(Entry)) return (new WriteResult.ConditionFailed(Entry.RevisionOfValue), null);
+        if (change.BuildsOnOverdueValue(Entry))
+            return (new WriteResult.ConditionFailed(Entry.Revision) { IsOverdue = true }, null);
+        var update = ChangeRules.Apply(change, Entry);
+        return update.Refusal is { } refusal ? (refusal, null) : Write(change, update);
     }
 
     /// <summary>
@@ -96,33 +91,24 @@ public sealed class Batch
     private bool MayHaveDropped(Change change) => change.SentAfter != 0
         && (Entry.SinceTime >= change.SentAfter || (change.SentAfter == Change.LongAgo && Entry.Since > 0));
 
-    private long? RevisionInPlace => Entry.IsTombstone ? null : Entry.Revision;
-
-    private (WriteResult Result, Entry? After) Increment(Change change)
-    {
-        var number = 0L;
-        if (Entry.Value is { } value && !IntegerValue.TryRead(value, out number))
-            return (new WriteResult.NotANumber(Entry.Revision), null);
-        var sum = unchecked(number + change.By);
-        if (change.By < 0 ? sum > number : sum < number)
-            return (new WriteResult.Overflow(RevisionInPlace), null);
-        var expiresAt = Entry.IsTombstone ? change.ExpiresAt : Entry.ExpiresAt;
-        return Write(change, IntegerValue.Of(sum, Entry.Value?.ContentType ?? Value.Json), expiresAt, sum);
-    }
-
-    private (WriteResult Result, Entry? After) Write(
-        Change change, Value? value, long expiresAt, long? number = null)
+    private (WriteResult Result, Entry? After) Write(Change change, Update update)
     {
         var revision = Entry.Revision + 1;
         var applied = new AppliedChange(
-            change.Id, revision, Entry.IsTombstone, change.Fingerprint, number, change.SentBy);
-        var after = Remember(Entry, applied) with
+            change.Id, revision, Entry.IsTombstone, change.Fingerprint, update.Number, change.SentBy)
+        {
+            ReturnedValue = update.Returned is not null,
+            Value = update.Returned,
+        };
+        var remembering = Remember(Entry, applied);
+        var after = remembering with
         {
             Revision = revision,
-            Value = value,
-            ExpiresAt = expiresAt,
+            Value = update.Value,
+            ExpiresAt = update.ExpiresAt,
+            Applied = remembering.Applied.Within(EntryBytes - (update.Value?.Bytes.Length ?? 0)),
         };
-        return (applied.Result, after);
+        return (applied.Result!, after);
     }
 
     /// <summary>
@@ -143,23 +129,4 @@ public sealed class Batch
             SinceTime = Math.Max(sinceTime, dropped),
         };
     }
-}
-
-/// <summary>A value that is a 64-bit integer: decimal digits as in JSON, without fraction or exponent.</summary>
-public static class IntegerValue
-{
-    private const int LongestText = 20; // -9223372036854775808
-
-    public static bool TryRead(Value value, out long number)
-    {
-        var text = value.Bytes.Span;
-        number = 0;
-        if (text.Length is 0 or > LongestText) return false;
-        var digits = text[0] == '-' ? text[1..] : text;
-        var isPlain = digits is [>= (byte)'1' and <= (byte)'9', ..] or [(byte)'0'];
-        return isPlain && Utf8Parser.TryParse(text, out number, out var read) && read == text.Length;
-    }
-
-    public static Value Of(long number, string contentType) =>
-        new(Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture)), contentType);
 }

@@ -1,17 +1,14 @@
+using System.Buffers.Text;
+using System.Globalization;
+using System.Text;
+
 namespace OrleansKv.Consensus;
 
-/// <summary>How a change is judged against the current entry: docs/protocol.md, Increments and touches.</summary>
+/// <summary>What each operation does to an entry: docs/protocol.md, Computed changes.</summary>
 public static class ChangeRules
 {
     /// <summary>Whether the condition holds for the current entry.</summary>
-    public static bool Holds(this Condition condition, Entry entry) => condition.Kind switch
-    {
-        ConditionKind.Always => true,
-        ConditionKind.Exists => !entry.IsTombstone,
-        ConditionKind.Absent => entry.IsTombstone,
-        ConditionKind.Revision => !entry.IsTombstone && entry.Revision == condition.Revision,
-        _ => throw new InvalidOperationException($"Condition {condition.Kind} is unknown."),
-    };
+    public static bool Holds(this Condition condition, Entry entry) => condition.HoldsFor(entry.Value, entry.Revision);
 
     /// <summary>Whether the applied change is this request, and not a different one with the same id.</summary>
     public static bool IsRequestOf(this Change change, AppliedChange applied) => change.Id == applied.Id
@@ -19,19 +16,63 @@ public static class ChangeRules
 
     /// <summary>Whether the change builds on an overdue value, which must expire first (rule R19).</summary>
     public static bool BuildsOnOverdueValue(this Change change, Entry entry) =>
-        change.Kind != ChangeKind.Write && change.AsOf != 0 && entry.IsOverdue(change.AsOf);
+        change.BuildsOnValue && change.AsOf != 0 && entry.IsOverdue(change.AsOf);
 
     /// <summary>
-    /// Whether the change was refused only because the value was overdue, although its condition held. If a later
-    /// change of the same batch replaced that value, nothing is left to expire and the change is judged again.
+    /// Whether a change was refused only because the value was overdue, although its condition held. If a later change
+    /// of the same batch replaced that value, nothing is left to expire and the change is judged again.
     /// </summary>
-    public static bool MetOverdue(this Change change, WriteResult result) =>
-        change.Kind != ChangeKind.Write
-        && result is WriteResult.ConditionFailed { Revision: { } inPlace }
-        && change.Condition.Kind switch
-        {
-            ConditionKind.Always or ConditionKind.Exists => true,
-            ConditionKind.Revision => change.Condition.Revision == inPlace,
-            _ => false,
-        };
+    public static bool MetOverdue(this WriteResult result) => result is WriteResult.ConditionFailed { IsOverdue: true };
+
+    /// <param name="entry">The condition of the change holds for it, and its value is not overdue.</param>
+    internal static Update Apply(Change change, Entry entry) => change.Kind switch
+    {
+        ChangeKind.Write => new(change.Value, change.ExpiresAt), // the tombstone of an expiry keeps it (rule R26)
+        ChangeKind.Increment => Increment(change, entry),
+        ChangeKind.Touch => new(entry.Value, change.ExpiresAt, Number: change.ExpiresAt),
+        _ => throw new InvalidOperationException($"There is no rule for {change.Kind}."),
+    };
+
+    private static Update Increment(Change change, Entry entry)
+    {
+        var number = 0L;
+        if (entry.Value is { } value && !IntegerValue.TryRead(value, out number))
+            return Update.Refuse(new WriteResult.NotANumber(entry.Revision));
+        var sum = unchecked(number + change.By);
+        if (change.By < 0 ? sum > number : sum < number)
+            return Update.Refuse(new WriteResult.Overflow(entry.RevisionOfValue));
+        return new(IntegerValue.Of(sum, entry.Value?.ContentType ?? Value.Json), KeptExpiry(change, entry), sum);
+    }
+
+    /// <summary>The expiry of the change counts only if it creates the key.</summary>
+    private static long KeptExpiry(Change change, Entry entry) =>
+        entry.IsTombstone ? change.ExpiresAt : entry.ExpiresAt;
+}
+
+/// <summary>What a change makes of an entry, and what it returns: also to a retry (rules R18 and R66).</summary>
+/// <param name="Value">Null: the key is deleted.</param>
+/// <param name="Refusal">Not null: nothing is changed.</param>
+internal readonly record struct Update(
+    Value? Value, long ExpiresAt, long? Number = null, Value? Returned = null, WriteResult? Refusal = null)
+{
+    public static Update Refuse(WriteResult why) => new(null, 0, Refusal: why);
+}
+
+/// <summary>A value that is a 64-bit integer: decimal digits as in JSON, without fraction or exponent.</summary>
+public static class IntegerValue
+{
+    private const int LongestText = 20; // -9223372036854775808
+
+    public static bool TryRead(Value value, out long number)
+    {
+        var text = value.Bytes.Span;
+        number = 0;
+        if (text.Length is 0 or > LongestText) return false;
+        var digits = text[0] == '-' ? text[1..] : text;
+        var isPlain = digits is [>= (byte)'1' and <= (byte)'9', ..] or [(byte)'0'];
+        return isPlain && Utf8Parser.TryParse(text, out number, out var read) && read == text.Length;
+    }
+
+    public static Value Of(long number, string contentType) =>
+        new(Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture)), contentType);
 }

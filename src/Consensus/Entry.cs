@@ -32,6 +32,12 @@ public sealed record Entry(
 
     public bool IsTombstone => Value is null;
 
+    /// <summary>The revision as clients see it: null if the key has no value.</summary>
+    public long? RevisionOfValue => IsTombstone ? null : Revision;
+
+    /// <summary>About its size: its value, and its last changes with the values that they returned.</summary>
+    public int Bytes => (Value?.Bytes.Length ?? 0) + Applied.Bytes;
+
     /// <summary>Whether the key has expired, rather than being deleted by a client.</summary>
     public bool IsExpiry => IsTombstone && ExpiresAt != 0;
 
@@ -57,12 +63,19 @@ public sealed record Entry(
 
 /// <summary>A change whose id an entry keeps, with its result.</summary>
 /// <param name="Number">
-/// The sum of an increment or the expiry set by a touch. A retry gets this number, even if the value has changed
-/// since (rule R18).
+/// What it returned, such as the sum of an increment. A retry gets this number, even if the value has changed since
+/// (rule R18).
 /// </param>
 /// <param name="SentBy">As <see cref="Change.SentBy"/>.</param>
 public readonly record struct AppliedChange(
     OperationId Id, long Revision, bool Created, uint Fingerprint, long? Number = null, long SentBy = 0)
 {
-    public WriteResult.Committed Result => new(Revision, Created, Number);
+    public bool ReturnedValue { get; init; }
+
+    /// <summary>The value that it returned, as long as the entry has room for it (rule R66).</summary>
+    public Value? Value { get; init; }
+
+    /// <summary>Null if the value that it returned was dropped.</summary>
+    public WriteResult.Committed? Result =>
+        ReturnedValue && Value is null ? null : new(Revision, Created, Number) { Value = Value };
 }

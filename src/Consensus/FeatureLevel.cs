@@ -31,4 +31,10 @@ public static class FeatureLevel
 
     /// <summary>Whether the key is out of reach at this level, although it is no system key.</summary>
     public static bool Hides(int level, Key key) => level < LegacyKeys && key.IsLegacy;
+
+    /// <returns>Null if nodes at this level carry the change out.</returns>
+    public static WriteResult.NotApplied? Refusal(int level, Change change) => level >= Latest || level >= change.Level
+        ? null
+        : new($"This {(level < change.Operation.Level ? "operation" : "condition")} needs feature level "
+            + $"{change.Level}, which begins once all nodes are up and run a program that knows it.");
 }

@@ -68,8 +68,8 @@ public sealed class Proposer(
 
     public bool IsIdle => _phase == Phase.Idle && _queue.Count == 0;
 
-    /// <summary>Bytes of the value that the held term keeps in memory.</summary>
-    public int HeldBytes => (_chosen ?? _accepting)?.Value?.Bytes.Length ?? 0;
+    /// <summary>Bytes of the entry that the held term keeps in memory.</summary>
+    public int HeldBytes => (_chosen ?? _accepting)?.Bytes ?? 0;
 
     /// <summary>The number of operations without a result.</summary>
     public int Pending => _queue.Count;

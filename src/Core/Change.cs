@@ -3,18 +3,23 @@ namespace OrleansKv;
 /// <summary>One change of one key, as a client requested it.</summary>
 /// <param name="Id">Identifies the change, so that a retry is recognized.</param>
 /// <param name="Value">
-/// The new value. Null: a write deletes the key; the other kinds compute the value from the current one.
+/// The new value; null: a write deletes the key. The other kinds compute the value from the current one, and from this
+/// one if they take any.
 /// </param>
 /// <param name="ExpiresAt">
-/// Unix milliseconds from which the key is overdue; 0: never. An increment sets it only if it creates the key.
+/// Unix milliseconds from which the key is overdue; 0: never. A change that computes a value sets it only if it creates
+/// the key.
 /// </param>
 /// <param name="Fingerprint">
 /// A hash of the client's request: a request with the same id and another hash is refused. 0: not checked.
 /// </param>
-/// <param name="By">The number that an increment adds.</param>
+/// <param name="By">
+/// The number that an increment adds. Of a change that makes the value longer: the most bytes that it may have then;
+/// 0: <see cref="Limits.ValueBytes"/>.
+/// </param>
 /// <param name="AsOf">
-/// The time of the proposal, in Unix milliseconds: an increment or a touch does not build on a value that is
-/// overdue by then (rule R19). 0: not checked.
+/// The time of the proposal, in Unix milliseconds: a change does not build on a value that is overdue by then (rule
+/// R19). 0: not checked.
 /// </param>
 public sealed record Change(
     OperationId Id,
@@ -55,7 +60,19 @@ public sealed record Change(
     public long SentBy { get; init; }
 
     /// <summary>Whether it removes the value.</summary>
-    public bool IsDelete => Kind == ChangeKind.Write && Value is null;
+    public bool IsDelete => OperationTable.Find(Kind, Value is not null) is { Deletes: true };
+
+    internal OperationInfo Operation => OperationTable.Find(Kind, Value is not null)
+        ?? throw new InvalidOperationException($"The kind {Kind} is unknown.");
+
+    /// <summary>The feature level from which nodes carry it out: a condition with a tag belongs to level 2.</summary>
+    internal int Level => Math.Max(Operation.Level, Condition.Tag is null ? 1 : 2);
+
+    /// <summary>Whether it depends on the bytes of the current value, or keeps them (rule R19).</summary>
+    internal bool BuildsOnValue => Kind != ChangeKind.Write || Condition.Tag is not null;
+
+    /// <summary>The <see cref="Fingerprint"/> that it has if its id is from a client.</summary>
+    internal uint HashOfRequest() => IdempotencyKeys.Fingerprint(Condition, Value, Ttl + ExpiresAt, Kind, By);
 
     /// <summary>The same change with an absolute expiry.</summary>
     /// <param name="unixMilliseconds">The time from which the time to live counts.</param>
@@ -81,17 +98,4 @@ public sealed record Change(
     /// <summary>Changes the expiry and nothing else; without a value the condition fails.</summary>
     public static Change Touch(OperationId id, long expiresAt, long? revision = null) => new(
         id, null, revision is { } r ? Condition.At(r) : Condition.Exists, expiresAt, Kind: ChangeKind.Touch);
-}
-
-/// <summary>What a change does to the current value. The numbers are part of the wire format.</summary>
-public enum ChangeKind : byte
-{
-    /// <summary>Replaces or deletes it.</summary>
-    Write = 0,
-
-    /// <summary>Adds a number to it; a key without a value counts from 0.</summary>
-    Increment = 1,
-
-    /// <summary>Keeps the value and replaces its expiry.</summary>
-    Touch = 2,
 }

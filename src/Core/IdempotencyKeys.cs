@@ -37,7 +37,8 @@ public static class IdempotencyKeys
         parts.Clear();
         parts[0] = (byte)(((byte)kind << 1) | (value is null ? 0 : 1));
         parts[1] = (byte)condition.Kind;
-        BinaryPrimitives.WriteInt64LittleEndian(parts[2..], condition.Revision);
+        BinaryPrimitives.WriteInt64LittleEndian(
+            parts[2..], condition.Tag is { } tag ? Crc32C.Of(Encoding.UTF8.GetBytes(tag)) : condition.Revision);
         BinaryPrimitives.WriteInt64LittleEndian(parts[10..], ttl);
         BinaryPrimitives.WriteInt64LittleEndian(parts[18..], by);
         if (value is not null)

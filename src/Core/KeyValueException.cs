@@ -51,7 +51,9 @@ public sealed class IdempotencyMismatchException(string key)
 /// <summary>The key does not hold an integer, or the sum does not fit in 64 bits; nothing was changed.</summary>
 public sealed class IncrementRefusedException(string reason) : KeyValueException(reason);
 
-/// <summary>A node refused the request: it is malformed, or exceeds one of the node's limits.</summary>
+/// <summary>
+/// A node refused the request: it is malformed, exceeds one of the node's limits, or does not apply to the value.
+/// </summary>
 public sealed class RequestRefusedException(int status, string? type, string detail)
     : KeyValueException($"{detail} ({status}{(type is null ? "" : " " + type)})")
 {

@@ -13,13 +13,22 @@ public abstract record WriteResult
     /// <param name="Revision">The key's revision after the change.</param>
     /// <param name="Created">The key had no value before.</param>
     /// <param name="Number">
-    /// The sum of an increment, or the expiry set by a touch in Unix milliseconds (0: never); otherwise null.
+    /// The number that the operation returns, such as the sum of an increment, or the expiry set by a touch in Unix
+    /// milliseconds (0: never); otherwise null.
     /// </param>
-    public sealed record Committed(long Revision, bool Created, long? Number = null) : WriteResult;
+    public sealed record Committed(long Revision, bool Created, long? Number = null) : WriteResult
+    {
+        /// <summary>The value that the operation returns; null if it returns none.</summary>
+        public Value? Value { get; init; }
+    }
 
     /// <summary>The condition failed; nothing was changed.</summary>
     /// <param name="Revision">The current revision; null when the key has no value.</param>
-    public sealed record ConditionFailed(long? Revision) : WriteResult;
+    public sealed record ConditionFailed(long? Revision) : WriteResult
+    {
+        /// <summary>It held, but the value is overdue: the proposer judges the change again (rule R19).</summary>
+        internal bool IsOverdue { get; init; }
+    }
 
     /// <summary>An increment found a value that is not a 64-bit integer; nothing was changed.</summary>
     public sealed record NotANumber(long Revision) : WriteResult;
@@ -27,6 +36,12 @@ public abstract record WriteResult
     /// <summary>The sum would not fit in 64 bits; nothing was changed.</summary>
     /// <param name="Revision">The current revision; null when the key has no value.</param>
     public sealed record Overflow(long? Revision) : WriteResult;
+
+    /// <summary>The operation does not apply to a value of this media type; nothing was changed.</summary>
+    public sealed record WrongType(string Reason) : WriteResult;
+
+    /// <summary>The value would become longer than a value may be; nothing was changed.</summary>
+    public sealed record TooLong(string Reason) : WriteResult;
 
     /// <summary>The idempotency key was used before, for a different request; nothing was changed.</summary>
     public sealed record IdempotencyMismatch : WriteResult;

@@ -2,12 +2,15 @@ using System.Runtime.InteropServices;
 
 namespace OrleansKv.Grains;
 
+/// <summary>A value as the messages of grains have it: an array, and the media type beside it.</summary>
 internal static class Bytes
 {
     /// <summary>The underlying array of a value, if it has exactly the same bytes; otherwise a copy.</summary>
-    public static byte[] Of(ReadOnlyMemory<byte> memory) =>
-        MemoryMarshal.TryGetArray(memory, out var segment)
-        && segment is { Array: { } array, Offset: 0 } && segment.Count == array.Length
-            ? array
-            : memory.ToArray();
+    public static byte[]? Of(Value? value) => value is null ? null
+        : MemoryMarshal.TryGetArray(value.Bytes, out var segment)
+        && segment is { Array: { } array, Offset: 0 } && segment.Count == array.Length ? array
+        : value.Bytes.ToArray();
+
+    public static Value? ToValue(byte[]? bytes, string? contentType) =>
+        bytes is null ? null : new(bytes, contentType ?? Value.Binary);
 }

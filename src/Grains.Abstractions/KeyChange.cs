@@ -30,10 +30,13 @@ public sealed class KeyChange
     /// <summary>A hash of the request: the same id with another hash is rejected. 0: not checked.</summary>
     [Id(7)] public uint Fingerprint { get; init; }
 
-    /// <summary>Ignored, because it depends on the clock of the client: the node's operation timeout applies.</summary>
+    /// <summary>
+    /// Unix milliseconds, by the clock of the node, after which it is no longer proposed. The node's operation timeout
+    /// applies if it ends sooner, or if this is 0.
+    /// </summary>
     [Id(8)] public long Deadline { get; init; }
 
-    /// <summary>What happens to the current value: 0 replaced, 1 incremented, 2 only its expiry set.</summary>
+    /// <summary>A <see cref="ChangeKind"/>.</summary>
     [Id(9)] public byte Kind { get; init; }
 
     /// <summary>The amount of an increment.</summary>
@@ -48,6 +51,9 @@ public sealed class KeyChange
     /// </summary>
     [Id(12)] public long Age { get; init; }
 
+    /// <summary>Of a condition that has one. An older node refuses the kind of such a condition.</summary>
+    [Id(13)] internal string? ConditionTag { get; init; }
+
     /// <summary>The same change as a repeat.</summary>
     /// <param name="age">The time since the first attempt was sent.</param>
     public KeyChange Repeated(TimeSpan age) => new()
@@ -58,6 +64,8 @@ public sealed class KeyChange
         ContentType = ContentType,
         Condition = Condition,
         ConditionRevision = ConditionRevision,
+        ConditionTag = ConditionTag,
+        Deadline = Deadline,
         ExpiresAt = ExpiresAt,
         Fingerprint = Fingerprint,
         Kind = Kind,
@@ -71,10 +79,11 @@ public sealed class KeyChange
     {
         IdHigh = change.Id.High,
         IdLow = change.Id.Low,
-        Value = change.Value is { } value ? Bytes.Of(value.Bytes) : null,
+        Value = Bytes.Of(change.Value),
         ContentType = change.Value?.ContentType,
         Condition = (byte)change.Condition.Kind,
         ConditionRevision = change.Condition.Revision,
+        ConditionTag = change.Condition.Tag,
         ExpiresAt = change.ExpiresAt,
         Fingerprint = change.Fingerprint,
         Kind = (byte)change.Kind,
@@ -90,12 +99,14 @@ public sealed class KeyChange
     {
         if (Value?.Length > Limits.ValueBytes)
             throw new ArgumentException($"The value is longer than {Limits.ValueBytes} bytes.");
-        if (Condition > (byte)ConditionKind.Revision)
-            throw new ArgumentException($"The condition {Condition} is unknown.");
-        if (Kind > (byte)ChangeKind.Touch || (Kind != (byte)ChangeKind.Write && Value is not null))
-            throw new ArgumentException($"The kind {Kind} is unknown, or takes no value.");
-        if (ConditionRevision < 0 || ExpiresAt < 0)
-            throw new ArgumentException("A revision or an expiry is negative.");
+        var condition = OrleansKv.Condition.From((ConditionKind)Condition, ConditionRevision, ConditionTag)
+            ?? throw new ArgumentException($"The condition {Condition} is unknown.");
+        var operation = OperationTable.Find((ChangeKind)Kind, Value is not null)
+            ?? throw new ArgumentException($"The kind {Kind} is unknown.");
+        if (operation.Has(Takes.Value) != Value is not null)
+            throw new ArgumentException($"The kind {Kind} {(Value is null ? "needs a" : "takes no")} value.");
+        if (ConditionRevision < 0 || ExpiresAt < 0 || Deadline < 0)
+            throw new ArgumentException("A revision, an expiry or a deadline is negative.");
         if (ExpiresAt > LatestExpiry) // once stored, the key could no longer be read
             throw new ArgumentException("The expiry is after the year 9999.");
         if (Ttl < 0 || Ttl > Limits.TimeToLive.TotalMilliseconds)
@@ -106,10 +117,8 @@ public sealed class KeyChange
             throw new ArgumentException("The change has no id: use a random one, and the same for its retries.");
         if (System.Text.Encoding.UTF8.GetByteCount(ContentType ?? "") > Limits.ContentTypeBytes)
             throw new ArgumentException($"The media type is longer than {Limits.ContentTypeBytes} bytes.");
-        var value = Value is null ? null : new Value(Value, ContentType ?? OrleansKv.Value.Binary);
-        var condition = new Condition((ConditionKind)Condition, ConditionRevision);
-        return new(
-            new(IdHigh, IdLow), value, condition, ExpiresAt, Fingerprint, (ChangeKind)Kind, By)
+        var value = Bytes.ToValue(Value, ContentType);
+        return new(new(IdHigh, IdLow), value, condition, ExpiresAt, Fingerprint, (ChangeKind)Kind, By)
         {
             Ttl = Ttl,
             Age = Age,

@@ -41,7 +41,7 @@ public sealed class KeyRead
         ReadResult.Found m => new()
         {
             Kind = ReadKind.Found,
-            Value = Bytes.Of(m.Value.Bytes),
+            Value = Bytes.Of(m.Value),
             ContentType = m.Value.ContentType,
             Revision = m.Revision,
             ExpiresAt = m.ExpiresAt,
@@ -54,8 +54,7 @@ public sealed class KeyRead
     /// <summary>The result of the read; its type says how it ended.</summary>
     public ReadResult ToResult() => Kind switch
     {
-        ReadKind.Found => new ReadResult.Found(
-            new(Value!, ContentType ?? OrleansKv.Value.Binary), Revision, ExpiresAt),
+        ReadKind.Found => new ReadResult.Found(Bytes.ToValue(Value ?? [], ContentType)!, Revision, ExpiresAt),
         ReadKind.Absent => new ReadResult.Absent(),
         _ => new ReadResult.Unavailable(Reason ?? ""),
     };

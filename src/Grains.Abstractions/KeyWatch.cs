@@ -70,7 +70,7 @@ public sealed class KeyEvent
         Token = e.Token,
         Key = e.Key?.Text,
         Revision = e.Revision,
-        Value = withValues && e.Value is { } value ? Bytes.Of(value.Bytes) : null,
+        Value = withValues ? Bytes.Of(e.Value) : null,
         ContentType = withValues ? e.Value?.ContentType : null,
         ExpiresAt = e.ExpiresAt,
         Reason = e.Reason,

@@ -26,6 +26,12 @@ public enum WriteKind
 
     /// <summary>Definitely not applied: too few replicas have room on their disks.</summary>
     InsufficientStorage = 7,
+
+    /// <summary>The operation does not apply to a value of this media type; nothing was changed.</summary>
+    WrongType = 8,
+
+    /// <summary>The value would become too long; nothing was changed.</summary>
+    TooLong = 9,
 }
 
 /// <summary>The result of a change in the form sent between processes.</summary>
@@ -44,7 +50,7 @@ public sealed class KeyWrite
     /// <summary>The reason, if it was not applied or the outcome is unknown.</summary>
     [Id(3)] public string? Reason { get; init; }
 
-    /// <summary>The sum of an increment, or the expiry set by a touch (Unix milliseconds); otherwise null.</summary>
+    /// <summary><see cref="WriteResult.Committed.Number"/>, such as the sum of an increment.</summary>
     [Id(4)] public long? Number { get; init; }
 
     /// <summary>
@@ -52,40 +58,37 @@ public sealed class KeyWrite
     /// </summary>
     [Id(5)] public bool IsForgotten { get; init; }
 
+    /// <summary>The bytes of <see cref="WriteResult.Committed.Value"/>.</summary>
+    [Id(6)] internal byte[]? Value { get; init; }
+
+    [Id(7)] internal string? ContentType { get; init; }
+
     /// <summary>Converts a result into the form that is sent.</summary>
-    public static KeyWrite From(WriteResult result) => result switch
+    public static KeyWrite From(WriteResult result)
     {
-        WriteResult.Committed m => new()
+        if (result is WriteResult.Committed m)
+            return new()
+            {
+                Revision = m.Revision,
+                Created = m.Created,
+                Number = m.Number,
+                Value = Bytes.Of(m.Value),
+                ContentType = m.Value?.ContentType,
+            };
+        var (outcome, revision, reason) = OutcomeTable.Describe(result);
+        return new()
         {
-            Kind = WriteKind.Committed,
-            Revision = m.Revision,
-            Created = m.Created,
-            Number = m.Number,
-        },
-        WriteResult.ConditionFailed m =>
-            new() { Kind = WriteKind.ConditionFailed, Revision = m.Revision ?? 0 },
-        WriteResult.NotANumber m => new() { Kind = WriteKind.NotANumber, Revision = m.Revision },
-        WriteResult.Overflow m => new() { Kind = WriteKind.Overflow, Revision = m.Revision ?? 0 },
-        WriteResult.IdempotencyMismatch => new() { Kind = WriteKind.IdempotencyMismatch },
-        WriteResult.NotApplied m => new() { Kind = WriteKind.NotApplied, Reason = m.Reason },
-        WriteResult.InsufficientStorage m => new() { Kind = WriteKind.InsufficientStorage, Reason = m.Reason },
-        WriteResult.Unknown m =>
-            new() { Kind = WriteKind.Unknown, Reason = m.Reason, IsForgotten = m.IsForgotten },
-        _ => throw new InvalidOperationException($"{result.GetType().Name} cannot be sent."),
-    };
+            Kind = (WriteKind)outcome.Grain,
+            Revision = revision ?? 0,
+            Reason = outcome.Carries == Carries.Reason ? reason : null,
+            IsForgotten = result is WriteResult.Unknown { IsForgotten: true },
+        };
+    }
 
     /// <summary>The result of the change; its type says how it ended.</summary>
-    public WriteResult ToResult() => Kind switch
-    {
-        WriteKind.Committed => new WriteResult.Committed(Revision, Created, Number),
-        WriteKind.ConditionFailed => new WriteResult.ConditionFailed(Revision == 0 ? null : Revision),
-        WriteKind.NotANumber => new WriteResult.NotANumber(Revision),
-        WriteKind.Overflow => new WriteResult.Overflow(Revision == 0 ? null : Revision),
-        WriteKind.IdempotencyMismatch => new WriteResult.IdempotencyMismatch(),
-        WriteKind.NotApplied => new WriteResult.NotApplied(Reason ?? ""),
-        WriteKind.InsufficientStorage => new WriteResult.InsufficientStorage(Reason ?? ""),
-        _ => new WriteResult.Unknown(Reason ?? "") { IsForgotten = IsForgotten },
-    };
+    public WriteResult ToResult() => Kind == WriteKind.Committed
+        ? new WriteResult.Committed(Revision, Created, Number) { Value = Bytes.ToValue(Value, ContentType) }
+        : OutcomeTable.FromGrain((int)Kind, IsForgotten).ToResult(Revision, Reason);
 
     /// <param name="key">For the message of an exception.</param>
     /// <returns>The revision.</returns>

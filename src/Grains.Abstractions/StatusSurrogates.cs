@@ -1,6 +1,5 @@
 #pragma warning disable CS1591 // The members are documented at ClusterStatus and NodeStatus.
 using System.Text.Json;
-using System.Text.Json.Serialization;
 
 namespace OrleansKv.Grains;
 
@@ -27,10 +26,6 @@ public struct ClusterStatusSurrogate
     /// <summary>The whole status. The members above are for older programs, which neither send nor read this.</summary>
     [Id(8)] internal string? Json { get; set; }
 }
-
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(ClusterStatus))]
-internal sealed partial class SurrogateJson : JsonSerializerContext;
 
 /// <inheritdoc cref="ClusterStatusSurrogate"/>
 [GenerateSerializer, Alias("OrleansKv.NodeStatus")]
@@ -61,7 +56,7 @@ public struct NodeStatusSurrogate
 public sealed class ClusterStatusConverter : IConverter<ClusterStatus, ClusterStatusSurrogate>
 {
     public ClusterStatus ConvertFromSurrogate(in ClusterStatusSurrogate surrogate) => surrogate.Json is { } whole
-        ? JsonSerializer.Deserialize(whole, SurrogateJson.Default.ClusterStatus)!
+        ? JsonSerializer.Deserialize(whole, StatusJson.Default.ClusterStatus)!
         : new(
             surrogate.Node, surrogate.Silo, surrogate.Ready, surrogate.Problem, surrogate.ClusterId,
             surrogate.ConfigurationEpoch, surrogate.ClearEpoch, surrogate.Nodes);
@@ -76,7 +71,7 @@ public sealed class ClusterStatusConverter : IConverter<ClusterStatus, ClusterSt
         ConfigurationEpoch = value.ConfigurationEpoch,
         ClearEpoch = value.ClearEpoch,
         Nodes = [.. value.Nodes],
-        Json = JsonSerializer.Serialize(value, SurrogateJson.Default.ClusterStatus),
+        Json = JsonSerializer.Serialize(value, StatusJson.Default.ClusterStatus),
     };
 }
 

@@ -72,10 +72,13 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
     {
         ArgumentNullException.ThrowIfNull(change);
         RefuseApplications();
-        if (_key.IsLegacy && !change.ToChange().IsDelete) throw new ArgumentException(KeyError.Reserved.Message());
+        var valid = change.ToChange();
+        if (_key.IsLegacy && !valid.IsDelete) throw new ArgumentException(KeyError.Reserved.Message());
         cancellationToken.ThrowIfCancellationRequested();
         if (host.Cluster.Pauses.HasResumed) return Task.FromResult(KeyWrite.From(NodeStore.Resumed));
-        return ProposeAsync(change.ToChange(), host.Cluster.Deadline, host.Store.Metrics, cancellationToken);
+        return host.Cluster.DeadlineBy(change.Deadline) is { } deadline
+            ? ProposeAsync(host.Cluster.WithSentAfter(valid), deadline, host.Store.Metrics, cancellationToken)
+            : Task.FromResult(KeyWrite.From(NodeStore.TooLate));
     }
 
     public Task<KeyWrite> ChangeAsync(Change change, long deadline, int node, Guid cluster) =>

@@ -32,7 +32,9 @@ internal sealed class StoreGrain(ReplicaHost host, WatchPages watches, IClusterV
         var checkedChange = change.ToChange();
         var valid = checkedChange.IsDelete ? Key.Existing(key) : Key.From(key, nameof(key));
         cancellationToken.ThrowIfCancellationRequested();
-        return KeyWrite.From(await host.Store.ChangeAsync(valid, checkedChange, cancellationToken));
+        return KeyWrite.From(host.Cluster.DeadlineBy(change.Deadline) is { } deadline
+            ? await host.Store.ChangeAsync(valid, checkedChange, deadline, cancellationToken)
+            : NodeStore.TooLate);
     }
 
     public async Task<KeyWrite> ClearAsync(CancellationToken cancellationToken)

@@ -10,7 +10,7 @@ namespace OrleansKv.Embedded;
 /// rules of the other clients.
 /// </summary>
 internal sealed class LocalClient(EmbeddedNode node, string application, TimeProvider time, Random random)
-    : IKeyValueClient
+    : IChangeClient
 {
     /// <summary>Concurrent operations of a batch.</summary>
     private const int Concurrent = 32;
@@ -46,39 +46,8 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
             : new ReadResult.Unavailable(ending.WhyNot);
     }
 
-    public Task<WriteResult> TrySetAsync(
-        string key, Value value, WriteOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(value);
-        var given = options.Checked();
-        // The replica keeps the bytes, and the caller may use its array again.
-        var copy = new Value(value.Bytes.ToArray(), value.ContentType);
-        return ChangeAsync("set", key, new(default, copy, given.Condition), given.TimeToLive, given, cancellationToken);
-    }
-
-    public Task<WriteResult> TryDeleteAsync(
-        string key, WriteOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        var given = options.CheckedOfExisting();
-        return ChangeAsync("delete", key, new(default, null, given.Condition), null, given, cancellationToken);
-    }
-
-    public Task<WriteResult> TryIncrementAsync(
-        string key, long by = 1, WriteOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        var given = options.Checked();
-        var increment = Change.Increment(default, by, given.Condition);
-        return ChangeAsync("increment", key, increment, given.TimeToLive, given, cancellationToken);
-    }
-
-    public Task<WriteResult> TryTouchAsync(
-        string key, TimeSpan? timeToLive, WriteOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        var given = options.CheckedOfExisting();
-        OptionChecks.CheckTimeToLive(timeToLive, nameof(timeToLive));
-        var touch = new Change(default, null, given.Condition, Kind: ChangeKind.Touch);
-        return ChangeAsync("touch", key, touch, timeToLive, given, cancellationToken);
-    }
+    public Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken) =>
+        ChangeAsync(operation.Prepare(), cancellationToken);
 
     public Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default) =>
         throw new RequestRefusedException(400, "bad-request", Applications.NoClear);
@@ -87,11 +56,12 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
         IReadOnlyList<BatchOperation> operations, TimeSpan? deadline = null,
         CancellationToken cancellationToken = default)
     {
-        OptionChecks.Check(operations);
-        var results = new BatchResult[operations.Count];
+        var prepared = PreparedOperation.Of(operations);
+        OptionChecks.CheckDeadline(deadline, nameof(deadline));
+        var results = new BatchResult[prepared.Length];
         var limit = new ParallelOptions { MaxDegreeOfParallelism = Concurrent, CancellationToken = cancellationToken };
         await Parallel.ForEachAsync(
-            operations.ToArray().Index().GroupBy(operation => operation.Item.Key), limit, async (ofKey, stop) =>
+            prepared.Index().GroupBy(operation => operation.Item.Key), limit, async (ofKey, stop) =>
             {
                 foreach (var (i, operation) in ofKey) results[i] = await RunAsync(operation, deadline, stop);
             }).ConfigureAwait(false);
@@ -133,31 +103,15 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
 
     private static Attempt<T> Busy<T>(string reason) => new Attempt<T>.Busy(reason, null);
 
-    private async Task<WriteResult> ChangeAsync(
-        string name, string key, Change change, TimeSpan? timeToLive, WriteOptions options,
-        CancellationToken cancellationToken)
+    private async Task<WriteResult> ChangeAsync(PreparedOperation operation, CancellationToken cancellationToken)
     {
-        var valid = Key.From(key, nameof(key));
-        var ttl = timeToLive is { } span ? (long)Math.Ceiling(span.TotalMilliseconds) : 0;
-        change = options.IdempotencyKey is { } id
-            ? change with
-            {
-                Id = IdempotencyKeys.ToOperationId(valid, id),
-                Fingerprint = IdempotencyKeys.Fingerprint(change.Condition, change.Value, ttl, change.Kind, change.By),
-                Ttl = ttl,
-            }
-            : change with { Id = node.Host.Ids.Next(), Ttl = ttl };
-        var age = new RepeatAge(time);
+        var key = operation.Key.IsLegacy ? Key.From(operation.Key.Text, "key") : operation.Key; // throws for those
+        var (change, age) = (operation.Identified(node.Host.Ids).Change!, new RepeatAge(time));
         var ending = await RunAsync<WriteResult>(
-            new(name, Operation.OfChange(change.Condition), options.Deadline),
-            stop => age.TryAsync(since => AttemptAsync(valid, change, since, stop)),
+            new(change.Operation.CallName, Operation.OfChange(change.Condition), operation.Deadline),
+            stop => age.TryAsync(since => AttemptAsync(key, change, since, stop)),
             cancellationToken).ConfigureAwait(false);
-        return ending switch
-        {
-            RetryResult<WriteResult>.Answered(var result, _) => result,
-            RetryResult<WriteResult>.Unavailable => new WriteResult.NotApplied(ending.WhyNot),
-            _ => new WriteResult.Unknown(ending.WhyNot),
-        };
+        return ending is RetryResult<WriteResult>.Answered(var result, _) ? result : ending.Unanswered;
     }
 
     /// <param name="age">Of a repeat after an unknown outcome.</param>
@@ -173,21 +127,10 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
         };
     }
 
-    private async Task<BatchResult> RunAsync(BatchOperation operation, TimeSpan? deadline, CancellationToken stop)
-    {
-        if (operation is BatchOperation.Get)
-            return new BatchResult.Read(await TryGetAsync(operation.Key, new() { Deadline = deadline }, stop));
-        return new BatchResult.Written(await (operation switch
-        {
-            BatchOperation.Set(var key, var value, var options) => TrySetAsync(key, value, Within(options), stop),
-            BatchOperation.Delete(var key, var options) => TryDeleteAsync(key, Within(options), stop),
-            BatchOperation.Touch(var key, var ttl, var options) => TryTouchAsync(key, ttl, Within(options), stop),
-            BatchOperation.Increment(var key, var by, var options) => TryIncrementAsync(key, by, Within(options), stop),
-            _ => throw new InvalidOperationException($"{operation.GetType().Name} was not checked."),
-        }));
-
-        WriteOptions Within(WriteOptions? options) => (options ?? new()) with { Deadline = deadline };
-    }
+    private async Task<BatchResult> RunAsync(PreparedOperation operation, TimeSpan? deadline, CancellationToken stop) =>
+        operation.Change is null
+            ? new BatchResult.Read(await TryGetAsync(operation.Key.Text, new() { Deadline = deadline }, stop))
+            : new BatchResult.Written(await ChangeAsync(operation with { Deadline = deadline }, stop));
 
     /// <summary>Ends with the node: there is no other one to resume at.</summary>
     private async IAsyncEnumerable<StoreEvent> EventsAsync(

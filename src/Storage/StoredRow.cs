@@ -35,6 +35,6 @@ internal static class RowSize
     {
         var bytes = OfRow + (key.Text.Length * sizeof(char));
         if (register?.Entry is not { } entry) return bytes;
-        return bytes + (entry.Value?.Bytes.Length ?? 0) + entry.Applied.Bytes;
+        return bytes + entry.Bytes;
     }
 }

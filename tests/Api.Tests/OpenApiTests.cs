@@ -68,7 +68,7 @@ public sealed class OpenApiTests : ApiTest
             var description = parameter.Value.GetProperty("description").GetString()!;
             Assert.Contains(WebUtility.HtmlEncode(description), page);
         }
-        string[] facts = ["increment or touch", "1 to 1000; default 100", "HEAD works wherever GET does"];
+        string[] facts = ["op=touch sets when", "1 to 1000; default 100", "HEAD works wherever GET does"];
         Assert.All(facts, fact => Assert.Contains(fact, page));
     }
 

@@ -92,7 +92,7 @@ public sealed class PostTests : ApiTest
     [Theory]
     [InlineData("/k")]
     [InlineData("/k?op=")]
-    [InlineData("/k?op=append")]
+    [InlineData("/k?op=steal")]
     [InlineData("/k?op=increment&by=")]
     [InlineData("/k?op=increment&by=1.5")]
     [InlineData("/k?op=increment&by=9223372036854775808")]

@@ -62,7 +62,7 @@ public class BulkFormats
     public void The_layout_of_a_file_is_not_stored_with_its_values(string value, string stored)
     {
         var entry = BulkLine.Parse(Encoding.UTF8.GetBytes($"{{\n\"key\": \"k\",\n\"value\": {value}\n}}"));
-        Assert.Equal(stored, Encoding.UTF8.GetString(entry.Set.Content.Bytes.Span));
+        Assert.Equal(stored, Encoding.UTF8.GetString(entry.Value.Bytes.Span));
     }
 
     /// <summary>As PostgreSQL's row_to_json writes empty columns.</summary>
@@ -72,7 +72,7 @@ public class BulkFormats
         var entry = BulkLine.Parse(
             """{"key":"k","value":null,"base64":null,"contentType":null,"expiresAt":null}"""u8.ToArray());
         Assert.Null(entry.ExpiresAt);
-        var (bytes, type) = entry.Set.Content;
+        var (bytes, type) = entry.Value;
         Assert.Equal(("null", Value.Json), (Encoding.UTF8.GetString(bytes.Span), type));
     }
 

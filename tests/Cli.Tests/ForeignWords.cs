@@ -29,7 +29,7 @@ public class ForeignWords
     }
 
     [Theory]
-    [InlineData("put k v", "'PUT' is not a command: use SET key value [EX s] [NX|XX] [REV n] [TYPE t].")]
+    [InlineData("incrby k 2", "'INCRBY' is not a command: use INCR key [by].")]
     [InlineData("exists k", "'EXISTS' is not a command: use GET key [> file], which prints 'No such "
         + "key' if the key is absent (exit code 2).")]
     [InlineData("EXPIRE k 60", "'EXPIRE' is not a command: use TOUCH key seconds.")]
@@ -39,7 +39,7 @@ public class ForeignWords
     [InlineData("export f", "'EXPORT' is not a command: leave the prompt and use 'kv export FILE'.")]
     [InlineData("backup f", "'BACKUP' is not a command: leave the prompt and use 'kv backup FILE'.")]
     [InlineData("down", "'DOWN' is not a command: leave the prompt and use 'kv down'.")]
-    [InlineData("help put", "'put' is not a command: use SET key value [EX s] [NX|XX] [REV n] [TYPE t].")]
+    [InlineData("help cat", "'cat' is not a command: use GET key [> file].")]
     [InlineData("frobnicate", "'FROBNICATE' is not a command: HELP lists them.")]
     public async Task A_word_of_another_store_is_answered_with_the_one_of_kv(string line, string said)
     {

@@ -74,19 +74,19 @@ public class Prompts
     [Fact]
     public void Words_are_case_insensitive_and_set_takes_a_time_to_live()
     {
-        var set = Assert.IsType<StoreCommand.Set>(Assert.IsType<Line.Store>(Parse("sEt k v eX 60")).Command);
-        Assert.Equal(("k", 60d, default), (set.Key, set.Ttl!.Value, set.Condition));
-        Assert.Equal(Condition.Absent, ((StoreCommand.Set)((Line.Store)Parse("SET k v NX")).Command).Condition);
-        Assert.Equal(Condition.Exists, ((StoreCommand.Set)((Line.Store)Parse("upd k v")).Command).Condition);
+        var (put, v) = (OperationTable.Put, Value.FromText("v"));
+        Assert.Equal(new StoreCommand.Write("k", put.NewChange(default, v, ttl: 60_000)), Store("sEt k v eX 60"));
+        Assert.Equal(new StoreCommand.Write("k", put.NewChange(Condition.Absent, v)), Store("SET k v NX"));
+        Assert.Equal(new StoreCommand.Write("k", put.NewChange(Condition.Exists, v)), Store("upd k v"));
     }
 
     [Fact]
     public void Every_word_is_parsed_to_its_command()
     {
-        Assert.Equal(new StoreCommand.Increment("n", 1), Store("INCR n"));
-        Assert.Equal(new StoreCommand.Increment("n", -5), Store("decr n 5"));
-        Assert.Equal(new StoreCommand.Touch("k", 60), Store("TOUCH k 60"));
-        Assert.Equal(new StoreCommand.Touch("k", null), Store("PERSIST k"));
+        Assert.Equal(new StoreCommand.Write("n", Change.Increment(default, 1)), Store("INCR n"));
+        Assert.Equal(new StoreCommand.Write("n", Change.Increment(default, -5)), Store("decr n 5"));
+        Assert.Equal(new StoreCommand.Write("k", Change.Touch(default, 0) with { Ttl = 60_000 }), Store("TOUCH k 60"));
+        Assert.Equal(new StoreCommand.Write("k", Change.Touch(default, 0)), Store("PERSIST k"));
         Assert.Equal(new StoreCommand.TimeToLive("k"), Store("TTL k"));
         Assert.Equal(new StoreCommand.Watch("p"), Store("WATCH p"));
         Assert.Equal(new StoreCommand.Keys(new(), null), Store("KEYS"));
@@ -94,9 +94,9 @@ public class Prompts
         Assert.Equal(new StoreCommand.Get("k", false, "f"), Store("GET k >f"));
         Assert.Equal(["a", "b"], Assert.IsType<StoreCommand.GetMany>(Store("MGET a b")).Names);
         Assert.Equal(["a", "b"], Assert.IsType<StoreCommand.SetMany>(Store("MSET a 1 b 2")).Pairs.Select(p => p.Key));
-        Assert.Equal(new StoreCommand.Delete("k", Condition.At(7)), Store("DEL k REV 7"));
-        var set = Assert.IsType<StoreCommand.Set>(Store("SET k '{}' TYPE application/json REV 7 EX 9"));
-        Assert.Equal((Condition.At(7), 9d, true), (set.Condition, set.Ttl!.Value, set.Content.IsJson));
+        Assert.Equal(new StoreCommand.Write("k", Change.Delete(default, 7)), Store("DEL k REV 7"));
+        var set = Assert.IsType<StoreCommand.Write>(Store("SET k '{}' TYPE application/json REV 7 EX 9")).Change;
+        Assert.Equal((Condition.At(7), 9000, Value.Json), (set.Condition, set.Ttl, set.Value!.ContentType));
         Assert.Equal(new Line.Timing(true), Parse("TIMING on"));
         Assert.Equal("SET", Assert.IsType<Line.Help>(Parse("help set")).About!.Name);
     }

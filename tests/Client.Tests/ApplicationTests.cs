@@ -30,8 +30,8 @@ public sealed class ApplicationTests
         KvRequest[] requests =
         [
             KeyRequests.Get(Key.From("k"), raw: true), KeyRequests.Clear(),
-            KeyRequests.Get(Key.From("_"), raw: false), KeyRequests.Increment(Key.From("k"), 1, new()),
-            BatchRequest.Request([new BatchOperation.Get("k")]), new(HttpMethod.Get, "/_/anything-new?x=1"),
+            KeyRequests.Get(Key.From("_"), raw: false), KeyRequests.Change(new BatchOperation.Increment("k").Prepare()),
+            BatchRequest.Request([new(Key.From("k"), null)]), new(HttpMethod.Get, "/_/anything-new?x=1"),
         ];
         Assert.All(requests, r => Assert.Equal("/_/apps/shop" + r.PathAndQuery, r.ForApplication("shop").PathAndQuery));
     }

@@ -188,7 +188,7 @@ public sealed partial class CallTests : IAsyncLifetime
     {
         var answer = """{"results":[{"status":403,"type":"urn:orleanskv:forbidden","detail":"not yours"}]}"""u8;
         var reply = new KvReply(new("A", "http://127.0.0.1:3000"), 200, answer.ToArray(), null, null, null);
-        var results = BatchResults.Of([new BatchOperation.Get("a")], new RetryResult<KvReply>.Answered(reply));
+        var results = BatchResults.Of([new(Key.From("a"), null)], new RetryResult<KvReply>.Answered(reply));
         var refused = Assert.IsType<BatchResult.Refused>(Assert.Single(results)).Reason;
         Assert.Equal((403, "forbidden"), (refused.Status, refused.Type));
         Assert.Contains("not yours", refused.Message);

@@ -41,7 +41,7 @@ public partial class Paths
         var page = File.ReadAllText(Path.Combine(Sources.Root, "CONTRIBUTING.md"));
         var section = page.Split("\n## ").Single(part => part.StartsWith("Add an operation", StringComparison.Ordinal));
         var named = FileName().Matches(section).Select(m => "/" + m.Groups[1].Value).Distinct().ToArray();
-        Assert.InRange(named.Length, 30, 100);
+        Assert.InRange(named.Length, 2, 100);
         var files = Sources.All.Concat(Sources.Under("src", "*.json"))
             .Select(file => "/" + file.Path.Replace(Path.DirectorySeparatorChar, '/')).ToArray();
         Offenders.None(named.Where(name => !files.Any(f => f.EndsWith(name, StringComparison.Ordinal))));

@@ -25,28 +25,21 @@ internal static class BatchAnswer
         json.WriteNumber("status"u8, StatusOf(result));
         if (result.Problem is { } problem) WriteProblem(json, problem, result.Operation?.Key);
         else if (result.Found is { } found) WriteFound(json, result.Operation!.Key, found);
-        else ResultJson.Write(
-            json, result.Operation!.Key.Text, result.Operation.Change!.Kind, result.Committed!);
+        else ResultJson.Write(json, result.Operation!.Key, result.Operation.Change!.Operation, result.Committed!);
         json.WriteEndObject();
     }
 
     /// <summary>The answer that the operation would have had as a request of its own.</summary>
-    private static int StatusOf(BatchItemResult result)
-    {
-        if (result.Problem is { } problem) return problem.Status;
-        if (result.Committed is not { } committed) return StatusCodes.Status200OK;
-        return result.Operation!.Change is { Kind: ChangeKind.Write, Value: null }
-            ? StatusCodes.Status204NoContent
-            : ResultMap.StatusOf(committed);
-    }
+    private static int StatusOf(BatchItemResult result) => result.Problem?.Status ?? (result.Committed is { } committed
+        ? ResultMap.StatusOf(result.Operation!.Change!.Operation, committed)
+        : StatusCodes.Status200OK);
 
     private static void WriteFound(Utf8JsonWriter json, Key key, ReadResult.Found found)
     {
         json.WriteString("key"u8, key.Text);
         ValueJson.Write(json, found.Value);
-        json.WriteString("contentType"u8, found.Value.ContentType);
         json.WriteNumber("revision"u8, found.Revision);
-        if (found.ExpiresAt is { } expires) ResultJson.WriteExpiry(json, expires);
+        ValueJson.WriteExpiry(json, found.ExpiresAt);
     }
 
     private static void WriteProblem(Utf8JsonWriter json, Problem problem, Key? key)

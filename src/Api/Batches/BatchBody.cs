@@ -10,7 +10,7 @@ internal static class BatchBody
 {
     private const string Shape = "Send {\"operations\": [{\"op\": \"get\", \"key\": \"a\"}, ...]}.";
 
-    private static readonly JsonReaderOptions Options = new() { MaxDepth = ApiLimits.JsonDepth + 3 };
+    private static readonly JsonReaderOptions Options = new() { MaxDepth = ValueJson.Depth + 3 };
 
     /// <returns>The range of each operation in the body.</returns>
     public static Parsed<List<Range>> Parse(ReadOnlySpan<byte> body, int maxOperations)
@@ -24,7 +24,7 @@ internal static class BatchBody
         catch (JsonException error)
         {
             return Problems.BadRequest(
-                $"The body is not JSON, or a value in it is nested deeper than {ApiLimits.JsonDepth:N0} levels, "
+                $"The body is not JSON, or a value in it is nested deeper than {ValueJson.Depth:N0} levels, "
                 + $"at line {error.LineNumber + 1}, byte {error.BytePositionInLine + 1}. {Shape}");
         }
     }

@@ -7,7 +7,7 @@ namespace OrleansKv.Api.Batches;
 
 /// <summary>POST /_/batch: many operations in one request, each with its own result. Not atomic.</summary>
 internal sealed class BatchEndpoint(
-    IKeyValueStore store, KeyNames names, ChangeFactory changes, TimeProvider clock,
+    IKeyValueStore store, KeyNames names, OperationIdAllocator ids, TimeProvider clock,
     IOptions<ApiOptions> options, Gate gate)
 {
     public async ValueTask<Problem?> AnswerAsync(HttpContext context)
@@ -67,8 +67,7 @@ internal sealed class BatchEndpoint(
         if (parts.Problem is { } problem) return problem;
         var operations = new Parsed<BatchItem>[parts.Value!.Count];
         for (var i = 0; i < operations.Length; i++)
-            operations[i] = BatchItem.Parse(
-                body[parts.Value[i]], names, changes, options.Value.MaxValueBytes);
+            operations[i] = BatchItem.Parse(body[parts.Value[i]], names, ids, options.Value.MaxValueBytes);
         return operations;
     }
 }

@@ -4,43 +4,56 @@ namespace OrleansKv.Api.Batches;
 
 /// <summary>One operation of a batch.</summary>
 /// <param name="Change">Null for a read.</param>
-/// <param name="MayBeMissing">A failed condition only means that there is no such key.</param>
-internal sealed record BatchItem(Key Key, Change? Change, bool MayBeMissing)
+/// <param name="Given">The condition as it was sent.</param>
+internal sealed record BatchItem(Key Key, Change? Change, Condition Given = default)
 {
-    private const string Known = "use get, put, delete, increment or touch";
+    private const string Get = "get";
+
+    private static readonly string Known = Problems.Either(OperationTable.All.Select(row => row.Name).Prepend(Get));
+
+    /// <summary>The members that each operation may have.</summary>
+    private static readonly Dictionary<string, string[]> Allowed =
+        new(OperationTable.All.ToDictionary(row => row.Name, MembersOf)) { [Get] = ["op", "key"] };
 
     public static Parsed<BatchItem> Parse(
-        ReadOnlySpan<byte> json, KeyNames names, ChangeFactory changes, int maxValueBytes)
+        ReadOnlySpan<byte> json, KeyNames names, OperationIdAllocator ids, int maxValueBytes)
     {
         var parsed = Members.Parse(json);
         if (parsed.Problem is { } noObject) return noObject;
         var members = parsed.Value!;
         var op = members.Text("op");
         if (op.Problem is { } noOp) return noOp;
-        if (op.Value is null) return Problems.BadRequest($"The operation has no \"op\": {Known}.");
-        if (MembersOf(op.Value) is not { } known)
-            return Problems.BadRequest($"The operation '{Quoted.Short(op.Value)}' is unknown: {Known}.");
+        if (op.Value is null) return Problems.BadRequest($"The operation has no \"op\": use {Known}.");
+        if (!Allowed.TryGetValue(op.Value, out var known))
+            return Problems.BadRequest($"The operation '{Quoted.Short(op.Value)}' is unknown: use {Known}.");
         if (members.Unknown(known) is { } unknown)
             return Problems.BadRequest(
                 $"\"{Quoted.Short(unknown)}\" is not allowed in a '{op.Value}' operation: "
                 + $"use {string.Join(", ", known)}.");
-        var key = KeyOf(members, names, mustExist: op.Value is "get" or "delete");
+        var operation = OperationTable.Find(op.Value);
+        var key = KeyOf(members, names, mustExist: operation is null or { Deletes: true });
         if (key.Problem is { } noKey) return noKey;
-        return op.Value == "get"
-            ? new BatchItem(key.Value, null, true)
-            : ParseChange(op.Value, key.Value, members, changes, maxValueBytes);
+        if (operation is null) return new BatchItem(key.Value, null);
+        var given = BatchMembers.ConditionOf(members);
+        if (given.Problem is { } noCondition) return noCondition;
+        var change = ChangeOf(operation, members, given.Value, maxValueBytes);
+        if (change.Problem is { } noChange) return noChange;
+        var retry = members.Text("idempotencyKey");
+        if (retry.Problem is { } noText) return noText;
+        var id = retry.Value is { } text ? Idempotency.IdOf(key.Value, text) : (OperationId?)null;
+        if (id.Problem is { } noId) return noId;
+        return new BatchItem(key.Value, Idempotency.Identify(change.Value!, id.Value, ids, maxValueBytes), given.Value);
     }
 
-    private static string[]? MembersOf(string op) => op switch
+    private static string[] MembersOf(OperationInfo operation)
     {
-        "get" => ["op", "key"],
-        "put" => ["op", "key", "value", "contentType", "encoding", "ttl", "expiresAt",
-            "ifMatch", "ifNoneMatch", "idempotencyKey"],
-        "delete" => ["op", "key", "ifMatch", "idempotencyKey"],
-        "increment" => ["op", "key", "by", "ttl", "ifMatch", "ifNoneMatch", "idempotencyKey"],
-        "touch" => ["op", "key", "ttl", "ifMatch", "idempotencyKey"],
-        _ => null,
-    };
+        string[] value = operation.Has(Takes.Value) ? ["value", "contentType", "encoding"] : [];
+        string[] by = operation.Has(Takes.By) ? ["by"] : [];
+        string[] ttl = operation.Has(Takes.Ttl) ? ["ttl"] : [];
+        string[] expiry = operation.Has(Takes.ExpiresAt) ? ["expiresAt"] : [];
+        string[] absent = operation.NeedsKey ? [] : ["ifNoneMatch"];
+        return ["op", "key", .. value, .. by, .. ttl, .. expiry, "ifMatch", .. absent, "idempotencyKey"];
+    }
 
     private static Parsed<Key> KeyOf(Members members, KeyNames names, bool mustExist)
     {
@@ -51,49 +64,20 @@ internal sealed record BatchItem(Key Key, Change? Change, bool MayBeMissing)
             : names.Parse(name.Value, mustExist);
     }
 
-    private static Parsed<BatchItem> ParseChange(
-        string op, Key key, Members members, ChangeFactory changes, int maxValueBytes)
-    {
-        var given = BatchMembers.ConditionOf(members);
-        if (given.Problem is { } noCondition) return noCondition;
-        var draft = DraftOf(op, members, given.Value, maxValueBytes);
-        if (draft.Problem is { } noDraft) return noDraft;
-        var retry = members.Text("idempotencyKey");
-        if (retry.Problem is { } noText) return noText;
-        var id = retry.Value is { } text ? Idempotency.IdOf(key, text) : (OperationId?)null;
-        if (id.Problem is { } noId) return noId;
-        var change = changes.Make(draft.Value!, id.Value);
-        var mayBeMissing = op is "delete" or "touch" && given.Value == Condition.Always;
-        return new BatchItem(key, change, mayBeMissing);
-    }
-
-    private static Parsed<ChangeDraft> DraftOf(
-        string op, Members members, Condition given, int maxValueBytes)
+    /// <param name="members">Only those that the operation may have.</param>
+    private static Parsed<Change> ChangeOf(OperationInfo operation, Members members, Condition given, int maxValueBytes)
     {
         var ttl = BatchMembers.TtlOf(members);
         if (ttl.Problem is { } noTtl) return noTtl;
-        switch (op)
-        {
-            case "put":
-                var value = BatchMembers.ValueOf(members, maxValueBytes);
-                if (value.Problem is { } noValue) return noValue;
-                var expiry = BatchMembers.ExpiryOf(members, ttl.Value);
-                return expiry.Problem is { } noTime
-                    ? noTime
-                    : new ChangeDraft(given, value.Value, ttl.Value ?? 0, ExpiresAt: expiry.Value);
-            case "increment":
-                var by = members.Integer("by");
-                return by.Problem is { } noNumber
-                    ? noNumber
-                    : new ChangeDraft(given, null, ttl.Value ?? 0, ChangeKind.Increment, by.Value ?? 1);
-            case "touch" when ttl.Value is null:
-                return Problems.BadRequest("A touch needs a \"ttl\": a number of seconds, or null for never.");
-            case "touch":
-                return ChangeDraft.OfExisting(given, ChangeKind.Touch, ttl.Value!.Value);
-            case "delete":
-                return ChangeDraft.OfExisting(given, ChangeKind.Write, 0);
-            default:
-                throw new InvalidOperationException($"There is no draft for '{op}'.");
-        }
+        if (operation.NeedsTtl && ttl.Value is null)
+            return Problems.BadRequest($"{Named()} needs a \"ttl\": a number of seconds, or null for never.");
+        if (operation.Has(Takes.Value) && members.Raw("value") is null)
+            return Problems.BadRequest($"{Named()} needs a \"value\".");
+        var value = BatchMembers.ValueOf(members, maxValueBytes);
+        var (expiry, by) = (BatchMembers.ExpiryOf(members, ttl.Value), members.Integer("by"));
+        if ((value.Problem ?? expiry.Problem ?? by.Problem) is { } problem) return problem;
+        return operation.NewChange(given, value.Value, by.Value ?? 1, ttl.Value ?? 0, expiry.Value);
+
+        string Named() => ("aeiou".Contains(operation.Name[0]) ? "An " : "A ") + operation.Name;
     }
 }

@@ -1,6 +1,4 @@
-using System.Buffers.Text;
 using System.Globalization;
-using System.Text;
 
 namespace OrleansKv.Api.Batches;
 
@@ -9,7 +7,7 @@ internal static class BatchMembers
 {
     private const string Any = "*";
 
-    private const string MatchRule = "\"ifMatch\" must be \"*\" or a revision as a number, such as 7.";
+    private const string MatchRule = "\"ifMatch\" must be \"*\" or a revision as a number, such as 7";
 
     /// <summary>"ifMatch" is a revision, as in answers, or "*"; "ifNoneMatch" is "*".</summary>
     public static Parsed<Condition> ConditionOf(Members members)
@@ -30,11 +28,12 @@ internal static class BatchMembers
         {
             if (text == Any) return Condition.Exists;
             // As a text it may have the quotes of an ETag.
+            if (Condition.FromTag(text is ['"', .. var tag, '"'] ? tag : text) is { } condition) return condition;
             if (EntityTag.TryParse($"\"{text.Trim('"')}\"", out var tagged)) return Condition.At(tagged);
         }
         return members.Integer("ifMatch") is { Problem: null, Value: > 0 and var revision }
             ? Condition.At(revision)
-            : Problems.BadRequest(MatchRule);
+            : Problems.BadRequest(MatchRule + Condition.TagForms);
     }
 
     /// <returns>Milliseconds, 0 for never; null if absent.</returns>
@@ -65,9 +64,10 @@ internal static class BatchMembers
     }
 
     /// <summary>The JSON as it was sent; with a "contentType", the text or the bytes that it encodes.</summary>
-    public static Parsed<Value> ValueOf(Members members, int maxValueBytes)
+    /// <returns>Null if absent.</returns>
+    public static Parsed<Value?> ValueOf(Members members, int maxValueBytes)
     {
-        if (members.Raw("value") is not { } json) return Problems.BadRequest("A put needs a \"value\".");
+        if (members.Raw("value") is not { } json) return (Value?)null;
         var (named, encoding) = (members.Text("contentType"), members.Text("encoding"));
         if ((named.Problem ?? encoding.Problem) is { } problem) return problem;
         var type = MediaTypes.OfBody(named.Value ?? Value.Json);
@@ -75,20 +75,9 @@ internal static class BatchMembers
         var isJson = type.Value == Value.Json;
         if (isJson && encoding.Value is not null)
             return Problems.BadRequest("A JSON value has no \"encoding\": use it only with another \"contentType\".");
-        var bytes = isJson ? json : BytesOf(members.Text("value"), encoding.Value);
-        if (bytes.Problem is { } noBytes) return noBytes;
-        return bytes.Value!.Length > maxValueBytes
-            ? Problems.ValueTooLong(maxValueBytes)
-            : new Value(bytes.Value, type.Value!);
-    }
-
-    private static Parsed<byte[]> BytesOf(Parsed<string?> text, string? encoding)
-    {
-        if (text.Problem is { } problem) return problem;
-        if (encoding is null) return Encoding.UTF8.GetBytes(text.Value!);
-        if (encoding != "base64") return Problems.BadRequest("\"encoding\" must be \"base64\" or absent.");
-        return Base64.IsValid(text.Value!)
-            ? Convert.FromBase64String(text.Value!)
-            : Problems.BadRequest("\"value\" is not valid base64.");
+        var bytes = json;
+        if (!isJson && ValueJson.Decode(json, encoding.Value, out bytes) is { } error)
+            return Problems.BadRequest(error);
+        return bytes.Length > maxValueBytes ? Problems.ValueTooLong(maxValueBytes) : new Value(bytes, type.Value!);
     }
 }

@@ -68,11 +68,16 @@ internal sealed class BatchRun(
 
     private async ValueTask<BatchItemResult> ChangeAsync(BatchItem operation, CancellationToken cancellation)
     {
-        var result = await RequestBudget.ChangeAsync(
-            context, store, operation.Key, operation.Change!, cancellation);
-        if (result is WriteResult.Committed committed) return new(operation, null, Committed: committed);
-        var isMissing = result is WriteResult.ConditionFailed && operation.MayBeMissing;
-        return new(operation, isMissing ? Problems.NoSuchKey(operation.Key) : ResultMap.ProblemOf(result));
+        var (key, change) = (operation.Key, operation.Change!);
+        if (change.Operation.Returns == Returns.Value && Interlocked.Read(ref _answerBytes) >= maxAnswerBytes)
+            return new(operation, Problems.AnswerTooLong());
+        if (!RequestBudget.HasRoomForResult(context, change)) return new(operation, Problems.Overloaded());
+        var result = await RequestBudget.ChangeAsync(context, store, key, change, cancellation);
+        if (result is not WriteResult.Committed committed)
+            return new(operation, ResultMap.ProblemOf(result, key, change, operation.Given));
+        if (committed.Value is { } value) Interlocked.Add(ref _answerBytes, value.Bytes.Length);
+        RequestBudget.CountResult(context, committed);
+        return new(operation, null, Committed: committed);
     }
 }
 

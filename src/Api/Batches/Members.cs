@@ -8,7 +8,7 @@ internal sealed class Members
     /// <summary>A put takes nine. Each costs some 100 bytes of memory more than its text.</summary>
     private const int MaxMembers = 9;
 
-    private static readonly JsonReaderOptions Options = new() { MaxDepth = ApiLimits.JsonDepth + 1 };
+    private static readonly JsonReaderOptions Options = new() { MaxDepth = ValueJson.Depth + 1 };
 
     private readonly Dictionary<string, byte[]> _texts = [];
 

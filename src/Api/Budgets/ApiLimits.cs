@@ -8,11 +8,6 @@ internal static class ApiLimits
     /// </summary>
     public const int EnvelopeBytes = 4 * 1024;
 
-    /// <summary>
-    /// Deepest JSON accepted as a value: our reader needs one bit per level, but clients' parsers are recursive.
-    /// </summary>
-    public const int JsonDepth = 1000;
-
     /// <summary>Longest decoded query value, in bytes: a cursor is a key in base64.</summary>
     public const int QueryValueBytes = 2 * Limits.KeyBytes;
 

@@ -46,8 +46,19 @@ internal static class Idempotency
         _ => Problems.BadRequest($"The {ReceivedHeader} must be that of the answer to the first attempt, given once."),
     };
 
-    public static uint Fingerprint(ChangeDraft draft) =>
-        IdempotencyKeys.Fingerprint(draft.Condition, draft.Value, draft.Ttl + draft.ExpiresAt, draft.Kind, draft.By);
+    /// <summary>The change as this node passes it to the store.</summary>
+    /// <param name="fromClient">The id from the client's Idempotency-Key; null if there is none.</param>
+    /// <param name="age">With <paramref name="received"/>, what the headers of a repeat say.</param>
+    public static Change Identify(
+        Change change, OperationId? fromClient, OperationIdAllocator ids, int maxValueBytes, long age = 0,
+        long received = 0) => change with
+        {
+            Id = fromClient ?? ids.Next(),
+            Fingerprint = fromClient is null ? 0 : change.HashOfRequest(),
+            By = change.Operation.Grows ? maxValueBytes : change.By,
+            Age = fromClient is null ? 0 : age,
+            SentAfter = fromClient is null || age == 0 ? 0 : received,
+        };
 
     private static Problem Malformed() => Problems.BadRequest(
         $"The {Header} must be 1 to {IdempotencyKeys.MaxLength} printable ASCII characters, given once.");

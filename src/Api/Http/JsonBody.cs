@@ -16,7 +16,7 @@ internal sealed class JsonBody
     internal static readonly JsonWriterOptions Options = new()
     {
         Encoder = PlainEncoder.Instance,
-        MaxDepth = ApiLimits.JsonDepth + 10,
+        MaxDepth = ValueJson.Depth + 10,
         SkipValidation = true,
     };
 

@@ -24,9 +24,10 @@ internal static class Preconditions
                 : Problems.BadRequest("For a change, If-None-Match must be *.");
         if (match is [Any]) return Condition.Exists;
         if (match is [{ } tag] && EntityTag.TryParse(tag, out var revision)) return Condition.At(revision);
+        if (match is [['"', .. var text, '"']] && Condition.FromTag(text) is { } tagged) return tagged;
         return Problems.BadRequest(match is [['W', '/', .. var strong]] && EntityTag.TryParse(strong, out _)
             ? $"If-Match needs a strong ETag: send {strong}. A proxy that compresses answers adds the W/."
-            : "If-Match must be * or one strong ETag of this store, such as \"7\".");
+            : "If-Match must be * or one strong ETag of this store, such as \"7\"" + Condition.TagForms);
     }
 
     /// <summary>

@@ -10,6 +10,13 @@ internal static class Problems
     public static Problem BadRequest(string detail) =>
         new(StatusCodes.Status400BadRequest, "bad-request", "The request is not valid", detail);
 
+    public static Problem NeedsKey(OperationInfo operation) =>
+        BadRequest($"A {operation.Name} does not take If-None-Match: it changes only a key that exists.");
+
+    /// <returns>"a, b or c", for a message.</returns>
+    public static string Either(IEnumerable<string> words) =>
+        $"{string.Join(", ", words.SkipLast(1))} or {words.Last()}";
+
     public static Problem WrongHost(string host) => new(
         StatusCodes.Status421MisdirectedRequest, "wrong-host", "The host name is not known to the node",
         $"The Host header names '{host}', which is not a name of this cluster. Use localhost or an IP "

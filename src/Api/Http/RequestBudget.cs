@@ -49,6 +49,19 @@ internal static class RequestBudget
             ? reservation.Admission.MeasureAsync(change, () => store.ChangeAsync(key, change, cancellation))
             : store.ChangeAsync(key, change, cancellation);
 
-    private static bool HasBody(HttpContext context) =>
+    /// <summary>
+    /// A value that a change returns may exist nowhere else, so its answer is never refused: the change is refused
+    /// instead, while memory is scarce.
+    /// </summary>
+    public static bool HasRoomForResult(HttpContext context, Change change) =>
+        change.Operation.Returns != Returns.Value || !IsScarce(context);
+
+    /// <inheritdoc cref="HasRoomForResult"/>
+    public static void CountResult(HttpContext context, WriteResult.Committed committed)
+    {
+        if (committed.Value is { } value) TryTake(context, JsonBody.BytesOf(value));
+    }
+
+    public static bool HasBody(HttpContext context) =>
         context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true };
 }

@@ -12,20 +12,17 @@ internal sealed class KeyEndpoint(KeyNames names, ReadEndpoint reads, WriteEndpo
     public ValueTask<Problem?> AnswerAsync(HttpContext context, string name, QueryText query)
     {
         var method = context.Request.Method;
-        var parsed = names.Parse(name, mustExist: method is "GET" or "HEAD" or "DELETE");
+        var isRead = method is "GET" or "HEAD";
+        var operation = method is "PUT" or "DELETE" or "POST" ? WriteEndpoint.OperationOf(method, query) : default;
+        var parsed = names.Parse(name, mustExist: isRead || operation.Value is { Deletes: true });
         if (parsed.Problem is { } noKey) return new(noKey);
-        var key = parsed.Value;
-        var isKnown = method is "GET" or "HEAD" or "PUT" or "DELETE" or "POST";
-        if (!isKnown) return new(Problems.NotAllowed(method, Methods));
-        if (method != "POST" && query.Has(PostRequest.Op))
+        if (operation.Problem is { } noOperation) return new(noOperation);
+        if (!isRead && operation.Value is null) return new(Problems.NotAllowed(method, Methods));
+        if (method != "POST" && query.Has(WriteEndpoint.Op))
             return new(Problems.BadRequest($"The query parameter 'op' is only for POST, not for {method}."));
-        return method switch
-        {
-            "PUT" => writes.PutAsync(context, key, query),
-            "DELETE" => writes.DeleteAsync(context, key),
-            "POST" => writes.PostAsync(context, key, query),
-            _ => reads.AnswerAsync(context, key, query),
-        };
+        return operation.Value is { } change
+            ? writes.ChangeAsync(context, parsed.Value, change, query)
+            : reads.AnswerAsync(context, parsed.Value, query);
     }
 
     /// <summary>A path below /_/ that is no endpoint is a mistake, unless a legacy key of that name is found.</summary>

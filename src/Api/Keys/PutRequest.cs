@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace OrleansKv.Api.Keys;
 
-/// <summary>Reads the value and the options of a PUT.</summary>
+/// <summary>Reads the value and the time to live of a PUT, or of another change that takes a value.</summary>
 internal static class PutRequest
 {
     public static async ValueTask<Parsed<PutBody>> ReadAsync(
@@ -11,6 +11,8 @@ internal static class PutRequest
     {
         var request = context.Request;
         if (Unsupported(request.Headers) is { } unsupported) return unsupported;
+        if (request.Method == "POST" && request.ContentType is null && !RequestBudget.HasBody(context))
+            return Problems.BadRequest("This operation needs a value: send it as the body.");
         var type = MediaTypes.OfBody(request.ContentType);
         if (type.Problem is { } noType) return noType;
         var ttl = Ttl.Of(request.Headers, query);
@@ -50,7 +52,7 @@ internal static class Envelope
 {
     private const string Shape = "Send {\"value\": <any JSON>}.";
 
-    private static readonly JsonReaderOptions Options = new() { MaxDepth = ApiLimits.JsonDepth + 1 };
+    private static readonly JsonReaderOptions Options = new() { MaxDepth = ValueJson.Depth + 1 };
 
     /// <summary>
     /// The value is kept as its exact JSON text: numbers and white space are preserved.
@@ -66,7 +68,7 @@ internal static class Envelope
         catch (JsonException error)
         {
             return Problems.BadRequest(
-                $"The body is not JSON, or its value is nested deeper than {ApiLimits.JsonDepth:N0} levels, at "
+                $"The body is not JSON, or its value is nested deeper than {ValueJson.Depth:N0} levels, at "
                 + $"line {error.LineNumber + 1}, byte {error.BytePositionInLine + 1}. {Shape}");
         }
     }

@@ -33,7 +33,7 @@ internal sealed class ReadEndpoint(IKeyValueStore store)
                 return Problems.Overloaded();
             case ReadResult.Found { Confirmed: true } found
                 when !Preconditions.IsWanted(context.Request.Headers.IfMatch, found.Revision):
-                return ResultMap.ConditionFailed(found.Revision);
+                return ResultMap.ProblemOf(new WriteResult.ConditionFailed(found.Revision));
             case ReadResult.Found found:
                 await SendAsync(context, key, found, found.Confirmed && !isLocal, raw.Value);
                 return null;
@@ -105,9 +105,9 @@ internal sealed class ReadEndpoint(IKeyValueStore store)
         var json = body.Writer;
         json.WriteStartObject();
         json.WriteString("key"u8, key.Text);
-        ValueJson.Write(json, found.Value);
+        ValueJson.Write(json, found.Value, withType: false);
         json.WriteNumber("revision"u8, found.Revision);
-        if (found.ExpiresAt is { } expires) ResultJson.WriteExpiry(json, expires);
+        ValueJson.WriteExpiry(json, found.ExpiresAt);
         if (!isConfirmed) json.WriteBoolean("confirmed"u8, false);
         json.WriteEndObject();
         return body.SendAsync(context);

@@ -4,45 +4,57 @@ using Microsoft.Extensions.Options;
 
 namespace OrleansKv.Api.Keys;
 
-/// <summary>PUT and DELETE of a key, POST of an increment or a touch, and POST /clear.</summary>
+/// <summary>The operations of <see cref="OperationTable"/> as requests of their own, and POST /clear.</summary>
 internal sealed class WriteEndpoint(
-    IKeyValueStore store, ChangeFactory changes, IOptions<ApiOptions> options, TimeProvider clock)
+    IKeyValueStore store, OperationIdAllocator ids, IOptions<ApiOptions> options, TimeProvider clock)
 {
+    /// <summary>The query parameter that names the operation of a POST.</summary>
+    public const string Op = "op";
+
+    /// <summary>The names that it takes, for messages.</summary>
+    public static readonly string Posted =
+        Problems.Either(OperationTable.All.Where(row => row.Method == "POST").Select(row => row.Name));
+
     private const string Floor = "floor";
 
     private readonly int _maxValueBytes = options.Value.MaxValueBytes;
 
-    public async ValueTask<Problem?> PutAsync(HttpContext context, Key key, QueryText query)
+    /// <param name="method">PUT, DELETE or POST.</param>
+    public static Parsed<OperationInfo> OperationOf(string method, QueryText query)
     {
-        var condition = Preconditions.OfChange(context.Request.Headers);
-        if (condition.Problem is { } noCondition) return noCondition;
-        var put = await PutRequest.ReadAsync(context, query, _maxValueBytes);
-        if (put.Problem is { } noBody) return noBody;
-        var (value, ttl) = put.Value!;
-        return await ChangeAsync(context, key, new(condition.Value, value, ttl));
+        if (method != "POST") return method == "PUT" ? OperationTable.Put : OperationTable.Delete;
+        var name = query.Find(Op);
+        if (name.Problem is { } problem) return problem;
+        if (OperationTable.Find(name.Value) is { Method: "POST" } operation) return operation;
+        return Problems.BadRequest(name.Value is null
+            ? $"A POST needs an operation in ?op=: {Posted}. To store a value, send it with PUT."
+            : $"The operation '{name.Value}' is not {Posted}.");
     }
 
-    public ValueTask<Problem?> DeleteAsync(HttpContext context, Key key)
+    public async ValueTask<Problem?> ChangeAsync(HttpContext context, Key key, OperationInfo operation, QueryText query)
     {
-        var given = Preconditions.OfChange(context.Request.Headers);
-        if (given.Problem is { } noCondition) return new(noCondition);
-        var draft = ChangeDraft.OfExisting(given.Value, ChangeKind.Write);
-        if (draft.Problem is { } cannotBe) return new(cannotBe);
-        return ChangeAsync(context, key, draft.Value!, isMissing: given.Value == Condition.Always);
-    }
-
-    /// <summary>POST /{key}?op=: changes the current value without sending a new one.</summary>
-    public async ValueTask<Problem?> PostAsync(HttpContext context, Key key, QueryText query)
-    {
-        var headers = context.Request.Headers;
-        var given = Preconditions.OfChange(headers);
-        if (given.Problem is { } noCondition) return noCondition;
-        var draft = PostRequest.Parse(headers, query, given.Value);
-        if (draft.Problem is { } problem) return problem;
         const string Bodiless = "The operation goes in the query string, as in ?op=increment&by=5: send no body.";
-        if (await RequestBody.UnwantedAsync(context, Bodiless) is { } unwanted) return unwanted;
-        var isMissing = draft.Value!.Kind == ChangeKind.Touch && given.Value == Condition.Always;
-        return await ChangeAsync(context, key, draft.Value, isMissing);
+        var given = Preconditions.OfChange(context.Request.Headers);
+        if (given.Problem is { } noCondition) return noCondition;
+        if (!operation.Allows(given.Value)) return Problems.NeedsKey(operation);
+        var by = operation.Has(Takes.By) ? ByOf(query) : 0;
+        if (by.Problem is { } noNumber) return noNumber;
+        if (operation.Has(Takes.Value))
+        {
+            var put = await PutRequest.ReadAsync(context, query, _maxValueBytes);
+            if (put.Problem is { } noBody) return noBody;
+            var (value, lifetime) = put.Value!;
+            var change = operation.NewChange(given.Value, value, by.Value, lifetime);
+            return await RunAsync(context, key, change, given.Value);
+        }
+        var ttl = operation.Has(Takes.Ttl) ? Ttl.Of(context.Request.Headers, query) : (long?)null;
+        if (ttl.Problem is { } noTtl) return noTtl;
+        if (operation.NeedsTtl && ttl.Value is null)
+            return Problems.BadRequest("Specify when the key expires: ?ttl=<seconds>, or ?ttl=none for never.");
+        if (operation.Method == "POST" && await RequestBody.UnwantedAsync(context, Bodiless) is { } unwanted)
+            return unwanted;
+        var bare = operation.NewChange(given.Value, null, by.Value, ttl.Value ?? 0);
+        return await RunAsync(context, key, bare, given.Value);
     }
 
     /// <summary>
@@ -75,9 +87,17 @@ internal sealed class WriteEndpoint(
                 $"The query parameter '{Floor}' must be a revision from 1 to {Limits.RevisionFloor}.");
     }
 
-    /// <param name="isMissing">A failed condition only means that there is no such key.</param>
-    private async ValueTask<Problem?> ChangeAsync(
-        HttpContext context, Key key, ChangeDraft draft, bool isMissing = false)
+    private static Parsed<long> ByOf(QueryText query)
+    {
+        var given = query.Find("by");
+        if (given.Problem is { } problem) return problem;
+        if (given.Value is not { } text) return 1;
+        return long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : Problems.BadRequest("The query parameter 'by' must be a 64-bit integer.");
+    }
+
+    private async ValueTask<Problem?> RunAsync(HttpContext context, Key key, Change change, Condition given)
     {
         var id = Idempotency.IdOf(key, context.Request.Headers[Idempotency.Header]);
         if (id.Problem is { } noId) return noId;
@@ -85,33 +105,28 @@ internal sealed class WriteEndpoint(
         if (age.Problem is { } noAge) return noAge;
         var first = Idempotency.ReceivedOf(context.Request.Headers[Idempotency.ReceivedHeader]);
         if (first.Problem is { } noTime) return noTime;
-        var isRepeat = id.Value is not null && age.Value != 0;
-        var change = changes.Make(draft, id.Value) with
-        {
-            Age = isRepeat ? age.Value : 0,
-            SentAfter = isRepeat ? first.Value : 0,
-        };
-        var received = id.Value is null || isRepeat ? 0 : clock.GetUtcNow().ToUnixTimeMilliseconds();
+        if (!RequestBudget.HasRoomForResult(context, change)) return Problems.Overloaded();
+        change = Idempotency.Identify(change, id.Value, ids, _maxValueBytes, age.Value, first.Value);
+        var received = id.Value is null || age.Value != 0 ? 0 : clock.GetUtcNow().ToUnixTimeMilliseconds();
         var result = await RequestBudget.ChangeAsync(context, store, key, change, context.RequestAborted);
         if (result is WriteResult.Unknown && received > 0)
             context.Response.Headers[Idempotency.ReceivedHeader] = received.ToString(CultureInfo.InvariantCulture);
-        if (result is WriteResult.ConditionFailed && isMissing) return Problems.NoSuchKey(key);
-        if (result is not WriteResult.Committed committed) return ResultMap.ProblemOf(result);
-        if (change is { Kind: ChangeKind.Write, Value: null })
-            context.Response.StatusCode = StatusCodes.Status204NoContent;
-        else await SendAsync(context, key, change, committed);
+        if (result is not WriteResult.Committed committed) return ResultMap.ProblemOf(result, key, change, given);
+        await SendAsync(context, key, change.Operation, committed);
         return null;
     }
 
     private static ValueTask SendAsync(
-        HttpContext context, Key key, Change change, WriteResult.Committed committed)
+        HttpContext context, Key key, OperationInfo operation, WriteResult.Committed committed)
     {
         var response = context.Response;
-        response.StatusCode = ResultMap.StatusOf(committed);
+        response.StatusCode = ResultMap.StatusOf(operation, committed);
+        if (operation.Returns == Returns.Nothing) return default;
+        RequestBudget.CountResult(context, committed);
         response.Headers.ETag = EntityTag.Of(committed.Revision);
         var body = JsonBody.Rent();
         body.Writer.WriteStartObject();
-        ResultJson.Write(body.Writer, key.Text, change.Kind, committed);
+        ResultJson.Write(body.Writer, key, operation, committed);
         body.Writer.WriteEndObject();
         return body.SendAsync(context);
     }

@@ -80,7 +80,6 @@ internal sealed class ListEndpoint(IKeyValueStore store)
         json.WriteNumber("revision"u8, entry.Revision);
         if (!withValue) return;
         ValueJson.Write(json, entry.Value);
-        json.WriteString("contentType"u8, entry.Value.ContentType);
-        if (entry.ExpiresAt is { } expires) ResultJson.WriteExpiry(json, expires);
+        ValueJson.WriteExpiry(json, entry.ExpiresAt);
     }
 }

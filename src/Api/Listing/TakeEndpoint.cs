@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 namespace OrleansKv.Api.Listing;
 
 /// <summary>POST /_/take: deletes the first key of a range, and answers with its entry.</summary>
-internal sealed class TakeEndpoint(IKeyValueStore store, ChangeFactory changes)
+internal sealed class TakeEndpoint(IKeyValueStore store, OperationIdAllocator ids)
 {
     /// <summary>Each round was lost to another worker, so the queue moves on.</summary>
     private const int Rounds = 100;
@@ -59,7 +59,7 @@ internal sealed class TakeEndpoint(IKeyValueStore store, ChangeFactory changes)
     /// <summary>An unknown outcome is settled by a repeat with the same id, if that is recognized or applied.</summary>
     private async ValueTask<WriteResult> DeleteAsync(HttpContext context, ListedKey listed)
     {
-        var delete = changes.Make(new(Condition.At(listed.Entry.Revision)), null);
+        var delete = Change.Delete(ids.Next(), listed.Entry.Revision);
         var result = await RequestBudget.ChangeAsync(context, store, listed.Key, delete, context.RequestAborted);
         return result is WriteResult.Unknown
             && await store.ChangeAsync(listed.Key, delete, context.RequestAborted) is WriteResult.Committed settled

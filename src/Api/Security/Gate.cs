@@ -145,7 +145,7 @@ internal static class EndpointNeeds
         {
             case "" or "_/health/live" or "_/health/ready" or "_/openapi.json" or "_/docs" when isRead:
                 return Need.Nothing;
-            case "clear" when method == "POST" && !query.Has(PostRequest.Op):
+            case "clear" when method == "POST" && !query.Has(WriteEndpoint.Op):
                 return new Need(Role.Admin);
             case "_/keys" or "_/backup" or "_/watch" when isRead:
             case "_/take" when method == "POST":

@@ -88,7 +88,6 @@ internal sealed class EventStream : IDisposable
     {
         if (!withValues) return;
         ValueJson.Write(_writer, value);
-        _writer.WriteString("contentType"u8, value.ContentType);
     }
 
     private static ReadOnlySpan<byte> NameOf(WatchKind kind) => kind switch

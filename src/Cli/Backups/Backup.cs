@@ -54,7 +54,7 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
     private async Task<ClusterStatus> StatusAsync(CancellationToken cancellation)
     {
         var reply = await client.SendAndCheckAsync(servers, new(HttpMethod.Get, "/_/cluster"), cancellation);
-        return JsonSerializer.Deserialize(reply.Body.Span, ClusterStatusJson.Default.ClusterStatus)
+        return JsonSerializer.Deserialize(reply.Body.Span, StatusJson.Default.ClusterStatus)
             ?? throw new CliException(ExitCode.Internal, $"{reply.Server.Name} sent no status.");
     }
 

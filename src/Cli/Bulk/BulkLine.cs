@@ -8,8 +8,7 @@ using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <param name="Set">Without a time to live: that is computed when the line is put.</param>
-internal sealed record BulkEntry(StoreCommand.Set Set, DateTimeOffset? ExpiresAt);
+internal sealed record BulkEntry(string Key, Value Value, DateTimeOffset? ExpiresAt);
 
 /// <summary>
 /// One line of a bulk file. {"key","value"}: any JSON. {"key","value","contentType"}: text of that type.
@@ -21,6 +20,8 @@ internal static class BulkLine
     private const string Allowed =
         "a line has \"key\", \"value\" or \"base64\", and may have \"contentType\" and \"expiresAt\"";
 
+    private const string NotUnicode = "a string is not Unicode (an unpaired surrogate)";
+
     private static readonly HashSet<string> Members =
         ["key", "value", "base64", "contentType", "expiresAt", "encoding", "revision", "status"];
 
@@ -30,13 +31,13 @@ internal static class BulkLine
         if (!Utf8.IsValid(line.Span)) throw NotUtf8(line.Span);
         try
         {
-            using var document = JsonDocument.Parse(line, ValueEncoding.Deep);
+            using var document = JsonDocument.Parse(line, ValueJson.Deep);
             if (document.RootElement.ValueKind != JsonValueKind.Object)
                 throw new FormatException("the line is not a JSON object");
             var members = MembersOf(document.RootElement);
             if (Text(members, "key") is not { } key) throw new FormatException("\"key\" is missing");
-            var content = ContentOf(members).Fitting();
-            return new(new(KeyArgument.Parse(key).Text, content, default, null), ExpiryOf(members));
+            var value = ContentOf(members).ToValue();
+            return new(KeyArgument.Parse(key).Text, value, ExpiryOf(members));
         }
         catch (CliException e)
         {
@@ -48,7 +49,7 @@ internal static class BulkLine
         }
         catch (InvalidOperationException)
         {
-            throw new FormatException("a string is not Unicode (an unpaired surrogate)");
+            throw new FormatException(NotUnicode);
         }
     }
 
@@ -57,7 +58,7 @@ internal static class BulkLine
     {
         try
         {
-            using var document = JsonDocument.Parse(line, ValueEncoding.Deep);
+            using var document = JsonDocument.Parse(line, ValueJson.Deep);
             return document.RootElement.TryGetProperty("key", out var key) ? key.GetString() : null;
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
@@ -124,10 +125,10 @@ internal static class BulkLine
         if (BytesOf(members) is { } bytes) return new Content(bytes, Value.Binary).As(type ?? Value.Binary);
         if (!members.TryGetValue("value", out var value))
             throw new FormatException("neither \"value\" nor \"base64\"");
-        if (type is null || ValueEncoding.IsJson(type))
+        if (type is null || ValueJson.IsJson(type))
             return new(WithoutLayout(JsonMarshal.GetRawUtf8Value(value)), Value.Json);
         return value.ValueKind == JsonValueKind.String
-            ? Content.Text(value.GetString()!) with { Type = type }
+            ? new(Decode(value, null) ?? throw new FormatException(NotUnicode), type)
             : throw new FormatException($"a value of type {type} must be a JSON string or \"base64\"");
     }
 
@@ -152,26 +153,18 @@ internal static class BulkLine
     /// <returns>Null if the value is not base64.</returns>
     private static byte[]? BytesOf(Dictionary<string, JsonElement> members)
     {
-        if (Text(members, "base64") is { } encoded)
-            return members.ContainsKey("value") || members.ContainsKey("encoding")
-                ? throw new FormatException("\"base64\" cannot be combined with \"value\" or \"encoding\"")
-                : Decode("base64", encoded);
-        if (Text(members, "encoding") is not { } encoding) return null;
+        var name = Text(members, "base64") is null ? "value" : "base64";
+        if (name == "base64" && (members.ContainsKey("value") || members.ContainsKey("encoding")))
+            throw new FormatException("\"base64\" cannot be combined with \"value\" or \"encoding\"");
+        var encoding = name == "base64" ? name : Text(members, "encoding");
+        if (encoding is null) return null;
         if (encoding != "base64") throw new FormatException("\"encoding\" can only be \"base64\"");
-        return Decode("value", Text(members, "value") ?? throw new FormatException("\"value\" is missing"));
+        if (Text(members, name) is null) throw new FormatException("\"value\" is missing");
+        return Decode(members[name], encoding) ?? throw new FormatException($"\"{name}\" is not base64");
     }
 
-    private static byte[] Decode(string name, string encoded)
-    {
-        try
-        {
-            return Convert.FromBase64String(encoded);
-        }
-        catch (FormatException)
-        {
-            throw new FormatException($"\"{name}\" is not base64");
-        }
-    }
+    private static byte[]? Decode(JsonElement text, string? encoding) =>
+        ValueJson.Decode(JsonMarshal.GetRawUtf8Value(text), encoding, out var bytes) is null ? bytes : null;
 
     private static DateTimeOffset? ExpiryOf(Dictionary<string, JsonElement> members)
     {

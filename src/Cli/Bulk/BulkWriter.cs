@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.Globalization;
-using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Unicode;
 
 namespace OrleansKv.Cli.Bulk;
 
@@ -15,48 +15,40 @@ internal static class BulkWriter
 
     public static void Write(IBufferWriter<byte> output, JsonElement entry)
     {
-        var type = entry.TryGetProperty("contentType", out var said) ? said.GetString()! : Value.Json;
         using (var writer = new Utf8JsonWriter(output, Writing))
         {
             writer.WriteStartObject();
             writer.WritePropertyName("key");
             writer.WriteRawValue(JsonString.Quote(entry.GetProperty("key").GetString()!));
-            if (!WriteValue(writer, entry, type)) writer.WriteString("contentType", type);
-            if (entry.TryGetProperty("expiresAt", out var at)) Copy(writer, "expiresAt", at);
+            WriteValue(writer, ValueJson.Read(entry)!);
+            if (ValueJson.Text(entry, "expiresAt") is { } at) writer.WriteString("expiresAt", at);
             writer.WriteEndObject();
         }
         output.Write("\n"u8);
     }
 
-    /// <returns>True if it was written as plain JSON, which needs no type.</returns>
-    private static bool WriteValue(Utf8JsonWriter writer, JsonElement entry, string type)
+    /// <summary>
+    /// Plain JSON needs no type. Other JSON is base64: its line breaks are part of the value, but an entry is one line.
+    /// </summary>
+    private static void WriteValue(Utf8JsonWriter writer, Value value)
     {
-        var value = entry.GetProperty("value");
-        var raw = JsonMarshal.GetRawUtf8Value(value);
-        if (entry.TryGetProperty("encoding", out _)) Copy(writer, "base64", value);
-        else if (type == Value.Json && !raw.ContainsAny("\r\n"u8))
+        var bytes = value.Bytes.Span;
+        var isText = Utf8.IsValid(bytes);
+        if (isText && value.ContentType == Value.Json && !bytes.ContainsAny("\r\n"u8))
         {
-            Copy(writer, "value", value);
-            return true;
+            ValueJson.Write(writer, value, withType: false);
+            return;
         }
-        // An entry is one line, but line breaks in a JSON text are part of the stored value.
-        else if (type == Value.Json) writer.WriteBase64String("base64", raw);
-        // A JSON member would be read back as JSON.
-        else if (ValueEncoding.IsJson(type))
-            writer.WriteBase64String("base64", Utf8Text.Encode(value.GetString()!, "The value"));
-        else
+        if (isText && !ValueJson.IsJson(value.ContentType))
         {
             writer.WritePropertyName("value");
-            writer.WriteRawValue(JsonString.Quote(value.GetString()!), skipInputValidation: true);
+            writer.WriteRawValue(JsonString.Quote(Encoding.UTF8.GetString(bytes)), skipInputValidation: true);
         }
-        return false;
-    }
-
-    // Copied unparsed: a value that a node accepted may be nested deeper than a writer allows, or not be Unicode.
-    private static void Copy(Utf8JsonWriter writer, string name, JsonElement value)
-    {
-        writer.WritePropertyName(name);
-        writer.WriteRawValue(JsonMarshal.GetRawUtf8Value(value), skipInputValidation: true);
+        else
+        {
+            writer.WriteBase64String("base64", bytes);
+        }
+        writer.WriteString("contentType", value.ContentType);
     }
 }
 

@@ -16,7 +16,7 @@ internal readonly record struct RawEntry(long Number, long Line, ReadOnlyMemory<
 /// </summary>
 internal sealed class EntryReader(Stream stream, int longest = ByteLines.MaxBytes)
 {
-    private static readonly JsonReaderOptions Deep = new() { MaxDepth = ValueEncoding.Deep.MaxDepth };
+    private static readonly JsonReaderOptions Deep = new() { MaxDepth = ValueJson.Deep.MaxDepth };
 
     private byte[] _buffer = new byte[64 * 1024];
     private int _begin;

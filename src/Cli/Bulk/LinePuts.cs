@@ -8,9 +8,9 @@ namespace OrleansKv.Cli.Bulk;
 /// <param name="Line">The line where it begins.</param>
 internal sealed record ImportLine(long Number, long Line, BulkEntry Entry)
 {
-    public string Key => Entry.Set.Key;
+    public string Key => Entry.Key;
 
-    public int ValueBytes => Entry.Set.Content.Bytes.Length;
+    public int ValueBytes => Entry.Value.Bytes.Length;
 }
 
 /// <summary>Puts lines of different keys in one request, and again alone those that it did not store.</summary>
@@ -18,7 +18,7 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
 {
     private const int IdempotencyMismatch = 422;
 
-    private sealed record Put(ImportLine Line, Value Value, WriteOptions Options);
+    private sealed record Put(ImportLine Line, PreparedOperation Operation);
 
     /// <exception cref="CliException">No server answered, or their disks are full: no line is at fault.</exception>
     public async Task PutAsync(
@@ -27,11 +27,12 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
         var puts = new List<Put>(lines.Count);
         foreach (var line in lines)
         {
-            if (OptionsFor(line) is { } options) puts.Add(new(line, line.Entry.Set.Content.ToValue(), options));
+            if (OptionsFor(line) is { } options)
+                puts.Add(new(line, new BatchOperation.Set(line.Key, line.Entry.Value, options).Prepare()));
             else ended.Complete(line.Number, LineEnd.Expired);
         }
         // Only a batch can say when a key expires: a time to live would count from when it arrives.
-        var isBatch = puts.Count > 1 || puts is [{ Options.ExpiresAt: not null }];
+        var isBatch = puts.Count > 1 || puts is [{ Operation.Change.ExpiresAt: not 0 }];
         var stored = isBatch ? await PutBatchAsync(puts, servers, cancellation) : [false];
         foreach (var (put, isStored) in puts.Zip(stored))
             ended.Complete(
@@ -56,8 +57,7 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
     /// <returns>For each line whether it is stored.</returns>
     private async Task<bool[]> PutBatchAsync(List<Put> puts, ServerChoice servers, CancellationToken cancellation)
     {
-        var request = BatchRequest.Request(
-            [.. puts.Select(put => new BatchOperation.Set(put.Line.Key, put.Value, put.Options))]);
+        var request = BatchRequest.Request([.. puts.Select(put => put.Operation)]);
         var reply = await client.SendAsync(servers, request, cancellation);
         if (!reply.Succeeded) return new bool[puts.Count]; // a node may accept only shorter ones
         using var answer = BatchResults.Parse(reply.Body);
@@ -67,11 +67,9 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
 
     private async Task<LineEnd> PutOneAsync(Put put, ServerChoice servers, CancellationToken cancellation)
     {
-        var key = KeyArgument.Parse(put.Line.Key);
-        var request = KeyRequests.Set(key, put.Value.Bytes, put.Value.ContentType, put.Options);
-        var reply = await client.SendAsync(servers, request, cancellation);
+        var reply = await client.SendAsync(servers, KeyRequests.Change(put.Operation), cancellation);
         // With the time to live it is another request under the same id: the batch has stored the line.
-        var isStored = reply.Status == IdempotencyMismatch && put.Options.ExpiresAt is not null;
+        var isStored = reply.Status == IdempotencyMismatch && put.Operation.Change!.ExpiresAt != 0;
         if (reply.Succeeded || isStored) return LineEnd.Imported;
         // A full disk, a revoked token: the line is not at fault, and the next one would fail too.
         if (reply.Status is 401 or >= 500) throw StoreClient.FailureOf(reply);

@@ -15,11 +15,17 @@ internal sealed class StoreCommandLine(Terminal terminal)
         Description = "Text, @file, @- for standard input, or @@text for text that begins with @.",
     };
 
-    private readonly Option<long?> _ifRevision = new("--if-revision")
-    {
-        Description = "Only if the key is at this revision.",
-        HelpName = "revision",
-    };
+    private readonly (ConditionOption Kind, Option<string?> Option)[] _conditions =
+    [
+        .. ConditionOption.All.Select(kind => (kind, new Option<string?>(kind.Flag)
+        {
+            Description = Sentence(kind.Help),
+            HelpName = kind.Argument,
+        })),
+    ];
+
+    private readonly Option<bool> _raw =
+        new("--raw") { Description = "Write the bytes unchanged, without a trailing newline." };
 
     private readonly Option<bool> _ifAbsent =
         new("--if-absent") { Description = "Only if there is no such key." };
@@ -53,10 +59,13 @@ internal sealed class StoreCommandLine(Terminal terminal)
 
     public IEnumerable<Command> All()
     {
-        yield return Set();
+        yield return Write("set", "Store a value.", OperationTable.Put);
         yield return Get();
-        yield return Upd();
-        yield return Del();
+        yield return Write("upd", "Replace a value that exists.", OperationTable.Put, Condition.Exists);
+        yield return Write("del", "Delete a key.", OperationTable.Delete);
+        foreach (var row in OperationTable.All)
+            if (row.Help is { } help)
+                yield return Write(row.Name, Sentence(help), row);
         yield return Keys();
         yield return Take();
         yield return Clear();
@@ -65,39 +74,61 @@ internal sealed class StoreCommandLine(Terminal terminal)
         yield return Plain(
             "ttl", "Show the remaining time to live.", key => new StoreCommand.TimeToLive(key));
         yield return Touch();
-        yield return Plain("persist", "Remove the time to live.", key => new StoreCommand.Touch(key, null));
+        yield return Plain(
+            "persist", "Remove the time to live.", key => StoreCommand.Write.Of(OperationTable.Touch, key));
         yield return GetMany();
         yield return SetMany();
         yield return Watch();
     }
 
-    private Command Set() => Make(
-        new("set", "Store a value.") { _key, _value, _ifRevision, _ifAbsent, _ttl, _type },
-        async (parsed, cancellation) =>
-        {
-            if (parsed.GetValue(_ifAbsent) && parsed.GetValue(_ifRevision) is not null)
-                throw CliException.Usage("Use --if-absent or --if-revision, not both.");
-            return await PutAsync(
-                parsed, parsed.GetValue(_ifAbsent) ? Condition.Absent : default, cancellation);
-        });
+    private static string Sentence(string help) => $"{char.ToUpperInvariant(help[0])}{help[1..]}.";
 
-    private Command Upd() => Make(
-        new("upd", "Replace a value that exists.") { _key, _value, _ifRevision, _ttl, _type },
-        (parsed, cancellation) => PutAsync(parsed, Condition.Exists, cancellation));
-
-    private Command Get()
+    /// <summary>A command with the arguments and options that its operation takes.</summary>
+    /// <param name="implied">The condition if none is given.</param>
+    private Command Write(string name, string does, OperationInfo operation, Condition implied = default)
     {
-        var raw = new Option<bool>("--raw") { Description = "Write the bytes unchanged, without a trailing newline." };
-        return Make(
-            new("get", "Show the value of a key.") { _key, raw },
-            (parsed, _) => Task.FromResult<StoreCommand>(
-                new StoreCommand.Get(parsed.GetRequiredValue(_key), parsed.GetValue(raw))));
+        var command = new Command(name, does) { _key };
+        if (operation.Has(Takes.Value)) command.Add(_value);
+        foreach (var (_, option) in _conditions) command.Add(option);
+        if (!operation.NeedsKey && implied == default) command.Add(_ifAbsent);
+        if (operation.Has(Takes.Ttl)) command.Add(_ttl);
+        if (operation.Has(Takes.Value)) command.Add(_type);
+        if (operation.Returns == Returns.Value) command.Add(_raw);
+        return Make(command, async (parsed, cancellation) =>
+        {
+            var condition = await ConditionAsync(parsed, cancellation) ?? implied;
+            var content = operation.Has(Takes.Value)
+                ? await Content.FromArgumentAsync(
+                    parsed.GetRequiredValue(_value), parsed.GetValue(_type), terminal, cancellation)
+                : null;
+            var write = StoreCommand.Write.Of(
+                operation, parsed.GetRequiredValue(_key), condition, content, ttl: parsed.GetValue(_ttl));
+            return write with { Raw = parsed.GetValue(_raw) };
+        });
     }
 
-    private Command Del() => Make(
-        new("del", "Delete a key.") { _key, _ifRevision },
+    /// <returns>Null if no option gives one.</returns>
+    private async Task<Condition?> ConditionAsync(ParseResult parsed, CancellationToken cancellation)
+    {
+        var flag = parsed.GetValue(_ifAbsent) ? _ifAbsent.Name : null;
+        Condition? condition = flag is null ? null : Condition.Absent;
+        foreach (var (kind, option) in _conditions)
+        {
+            if (parsed.GetValue(option) is not { } text) continue;
+            if (flag is not null) throw CliException.Usage($"Use {flag} or {kind.Flag}, not both.");
+            if (text == "@-" && parsed.GetValue(_value) == text)
+                throw CliException.Usage($"Standard input cannot be both the value and that of {kind.Flag}.");
+            (flag, condition) = (kind.Flag, kind.Parse(kind.TakesValue
+                ? await Content.FromArgumentAsync(text, null, terminal, cancellation)
+                : Content.Text(text)));
+        }
+        return condition;
+    }
+
+    private Command Get() => Make(
+        new("get", "Show the value of a key.") { _key, _raw },
         (parsed, _) => Task.FromResult<StoreCommand>(
-            new StoreCommand.Delete(parsed.GetRequiredValue(_key), ConditionOf(parsed, default))));
+            new StoreCommand.Get(parsed.GetRequiredValue(_key), parsed.GetValue(_raw))));
 
     private Command Keys()
     {
@@ -166,8 +197,8 @@ internal sealed class StoreCommandLine(Terminal terminal)
                 result.AddError("This number does not fit: use an integer above -9223372036854775808.");
         });
         return Make(
-            new(name, does) { _key, by }, (parsed, _) => Task.FromResult<StoreCommand>(
-                new StoreCommand.Increment(parsed.GetRequiredValue(_key), sign(parsed.GetValue(by)))));
+            new(name, does) { _key, by }, (parsed, _) => Task.FromResult<StoreCommand>(StoreCommand.Write.Of(
+                OperationTable.Increment, parsed.GetRequiredValue(_key), by: sign(parsed.GetValue(by)))));
     }
 
     private Command Plain(string name, string does, Func<string, StoreCommand> word) =>
@@ -184,8 +215,8 @@ internal sealed class StoreCommandLine(Terminal terminal)
         };
         return Make(
             new("touch", "Set the time to live, from now; the value is kept.") { _key, seconds },
-            (parsed, _) => Task.FromResult<StoreCommand>(
-                new StoreCommand.Touch(parsed.GetRequiredValue(_key), parsed.GetValue(seconds))));
+            (parsed, _) => Task.FromResult<StoreCommand>(StoreCommand.Write.Of(
+                OperationTable.Touch, parsed.GetRequiredValue(_key), ttl: parsed.GetValue(seconds))));
     }
 
     private Command GetMany()
@@ -261,18 +292,4 @@ internal sealed class StoreCommandLine(Terminal terminal)
         });
         return command;
     }
-
-    private async Task<StoreCommand> PutAsync(
-        ParseResult parsed, Condition condition, CancellationToken cancellation)
-    {
-        var argument = parsed.GetRequiredValue(_value);
-        var content =
-            await Content.FromArgumentAsync(argument, parsed.GetValue(_type), terminal, cancellation);
-        return new StoreCommand.Set(
-            parsed.GetRequiredValue(_key), content, ConditionOf(parsed, condition),
-            parsed.GetValue(_ttl));
-    }
-
-    private Condition ConditionOf(ParseResult parsed, Condition otherwise) =>
-        parsed.GetValue(_ifRevision) is { } revision ? Condition.At(revision) : otherwise;
 }

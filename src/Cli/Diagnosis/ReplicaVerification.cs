@@ -53,7 +53,7 @@ internal sealed class ReplicaVerification(Terminal terminal, Connection connecti
         new(ExitCode.Unavailable, $"{server.Name} was restarted before it had compared all keys: run this again.");
 
     private void ShowJson(VerificationStatus result) => terminal.Out.WriteLine(
-        JsonSerializer.Serialize(result, ClusterStatusJson.Default.VerificationStatus));
+        JsonSerializer.Serialize(result, StatusJson.Default.VerificationStatus));
 
     private static string Name(string key) => $"'{Print.Visible(key)}'";
 

@@ -1,4 +1,5 @@
 using System.Text;
+using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Editing;
 
@@ -49,7 +50,9 @@ internal sealed class History(string? path)
         // An unknown word may be a mistyped SET that has a value.
         if (Vocabulary.Find(tokens[0].Text) is not { } word) return null;
         if (word.Name == "MSET") return null;
-        var kept = word.Name is "SET" or "UPD" && tokens.Count > 2 ? line[..tokens[1].End] + " " : line;
+        var hasValue = word.TakesValue
+            || tokens.Skip(1).Any(token => ConditionOption.Find(token.Text) is { TakesValue: true });
+        var kept = hasValue && tokens.Count > 2 ? line[..tokens[1].End] + " " : line;
         // One line of the file is one line of the prompt; pasted text may have a SET on a later line.
         return kept.Contains('\n') || PromptStatement.Split(line).Count > 1 ? null : kept;
     }

@@ -62,7 +62,7 @@ internal sealed class PromptStatement
 
     private static JsonScan? OpenJson(string text, List<Token> tokens, WordHelp word)
     {
-        if (word.Name is not ("SET" or "UPD" or "MSET")) return null;
+        if (!word.TakesValue) return null;
         for (var place = 1; place < tokens.Count; place++)
         {
             var begin = tokens[place].Begin;

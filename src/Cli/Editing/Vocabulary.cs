@@ -1,3 +1,5 @@
+using OrleansKv.Cli.Store;
+
 namespace OrleansKv.Cli.Editing;
 
 /// <summary>What can be completed at a position in a line.</summary>
@@ -18,24 +20,35 @@ internal sealed record WordHelp(
 {
     /// <summary>The words allowed at a position of kind <see cref="Completes.Option"/>.</summary>
     public string[] Options { get; init; } = [];
+
+    public bool TakesValue => Usage.Contains(" value", StringComparison.Ordinal);
 }
 
 /// <summary>The prompt's words, for help and completion; docs/cli.md has the same list.</summary>
 internal static class Vocabulary
 {
+    private static readonly string[] Conditions = [.. ConditionOption.All.Select(option => option.Word)];
+
+    private static readonly string If =
+        string.Join(' ', ConditionOption.All.Select(option => $"[{option.Word} {(option.TakesValue ? 'v' : 'n')}]"));
+
+    private static readonly string IfHelp =
+        string.Join(", ", ConditionOption.All.Select(option => $"{option.Word}: {option.Help}"));
+
     public static readonly IReadOnlyList<WordHelp> Words =
     [
-        new("SET", "SET key value [EX s] [NX|XX] [REV n] [TYPE t]",
-            "store a value; NX: only if absent, XX: only if present, REV: only at this revision",
+        new("SET", $"SET key value [EX s] [NX|XX] {If} [TYPE t]",
+            $"store a value; NX: only if absent, XX: only if present, {IfHelp}",
             "SET greeting \"hello world\" EX 60", Completes.Key, Completes.Value, Completes.Option)
-        { Options = ["EX", "NX", "XX", "REV", "TYPE"] },
+        { Options = ["EX", "NX", "XX", .. Conditions, "TYPE"] },
         new("GET", "GET key [> file]", "show the value, or write its bytes to a file",
             "GET logo > logo.png", Completes.Key, Completes.Value),
-        new("UPD", "UPD key value [EX s] [REV n] [TYPE t]", "replace a value; the key must exist",
+        new("UPD", $"UPD key value [EX s] {If} [TYPE t]", "replace a value; the key must exist",
             "UPD greeting @letter.txt", Completes.Key, Completes.Value, Completes.Option)
-        { Options = ["EX", "REV", "TYPE"] },
-        new("DEL", "DEL key [REV n]", "delete", "DEL greeting", Completes.Key, Completes.Option)
-        { Options = ["REV"] },
+        { Options = ["EX", .. Conditions, "TYPE"] },
+        new("DEL", $"DEL key {If}", "delete", "DEL greeting", Completes.Key, Completes.Option)
+        { Options = Conditions },
+        .. OperationTable.All.Where(row => row.Help is not null).Select(FromTable),
         new("INCR", "INCR key [by]", "add 1, or by, to a number; an absent key counts as 0",
             "INCR visits 10", Completes.Key, Completes.Nothing),
         new("DECR", "DECR key [by]", "subtract 1, or by, from a number", "DECR stock",
@@ -72,4 +85,17 @@ internal static class Vocabulary
     public static Completes At(WordHelp word, int place) => word.Name == "MSET"
         ? word.Arguments[place % 2]
         : word.Arguments[Math.Min(place, word.Arguments.Length - 1)];
+
+    private static WordHelp FromTable(OperationInfo operation)
+    {
+        var name = operation.Name.ToUpperInvariant();
+        var (value, ttl, creates) = (operation.Has(Takes.Value), operation.Has(Takes.Ttl), !operation.NeedsKey);
+        var usage = $"{name} key{(value ? " value" : "")}{(ttl ? " [EX s]" : "")}{(creates ? " [NX|XX]" : "")} {If}"
+            + (value ? " [TYPE t]" : "");
+        Completes[] places = value ? [Completes.Key, Completes.Value] : [Completes.Key];
+        return new(name, usage, operation.Help!, $"{name} note{(value ? " text" : "")}", [.. places, Completes.Option])
+        {
+            Options = [.. usage.Split(' ', '[', ']', '|').Skip(1).Where(word => word is [>= 'A' and <= 'Z', ..])],
+        };
+    }
 }

@@ -58,7 +58,7 @@ internal sealed partial class NodeClient(TimeProvider time, Access? access = nul
     {
         try
         {
-            var parsed = JsonSerializer.Deserialize(body, ClusterStatusJson.Default.ClusterStatus);
+            var parsed = JsonSerializer.Deserialize(body, StatusJson.Default.ClusterStatus);
             return parsed is { Nodes: not null } status
                 ? new(status, null)
                 : new(null, otherwise);

@@ -61,7 +61,7 @@ internal sealed class StoreClient : IDisposable
         do
         {
             var reply = await SendAndCheckAsync(choice, KeyListing.Page(query, values), cancellation);
-            using var page = JsonDocument.Parse(reply.Body, ValueEncoding.Deep);
+            using var page = JsonDocument.Parse(reply.Body, ValueJson.Deep);
             if (!KeyListing.Answers(query, page.RootElement)) throw CliException.Usage(KeyListing.NoRanges);
             yield return page.RootElement;
             query = query with { After = KeyListing.CursorOf(page.RootElement) };
@@ -76,15 +76,13 @@ internal sealed class StoreClient : IDisposable
         };
 
     /// <param name="type">Of the problem, without the prefix that all have.</param>
-    public static int ExitCodeOf(int status, string? type) => status switch
-    {
-        404 => ExitCode.NotFound,
-        412 => ExitCode.ConditionFailed,
-        507 => ExitCode.Unavailable,
-        >= 400 and < 500 => ExitCode.Usage,
-        _ when type == ProblemText.Forgotten => ExitCode.Unknown,
-        _ => ExitCode.Internal,
-    };
+    public static int ExitCodeOf(int status, string? type) => OutcomeTable.FromHttp(status, type)?.ExitCode
+        ?? status switch
+        {
+            404 => ExitCode.NotFound,
+            >= 400 and < 500 => ExitCode.Usage,
+            _ => ExitCode.Internal,
+        };
 
     public void Dispose() => _sender.Dispose();
 

@@ -34,49 +34,59 @@ internal sealed class LineParser(Func<string, Content> readFile)
 
     private StoreCommand? Store(string word, Token[] rest) => (word, rest) switch
     {
-        ("SET", [var key, var value, .. var options]) => Set(key, value, options, default),
-        ("UPD", [var key, var value, .. var options]) => Set(key, value, options, Condition.Exists),
+        ("SET", [var key, var value, .. var options]) => Write(OperationTable.Put, key, value, options),
+        ("UPD", [var key, var value, .. var options]) =>
+            Write(OperationTable.Put, key, value, options, Condition.Exists),
         ("GET", [var key, .. var file]) => new StoreCommand.Get(key.Text, Raw: false, FileOf(file)),
-        ("DEL", [var key, .. var options]) => Delete(key, options),
-        ("INCR", [var key, .. { Length: < 2 } by]) => new StoreCommand.Increment(key.Text, By(by)),
-        ("DECR", [var key, .. { Length: < 2 } by]) => new StoreCommand.Increment(key.Text, -By(by)),
+        ("DEL", [var key, .. var options]) => Write(OperationTable.Delete, key, null, options),
+        ("INCR" or "DECR", [var key, .. { Length: < 2 } by]) =>
+            StoreCommand.Write.Of(OperationTable.Increment, key.Text, by: word == "INCR" ? By(by) : -By(by)),
         ("TTL", [var key]) => new StoreCommand.TimeToLive(key.Text),
-        ("TOUCH", [var key, var seconds]) => new StoreCommand.Touch(key.Text, Seconds.Parse(seconds.Text)),
-        ("PERSIST", [var key]) => new StoreCommand.Touch(key.Text, null),
+        ("TOUCH", [var key, var seconds]) =>
+            StoreCommand.Write.Of(OperationTable.Touch, key.Text, ttl: Seconds.Parse(seconds.Text)),
+        ("PERSIST", [var key]) => StoreCommand.Write.Of(OperationTable.Touch, key.Text),
         ("MGET", { Length: > 0 }) => new StoreCommand.GetMany([.. rest.Select(t => t.Text)]),
         ("MSET", { Length: > 0 } pairs) when pairs.Length % 2 == 0 => SetMany(pairs),
         ("KEYS", { Length: < 2 }) => new StoreCommand.Keys(new() { Prefix = PrefixOf(rest) }, null),
         ("WATCH", { Length: < 2 }) => new StoreCommand.Watch(PrefixOf(rest)),
         ("CLEAR", []) => new StoreCommand.Clear(),
+        _ => OperationTable.Find(word.ToLowerInvariant()) is { Help: not null } row ? FromTable(row, rest) : null,
+    };
+
+    private StoreCommand.Write? FromTable(OperationInfo operation, Token[] rest) => rest switch
+    {
+        [var key, .. var options] when !operation.Has(Takes.Value) => Write(operation, key, null, options),
+        [var key, var value, .. var options] => Write(operation, key, value, options),
         _ => null,
     };
 
-    private StoreCommand.Set Set(Token key, Token value, Token[] options, Condition condition)
+    private StoreCommand.Write Write(
+        OperationInfo operation, Token key, Token? value, Token[] options, Condition condition = default)
     {
         double? ttl = null;
-        var content = ContentOf(value);
+        var content = value is { } given ? ContentOf(given) : null;
         for (var i = 0; i < options.Length; i++)
         {
             var option = options[i].Text.ToUpperInvariant();
-            var next = i + 1 < options.Length ? options[i + 1].Text : null;
-            if (option == "NX" && condition == default) condition = Condition.Absent;
-            else if (option == "XX" && condition == default) condition = Condition.Exists;
-            else if (option == "EX" && next is not null) (ttl, i) = (Seconds.Parse(next), i + 1);
-            else if (option == "TYPE" && next is not null) (content, i) = (content.As(next), i + 1);
-            else if (option == "REV" && next is not null && condition.Kind != ConditionKind.Absent)
-                (condition, i) = (Revision(next), i + 1);
-            else throw TooMany(options[i]);
+            if (option is "NX" or "XX" && condition == default && !operation.NeedsKey)
+                condition = option == "NX" ? Condition.Absent : Condition.Exists;
+            else if (i + 1 == options.Length) throw TooMany(options[i]);
+            else if (option == "EX" && operation.Has(Takes.Ttl)) ttl = Seconds.Parse(options[++i].Text);
+            else if (option == "TYPE" && content is not null) content = content.As(options[++i].Text);
+            else condition = ConditionOf(options[i], options[++i], condition);
         }
-        return new(key.Text, content, condition, ttl);
+        return StoreCommand.Write.Of(operation, key.Text, condition, content, ttl: ttl);
     }
 
-    private static StoreCommand.Delete Delete(Token key, Token[] options) => options switch
+    /// <param name="before">Is replaced, unless that would drop what it requires.</param>
+    private Condition ConditionOf(Token word, Token argument, Condition before)
     {
-        [] => new(key.Text, default),
-        [var rev, var n] when rev.Text.Equals("REV", StringComparison.OrdinalIgnoreCase) =>
-            new(key.Text, Revision(n.Text)),
-        _ => throw TooMany(options[0]),
-    };
+        var option = ConditionOption.Find(word.Text) ?? throw TooMany(word);
+        var condition = option.Parse(option.TakesValue ? ContentOf(argument) : Content.Text(argument.Text));
+        return before.Kind is ConditionKind.Always or ConditionKind.Exists || before.Kind == condition.Kind
+            ? condition
+            : throw CliException.Usage($"{option.Word} cannot be combined with another condition.");
+    }
 
     private StoreCommand.SetMany SetMany(Token[] pairs) =>
         new([.. pairs.Chunk(2).Select(p => KeyValuePair.Create(p[0].Text, ContentOf(p[1])))]);
@@ -107,11 +117,6 @@ internal sealed class LineParser(Func<string, Content> readFile)
             && n != long.MinValue ? n
         : throw CliException.Usage(
             $"'{Print.Visible(token.Text)}' is not an integer between -{long.MaxValue} and {long.MaxValue}.");
-
-    private static Condition Revision(string text) =>
-        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var revision)
-            ? Condition.At(revision)
-            : throw CliException.Usage($"'{Print.Visible(text)}' is not a revision.");
 
     private static bool OnOrOff(string text) => text.ToUpperInvariant() switch
     {

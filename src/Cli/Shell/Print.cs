@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Unicode;
 
 namespace OrleansKv.Cli.Shell;
 
@@ -77,13 +78,12 @@ internal static class Print
         else terminal.Out.WriteLine(terminal.OutputIsTerminal ? Visible(key) : key);
     }
 
-    /// <summary>The "value" of an object that a node sent: text unchanged, JSON as JSON.</summary>
-    public static string Value(JsonElement holder)
+    /// <summary>A value on one line: text and JSON unchanged, other bytes as base64.</summary>
+    public static string Value(Value value)
     {
-        var value = holder.GetProperty("value");
-        var isText = value.ValueKind == JsonValueKind.String
-            && ValueEncoding.Text(holder, "contentType") is { } type && !ValueEncoding.IsJson(type);
-        return Visible(isText ? value.GetString()! : OneLine(value.GetRawText()));
+        if (!Utf8.IsValid(value.Bytes.Span)) return Convert.ToBase64String(value.Bytes.Span);
+        var text = Encoding.UTF8.GetString(value.Bytes.Span);
+        return Visible(ValueJson.IsJson(value.ContentType) ? OneLine(text) : text);
     }
 
     public static void NodeState(Terminal terminal, string node, string state, string? problem) =>

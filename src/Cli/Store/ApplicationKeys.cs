@@ -25,14 +25,14 @@ internal sealed class ApplicationKeys(StoreClient client, ServerChoice servers)
             var page = KeyListing.EntriesOf(listed).ToList();
             if (page.Count == 0) continue;
             var request = BatchRequest.Request(
-                [.. page.Select(entry => new BatchOperation.Delete(entry.GetProperty("key").GetString()!))]);
+                [.. page.Select(entry => new BatchOperation.Delete(KeyListing.Entry(entry).Key).Prepare())]);
             var reply = await client.SendAndCheckAsync(servers, request, cancellation);
             using var answer = BatchResults.Parse(reply.Body);
             foreach (var result in BatchResults.ResultsIn(answer))
             {
                 var status = result.GetProperty("status").GetInt32();
                 if (status < 300) deleted++;
-                else if (status != 404) throw Failed(status, ValueEncoding.Text(result, "detail"));
+                else if (status != 404) throw Failed(status, ValueJson.Text(result, "detail"));
             }
         }
         context.Out.WriteLine(

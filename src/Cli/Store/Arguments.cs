@@ -39,10 +39,6 @@ internal static class Seconds
                     + " 100 years, such as 60 or 1.5.");
     }
 
-    /// <param name="seconds">Null: the key never expires.</param>
-    public static TimeSpan? ToTimeSpan(double? seconds) =>
-        seconds is { } some ? TimeSpan.FromSeconds(some) : null;
-
     public static double InMilliseconds(double seconds) => Math.Ceiling(seconds * 1000) / 1000;
 
     public static string Text(double seconds) => seconds.ToString(Milliseconds, CultureInfo.InvariantCulture);

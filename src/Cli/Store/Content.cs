@@ -30,7 +30,7 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
         return type is null ? content : content.As(type);
     }
 
-    public bool IsJson => ValueEncoding.IsJson(Type);
+    public bool IsJson => ValueJson.IsJson(Type);
 
     /// <exception cref="CliException">It is longer than any value may be.</exception>
     public Content Fitting() => Bytes.Length <= Limits.ValueBytes ? this : throw TooLong();
@@ -38,8 +38,10 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
     public static CliException TooLong() => CliException.Usage(string.Create(
         CultureInfo.InvariantCulture, $"The value is too long: the limit is {Limits.ValueBytes:N0} bytes."));
 
-    /// <exception cref="CliException">It is longer than any value may be.</exception>
-    public Value ToValue() => new(Fitting().Bytes, Type);
+    /// <exception cref="CliException">It, or its type, is longer than that of any value may be.</exception>
+    public Value ToValue() => System.Text.Encoding.UTF8.GetByteCount(Type) <= Limits.ContentTypeBytes
+        ? new(Fitting().Bytes, Type)
+        : throw CliException.Usage($"The media type is longer than {Limits.ContentTypeBytes} bytes.");
 
     /// <summary>The same bytes under another type, if it is one.</summary>
     /// <exception cref="CliException">
@@ -60,7 +62,7 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
         if (!Utf8.IsValid(Bytes.Span)) throw CliException.Usage("The value is not JSON: it is not UTF-8.");
         try
         {
-            JsonDocument.Parse(Bytes, ValueEncoding.Deep).Dispose();
+            JsonDocument.Parse(Bytes, ValueJson.Deep).Dispose();
         }
         catch (JsonException e)
         {

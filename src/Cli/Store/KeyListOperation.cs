@@ -60,7 +60,7 @@ internal sealed class KeyListOperation(CommandContext context, bool pages)
         var (key, revision, value, _) = KeyListing.Entry(entry);
         try
         {
-            var delete = KeyRequests.Delete(Key.Existing(key), WriteOptions.IfRevision(revision));
+            var delete = KeyRequests.Change(new(Key.Existing(key), Change.Delete(default, revision)));
             var reply = await context.Client.SendAsync(servers, delete, cancellation);
             if (reply.Status is 404 or 412) return false;
             if (!reply.Succeeded) throw StoreClient.FailureOf(reply);

@@ -25,7 +25,7 @@ internal sealed class MultiKeyOperations(CommandContext context)
         var code = ExitCode.Ok;
         foreach (var part in items.Chunk(OptionChecks.BatchOperations))
         {
-            var request = BatchRequest.Request([.. part.Select(operation)]);
+            var request = BatchRequest.Request([.. part.Select(item => operation(item).Prepare())]);
             var reply = await context.Client.SendAndCheckAsync(servers, request, cancellation);
             using var answer = BatchResults.Parse(reply.Body);
             foreach (var (item, result) in part.Zip(BatchResults.ResultsIn(answer)))
@@ -50,16 +50,12 @@ internal sealed class MultiKeyOperations(CommandContext context)
 
     private int ShowFailure(string key, int status, JsonElement result, string? lost)
     {
-        var code = status switch
-        {
-            _ when lost is not null => ExitCode.Unknown,
-            429 or 503 => ExitCode.Unavailable,
-            504 => ExitCode.Unknown,
-            _ => StoreClient.ExitCodeOf(status, ProblemText.ShortType(ValueEncoding.Text(result, "type"))),
-        };
+        var code = lost is null
+            ? StoreClient.ExitCodeOf(status, ProblemText.ShortType(ValueJson.Text(result, "type")))
+            : ExitCode.Unknown;
         var why = code == ExitCode.NotFound
             ? $"No such key: {key}"
-            : ValueEncoding.Text(result, "detail") ?? ValueEncoding.Text(result, "title") ?? $"status {status}";
+            : ValueJson.Text(result, "detail") ?? ValueJson.Text(result, "title") ?? $"status {status}";
         if (lost is not null) why = $"it may have been stored ({lost}; the retry was refused: {why.TrimEnd('.')}).";
         if (context.Json) Print.Failed(context.Out, key, status, code, why);
         else if (code == ExitCode.NotFound) context.Terminal.Error.WriteLine(Print.Visible(why));
@@ -68,7 +64,7 @@ internal sealed class MultiKeyOperations(CommandContext context)
     }
 
     private void PrintValue(string key, JsonElement result) =>
-        context.Out.WriteLine($"{Print.Visible(key)} = {Print.Value(result)}");
+        context.Out.WriteLine($"{Print.Visible(key)} = {Print.Value(ValueJson.Read(result)!)}");
 
     private void PrintSet(string key, JsonElement result)
     {

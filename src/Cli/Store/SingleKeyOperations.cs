@@ -5,15 +5,27 @@ using System.Text.Unicode;
 
 namespace OrleansKv.Cli.Store;
 
-/// <summary>Commands on one key (SET, UPD, GET, DEL, INCR, DECR, TTL, TOUCH, PERSIST), and CLEAR.</summary>
+/// <summary>Commands on one key, and CLEAR.</summary>
 internal sealed class SingleKeyOperations(CommandContext context)
 {
-    public async Task SetAsync(StoreCommand.Set set, ServerChoice servers, CancellationToken cancellation)
+    public async Task WriteAsync(StoreCommand.Write write, ServerChoice servers, CancellationToken cancellation)
     {
-        var reply = await context.SendAsync(servers, set.ToRequest(), set.Key, cancellation, set.Condition);
-        var created = reply.Status == 201;
-        if (context.Json) Print.Set(context.Out, set.Key, reply.Revision, created);
-        else context.Out.WriteLine($"{(created ? "created" : "replaced")}, revision {reply.Revision}");
+        var (key, change, operation) = (write.Key, write.Change, write.Change.Operation);
+        var request = KeyRequests.Change(
+            new(operation.Deletes ? KeyArgument.Existing(key) : KeyArgument.Parse(key), change));
+        var reply = await context.SendAsync(servers, request, key, cancellation, change.Condition);
+        if (operation.Returns == Returns.Nothing)
+        {
+            if (context.Json) Print.Deleted(context.Out, key);
+            else context.Out.WriteLine("deleted");
+            return;
+        }
+        using var answer = JsonDocument.Parse(reply.Body, ValueJson.Deep);
+        var result = ResultJson.Read(answer.RootElement, operation, isCreated: reply.Status == 201);
+        if (write.Raw && result.Value is { } raw) await WriteRawAsync(raw.Bytes, cancellation);
+        else if (!context.Json) PrintResult(change, result);
+        else if (operation.Returns == Returns.Revision) Print.Set(context.Out, key, result.Revision, result.Created);
+        else Print.Element(context.Out, answer.RootElement);
     }
 
     public async Task GetAsync(StoreCommand.Get get, ServerChoice servers, CancellationToken cancellation)
@@ -27,47 +39,14 @@ internal sealed class SingleKeyOperations(CommandContext context)
         else PrintValue(context.Terminal, reply.Body, reply.ContentType);
     }
 
-    public async Task DeleteAsync(
-        StoreCommand.Delete delete, ServerChoice servers, CancellationToken cancellation)
-    {
-        var options = new WriteOptions { Condition = delete.Condition };
-        var request = KeyRequests.Delete(KeyArgument.Existing(delete.Key), options);
-        await context.SendAsync(servers, request, delete.Key, cancellation, delete.Condition);
-        if (context.Json) Print.Deleted(context.Out, delete.Key);
-        else context.Out.WriteLine("deleted");
-    }
-
-    public async Task IncrementAsync(
-        StoreCommand.Increment command, ServerChoice servers, CancellationToken cancellation)
-    {
-        var request = KeyRequests.Increment(KeyArgument.Parse(command.Key), command.By, new());
-        var reply = await context.SendAsync(servers, request, command.Key, cancellation);
-        using var answer = JsonDocument.Parse(reply.Body);
-        if (context.Json) Print.Element(context.Out, answer.RootElement);
-        else context.Out.WriteLine(answer.RootElement.GetProperty("value").GetRawText());
-    }
-
-    public async Task TouchAsync(
-        StoreCommand.Touch command, ServerChoice servers, CancellationToken cancellation)
-    {
-        var request = KeyRequests.Touch(
-            KeyArgument.Parse(command.Key), Seconds.ToTimeSpan(command.Ttl), new());
-        var reply = await context.SendAsync(servers, request, command.Key, cancellation);
-        using var answer = JsonDocument.Parse(reply.Body);
-        if (context.Json) Print.Element(context.Out, answer.RootElement);
-        else if (command.Ttl is { } seconds)
-            context.Out.WriteLine($"expires in {Seconds.Text(seconds)} s, revision {reply.Revision}");
-        else context.Out.WriteLine($"never expires, revision {reply.Revision}");
-    }
-
     /// <summary>By this machine's clock; the key expires by the cluster's.</summary>
     public async Task ShowTimeToLiveAsync(
         StoreCommand.TimeToLive command, ServerChoice servers, CancellationToken cancellation)
     {
         var request = KeyRequests.Get(KeyArgument.Existing(command.Key), raw: false);
         var reply = await context.SendAsync(servers, request, command.Key, cancellation);
-        using var answer = JsonDocument.Parse(reply.Body, ValueEncoding.Deep);
-        var expires = ValueEncoding.ExpiryOf(answer.RootElement);
+        using var answer = JsonDocument.Parse(reply.Body, ValueJson.Deep);
+        var expires = ValueJson.ExpiryOf(answer.RootElement);
         var left = expires - context.Terminal.Time.GetUtcNow();
         var seconds = left is { } span ? Math.Max(0, Math.Round(span.TotalSeconds, 1)) : (double?)null;
         if (context.Json) Print.TimeToLive(context.Out, command.Key, seconds, expires);
@@ -79,6 +58,18 @@ internal sealed class SingleKeyOperations(CommandContext context)
     {
         await context.Client.SendAndCheckAsync(servers, KeyRequests.Clear(), cancellation);
         context.Out.WriteLine(context.Json ? "{\"cleared\":true}" : "cleared");
+    }
+
+    private void PrintResult(Change change, WriteResult.Committed result)
+    {
+        if (result.Value is { } value) PrintValue(context.Terminal, value.Bytes, value.ContentType);
+        else context.Out.WriteLine(change.Operation.Returns switch
+        {
+            Returns.Number => result.Number?.ToString(CultureInfo.InvariantCulture),
+            Returns.Expiry when change.Ttl == 0 => $"never expires, revision {result.Revision}",
+            Returns.Expiry => $"expires in {Seconds.Text(change.Ttl / 1000.0)} s, revision {result.Revision}",
+            _ => $"{(result.Created ? "created" : "replaced")}, revision {result.Revision}",
+        });
     }
 
     private async Task SaveAsync(string key, KvReply reply, string file, CancellationToken cancellation)

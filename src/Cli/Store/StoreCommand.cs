@@ -1,26 +1,25 @@
+using System.Globalization;
+using System.Text;
+
 namespace OrleansKv.Cli.Store;
 
 /// <summary>A command on the store, from the prompt or from a command line.</summary>
 internal abstract record StoreCommand
 {
-    /// <param name="Ttl">Seconds until the key expires; null: never.</param>
-    public sealed record Set(string Key, Content Content, Condition Condition, double? Ttl) : StoreCommand
+    /// <summary>Any operation of <see cref="OperationTable"/>.</summary>
+    /// <param name="Raw">A value that it returns is written unchanged, without a trailing newline.</param>
+    public sealed record Write(string Key, Change Change, bool Raw = false) : StoreCommand
     {
-        public KvRequest ToRequest() => KeyRequests.Set(
-            KeyArgument.Parse(Key), Content.Bytes, Content.Type,
-            new() { Condition = Condition, TimeToLive = Seconds.ToTimeSpan(Ttl) });
+        /// <param name="ttl">Seconds until the key expires, in whole milliseconds; null: never.</param>
+        public static Write Of(
+            OperationInfo operation, string key, Condition condition = default, Content? content = null, long by = 0,
+            double? ttl = null) =>
+            new(key, operation.NewChange(condition, content?.ToValue(), by, (long)Math.Round((ttl ?? 0) * 1000)));
     }
 
     /// <param name="Raw">The bytes unchanged, without a trailing newline.</param>
     /// <param name="File">Where to write the bytes instead of the screen.</param>
     public sealed record Get(string Key, bool Raw, string? File = null) : StoreCommand;
-
-    public sealed record Delete(string Key, Condition Condition) : StoreCommand;
-
-    public sealed record Increment(string Key, long By) : StoreCommand;
-
-    /// <param name="Ttl">Seconds from now; null: the key never expires.</param>
-    public sealed record Touch(string Key, double? Ttl) : StoreCommand;
 
     public sealed record TimeToLive(string Key) : StoreCommand;
 
@@ -42,4 +41,28 @@ internal abstract record StoreCommand
         string Prefix, bool Values = true, bool Snapshot = false, int? Count = null) : StoreCommand;
 
     public sealed record Clear : StoreCommand;
+}
+
+/// <summary>A condition with an argument, as an option of a command and as a word at the prompt.</summary>
+/// <param name="Argument">Its name; a "value" is read as the value of a set is.</param>
+internal sealed record ConditionOption(
+    string Flag, string Word, string Argument, string Help, Func<Content, Condition> Parse)
+{
+    public static readonly IReadOnlyList<ConditionOption> All =
+    [
+        new("--if-revision", "REV", "revision", "only at this revision", Revision),
+    ];
+
+    public bool TakesValue => Argument == "value";
+
+    public static ConditionOption? Find(string word) =>
+        All.FirstOrDefault(option => option.Word.Equals(word, StringComparison.OrdinalIgnoreCase));
+
+    private static Condition Revision(Content given)
+    {
+        var text = Encoding.UTF8.GetString(given.Bytes.Span);
+        return long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var revision)
+            ? Condition.At(revision)
+            : throw CliException.Usage($"'{Print.Visible(text)}' is not a revision.");
+    }
 }

@@ -31,15 +31,11 @@ internal sealed class StoreCommandRunner(StoreClient client, Terminal terminal, 
     /// <exception cref="CliException">The command did not succeed.</exception>
     public Task RunAsync(StoreCommand command, ServerChoice servers, CancellationToken cancellation) => command switch
     {
-        StoreCommand.Set set => new SingleKeyOperations(_context).SetAsync(set, servers, cancellation),
+        StoreCommand.Write write => new SingleKeyOperations(_context).WriteAsync(write, servers, cancellation),
         StoreCommand.Get get => new SingleKeyOperations(_context).GetAsync(get, servers, cancellation),
-        StoreCommand.Delete delete => new SingleKeyOperations(_context).DeleteAsync(delete, servers, cancellation),
         StoreCommand.Clear when client.Access.Application is not null =>
             new ApplicationKeys(client, servers).DeleteAllAsync(_context, cancellation),
         StoreCommand.Clear => new SingleKeyOperations(_context).ClearAsync(servers, cancellation),
-        StoreCommand.Increment increment =>
-            new SingleKeyOperations(_context).IncrementAsync(increment, servers, cancellation),
-        StoreCommand.Touch touch => new SingleKeyOperations(_context).TouchAsync(touch, servers, cancellation),
         StoreCommand.TimeToLive ttl =>
             new SingleKeyOperations(_context).ShowTimeToLiveAsync(ttl, servers, cancellation),
         StoreCommand.GetMany many => new MultiKeyOperations(_context).GetAsync(many, servers, cancellation),

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Unicode;
 using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Cli.Store;
@@ -109,7 +110,7 @@ internal sealed class WatchPrinter(Terminal terminal, bool json)
         "clear" => "clear: every key is deleted",
         "ready" => Dim("(watching; Ctrl-C ends it)"),
         "resync" => Dim(
-            $"(some changes were missed; everything that exists follows: {ValueEncoding.Text(e.Data, "reason")})"),
+            $"(some changes were missed; everything that exists follows: {ValueJson.Text(e.Data, "reason")})"),
         "synced" => Dim("(that was everything; changes follow)"),
         _ => null,
     };
@@ -119,15 +120,13 @@ internal sealed class WatchPrinter(Terminal terminal, bool json)
     private string Revision(WatchStep.Event e) => Dim($"(revision {e.Data.GetProperty("revision")})");
 
     private static string Key(WatchStep.Event e) =>
-        Print.Visible(ValueEncoding.Text(e.Data, "key") ?? "");
+        Print.Visible(ValueJson.Text(e.Data, "key") ?? "");
 
     // Of binary values only the length is shown.
     private static string ValueOf(WatchStep.Event e)
     {
-        if (!e.Data.TryGetProperty("value", out var value)) return "";
-        return ValueEncoding.Text(e.Data, "encoding") == "base64"
-            ? $" = {value.GetBytesFromBase64().Length} bytes"
-            : $" = {Print.Value(e.Data)}";
+        if (ValueJson.Read(e.Data) is not { } value) return "";
+        return Utf8.IsValid(value.Bytes.Span) ? $" = {Print.Value(value)}" : $" = {value.Bytes.Length} bytes";
     }
 
     private void PrintJson(WatchStep.Event e)

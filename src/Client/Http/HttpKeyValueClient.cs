@@ -10,7 +10,7 @@ namespace OrleansKv.Client;
 /// opens connections when it needs them, and closes them when it is disposed.
 /// </summary>
 /// <inheritdoc cref="IKeyValueClient"/>
-public sealed class HttpKeyValueClient : IKeyValueClient, IDisposable
+public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IDisposable
 {
     private readonly NodePool _pool;
     private readonly OrleansKvHttpOptions _options;
@@ -54,68 +54,43 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IDisposable
     /// <exception cref="ArgumentException">
     /// The media type has characters that are not allowed in an HTTP header.
     /// </exception>
-    public async Task<WriteResult> TrySetAsync(
-        string key, Value value, WriteOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        var valid = Key.From(key, nameof(key));
-        ArgumentNullException.ThrowIfNull(value);
-        if (value.ContentType.Length == 0 || value.ContentType.AsSpan().ContainsAnyExceptInRange(' ', '~'))
-            throw new ArgumentException(
-                "The media type must be printable ASCII, because it is sent in an HTTP header.", nameof(value));
-        var given = options.Checked();
-        var request = KeyRequests.Set(valid, value.Bytes, value.ContentType, given);
-        return ReplyMap.Write(await SendAsync("set", request, given.Deadline, cancellationToken).ConfigureAwait(false));
-    }
+    public Task<WriteResult> TrySetAsync(
+        string key, Value value, WriteOptions? options = null, CancellationToken cancellationToken = default) =>
+        ChangeAsync(new BatchOperation.Set(key, value, options), cancellationToken);
 
     /// <inheritdoc/>
-    public async Task<WriteResult> TryDeleteAsync(
-        string key, WriteOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        var (valid, given) = (Key.Existing(key), options.CheckedOfExisting());
-        var request = KeyRequests.Delete(valid, given);
-        return ReplyMap.Write(await SendAsync("delete", request, given.Deadline, cancellationToken)
-            .ConfigureAwait(false));
-    }
+    public Task<WriteResult> TryDeleteAsync(
+        string key, WriteOptions? options = null, CancellationToken cancellationToken = default) =>
+        ChangeAsync(new BatchOperation.Delete(key, options), cancellationToken);
 
     /// <inheritdoc/>
-    public async Task<WriteResult> TryIncrementAsync(
-        string key, long by = 1, WriteOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        var (valid, given) = (Key.From(key, nameof(key)), options.Checked());
-        var request = KeyRequests.Increment(valid, by, given);
-        return ReplyMap.Write(
-            await SendAsync("increment", request, given.Deadline, cancellationToken).ConfigureAwait(false));
-    }
+    public Task<WriteResult> TryIncrementAsync(
+        string key, long by = 1, WriteOptions? options = null, CancellationToken cancellationToken = default) =>
+        ChangeAsync(new BatchOperation.Increment(key, by, options), cancellationToken);
 
     /// <inheritdoc/>
-    public async Task<WriteResult> TryTouchAsync(
+    public Task<WriteResult> TryTouchAsync(
         string key, TimeSpan? timeToLive, WriteOptions? options = null,
-        CancellationToken cancellationToken = default)
-    {
-        var (valid, given) = (Key.From(key, nameof(key)), options.CheckedOfExisting());
-        OptionChecks.CheckTimeToLive(timeToLive, nameof(timeToLive));
-        var request = KeyRequests.Touch(valid, timeToLive, given);
-        return ReplyMap.OfTouch(
-            ReplyMap.Write(await SendAsync("touch", request, given.Deadline, cancellationToken).ConfigureAwait(false)));
-    }
+        CancellationToken cancellationToken = default) =>
+        ChangeAsync(new BatchOperation.Touch(key, timeToLive, options), cancellationToken);
 
     /// <inheritdoc/>
     public async Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default) =>
         ReplyMap.Write(
-            await SendAsync("clear", KeyRequests.Clear(), null, cancellationToken).ConfigureAwait(false));
+            await SendAsync("clear", KeyRequests.Clear(), null, cancellationToken).ConfigureAwait(false),
+            OperationTable.Delete);
 
     /// <inheritdoc/>
     public async Task<IReadOnlyList<BatchResult>> BatchAsync(
         IReadOnlyList<BatchOperation> operations, TimeSpan? deadline = null,
         CancellationToken cancellationToken = default)
     {
-        OptionChecks.Check(operations);
+        var prepared = PreparedOperation.Of(operations);
         OptionChecks.CheckDeadline(deadline, nameof(deadline));
-        if (operations.Count == 0) return [];
-        operations = [.. operations]; // the caller may use its list again
-        var request = BatchRequest.Request(operations);
+        if (prepared.Length == 0) return [];
+        var request = BatchRequest.Request(prepared);
         return BatchResults.Of(
-            operations, await SendAsync("batch", request, deadline, cancellationToken).ConfigureAwait(false));
+            prepared, await SendAsync("batch", request, deadline, cancellationToken).ConfigureAwait(false));
     }
 
     /// <inheritdoc/>
@@ -143,11 +118,30 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IDisposable
     {
         var request = new KvRequest(HttpMethod.Get, "/_/cluster");
         var body = ReplyMap.Body(await SendAsync("status", request, null, cancellationToken).ConfigureAwait(false));
-        return JsonSerializer.Deserialize(body.Span, ClusterStatusJson.Default.ClusterStatus)!;
+        return JsonSerializer.Deserialize(body.Span, StatusJson.Default.ClusterStatus)!;
     }
 
     /// <summary>Closes the connections; operations in progress fail.</summary>
     public void Dispose() => _pool.Dispose();
+
+    Task<WriteResult> IChangeClient.ChangeAsync(BatchOperation operation, CancellationToken cancellationToken) =>
+        ChangeAsync(operation, cancellationToken);
+
+    private static void CheckMediaType(Value? value)
+    {
+        if (value?.ContentType is { } type && (type.Length == 0 || type.AsSpan().ContainsAnyExceptInRange(' ', '~')))
+            throw new ArgumentException(
+                "The media type must be printable ASCII, because it is sent in an HTTP header.", nameof(value));
+    }
+
+    private async Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken)
+    {
+        var prepared = operation.Prepare();
+        CheckMediaType(prepared.Change!.Value);
+        var (row, request) = (prepared.Change.Operation, KeyRequests.Change(prepared));
+        return ReplyMap.Write(
+            await SendAsync(row.CallName, request, prepared.Deadline, cancellationToken).ConfigureAwait(false), row);
+    }
 
     private Task<RetryResult<KvReply>> SendAsync(
         string name, KvRequest request, TimeSpan? deadline, CancellationToken cancellationToken) =>

@@ -71,11 +71,11 @@ internal static class EventParser
         "ready" => new StoreEvent.Ready(token),
         "synced" => new StoreEvent.Synced(token),
         "put" => new StoreEvent.Put(
-            KeyOf(data), ValueEncoding.Read(data), RevisionOf(data), ValueEncoding.ExpiryOf(data), token),
+            KeyOf(data), ValueJson.Read(data), RevisionOf(data), ValueJson.ExpiryOf(data), token),
         "delete" => new StoreEvent.Deleted(KeyOf(data), RevisionOf(data), token),
         "expire" => new StoreEvent.Expired(KeyOf(data), RevisionOf(data), token),
         "clear" => new StoreEvent.Cleared(data.GetProperty("epoch").GetInt64(), token),
-        "resync" => new StoreEvent.Resync(ValueEncoding.Text(data, "reason") ?? "", token),
+        "resync" => new StoreEvent.Resync(ValueJson.Text(data, "reason") ?? "", token),
         _ => null,
     };
 

@@ -122,7 +122,7 @@ public static class OrleansKvConfiguration
             foreach (var (key, value) in _stored)
             {
                 var path = key[prefix.Length..].Trim('/').Replace('/', ':');
-                if (!ValueEncoding.IsJson(value.ContentType) || !TryAddJson(settings, path, value))
+                if (!ValueJson.IsJson(value.ContentType) || !TryAddJson(settings, path, value))
                     settings[path] = Encoding.UTF8.GetString(value.Bytes.Span);
             }
             settings.Remove("");

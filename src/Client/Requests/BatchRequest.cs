@@ -7,12 +7,12 @@ namespace OrleansKv.Client;
 /// <summary>The body of POST /_/batch.</summary>
 internal static class BatchRequest
 {
-    private static readonly JsonWriterOptions Writing = new() { MaxDepth = 1010 };
+    private static readonly JsonWriterOptions Writing = new() { MaxDepth = ValueJson.Deep.MaxDepth };
 
     /// <exception cref="ArgumentException">
     /// A value of the type application/json is not JSON; the message says which.
     /// </exception>
-    public static KvRequest Request(IReadOnlyList<BatchOperation> operations) =>
+    public static KvRequest Request(IReadOnlyList<PreparedOperation> operations) =>
         new(HttpMethod.Post, "/_/batch")
         {
             Body = Body(operations),
@@ -21,11 +21,10 @@ internal static class BatchRequest
             RepeatedAs = operations.Select(RepetitionOf).DefaultIfEmpty(Repetition.Read).Max(),
         };
 
-    private static Repetition RepetitionOf(BatchOperation operation) => operation is BatchOperation.Get
-        ? Repetition.Read
-        : Operation.OfChange((OptionsOf(operation) ?? new()).Condition);
+    private static Repetition RepetitionOf(PreparedOperation operation) =>
+        operation.Change is { } change ? Operation.OfChange(change.Condition) : Repetition.Read;
 
-    private static ReadOnlyMemory<byte> Body(IReadOnlyList<BatchOperation> operations)
+    private static ReadOnlyMemory<byte> Body(IReadOnlyList<PreparedOperation> operations)
     {
         var buffer = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(buffer, Writing))
@@ -52,57 +51,36 @@ internal static class BatchRequest
         return buffer.WrittenMemory;
     }
 
-    private static void Write(Utf8JsonWriter json, BatchOperation operation)
+    private static void Write(Utf8JsonWriter json, PreparedOperation prepared)
     {
         json.WriteStartObject();
-        json.WriteString("op"u8, NameOf(operation));
-        json.WriteString("key"u8, Key.Existing(operation.Key).Text);
-        if (operation is BatchOperation.Set set) ValueEncoding.Write(json, set.Value);
-        if (operation is BatchOperation.Increment increment) json.WriteNumber("by"u8, increment.By);
-        if (operation is not BatchOperation.Get) WriteOptions(json, OptionsOf(operation) ?? new());
-        WriteTtl(json, operation);
+        json.WriteString("op"u8, prepared.Change?.Operation.Name ?? "get");
+        json.WriteString("key"u8, prepared.Key.Text);
+        if (prepared.Change is { } change)
+        {
+            if (change.Value is { } value) ValueJson.WriteToStore(json, value);
+            if (change.Operation.Has(Takes.By)) json.WriteNumber("by"u8, change.By);
+            WriteCondition(json, change);
+            json.WriteString("idempotencyKey"u8, prepared.ChooseIdempotencyKey());
+            WriteExpiry(json, change);
+        }
         json.WriteEndObject();
     }
 
-    private static void WriteTtl(Utf8JsonWriter json, BatchOperation operation)
+    private static void WriteCondition(Utf8JsonWriter json, Change change)
     {
-        if (OptionsOf(operation)?.ExpiresAt is { } at)
-        {
-            json.WriteString("expiresAt"u8, at.UtcDateTime);
-            return;
-        }
-        var ttl = operation is BatchOperation.Touch touch
-            ? touch.TimeToLive
-            : OptionsOf(operation)?.TimeToLive;
-        if (ttl is { } span) json.WriteNumber("ttl"u8, span.Seconds());
-        else if (operation is BatchOperation.Touch) json.WriteNull("ttl"u8);
+        var condition = change.Condition;
+        if (condition.Tag is { } tag) json.WriteString("ifMatch"u8, tag);
+        else if (condition.Kind == ConditionKind.Revision) json.WriteNumber("ifMatch"u8, condition.Revision);
+        else if (condition.Kind == ConditionKind.Absent) json.WriteString("ifNoneMatch"u8, "*"u8);
+        else if (condition == Condition.Exists && !change.Operation.NeedsKey) json.WriteString("ifMatch"u8, "*"u8);
     }
 
-    private static void WriteOptions(Utf8JsonWriter json, WriteOptions options)
+    private static void WriteExpiry(Utf8JsonWriter json, Change change)
     {
-        if (options.Condition.Kind == ConditionKind.Exists) json.WriteString("ifMatch"u8, "*"u8);
-        if (options.Condition.Kind == ConditionKind.Absent) json.WriteString("ifNoneMatch"u8, "*"u8);
-        if (options.Condition.Kind == ConditionKind.Revision)
-            json.WriteNumber("ifMatch"u8, options.Condition.Revision);
-        json.WriteString("idempotencyKey"u8, options.IdempotencyKeyOrNew());
+        if (change.ExpiresAt != 0)
+            ValueJson.WriteExpiry(json, DateTimeOffset.FromUnixTimeMilliseconds(change.ExpiresAt));
+        else if (change.Ttl != 0) json.WriteNumber("ttl"u8, change.Ttl / 1000.0);
+        else if (change.Operation.NeedsTtl) json.WriteNull("ttl"u8);
     }
-
-    private static WriteOptions? OptionsOf(BatchOperation operation) => operation switch
-    {
-        BatchOperation.Set set => set.Options,
-        BatchOperation.Delete delete => delete.Options is { } given ? given with { TimeToLive = null } : null,
-        BatchOperation.Touch touch => touch.Options,
-        BatchOperation.Increment increment => increment.Options,
-        _ => null,
-    };
-
-    private static string NameOf(BatchOperation operation) => operation switch
-    {
-        BatchOperation.Get => "get",
-        BatchOperation.Set => "put",
-        BatchOperation.Delete => "delete",
-        BatchOperation.Touch => "touch",
-        BatchOperation.Increment => "increment",
-        _ => throw new InvalidOperationException($"{operation.GetType().Name} was not checked."),
-    };
 }

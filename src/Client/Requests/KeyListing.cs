@@ -29,7 +29,7 @@ internal static class KeyListing
     /// <exception cref="NotSupportedException">The node has ignored a part of the query.</exception>
     public static EntryPage Read(ListQuery query, ReadOnlyMemory<byte> body)
     {
-        using var document = JsonDocument.Parse(body, ValueEncoding.Deep);
+        using var document = JsonDocument.Parse(body, ValueJson.Deep);
         var page = document.RootElement;
         if (!Answers(query, page)) throw new NotSupportedException(NoRanges);
         return new([.. EntriesOf(page).Select(Entry)], CursorOf(page), CountOf(page));
@@ -42,14 +42,14 @@ internal static class KeyListing
         page.TryGetProperty("count"u8, out var count) ? count.GetInt64() : page.GetProperty("keys"u8).GetArrayLength();
 
     public static KeyEntry Entry(JsonElement e) => new(
-        e.GetProperty("key"u8).GetString()!, e.GetProperty("revision"u8).GetInt64(), ValueEncoding.Read(e),
-        ValueEncoding.ExpiryOf(e));
+        e.GetProperty("key"u8).GetString()!, e.GetProperty("revision"u8).GetInt64(), ValueJson.Read(e),
+        ValueJson.ExpiryOf(e));
 
     /// <summary>Older nodes ignore parameters that they do not know, and send no count.</summary>
     public static bool Answers(ListQuery query, JsonElement page) =>
         query.IsPlain || page.TryGetProperty("count"u8, out _);
 
-    public static string? CursorOf(JsonElement page) => ValueEncoding.Text(page, "cursor") is { } cursor
+    public static string? CursorOf(JsonElement page) => ValueJson.Text(page, "cursor") is { } cursor
         ? Encoding.UTF8.GetString(Base64Url.DecodeFromChars(cursor))
         : null;
 }

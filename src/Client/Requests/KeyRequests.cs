@@ -1,4 +1,5 @@
 using System.Globalization;
+using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Client;
 
@@ -16,40 +17,40 @@ internal static class KeyRequests
         return new(HttpMethod.Get, path) { IsRaw = raw };
     }
 
-    public static KvRequest Set(
-        Key key, ReadOnlyMemory<byte> bytes, string contentType, WriteOptions options) =>
-        Change(HttpMethod.Put, KeyAddress.Path(key), options) with
-        {
-            Body = ValueEncoding.Body(bytes, contentType),
-            ContentType = contentType,
-            Ttl = options.TimeToLive?.Seconds(),
-        };
-
-    public static KvRequest Delete(Key key, WriteOptions options) =>
-        Change(HttpMethod.Delete, KeyAddress.Path(key), options);
-
-    public static KvRequest Increment(Key key, long by, WriteOptions options)
+    public static KvRequest Change(PreparedOperation prepared)
     {
-        var query = string.Create(CultureInfo.InvariantCulture, $"op=increment&by={by}");
-        return Change(HttpMethod.Post, KeyAddress.ForPost(key, query), options) with
+        var (key, change, operation) = (prepared.Key, prepared.Change!, prepared.Change!.Operation);
+        var path = operation.Method == "POST" ? KeyAddress.ForPost(key, QueryOf(change)) : KeyAddress.Path(key);
+        return new(HttpMethod.Parse(operation.Method), path)
         {
-            Ttl = options.TimeToLive?.Seconds(),
-        };
-    }
-
-    /// <param name="timeToLive">Null: the key never expires.</param>
-    public static KvRequest Touch(Key key, TimeSpan? timeToLive, WriteOptions options)
-    {
-        var query = timeToLive is null ? "op=touch&ttl=none" : "op=touch";
-        return Change(HttpMethod.Post, KeyAddress.ForPost(key, query), options) with
-        {
-            Ttl = timeToLive?.Seconds(),
+            Body = change.Value is { } value ? BodyOf(value) : (ReadOnlyMemory<byte>?)null,
+            ContentType = change.Value?.ContentType,
+            Ttl = change.Ttl == 0 ? null : change.Ttl / 1000.0,
+            IfMatch = change.Condition switch
+            {
+                { Kind: ConditionKind.Exists } => "*",
+                { Kind: ConditionKind.Revision, Revision: var revision } => $"\"{revision}\"",
+                { Tag: { } tag } => $"\"{tag}\"",
+                _ => null,
+            },
+            IfNoneMatch = change.Condition.Kind == ConditionKind.Absent ? "*" : null,
+            IdempotencyKey = prepared.ChooseIdempotencyKey(),
+            RepeatedAs = Operation.OfChange(change.Condition),
         };
     }
 
     /// <summary>Sent only once: a second clear would delete what was written after the first.</summary>
     public static KvRequest Clear() => new(HttpMethod.Post, "/clear");
 
-    private static KvRequest Change(HttpMethod method, string path, WriteOptions options) =>
-        new KvRequest(method, path) { IdempotencyKey = options.IdempotencyKeyOrNew() }.WithCondition(options.Condition);
+    private static string QueryOf(Change change) => $"op={change.Operation.Name}"
+        + (change.Operation.Has(Takes.By) ? string.Create(CultureInfo.InvariantCulture, $"&by={change.By}") : "")
+        + (change is { Operation.NeedsTtl: true, Ttl: 0 } ? "&ttl=none" : "");
+
+    /// <summary>
+    /// JSON goes into an envelope. Always a copy, because every attempt must send the same bytes, whatever the caller
+    /// does with its array.
+    /// </summary>
+    private static byte[] BodyOf(Value value) => ValueJson.IsJson(value.ContentType)
+        ? [.. "{\"value\":"u8, .. value.Bytes.Span, .. "}"u8]
+        : value.Bytes.ToArray();
 }

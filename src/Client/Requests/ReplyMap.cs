@@ -14,29 +14,16 @@ internal static class ReplyMap
     };
 
     /// <exception cref="RequestRefusedException">The request was rejected.</exception>
-    public static WriteResult Write(RetryResult<KvReply> ending) => ending switch
-    {
-        RetryResult<KvReply>.Answered(var reply, _) => Write(reply),
-        RetryResult<KvReply>.Unavailable => new WriteResult.NotApplied(ending.WhyNot),
-        _ => new WriteResult.Unknown(ending.WhyNot),
-    };
+    public static WriteResult Write(RetryResult<KvReply> ending, OperationInfo operation) =>
+        ending is RetryResult<KvReply>.Answered(var reply, _) ? Write(reply, operation) : ending.Unanswered;
 
-    /// <summary>Whether the store has lost the id of the change, so that it must not be repeated.</summary>
-    public static bool IsForgotten(string? type) => type == "outcome-forgotten";
-
-    public static WriteResult Uncountable(string? type, long? revision) => type == "overflow"
-        ? new WriteResult.Overflow(revision)
-        : new WriteResult.NotANumber(revision ?? 0);
-
-    /// <summary>The sum of an increment, or the expiry that a touch has set.</summary>
-    public static long? NumberIn(JsonElement result) =>
-        result.TryGetProperty("value"u8, out var sum) && sum.TryGetInt64(out var number)
-            ? number
-            : ValueEncoding.ExpiryOf(result)?.ToUnixTimeMilliseconds();
-
-    /// <summary>The answer to a touch has no expiry if the key never expires.</summary>
-    public static WriteResult OfTouch(WriteResult result) =>
-        result is WriteResult.Committed { Number: null } never ? never with { Number = 0 } : result;
+    /// <summary>The result of a change whose answer is not a success, alone or in a batch.</summary>
+    /// <returns>Null if the request was rejected.</returns>
+    public static WriteResult? Failure(int status, string? type, long? revision, string reason) =>
+        status == 404 && type != "reserved" ? new WriteResult.ConditionFailed(null)
+        : OutcomeTable.FromHttp(status, type) is { } outcome ? outcome.ToResult(revision, reason)
+        : status >= 500 ? new WriteResult.Unknown(reason) // an internal error: it is unknown how far the change got
+        : null;
 
     /// <summary>The body of an answer, which must be a success.</summary>
     /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
@@ -54,32 +41,19 @@ internal static class ReplyMap
         200 => new ReadResult.Found(
             new(reply.Body, reply.ContentType ?? Value.Binary), reply.Revision ?? 0, reply.ExpiresAt,
             Confirmed: reply.Revision is not null),
-        404 when !IsReserved(reply) => new ReadResult.Absent(),
+        404 when ProblemText.TypeOf(reply.Body) != "reserved" => new ReadResult.Absent(),
         >= 500 => new ReadResult.Unavailable($"{reply}"),
         _ => throw ProblemText.Refusal(reply),
     };
 
-    private static WriteResult Write(KvReply reply) => reply.Status switch
+    private static WriteResult Write(KvReply reply, OperationInfo operation)
     {
-        200 or 201 => Committed(reply),
-        204 => new WriteResult.Committed(reply.Revision ?? 0, false),
-        404 when !IsReserved(reply) => new WriteResult.ConditionFailed(null),
-        409 => Uncountable(ProblemText.TypeOf(reply.Body), reply.Revision),
-        412 => new WriteResult.ConditionFailed(reply.Revision),
-        422 => new WriteResult.IdempotencyMismatch(),
-        507 => new WriteResult.InsufficientStorage(ProblemText.Describe(reply)),
-        // An internal error: it is unknown how far the change got.
-        >= 500 => new WriteResult.Unknown($"{reply}") { IsForgotten = IsForgotten(ProblemText.TypeOf(reply.Body)) },
-        _ => throw ProblemText.Refusal(reply),
-    };
-
-    private static bool IsReserved(KvReply reply) => ProblemText.TypeOf(reply.Body) == "reserved";
-
-    /// <summary>The revision is that of the body, because a proxy may drop the ETag.</summary>
-    private static WriteResult.Committed Committed(KvReply reply)
-    {
-        using var document = JsonDocument.Parse(reply.Body);
-        var result = document.RootElement;
-        return new(result.GetProperty("revision"u8).GetInt64(), reply.Status == 201, NumberIn(result));
+        if (reply.Status == 204) return new WriteResult.Committed(reply.Revision ?? 0, false);
+        if (!reply.Succeeded)
+            return Failure(reply.Status, ProblemText.TypeOf(reply.Body), reply.Revision, $"{reply}")
+                ?? throw ProblemText.Refusal(reply);
+        // The revision is that of the body, because a proxy may drop the ETag.
+        using var document = JsonDocument.Parse(reply.Body, ValueJson.Deep);
+        return ResultJson.Read(document.RootElement, operation, isCreated: reply.Status == 201);
     }
 }

@@ -50,6 +50,10 @@ internal abstract record RetryResult<TReply>
         _ => "unknown",
     };
 
+    /// <summary>The result of a change that has no answer.</summary>
+    public WriteResult Unanswered =>
+        this is Unavailable ? new WriteResult.NotApplied(WhyNot) : new WriteResult.Unknown(WhyNot);
+
     /// <summary>Why there is no answer; empty if there is one.</summary>
     public string WhyNot => this switch
     {

@@ -23,7 +23,7 @@ internal static class AnswerOrigin
 
     private const string Store = "OrleansKv";
 
-    private static readonly JsonReaderOptions Deep = new() { MaxDepth = ValueEncoding.Deep.MaxDepth };
+    private static readonly JsonReaderOptions Deep = new() { MaxDepth = ValueJson.Deep.MaxDepth };
 
     public static bool Has(KvRequest request, KvReply reply) => reply.Status switch
     {
@@ -147,7 +147,7 @@ internal static class AnswerOrigin
     {
         try
         {
-            using var document = JsonDocument.Parse(body, ValueEncoding.Deep);
+            using var document = JsonDocument.Parse(body, ValueJson.Deep);
             if (!HasMember(document.RootElement, "results", JsonValueKind.Array)) return false;
             var results = document.RootElement.GetProperty("results"u8);
             return results.GetArrayLength() == operations

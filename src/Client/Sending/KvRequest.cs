@@ -37,7 +37,7 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
     /// <summary>How many operations a batch has: its answer has a result for each.</summary>
     public int Operations { get; init; }
 
-    /// <summary>What repeating it does, for a batch, whose headers do not show it.</summary>
+    /// <summary>What repeating it does, for a change or a batch: that depends on the conditions.</summary>
     public Repetition? RepeatedAs { get; init; }
 
     /// <summary>What repeating it does after a lost answer.</summary>
@@ -46,16 +46,7 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
         { } said => said,
         null when Method == HttpMethod.Get => Repetition.Read,
         null when IdempotencyKey is null => Repetition.Never,
-        null when IfMatch is not (null or "*") => Repetition.AtRevision,
         _ => Repetition.InWindow,
-    };
-
-    public KvRequest WithCondition(Condition condition) => condition.Kind switch
-    {
-        ConditionKind.Exists => this with { IfMatch = "*" },
-        ConditionKind.Absent => this with { IfNoneMatch = "*" },
-        ConditionKind.Revision => this with { IfMatch = $"\"{condition.Revision}\"" },
-        _ => this,
     };
 
     /// <summary>The same request for the keys of an application, unless it is about the cluster itself.</summary>

@@ -6,12 +6,6 @@ namespace OrleansKv.Client;
 /// <summary>The text of an answer that is not a success.</summary>
 internal static class ProblemText
 {
-    /// <summary>
-    /// The type of a 500: whether the change took effect cannot be found out anymore, and a repetition might apply it
-    /// twice. The key shows it.
-    /// </summary>
-    public const string Forgotten = "outcome-forgotten";
-
     private const string TypePrefix = "urn:orleanskv:";
 
     /// <summary>The detail of an application/problem+json answer, or the best substitute for it.</summary>

@@ -147,7 +147,7 @@ internal sealed class WatchLoop(
             if (await items.MoveNextAsync().ConfigureAwait(false))
             {
                 var data = JsonDocument.Parse(
-                    items.Current.Data is { Length: > 0 } text ? text : "{}"u8.ToArray(), ValueEncoding.Deep);
+                    items.Current.Data is { Length: > 0 } text ? text : "{}"u8.ToArray(), ValueJson.Deep);
                 if (AnswerOrigin.IsEvent(items.Current.EventType, data.RootElement)) return (data, null);
                 data.Dispose();
                 reason = "an event is not from an OrleansKv node";

@@ -74,6 +74,24 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
         return Take((int)length);
     }
 
+    /// <summary>The two most common media types are not allocated again.</summary>
+    public Value Value()
+    {
+        var start = this;
+        var bytes = Bytes(Limits.ContentTypeBytes);
+        var type = bytes.SequenceEqual("application/json"u8) ? OrleansKv.Value.Json
+            : bytes.SequenceEqual("application/octet-stream"u8) ? OrleansKv.Value.Binary
+            : start.Text(Limits.ContentTypeBytes);
+        return new(Bytes(Limits.ValueBytes).ToArray(), type);
+    }
+
+    /// <summary>Checks a value without copying its bytes.</summary>
+    public void SkipValue()
+    {
+        Text(Limits.ContentTypeBytes);
+        Bytes(Limits.ValueBytes);
+    }
+
     /// <summary>What <see cref="ByteWriter.Reason"/> has written.</summary>
     public string Reason() => Text(3 * ByteWriter.ReasonChars); // bytes of UTF-8
 

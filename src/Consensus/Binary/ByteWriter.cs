@@ -83,6 +83,12 @@ public sealed class ByteWriter(int capacity = 256)
         Encoding.UTF8.GetBytes(text, Reserve(length));
     }
 
+    public void Value(Value value)
+    {
+        Text(value.ContentType);
+        Bytes(value.Bytes.Span);
+    }
+
     /// <summary>A sentence for people, cut to <see cref="ReasonChars"/>.</summary>
     public void Reason(string text) => Text(text.Length <= ReasonChars ? text : text[..ReasonChars]);
 

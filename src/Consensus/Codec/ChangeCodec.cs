@@ -12,6 +12,8 @@ public static class ChangeCodec
     /// <summary>In the byte of the kind: the time of the first attempt follows.</summary>
     private const byte IsRepeat = 0x80;
 
+    private const int LongestTag = 128;
+
     public static void Write(ByteWriter to, Change change)
     {
         to.Number(change.Id.High);
@@ -19,13 +21,14 @@ public static class ChangeCodec
         to.Byte((byte)((byte)change.Kind | (change.SentAfter == 0 ? 0 : IsRepeat)));
         if (change.SentAfter != 0) to.Number(change.SentAfter);
         to.Byte((byte)change.Condition.Kind);
-        to.Number(change.Condition.Revision);
+        if (change.Condition.Tag is { } tag) to.Text(tag);
+        else to.Number(change.Condition.Revision);
         to.Number(change.ExpiresAt);
         to.UInt32(change.Fingerprint);
         to.Signed(change.By);
         to.Number(change.Ttl);
         to.Flag(change.Value is not null);
-        if (change.Value is { } value) EntryCodec.Write(to, value);
+        if (change.Value is { } value) to.Value(value);
     }
 
     public static Change Read(ref ByteReader from)
@@ -33,21 +36,23 @@ public static class ChangeCodec
         var id = new OperationId(from.UnsignedNumber(), from.UnsignedNumber());
         var first = from.Byte();
         var kind = (ChangeKind)(first & ~IsRepeat);
-        if (kind > ChangeKind.Touch) throw new CodecException($"Change kind {(byte)kind} is unknown.");
+        var operation = OperationTable.Find(kind, hasValue: false)
+            ?? throw new CodecException($"Change kind {(byte)kind} is unknown.");
         var sentAfter = (first & IsRepeat) != 0 ? from.Number() : 0;
         var condition = ReadCondition(ref from);
         var (expires, fingerprint, by, ttl) = (from.Number(), from.UInt32(), from.Signed(), from.Number());
         if (ttl > Limits.TimeToLive.TotalMilliseconds)
             throw new CodecException($"A time to live of {ttl} ms is too long.");
-        var value = from.Flag() ? EntryCodec.ReadValue(ref from) : null;
+        var value = from.Flag() ? from.Value() : null;
+        if (value is null && operation.Has(Takes.Value)) throw new CodecException($"'{operation.Name}' has no value.");
         return new(id, value, condition, expires, fingerprint, kind, by) { Ttl = ttl, SentAfter = sentAfter };
     }
 
     private static Condition ReadCondition(ref ByteReader from)
     {
         var kind = (ConditionKind)from.Byte();
-        return kind <= ConditionKind.Revision
-            ? new(kind, from.Number())
-            : throw new CodecException($"Condition {(byte)kind} is unknown.");
+        var tag = kind <= ConditionKind.Revision ? null : from.Text(LongestTag);
+        return Condition.From(kind, tag is null ? from.Number() : 0, tag)
+            ?? throw new CodecException($"Condition {(byte)kind} is unknown.");
     }
 }

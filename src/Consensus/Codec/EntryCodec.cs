@@ -63,7 +63,7 @@ public static class EntryCodec
         to.Byte((byte)((entry.Value is null ? 0 : HasValue)
             | (entry.SinceTime == 0 ? 0 : HasSinceTime)));
         if (entry.SinceTime != 0) to.Number(entry.SinceTime);
-        if (entry.Value is { } value) Write(to, value);
+        if (entry.Value is { } value) to.Value(value);
         entry.Applied.Write(to);
     }
 
@@ -73,32 +73,10 @@ public static class EntryCodec
         var flags = from.Byte();
         if (flags > (HasValue | HasSinceTime)) throw new CodecException("An entry has unknown flags.");
         var sinceTime = (flags & HasSinceTime) != 0 ? from.Number() : 0;
-        var value = (flags & HasValue) != 0 ? ReadValue(ref from) : null;
+        var value = (flags & HasValue) != 0 ? from.Value() : null;
         return new(epoch, revision, value, expires, since, AppliedChanges.Read(ref from))
         {
             SinceTime = sinceTime,
         };
-    }
-
-    public static void Write(ByteWriter to, Value value)
-    {
-        to.Text(value.ContentType);
-        to.Bytes(value.Bytes.Span);
-    }
-
-    public static Value ReadValue(ref ByteReader from)
-    {
-        var type = ReadContentType(ref from);
-        return new(from.Bytes(Limits.ValueBytes).ToArray(), type);
-    }
-
-    /// <summary>Reads a media type; the two most common ones are not allocated again.</summary>
-    private static string ReadContentType(ref ByteReader from)
-    {
-        var at = from;
-        var bytes = from.Bytes(Limits.ContentTypeBytes);
-        if (bytes.SequenceEqual("application/json"u8)) return Value.Json;
-        if (bytes.SequenceEqual("application/octet-stream"u8)) return Value.Binary;
-        return at.Text(Limits.ContentTypeBytes);
     }
 }

@@ -36,7 +36,7 @@ public sealed class OperationMetrics
 
     /// <param name="result">Null: the client left.</param>
     public void Changed(Change change, WriteResult? result, long start) =>
-        Record(NameOf(change), NameOf(result), start);
+        Record(change.Operation.Name, NameOf(result), start);
 
     /// <param name="result">Null: the client left.</param>
     public void Read(ReadResult? result, long start) => Record("get", NameOf(result), start);
@@ -53,21 +53,11 @@ public sealed class OperationMetrics
         },
         start);
 
-    private static string NameOf(Change change) => change.Kind switch
-    {
-        ChangeKind.Increment => "increment",
-        ChangeKind.Touch => "touch",
-        ChangeKind.Write => change.IsDelete ? "delete" : "put",
-        _ => throw new InvalidOperationException($"{change.Kind} has no name."),
-    };
-
     private static string NameOf(WriteResult? result) => result switch
     {
         WriteResult.Committed => "committed",
-        WriteResult.NotApplied or WriteResult.InsufficientStorage => "not_applied",
-        WriteResult.Unknown => "unknown",
         null => Canceled,
-        _ => "refused",
+        _ => OutcomeTable.Describe(result).Outcome.Metric,
     };
 
     private static string NameOf(ReadResult? result) => result switch

@@ -88,6 +88,12 @@ public sealed record ClusterContext(
     /// <summary>The deadline of an operation that starts now.</summary>
     public long Deadline => Now + Timing.Operation;
 
+    /// <summary>The same, or a client's deadline if that is earlier; null if it has passed.</summary>
+    /// <param name="unixMilliseconds">By the clock of this node; 0: the client has none.</param>
+    public long? DeadlineBy(long unixMilliseconds) => unixMilliseconds == 0 ? Deadline
+        : unixMilliseconds - UnixNow is > 0 and var left ? Now + Math.Min(left, Timing.Operation)
+        : null;
+
     public StoreTime StoreTime { get; } = new(Time, ImmutableArray<IVoterClock>.CastUp(Links));
 
     /// <inheritdoc cref="StoreTime.OwnUnixNow"/>

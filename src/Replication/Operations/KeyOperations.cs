@@ -19,6 +19,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 
     public async Task<WriteResult> ChangeAsync(Key key, Change change, long deadline)
     {
+        if (FeatureLevel.Refusal(cluster.Level(), change) is { } tooEarly) return tooEarly;
         if (change.Ttl != 0)
         {
             if (await WaitForClocksAsync(deadline) is not { } now) return ClocksUnknown;
@@ -27,10 +28,10 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         change = cluster.WithSentBy(change);
         while (true)
         {
-            var timed = change.Kind == ChangeKind.Write ? change : change with { AsOf = cluster.Clock.Earliest };
+            var timed = change.BuildsOnValue ? change with { AsOf = cluster.Clock.Earliest } : change;
             var proposed = await proposer.ProposeAsync(key, timed, deadline);
             if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
-            else if (!change.MetOverdue(proposed.Result)) return proposed.Result;
+            else if (!proposed.Result.MetOverdue()) return proposed.Result;
         }
     }
 

@@ -22,7 +22,7 @@ public sealed class NodeStore : IKeyValueStore
     private const int ClockSlack = 500;
 
     /// <summary>A change that was stuck in the queues of a paused node must not be applied after the pause.</summary>
-    private static readonly WriteResult TooLate = new WriteResult.NotApplied("It arrived after its deadline.");
+    public static readonly WriteResult TooLate = new WriteResult.NotApplied("It arrived after its deadline.");
 
     /// <summary>The same for one that a client has sent to it.</summary>
     public static readonly WriteResult.NotApplied Resumed =
@@ -93,7 +93,12 @@ public sealed class NodeStore : IKeyValueStore
         }
     }
 
-    public async ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken)
+    public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
+        ChangeAsync(key, change, _cluster.Deadline, cancellationToken);
+
+    /// <param name="deadline">On <see cref="ClusterContext.Now"/>.</param>
+    public async ValueTask<WriteResult> ChangeAsync(
+        Key key, Change change, long deadline, CancellationToken cancellationToken)
     {
         var start = Metrics?.Start() ?? 0;
         WriteResult? result = null;
@@ -101,10 +106,10 @@ public sealed class NodeStore : IKeyValueStore
         {
             if (key.IsOfApplication && _cluster.Level() < FeatureLevel.Applications) return result = NoApplications;
             if (FeatureLevel.Hides(_cluster.Level(), key)) return result = NoLegacyKeys;
+            if (FeatureLevel.Refusal(_cluster.Level(), change) is { } tooEarly) return result = tooEarly;
             return result = _cluster.Pauses.HasResumed
                 ? Resumed
-                : await ChangeAsync(key, _cluster.WithSentAfter(change), _cluster.Deadline)
-                    .WaitAsync(cancellationToken);
+                : await ChangeAsync(key, _cluster.WithSentAfter(change), deadline).WaitAsync(cancellationToken);
         }
         finally
         {

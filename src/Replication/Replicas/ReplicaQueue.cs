@@ -12,7 +12,7 @@ internal readonly record struct ReplicaWork(
 {
     private const int Envelope = 256;
 
-    public long Bytes => Envelope + ((Request as Request.Accept)?.Entry.Value?.Bytes.Length ?? 0);
+    public long Bytes => Envelope + ((Request as Request.Accept)?.Entry.Bytes ?? 0);
 }
 
 /// <summary>The queue of the writer thread of a replica, bounded in number and in bytes.</summary>

@@ -81,7 +81,7 @@ internal sealed class CoalescedReads(
             try
             {
                 var entry = await settle(key, stop);
-                Keep(key, slot, entry?.Value?.Bytes.Length ?? 0);
+                Keep(key, slot, entry?.Bytes ?? 0);
                 return entry;
             }
             finally

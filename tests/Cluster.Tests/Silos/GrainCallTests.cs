@@ -84,4 +84,19 @@ public sealed class GrainCallTests(SiloCluster cluster) : SiloTest(cluster)
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => next);
     }
+
+    [Theory]
+    [InlineData(-60, WriteKind.NotApplied, null)]
+    [InlineData(3600, WriteKind.Committed, "v")]
+    public async Task A_change_is_not_applied_after_its_deadline(int seconds, WriteKind end, string? stored)
+    {
+        var (one, other) = (Cluster.NewKey(), Cluster.NewKey());
+        var (grain, store) = (Cluster.Client.GetGrain<IKeyGrain>(one), Cluster.Client.GetStore());
+        var deadline = DateTimeOffset.UtcNow.AddSeconds(seconds).ToUnixTimeMilliseconds();
+        var change = new KeyChange { IdLow = 1, Value = "v"u8.ToArray(), Deadline = deadline };
+        Assert.Equal(deadline, change.Repeated(TimeSpan.FromSeconds(1)).Deadline);
+        Assert.Equal(end, (await grain.ChangeAsync(change)).Kind);
+        Assert.Equal(end, (await store.ChangeAsync(other, change)).Kind);
+        Assert.Equal((stored, stored), (await grain.GetTextAsync(), await store.GetTextAsync(other)));
+    }
 }

@@ -44,7 +44,7 @@ public sealed class RepeatTests
     {
         var repeat = Change("x") with { Age = 900_000, SentAfter = OrleansKv.Change.LongAgo };
         Assert.IsType<WriteResult.Committed>(Batch.Apply(Entry.Unwritten(1, 0), [new(repeat, 0)]).Items[0].Result);
-        Assert.Same(Batch.Forgotten, Batch.Apply(Entry.Unwritten(1, 7), [new(repeat, 0)]).Items[0].Result);
+        Assert.Same(OutcomeTable.Forgotten, Batch.Apply(Entry.Unwritten(1, 7), [new(repeat, 0)]).Items[0].Result);
     }
 
     [Fact]

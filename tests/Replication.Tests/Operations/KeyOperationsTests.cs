@@ -105,7 +105,7 @@ public sealed class KeyOperationsTests : IDisposable
     public async Task An_increment_at_an_overdue_revision_that_was_replaced_gets_the_new_revision()
     {
         var batch = new Proposed(
-            new WriteResult.ConditionFailed(1), new Entry(1, 2, Bench.Text("put"), 0, 0, []));
+            new WriteResult.ConditionFailed(1) { IsOverdue = true }, new Entry(1, 2, Bench.Text("put"), 0, 0, []));
         var again = batch with { Result = new WriteResult.ConditionFailed(2) };
         var answers = new Queue<Proposed>([batch, again]);
         var operations = new KeyOperations(_bench.Cluster, new Answers(answers));

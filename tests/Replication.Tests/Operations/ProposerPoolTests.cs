@@ -46,7 +46,7 @@ public sealed class ProposerPoolTests : IDisposable
         for (var i = 0; i < 80; i++)
             await _pool.ProposeAsync(
                 Key.From($"k{i}"), Change.Set(_bench.Cluster.Ids.Next(), big), _bench.Cluster.Deadline);
-        Assert.Equal(Limits.IdleProposerBytes / Limits.ValueBytes, _pool.Count);
+        Assert.Equal((Limits.IdleProposerBytes / Limits.ValueBytes) - 1, _pool.Count); // each also holds an id
     }
 
     [Fact]

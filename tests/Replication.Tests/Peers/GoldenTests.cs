@@ -106,6 +106,9 @@ public sealed class GoldenTests
         { new PeerReply.Written(new WriteResult.Overflow(300)), "06" + "0A" + "AC02" },
         { new PeerReply.Written(new WriteResult.Committed(300, false, -65)), "06" + "0B" + "AC02" + "00" + "8101" },
         { new PeerReply.Written(new WriteResult.InsufficientStorage("gone")), "06" + "0C" + GoneHex },
+        { new PeerReply.Written(new WriteResult.Committed(300, false) { Value = Some }), "060DAC0200" + ValueHex },
+        { new PeerReply.Written(new WriteResult.WrongType("gone")), "06" + "0E" + GoneHex },
+        { new PeerReply.Written(new WriteResult.TooLong("gone")), "06" + "0F" + GoneHex },
         {
             new PeerReply.Shown(new ReadResult.Found(Some, 300, DateTimeOffset.FromUnixTimeMilliseconds(Time))),
             "07" + "06" + "AC02" + TimeHex + ValueHex

@@ -11,12 +11,12 @@ internal sealed class SimulatedStore(World world, Life life)
 {
     public void Change(Key key, Change change, long deadline, Action<WriteResult> done)
     {
-        var timed = change.Kind == ChangeKind.Write ? change : change with { AsOf = life.WallClock };
+        var timed = change.BuildsOnValue ? change with { AsOf = life.WallClock } : change;
         Propose(key, timed, deadline, (result, entry) =>
         {
             if (result is WriteResult.ConditionFailed && entry is not null && timed.BuildsOnOverdueValue(entry))
                 Expire(key, entry, deadline, _ => Change(key, change, deadline, done));
-            else if (change.MetOverdue(result)) Change(key, change, deadline, done);
+            else if (result.MetOverdue()) Change(key, change, deadline, done);
             else done(result);
         });
     }

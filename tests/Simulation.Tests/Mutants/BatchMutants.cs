@@ -31,7 +31,7 @@ internal static class BatchMutants
             typeof(Batch), "Decide", "var found = Entry.Find(change.Id);",
             "var found = change.Kind == ChangeKind.Increment ? null : Entry.Find(change.Id);")),
         new("a retried increment gets the current sum", 200, new Edit(
-            typeof(Batch), "Decide", "change.IsRequestOf(same)) return (same.Result, null);",
+            typeof(Batch), "Decide", "change.IsRequestOf(same)) return (same.Result ?? Forgotten, null);",
             """
             change.IsRequestOf(same))
                 return (change.Kind == ChangeKind.Increment && Entry.Value is { } now

@@ -22,7 +22,7 @@ internal static class ClockMutants
         new("a batch that expires and writes in one accept asks no other clock", 200,
             new Edit(typeof(KeyOperations), "ChangeAsync", "AsOf = cluster.Clock.Earliest", "AsOf = cluster.UnixNow"),
             new Edit(
-                typeof(Batch), "Decide", "if (!change.Condition.Holds(Entry) || change.BuildsOnOverdueValue(Entry))",
+                typeof(Batch), "Decide", "if (!change.Condition.Holds(Entry))",
                 """
                 if (change.BuildsOnOverdueValue(Entry)) Entry = Entry with { Value = null, ExpiresAt = 0 };
                 if (!change.Condition.Holds(Entry))

@@ -1,0 +1,140 @@
+namespace OrleansKv;
+
+/// <summary>What a change does to the current value. The numbers are part of the wire format.</summary>
+public enum ChangeKind : byte
+{
+    /// <summary>Replaces or deletes it.</summary>
+    Write = 0,
+
+    /// <summary>Adds a number to it; a key without a value counts from 0.</summary>
+    Increment = 1,
+
+    /// <summary>Keeps the value and replaces its expiry.</summary>
+    Touch = 2,
+}
+
+/// <summary>
+/// Every operation that changes one key. HTTP, the clients, the command line, grains and peers take from here what an
+/// operation is called, takes and returns; only the proposer knows what it does to an entry.
+/// </summary>
+internal static class OperationTable
+{
+    public static readonly OperationInfo Put =
+        new("put", ChangeKind.Write, Takes.Value | Takes.Ttl | Takes.ExpiresAt, Returns.Revision)
+        {
+            Method = "PUT",
+            CallName = "set",
+        };
+
+    public static readonly OperationInfo Delete = new("delete", ChangeKind.Write, Takes.Nothing, Returns.Nothing)
+    {
+        Method = "DELETE",
+        NeedsKey = true,
+        Deletes = true,
+    };
+
+    public static readonly OperationInfo Increment =
+        new("increment", ChangeKind.Increment, Takes.By | Takes.Ttl, Returns.Number);
+
+    public static readonly OperationInfo Touch =
+        new("touch", ChangeKind.Touch, Takes.Ttl, Returns.Expiry) { NeedsKey = true };
+
+    /// <summary>In the order of their kinds, of which the first has two.</summary>
+    private static readonly OperationInfo[] Rows = [Put, Delete, Increment, Touch];
+
+    public static IReadOnlyList<OperationInfo> All => Rows;
+
+    /// <returns>Null if this program does not know the kind.</returns>
+    public static OperationInfo? Find(ChangeKind kind, bool hasValue) => kind == ChangeKind.Write && hasValue
+        ? Put
+        : (int)kind + 1 < Rows.Length ? Rows[(int)kind + 1] : null;
+
+    /// <returns>Null if no operation has this name.</returns>
+    public static OperationInfo? Find(string? name)
+    {
+        foreach (var row in Rows)
+            if (row.Name == name)
+                return row;
+        return null;
+    }
+}
+
+/// <summary>A row of the <see cref="OperationTable"/>.</summary>
+/// <param name="Name">As "op" over HTTP, and in the metrics of a node.</param>
+internal sealed record OperationInfo(string Name, ChangeKind Kind, Takes Takes, Returns Returns)
+{
+    /// <summary>Its HTTP method; a POST names the operation in its query.</summary>
+    public string Method { get; init; } = "POST";
+
+    /// <summary>Its name in the logs and metrics of a client.</summary>
+    public string CallName { get; init; } = Name;
+
+    /// <summary>Its help on the command line, if the command is made from this row.</summary>
+    public string? Help { get; init; }
+
+    /// <summary>The member of an answer that has the number which it returns.</summary>
+    public string NumberName { get; init; } = "value";
+
+    /// <summary>The feature level from which nodes carry it out (rule R59).</summary>
+    public int Level { get; init; } = 1;
+
+    /// <summary>It changes only a key that exists: without a condition, an absent key is "no such key".</summary>
+    public bool NeedsKey { get; init; }
+
+    /// <summary>It leaves no value: so it is accepted on a full disk, and for a legacy key.</summary>
+    public bool Deletes { get; init; }
+
+    /// <summary>It makes the value longer: <see cref="Change.By"/> is the longest that its node allows.</summary>
+    public bool Grows { get; init; }
+
+    /// <summary>It sets the expiry, so a caller must say which, if only "never".</summary>
+    public bool NeedsTtl => Returns == Returns.Expiry;
+
+    public bool Has(Takes argument) => (Takes & argument) != 0;
+
+    /// <summary>Whether the condition can ever hold for it.</summary>
+    public bool Allows(Condition condition) => !NeedsKey || condition.Kind != ConditionKind.Absent;
+
+    /// <summary>A change of this operation, without an id yet. Arguments that it does not take are left out.</summary>
+    /// <param name="ttl">Milliseconds; 0 never expires.</param>
+    /// <param name="expiresAt">Unix milliseconds, instead of a time to live.</param>
+    public Change NewChange(
+        Condition condition = default, Value? value = null, long by = 0, long ttl = 0, long expiresAt = 0) => new(
+        default,
+        Has(Takes.Value) ? value ?? throw new ArgumentNullException(nameof(value)) : null,
+        NeedsKey && condition.Kind == ConditionKind.Always ? Condition.Exists : condition,
+        Has(Takes.ExpiresAt) ? expiresAt : 0,
+        Kind: Kind,
+        By: Has(Takes.By) ? by : 0)
+        {
+            Ttl = Has(Takes.Ttl) ? ttl : 0,
+        };
+}
+
+/// <summary>The arguments of an operation, besides its key and condition.</summary>
+[Flags]
+internal enum Takes
+{
+    Nothing = 0,
+    Value = 1,
+    By = 2,
+    Ttl = 4,
+    ExpiresAt = 8,
+}
+
+/// <summary>What a committed operation answers.</summary>
+internal enum Returns
+{
+    /// <summary>Over HTTP, not even a body.</summary>
+    Nothing,
+    Revision,
+
+    /// <summary>The revision and <see cref="WriteResult.Committed.Number"/>.</summary>
+    Number,
+
+    /// <summary>The same, and the number is a time of expiry.</summary>
+    Expiry,
+
+    /// <summary>The revision and <see cref="WriteResult.Committed.Value"/>.</summary>
+    Value,
+}

@@ -1,0 +1,176 @@
+using static OrleansKv.WriteResult;
+
+namespace OrleansKv;
+
+/// <summary>
+/// Every way in which a change can end without being committed, as peers, grains, HTTP, exceptions, the command line
+/// and metrics express it. The numbers and problem types are released: never change them.
+/// </summary>
+internal static class OutcomeTable
+{
+    /// <summary>The answer for a change that may be among those whose results the entry has dropped.</summary>
+    public static readonly Unknown Forgotten =
+        new("An earlier attempt may have been applied; the entry no longer has its id.") { IsForgotten = true };
+
+    private static readonly OutcomeInfo OfFailedCondition = new(
+        Wire: 2, Grain: 1, Status: 412, "condition-failed", ExitCode: 3, Carries.Revision,
+        "The condition is not met",
+        o => o.Revision is { } r ? $"The key is at revision {r}; nothing was changed." : "The key has no value.",
+        o => new ConditionFailed(o.Revision),
+        (o, key) => new ConditionFailedException(key, o.Revision));
+
+    private static readonly OutcomeInfo OfNotANumber = new(
+        Wire: 9, Grain: 5, Status: 409, "not-a-number", ExitCode: 1, Carries.Revision,
+        "The value is not an integer",
+        _ => "Only a 64-bit integer in decimal digits can be incremented; nothing was changed.",
+        o => new NotANumber(o.Revision ?? 0),
+        (_, key) => new IncrementRefusedException($"The value of {key} is not a 64-bit integer."));
+
+    private static readonly OutcomeInfo OfOverflow = new(
+        Wire: 10, Grain: 6, Status: 409, "overflow", ExitCode: 1, Carries.Revision,
+        "The sum is too large",
+        _ => "The sum does not fit in 64 bits; nothing was changed.",
+        o => new Overflow(o.Revision),
+        (_, key) => new IncrementRefusedException($"The sum for {key} does not fit in 64 bits."));
+
+    private static readonly OutcomeInfo OfWrongType = new(
+        Wire: 14, Grain: 8, Status: 409, "wrong-type", ExitCode: 1, Carries.Reason,
+        "The operation does not apply to a value of this type",
+        o => o.Reason,
+        o => new WrongType(o.Reason),
+        Refusal);
+
+    private static readonly OutcomeInfo OfTooLong = new(
+        Wire: 15, Grain: 9, Status: 409, "result-too-long", ExitCode: 1, Carries.Reason,
+        "The value would become too long",
+        o => o.Reason,
+        o => new TooLong(o.Reason),
+        Refusal);
+
+    private static readonly OutcomeInfo OfMismatch = new(
+        Wire: 3, Grain: 2, Status: 422, "idempotency-mismatch", ExitCode: 1, Carries.Nothing,
+        "The Idempotency-Key was used before",
+        _ => "An earlier, different request for this key had the same Idempotency-Key; nothing was changed.",
+        _ => new IdempotencyMismatch(),
+        (_, key) => new IdempotencyMismatchException(key));
+
+    private static readonly OutcomeInfo OfNotApplied = new(
+        Wire: 4, Grain: 3, Status: 503, "not-applied", ExitCode: 4, Carries.Reason,
+        "The change was not applied",
+        o => o.Reason,
+        o => new NotApplied(o.Reason),
+        (o, _) => new ChangeNotAppliedException(o.Reason),
+        Metric: "not_applied");
+
+    private static readonly OutcomeInfo OfFullDisks = new(
+        Wire: 12, Grain: 7, Status: 507, "insufficient-storage", ExitCode: 4, Carries.Reason,
+        "The disks are full",
+        o => o.Reason,
+        o => new InsufficientStorage(o.Reason),
+        (o, _) => new InsufficientStorageException(o.Reason),
+        Metric: "not_applied");
+
+    private static readonly OutcomeInfo OfUnknown = new(
+        Wire: 5, Grain: 4, Status: 504, "outcome-unknown", ExitCode: 5, Carries.Reason,
+        "The change may or may not have taken effect",
+        o => o.Reason + " Repeat it with the same Idempotency-Key, or read the key, to find out.",
+        o => new Unknown(o.Reason),
+        (o, _) => new OutcomeUnknownException(o.Reason),
+        Metric: "unknown");
+
+    /// <summary>
+    /// Not a 504: clients and proxies repeat those, and this change must not be repeated. It shares its numbers with
+    /// the row above: peers recognize it by its reason, grains by a flag.
+    /// </summary>
+    private static readonly OutcomeInfo OfForgotten = new(
+        Wire: 5, Grain: 4, Status: 500, "outcome-forgotten", ExitCode: 5, Carries.Reason,
+        "The change may have taken effect, and a repeat would not be recognized",
+        _ => "The key no longer records whether the change was applied: it had many changes meanwhile, or the store was"
+            + " cleared. Read the key to find out; do not repeat the change.",
+        o => new Unknown(o.Reason) { IsForgotten = true },
+        (o, _) => new OutcomeUnknownException(o.Reason) { IsForgotten = true },
+        Metric: "unknown");
+
+    private static readonly OutcomeInfo[] Rows =
+    [
+        OfFailedCondition, OfNotANumber, OfOverflow, OfWrongType, OfTooLong, OfMismatch, OfNotApplied, OfFullDisks,
+        OfUnknown, OfForgotten,
+    ];
+
+    /// <param name="result">Not committed.</param>
+    public static Failure Describe(WriteResult result) => result switch
+    {
+        ConditionFailed m => new(OfFailedCondition, m.Revision),
+        NotANumber m => new(OfNotANumber, m.Revision),
+        Overflow m => new(OfOverflow, m.Revision),
+        WrongType m => new(OfWrongType, null, m.Reason),
+        TooLong m => new(OfTooLong, null, m.Reason),
+        IdempotencyMismatch => new(OfMismatch, null),
+        NotApplied m => new(OfNotApplied, null, m.Reason),
+        InsufficientStorage m => new(OfFullDisks, null, m.Reason),
+        Unknown m => new(m.IsForgotten ? OfForgotten : OfUnknown, null, m.Reason),
+        _ => throw new InvalidOperationException($"{result} is not in the table of outcomes."),
+    };
+
+    /// <returns>Null if this program does not know the number.</returns>
+    public static OutcomeInfo? FromWire(byte number)
+    {
+        foreach (var row in Rows)
+            if (row.Wire == number)
+                return row;
+        return null;
+    }
+
+    /// <summary>An outcome that this program does not know is an unknown outcome.</summary>
+    public static OutcomeInfo FromGrain(int number, bool isForgotten)
+    {
+        foreach (var row in Rows)
+            if (row.Grain == number && row != OfUnknown)
+                return row == OfForgotten && !isForgotten ? OfUnknown : row;
+        return OfUnknown;
+    }
+
+    /// <summary>By the problem type, or else by the status: an overloaded node has not applied the change.</summary>
+    /// <param name="type">Without the prefix that all have.</param>
+    /// <returns>Null if the answer is no outcome of a change: a refused request, or an internal error.</returns>
+    public static OutcomeInfo? FromHttp(int status, string? type)
+    {
+        OutcomeInfo? byStatus = status == 429 ? OfNotApplied : null;
+        foreach (var row in Rows)
+        {
+            if (row.Type == type) return row;
+            if (row.Status == status && row != OfForgotten) byStatus ??= row;
+        }
+        return byStatus;
+    }
+
+    private static RequestRefusedException Refusal(Failure failure, string key) =>
+        new(failure.Outcome.Status, failure.Outcome.Type, $"{key}: {failure.Reason}");
+}
+
+/// <summary>A row of the <see cref="OutcomeTable"/>.</summary>
+/// <param name="Wire">Its number between peers.</param>
+/// <param name="Grain">Its number in the messages of grains: a WriteKind.</param>
+/// <param name="Type">Its problem type over HTTP, without the prefix that all have.</param>
+/// <param name="ExitCode">Of the command line.</param>
+/// <param name="Exception">Takes the key, for the message.</param>
+internal sealed record OutcomeInfo(
+    byte Wire, int Grain, int Status, string Type, int ExitCode, Carries Carries, string Title,
+    Func<Failure, string> Detail, Func<Failure, WriteResult> Result,
+    Func<Failure, string, KeyValueException> Exception, string Metric = "refused")
+{
+    /// <param name="revision">Null or 0: the key has no value.</param>
+    public WriteResult ToResult(long? revision, string? reason) =>
+        Result(new(this, revision == 0 ? null : revision, reason ?? ""));
+}
+
+/// <summary>A result that is not committed, in the same form for every outcome.</summary>
+internal readonly record struct Failure(OutcomeInfo Outcome, long? Revision, string Reason = "");
+
+/// <summary>What is sent with an outcome.</summary>
+internal enum Carries
+{
+    Nothing,
+    Revision,
+    Reason,
+}
