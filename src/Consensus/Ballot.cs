@@ -30,6 +30,8 @@ public readonly record struct Ballot(long Counter, NodeId Node, long Boot, long 
 
     public Ballot Next() => this with { Seq = Seq + 1 };
 
+    public Ballot Previous() => this with { Seq = Seq - 1 };
+
     /// <summary>The term that new key number n gets under this share term; n counts from 1.</summary>
     public Ballot TermOfKey(long n) => this with { Seq = n * TermLength };
 

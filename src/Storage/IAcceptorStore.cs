@@ -76,6 +76,12 @@ public interface IAcceptorStore : IDisposable
     bool IsKnownToHold(Key key, Ballot accepted, long epoch);
 
     /// <summary>
+    /// <see cref="Read"/>, for an accept in the next commit. If the register is known to be overwritable and to hold
+    /// this ballot and clear epoch, a stand-in may save a read of the disk (rule R66). For the thread that commits.
+    /// </summary>
+    Register? ReadToOverwrite(Key key, Ballot accepted, long epoch) => Read(key);
+
+    /// <summary>
     /// Commits the batch atomically. When the method returns, the batch is synced to disk and visible to all
     /// readers. Called by one thread at a time.
     /// </summary>

@@ -110,6 +110,12 @@ public sealed class MemoryStore : IAcceptorStore
     public bool IsKnownToHold(Key key, Ballot accepted, long epoch) =>
         Read(key) is { } row && row.Holds(accepted, epoch);
 
+    /// <summary>Gives a stand-in whenever it may, so that the simulation meets as many as possible.</summary>
+    public Register? ReadToOverwrite(Key key, Ballot accepted, long epoch) =>
+        Read(key) is var row && row is { IsOverwritable: true } && row.Holds(accepted, epoch)
+            ? Register.StandIn(accepted, epoch)
+            : row;
+
     public void Commit(StoreBatch batch)
     {
         lock (_lock)

@@ -33,7 +33,7 @@ internal static class RecordCodec
     public static void ThrowIfUnreadable(Key key, Register? register)
     {
         if (register is not { } row) return;
-        var isWhole = row.Accepted <= row.Promised && row.Accepted.IsNone == row.Entry is null;
+        var isWhole = row.Accepted <= row.Promised && row.Accepted.IsNone == row.Entry is null && !row.IsStandIn;
         var isWithinLimits = row.Entry is not { } entry
             || (entry.Applied.Count <= Limits.AppliedChanges && IsWithinLimits(entry.Value));
         if (!isWhole || !isWithinLimits)

@@ -136,6 +136,9 @@ internal static partial class RocksNative
     // Writing
 
     [LibraryImport(Library)]
+    public static partial void rocksdb_set_perf_level(int level);
+
+    [LibraryImport(Library)]
     public static partial void rocksdb_write(nint database, nint options, RocksBatch batch, ref nint error);
 
     [LibraryImport(Library)]

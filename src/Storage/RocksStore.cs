@@ -19,6 +19,9 @@ public sealed class RocksStore : IAcceptorStore
     private readonly RowCache _cache;
     private readonly StoreWriter _writer;
     private readonly LiveKeys _keys;
+
+    /// <summary>Of the rows that the next commit overwrites unread. For the one thread that commits.</summary>
+    private readonly Dictionary<Key, StoredRow> _standIns = [];
     private volatile CommittedState _committed;
     private volatile CommitInFlight _inFlight = CommitInFlight.None();
     private volatile bool _isBroken;
@@ -114,6 +117,16 @@ public sealed class RocksStore : IAcceptorStore
         }
     }
 
+    public Register? ReadToOverwrite(Key key, Ballot accepted, long epoch)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        if (_cache.TryGet(key, out var row)) return row?.Register;
+        // The fingerprints of older epochs outlast a sweep of their rows.
+        return epoch == ClearEpochs.Of(key, State.Epoch) && _cache.StandIn(key, accepted, epoch) is { } standIn
+            ? (_standIns[key] = standIn).Register
+            : Read(key);
+    }
+
     public void Commit(StoreBatch batch)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
@@ -122,6 +135,7 @@ public sealed class RocksStore : IAcceptorStore
         try
         {
             var prepared = _writer.Prepare(_committed, batch, RowForWriter);
+            _standIns.Clear();
             Begin(prepared);
             _keys.Begin(prepared);
             var began = _options.Time.GetTimestamp();
@@ -290,7 +304,13 @@ public sealed class RocksStore : IAcceptorStore
         while (true)
         {
             var inFlight = _inFlight;
-            if (inFlight.TryGet(key, out var before)) return before;
+            if (inFlight.TryGet(key, out var before))
+            {
+                if (before?.Register is not { IsStandIn: true }) return before;
+                if (Find(key) is { } stored && stored.Change == before.Change) return stored;
+                AwaitPublished(inFlight.LastChange);
+                continue;
+            }
             var isCached = _cache.TryGet(key, out var row);
             if (!isCached) row = Find(key);
             if (!ReferenceEquals(_inFlight, inFlight)) continue;
@@ -307,7 +327,8 @@ public sealed class RocksStore : IAcceptorStore
     }
 
     /// <summary>For the one thread that commits.</summary>
-    private StoredRow? RowForWriter(Key key) => _cache.TryGet(key, out var row) ? row : Find(key);
+    private StoredRow? RowForWriter(Key key) =>
+        _cache.TryGet(key, out var row) || _standIns.TryGetValue(key, out row) ? row : Find(key);
 
     private StoredRow? Find(Key key)
     {
@@ -354,7 +375,8 @@ public sealed class RocksStore : IAcceptorStore
     }
 
     /// <summary>From here to <see cref="Publish"/> the keys of the commit read as before it.</summary>
-    private void Begin(PreparedCommit commit) => _cache.Exclusively(() => _inFlight = new(commit.Before));
+    private void Begin(PreparedCommit commit) =>
+        _cache.Exclusively(() => _inFlight = new(commit.Before, commit.State.LastChange));
 
     /// <summary>
     /// The order matters: a floor is visible before its row disappears, and a change number is published once
@@ -371,15 +393,4 @@ public sealed class RocksStore : IAcceptorStore
         });
         _committed = commit.State;
     }
-}
-
-/// <summary>The rows that the commit in progress replaces, as they were before it. Null: absent.</summary>
-internal sealed class CommitInFlight(IReadOnlyDictionary<Key, StoredRow?> before)
-{
-    private static readonly Dictionary<Key, StoredRow?> Nothing = [];
-
-    /// <summary>A new object each time: readers notice by it that a commit came between.</summary>
-    public static CommitInFlight None() => new(Nothing);
-
-    public bool TryGet(Key key, out StoredRow? row) => before.TryGetValue(key, out row);
 }

@@ -57,6 +57,12 @@ internal sealed class RowCache(long capacity, int fingerprints)
     /// </returns>
     public bool Holds(Key key, Ballot accepted, long epoch) => _ballots.Contains(key, accepted, epoch);
 
+    /// <inheritdoc cref="BallotFingerprints.StandIn"/>
+    public StoredRow? StandIn(Key key, Ballot accepted, long epoch)
+    {
+        lock (_lock) return _ballots.StandIn(key, accepted, epoch);
+    }
+
     /// <summary>Runs the beginning or the end of a commit, so that no row is installed meanwhile.</summary>
     public void Exclusively(Action act)
     {
@@ -73,7 +79,7 @@ internal sealed class RowCache(long capacity, int fingerprints)
         lock (_lock)
         {
             if (!isCurrent()) return;
-            Note(key, row);
+            _ballots.Set(key, row);
             if (!_rows.ContainsKey(key)) Admit(new(key, row, RowSize.Of(key, row?.Register)));
         }
     }
@@ -81,22 +87,21 @@ internal sealed class RowCache(long capacity, int fingerprints)
     /// <summary>Replaces what is known of a key by the row that the writer committed.</summary>
     public void Replace(Key key, StoredRow? row)
     {
+        var bytes = RowSize.Of(key, row?.Register);
         lock (_lock)
         {
-            _ballots.Forget(key);
-            Note(key, row);
-            var cached = new Cached(key, row, RowSize.Of(key, row?.Register));
+            _ballots.Set(key, row);
             ref var probation = ref Probation(key);
             if (probation?.Key == key) Volatile.Write(ref probation, null);
-            if (_rows.TryRemove(key, out var older))
+            if (!_rows.TryGetValue(key, out var cached))
             {
-                Unlink(older);
-                if (cached.Bytes <= capacity / LargestShare) Keep(cached);
+                Admit(new(key, row, bytes));
+                return;
             }
-            else
-            {
-                Admit(cached);
-            }
+            _bytes += bytes - cached.Bytes;
+            (cached.Row, cached.Bytes, cached.IsReferenced) = (row, bytes, true);
+            if (bytes > capacity / LargestShare) Remove(cached);
+            while (_bytes > capacity) Evict();
         }
     }
 
@@ -116,11 +121,6 @@ internal sealed class RowCache(long capacity, int fingerprints)
     private static int Places(long count) => 1 << Math.Min(30, BitOperations.Log2((ulong)Math.Max(1, count)));
 
     private ref Cached? Probation(Key key) => ref _probation[key.GetHashCode() & (_probation.Length - 1)];
-
-    private void Note(Key key, StoredRow? row)
-    {
-        if (row?.Register is { Entry: { } entry, Accepted: var accepted }) _ballots.Note(key, accepted, entry.Epoch);
-    }
 
     private void Admit(Cached read)
     {
@@ -153,13 +153,12 @@ internal sealed class RowCache(long capacity, int fingerprints)
             _clock.RemoveFirst();
             _clock.AddLast(referenced.Node!);
         }
-        var first = _clock.First.Value;
-        _rows.TryRemove(first.Key, out _);
-        Unlink(first);
+        Remove(_clock.First.Value);
     }
 
-    private void Unlink(Cached cached)
+    private void Remove(Cached cached)
     {
+        _rows.TryRemove(cached.Key, out _);
         _clock.Remove(cached.Node!);
         _bytes -= cached.Bytes;
     }
@@ -167,12 +166,11 @@ internal sealed class RowCache(long capacity, int fingerprints)
     private sealed class Cached(Key key, StoredRow? row, int bytes)
     {
         public volatile bool IsReferenced;
+        public volatile StoredRow? Row = row;
 
         public Key Key { get; } = key;
 
-        public StoredRow? Row { get; } = row;
-
-        public int Bytes { get; } = bytes;
+        public int Bytes { get; set; } = bytes;
 
         public LinkedListNode<Cached>? Node { get; set; }
     }

@@ -17,10 +17,10 @@ public sealed record StoreOptions
     public long CacheBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>
-    /// Rows whose ballots are kept in memory as fingerprints, in eight bytes each. Default 2,097,152:
-    /// 16 MiB, allocated page by page; ten thousand keys touch nearly all pages.
+    /// Rows whose ballots are kept in memory as fingerprints, in 16 bytes each. Default 1,572,864, which is enough for
+    /// 19 in 20 of a million keys: 24 MiB, allocated page by page; twenty thousand keys touch nearly all pages.
     /// </summary>
-    public int BallotFingerprints { get; init; } = 1 << 21;
+    public int BallotFingerprints { get; init; } = 3 << 19;
 
     /// <summary>
     /// Bytes of database blocks in memory. Default 32 MiB; the page cache of the system has the rest.

@@ -18,6 +18,7 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
     {
         var before = batch.Rows.Keys.ToDictionary(key => key, read);
         var survivors = batch.Survivors?.Select(read).OfType<StoredRow>().ToList();
+        survivors?.ForEach(row => RecordCodec.ThrowIfUnreadable(row.Key, row.Register));
         var (change, count, erased) = (batch.NumberBeforeRows(state.LastChange), state.Count, state.ErasedUpTo);
         var epoch = (batch.State ?? state.State).Epoch;
         var after = new List<StoredRow>(batch.Rows.Count);
@@ -160,8 +161,8 @@ internal sealed record CommittedState(
     public CommittedState After(StoreBatch batch, long lastChange, long count, long erasedUpTo) => new(
         batch.State ?? State,
         batch.Configuration ?? Configuration,
-        Progress.SetItems(batch.Progress.Select(progress => KeyValuePair.Create(progress.Peer, progress))),
-        Peers.SetItems(batch.Peers.Select(peer => KeyValuePair.Create(peer.Node, peer))),
+        batch.Progress.Aggregate(Progress, (all, progress) => all.SetItem(progress.Peer, progress)),
+        batch.Peers.Aggregate(Peers, (all, peer) => all.SetItem(peer.Node, peer)),
         Commits + 1,
         lastChange,
         count,
@@ -170,4 +171,21 @@ internal sealed record CommittedState(
     {
         Level = Math.Max(Level, batch.Level),
     };
+}
+
+/// <summary>
+/// The rows that the commit in progress replaces, as they were before it. Null: absent. A reader that finds a stand-in
+/// reads the database, which has the row until the commit is synced.
+/// </summary>
+/// <param name="lastChange">The change number after the commit.</param>
+internal sealed class CommitInFlight(IReadOnlyDictionary<Key, StoredRow?> before, long lastChange)
+{
+    private static readonly Dictionary<Key, StoredRow?> Nothing = [];
+
+    public long LastChange => lastChange;
+
+    /// <summary>A new object each time: readers notice by it that a commit came between.</summary>
+    public static CommitInFlight None() => new(Nothing, 0);
+
+    public bool TryGet(Key key, out StoredRow? row) => before.TryGetValue(key, out row);
 }

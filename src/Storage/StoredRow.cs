@@ -8,7 +8,7 @@ namespace OrleansKv.Storage;
 internal sealed record StoredRow(Key Key, Register? Register, long Change)
 {
     /// <summary>The approximate size of the row in memory, in bytes.</summary>
-    public int Bytes { get; } = RowSize.Of(Key, Register);
+    public int Bytes { get; init; } = RowSize.Of(Key, Register);
 
     /// <summary>The approximate size of its record and its change, in bytes; an erased row has neither.</summary>
     public int BytesOnDisk => Register is null ? 0 : Bytes - RowSize.OnlyInMemory;

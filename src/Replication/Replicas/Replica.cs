@@ -289,7 +289,7 @@ public sealed class Replica : IDisposable
             var epoch = batch.Configuration?.ConfigurationEpoch ?? _store.ConfigurationEpoch;
             if (epoch != work.ConfigurationEpoch) return OtherConfiguration;
             var key = (request as Request.OfKey)?.Key;
-            var row = key is { } k ? RowOf(batch, k) : null;
+            var row = request is Request.OfKey ofKey ? RowOf(batch, ofKey) : null;
             if (NeedsRoom(request, row) is { } needed && _store.Room >= needed) return DiskFull;
             var step = Acceptor.On(state, row, request);
             state = step.State;
@@ -329,8 +329,14 @@ public sealed class Replica : IDisposable
         return entry.IsTombstone ? DiskRoom.Exhausted : DiskRoom.Full;
     }
 
-    private Register? RowOf(StoreBatch batch, Key key) =>
-        batch.Rows.TryGetValue(key, out var row) ? row : _store.Read(key);
+    /// <summary>On a full disk the revision of the row decides whether an accept is refused, so it is read.</summary>
+    private Register? RowOf(StoreBatch batch, Request.OfKey request)
+    {
+        if (batch.Rows.TryGetValue(request.Key, out var row)) return row;
+        return request is Request.Accept accept && _store.Room == DiskRoom.Ample
+            ? _store.ReadToOverwrite(accept.Key, accept.Ballot.Previous(), accept.Epoch)
+            : _store.Read(request.Key);
+    }
 
     private static bool IsUnchanged(Register? a, Register? b) =>
         a?.Promised == b?.Promised && a?.Accepted == b?.Accepted && ReferenceEquals(a?.Entry, b?.Entry);

@@ -23,36 +23,44 @@ public sealed class BallotFingerprintsTests
     public void Another_ballot_epoch_or_key_is_not_the_one_that_was_noted(Ballot other, long epoch)
     {
         var seen = new BallotFingerprints(2); // every key in one bucket
-        seen.Note(K, Accepted, 1);
+        Note(seen, K);
         Assert.True(seen.Contains(K, Accepted, 1));
         Assert.False(seen.Contains(K, other, epoch));
         Assert.False(seen.Contains(Key.From("l"), Accepted, 1));
     }
 
-    [Fact]
-    public void A_bucket_keeps_its_two_newest_fingerprints_and_adding_one_again_evicts_nothing()
+    [Theory]
+    [InlineData(600)]
+    [InlineData(4095)]
+    [InlineData(1 << 20)]
+    public void A_stand_in_has_the_change_number_of_its_row_and_nearly_its_size(int bytes)
     {
-        var seen = new BallotFingerprints(2);
-        foreach (var number in new[] { 1, 2, 2, 2, 3, 2, 3 }) seen.Note(Samples.Key(number), Accepted, 1);
-        Assert.False(seen.Contains(Samples.Key(1), Accepted, 1));
-        Assert.True(seen.Contains(Samples.Key(2), Accepted, 1));
-        Assert.True(seen.Contains(Samples.Key(3), Accepted, 1));
+        var seen = new BallotFingerprints(8);
+        seen.Set(K, RowOf(K) with { Bytes = bytes });
+        var standIn = seen.StandIn(K, Accepted, 1)!;
+        Assert.Equal(1L << 40, standIn.Change);
+        Assert.InRange(standIn.Bytes, bytes - (bytes / 8), bytes);
     }
 
     [Fact]
     public void A_forgotten_fingerprint_is_not_found()
     {
         var seen = new BallotFingerprints(1024);
-        seen.Note(K, Accepted, 1);
-        seen.Forget(K);
+        Note(seen, K);
+        seen.Set(K, null);
         Assert.False(seen.Contains(K, Accepted, 1));
     }
 
     [Fact]
-    public void Most_of_half_as_many_keys_as_there_are_places_are_known()
+    public void Nine_in_ten_keys_stay_known_while_they_change_if_there_are_half_again_as_many_slots()
     {
-        var seen = new BallotFingerprints(2048);
-        foreach (var key in Samples.Keys(1024)) seen.Note(key, Accepted, 1);
-        Assert.InRange(Samples.Keys(1024).Count(key => seen.Contains(key, Accepted, 1)), 850, 1024);
+        var seen = new BallotFingerprints(6000);
+        foreach (var key in Samples.Keys(4000).Concat(Samples.Keys(4000))) Note(seen, key);
+        Assert.InRange(Samples.Keys(4000).Count(key => seen.Contains(key, Accepted, 1)), 3600, 4000);
     }
+
+    private static void Note(BallotFingerprints seen, Key key) => seen.Set(key, RowOf(key));
+
+    private static StoredRow RowOf(Key key) =>
+        new(key, new(Accepted, Accepted, Samples.Accepted(1, "v").Entry), 1L << 40);
 }

@@ -12,7 +12,7 @@ public sealed class ConcurrentReadTests
     private const int Keys = 30;
     private const int Commits = 300;
 
-    private static readonly StoreOptions Options = Samples.Tiny with { CacheBytes = 5 * 1024 };
+    private static readonly StoreOptions Options = Samples.Tiny with { CacheBytes = 5 * 1024, BallotFingerprints = 32 };
 
     private readonly long[] _begun = new long[Keys];
     private readonly long[] _committed = new long[Keys];
@@ -81,6 +81,7 @@ public sealed class ConcurrentReadTests
             var keys = new HashSet<int>();
             for (var i = random.Next(1, 6); i > 0; i--) keys.Add(random.Next(Keys));
             foreach (var key in keys) Volatile.Write(ref _begun[key], revision);
+            foreach (var key in keys) store.ReadToOverwrite(Samples.Key(key), BallotOf(_committed[key]), 1);
             store.PutAll(keys.Select(Samples.Key), revision, "x");
             foreach (var key in keys)
             {

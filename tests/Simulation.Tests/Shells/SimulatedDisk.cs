@@ -125,6 +125,9 @@ internal sealed class SimulatedStore(
     public bool IsKnownToHold(Key key, Ballot accepted, long epoch) =>
         content.IsKnownToHold(key, accepted, epoch);
 
+    public Register? ReadToOverwrite(Key key, Ballot accepted, long epoch) =>
+        content.ReadToOverwrite(key, accepted, epoch);
+
     public void Commit(StoreBatch batch)
     {
         disk.Write(batch, seen());
