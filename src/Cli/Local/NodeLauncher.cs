@@ -48,9 +48,17 @@ internal sealed class NodeLauncher(string dll, Home home)
     /// <param name="arguments">Those of the node.</param>
     public ProcessStartInfo Check(IEnumerable<string> arguments) => Captured([dll, "--check", .. arguments]);
 
+    /// <summary>
+    /// Profile-guided optimization makes a node faster in the end, but triples the work of its compiler. If the nodes
+    /// have no processors to spare for that, they are slow for half a minute instead of five seconds.
+    /// </summary>
+    private static bool IsCrowded(int nodes, int processors) => processors < 2 * nodes;
+
     private void Prepare(ProcessStartInfo start)
     {
         LimitHeaps(start);
+        if (IsCrowded(home.Cluster().Nodes.Count, Environment.ProcessorCount))
+            start.Environment.TryAdd("DOTNET_TieredPGO", "0");
         if (home.IsStandalone) start.Environment["ORLEANSKV_MEMBERSHIP"] = "none";
     }
 
