@@ -10,6 +10,7 @@ usage() {
   one-key inserts ycsb                 64 clients: one key; new keys; YCSB A, B, C, F
   kill                                 a node is killed under load; with etcd, the leader
   million start                        1,000,000 keys: speed, memory, start of a node
+  cold                                 seconds until a new cluster, and a restarted node, reach their rate
   lists                                listings, a queue, expiry and clears, with --many-keys and a tenth of them
   resp                                 the Redis port beside HTTP, etcd and Redis, also with pipelines
   soak                                 memory under load: one reading per round, --rounds 120 --seconds 60

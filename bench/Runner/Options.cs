@@ -17,6 +17,9 @@ internal sealed record Options
     /// <summary>Likewise: the Redis port, beside systems of its own choice.</summary>
     public const string Resp = "resp";
 
+    /// <summary>Likewise: this store from its start.</summary>
+    public const string Cold = "cold";
+
     public IReadOnlyList<string> Parts { get; init; } = AllParts;
 
     public IReadOnlyList<string> Systems { get; init; } = ["store"];
@@ -65,7 +68,7 @@ internal sealed record Options
         if (rest.Contains("--quick")) options = options.Quick();
         while (rest.TryDequeue(out var word))
         {
-            if (word is Soak or Lists or Resp || AllParts.Contains(word)) parts.Add(word);
+            if (word is Soak or Lists or Resp or Cold || AllParts.Contains(word)) parts.Add(word);
             else options = options.With(word, rest);
         }
         return parts.Count == 0 ? options : options with { Parts = parts };

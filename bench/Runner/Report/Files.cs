@@ -28,7 +28,6 @@ internal static class Files
         new
         {
             machine = book.Machine.ToDictionary(f => f.Name, f => f.Value),
-            goals = Goal.Of(book).Where(g => g.Measured is not null),
             measurements = book.All,
         },
         Json);

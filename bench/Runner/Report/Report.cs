@@ -27,7 +27,7 @@ internal static class Report
     {
         var text = new StringBuilder("# Benchmark\n\n");
         foreach (var (name, value) in book.Machine) text.Append($"- {name}: {value}\n");
-        text.Append($"\n{Promises(options)}\n").Append(Goals(book));
+        text.Append($"\n{Promises(options)}\n");
         text.Append(Section("Operations a second", book, options, Figure.Rate));
         text.Append(Comparison(book, options));
         text.Append("## Latencies in ms: p50 / p99 / p99.9\n\n").Append(Latencies(book, options));
@@ -35,14 +35,6 @@ internal static class Report
         var errors = book.All.Sum(m => m.Figures.GetValueOrDefault(Figure.Errors));
         text.Append(errors == 0 ? "No errors.\n" : Section("Errors", book, options, Figure.Errors));
         return text.ToString();
-    }
-
-    public static string Goals(ResultBook book)
-    {
-        var rows = Goal.Of(book).Where(goal => goal.Measured is not null)
-            .Select(goal => new[] { goal.Name, goal.Wanted, goal.Shown, goal.IsMet ? "met" : "NOT MET" })
-            .ToList();
-        return rows.Count == 0 ? "" : $"## Goals\n\n{Table.Of(["goal", "wanted", "measured", ""], rows)}\n";
     }
 
     private static string Promises(Options options)

@@ -45,11 +45,6 @@ internal sealed class ResultBook(IReadOnlyList<(string Name, string Value)> mach
                 && theirs.Figures.ContainsKey(figure)
             select (double?)(mine.Figures[figure] / theirs.Figures[figure]));
 
-    /// <summary>The largest of all rounds, for what must never be exceeded.</summary>
-    public double? Worst(string scenario, string system, string figure) =>
-        _all.Where(m => m.Scenario == scenario && m.System == system && m.Figures.ContainsKey(figure))
-            .Max(m => (double?)m.Figures[figure]);
-
     private static double? Median(IEnumerable<double?> values)
     {
         var sorted = values.OfType<double>().Order().ToList();

@@ -19,7 +19,4 @@ internal static class Texts
     }
 
     public static string Number(double? value) => value is { } v ? Number(v) : "-";
-
-    public static string Percent(double fraction) =>
-        (100 * fraction).ToString("0.0", CultureInfo.InvariantCulture) + "%";
 }

@@ -5,7 +5,7 @@ using OrleansKv.Load;
 
 namespace OrleansKv.Runner.Systems;
 
-/// <summary>This store: three nodes as <c>./kv up</c> starts them, on their own ports and folders.</summary>
+/// <summary>This store: three nodes as the systemd unit starts them, on their own ports and folders.</summary>
 internal sealed class StoreCluster(Options options) : Cluster("store", options.Home)
 {
     private static readonly NodeId[] Voters = [.. Enumerable.Range(1, UsualSize).Select(n => new NodeId((byte)n))];
@@ -19,6 +19,9 @@ internal sealed class StoreCluster(Options options) : Cluster("store", options.H
 
     public IReadOnlyList<IPEndPoint> RedisPorts { get; } =
         [.. Enumerable.Range(UsualSize, UsualSize).Select(offset => Local(options.Port + offset))];
+
+    /// <summary>Whether the runtime optimizes by profiles, as it does by default.</summary>
+    public bool IsProfiled { get; init; } = true;
 
     private string Config => Path.Combine(Home, "cluster.json");
 
@@ -40,18 +43,14 @@ internal sealed class StoreCluster(Options options) : Cluster("store", options.H
                 gateway = Local(options.Port + 30 + node).ToString(),
                 redis = RedisPorts[node].ToString(),
             }),
-            membership = options.IsWithoutSilos ? "none" : (object)new
-            {
-                invariant = "System.Data.SQLite",
-                connectionString = $"Data Source={Path.Combine(Home, "membership.db")}",
-            },
+            membership = options.IsWithoutSilos ? "none" : "quorum",
         };
         File.WriteAllText(Config, JsonSerializer.Serialize(file));
     }
 
     protected override string Command(int node) =>
-        $"env MALLOC_ARENA_MAX=2 dotnet '{Program}' --config '{Config}' --node {NodeName(node)}"
-        + $" --data '{Folder(node)}'";
+        $"env MALLOC_ARENA_MAX=2 DOTNET_TieredPGO={(IsProfiled ? 1 : 0)} dotnet '{Program}' --config '{Config}'"
+        + $" --node {NodeName(node)} --data '{Folder(node)}'";
 
     protected override async Task<bool> IsReadyAsync(int node)
     {
