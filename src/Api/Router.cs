@@ -38,24 +38,25 @@ internal sealed class Router(
             case not Decoding.Done:
                 return new(Problems.BadRequest("The path is not percent-encoded UTF-8."));
         }
-        if (!Applications.Contain(name)) return GuardAsync(context, name, target.Query);
+        if (!Applications.Contain(name)) return AdmitAsync(context, null, name, target.Query);
         return Applications.TrySplit(name, out var application, out var rest)
-            ? GuardAsync(context, application, rest, target.Query)
+            ? AdmitAsync(context, application, rest, target.Query)
             : new(Problems.NoApplication(name));
     }
 
-    private async ValueTask<Problem?> GuardAsync(HttpContext context, string application, string name, QueryText query)
+    /// <summary>The one step between a request and its endpoint: who may ask, and whether the node has room.</summary>
+    /// <param name="application">Whose keys the request names; null: those of clients.</param>
+    private async ValueTask<Problem?> AdmitAsync(HttpContext context, string? application, string name, QueryText query)
     {
         if (await gate.RefuseAsync(context, name, query, application) is { } refusal) return refusal;
-        if (name == "_/watch") return await applications.AnswerAsync(context, application, name, query);
-        var admitted = admission.Enter(context);
+        var isAlwaysAdmitted = application is null ? IsAlwaysAdmitted(name) : name == "_/watch";
+        var admitted = isAlwaysAdmitted ? default : admission.Enter(context);
         if (admitted.Problem is { } problem) return problem;
-        using (admitted.Value) return await applications.AnswerAsync(context, application, name, query);
+        using (admitted.Value)
+            return await (application is null
+                ? AnswerAsync(context, name, query)
+                : applications.AnswerAsync(context, application, name, query));
     }
-
-    private async ValueTask<Problem?> GuardAsync(HttpContext context, string name, QueryText query) =>
-        await gate.RefuseAsync(context, name, query)
-        ?? await (IsAlwaysAdmitted(name) ? AnswerAsync(context, name, query) : AdmitAsync(context, name, query));
 
     /// <summary>
     /// Requests about the node itself are admitted even when it is overloaded. Watches are counted separately.
@@ -64,13 +65,6 @@ internal sealed class Router(
         name is "_/health/live" or "_/health/ready" or "_/cluster" or "_/verify" or "_/watch" or "_/docs"
             or "_/openapi.json" or "_/tokens" or "_/metrics" or ""
             || ConsoleEndpoint.HasFile(name);
-
-    private async ValueTask<Problem?> AdmitAsync(HttpContext context, string name, QueryText query)
-    {
-        var admitted = admission.Enter(context);
-        if (admitted.Problem is { } problem) return problem;
-        using (admitted.Value) return await AnswerAsync(context, name, query);
-    }
 
     private ValueTask<Problem?> AnswerAsync(HttpContext context, string name, QueryText query)
     {

@@ -23,7 +23,13 @@ public sealed record ClusterConfiguration(
 
     private IEnumerable<Voter> Members => Joining is null ? Voters : Voters.Append(Joining);
 
-    public Voter? Find(NodeId node) => Voters.FirstOrDefault(v => v.Node == node);
+    public Voter? Find(NodeId node)
+    {
+        foreach (var voter in Voters) // for every request between nodes, so without a closure
+            if (voter.Node == node)
+                return voter;
+        return null;
+    }
 
     /// <summary>The disk of the node that has a vote, or will get one.</summary>
     public Guid? DiskOf(NodeId node) => Members.FirstOrDefault(member => member.Node == node)?.DiskId;
@@ -79,13 +85,15 @@ public readonly record struct NodeSet(uint Bits)
     public static NodeSet Of(IEnumerable<NodeId> nodes) =>
         new(nodes.Aggregate(0u, (bits, node) => bits | (1u << node.Number)));
 
+    public int Count => BitOperations.PopCount(Bits);
+
     public NodeSet With(NodeId node) => new(Bits | (1u << node.Number));
 
     public bool Contains(NodeId node) => (Bits & (1u << node.Number)) != 0;
 
     public NodeId[] ToArray()
     {
-        var nodes = new NodeId[BitOperations.PopCount(Bits)];
+        var nodes = new NodeId[Count];
         var count = 0;
         for (byte number = 0; number < 32; number++)
             if (Contains(new(number)))

@@ -26,6 +26,9 @@ public static class FeatureLevel
     /// </summary>
     public const int LegacyKeys = 2;
 
+    /// <summary>The grain of a key answers its own node with a result that is not converted to a message.</summary>
+    public const int OwnedWrites = 2;
+
     /// <summary>The highest level that this program knows.</summary>
     public const int Latest = Times;
 

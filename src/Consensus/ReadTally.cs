@@ -6,8 +6,8 @@ namespace OrleansKv.Consensus;
 /// </summary>
 public sealed class ReadTally(int voters)
 {
-    private readonly List<(NodeId From, Ballot Accepted, Entry? Entry)> _answers = [];
-    private readonly HashSet<NodeId> _heard = [];
+    private readonly List<(NodeId From, Ballot Accepted, Entry? Entry)> _answers = new(Tally.Quorum(voters));
+    private NodeSet _heard;
 
     public ReadVerdict Verdict { get; private set; }
 
@@ -25,7 +25,8 @@ public sealed class ReadTally(int voters)
     /// <summary>Counts the first reply of a voter, answer or failure; later ones are ignored.</summary>
     public void Add(NodeId from, Reply reply)
     {
-        if (Verdict == ReadVerdict.Chosen || !_heard.Add(from)) return;
+        if (Verdict == ReadVerdict.Chosen || _heard.Contains(from)) return;
+        _heard = _heard.With(from);
         if (reply is Reply.ReadAnswer answer) Count(from, answer);
         if (reply is Reply.StaleEpoch over) StaleEpoch = Math.Max(StaleEpoch, over.Epoch);
         if (Verdict != ReadVerdict.Chosen && !CanStillAgree()) Verdict = ReadVerdict.Undecided;

@@ -1,5 +1,6 @@
 using Orleans.Metadata;
 using Orleans.Runtime;
+using OrleansKv.Consensus;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Diagnostics;
@@ -37,8 +38,10 @@ internal sealed class GrainCalls(
     public async Task<WriteResult> ChangeAsync(Key key, Change change, long deadline)
     {
         PassTrace();
-        var call = GrainOf(key).ChangeAsync(change, deadline, host.Cluster.Self.Number, Cluster);
-        return (await call.WaitAsync(MaxWait, host.Cluster.Time)).ToResult();
+        var (grain, node, time) = (GrainOf(key), host.Cluster.Self.Number, host.Cluster.Time);
+        return host.Cluster.Level() >= FeatureLevel.OwnedWrites
+            ? (await grain.ProposeAsync(change, deadline, node, Cluster).WaitAsync(MaxWait, time)).Result
+            : (await grain.ChangeAsync(change, deadline, node, Cluster).WaitAsync(MaxWait, time)).ToResult();
     }
 
     public async Task<ReadResult> ReadAsync(Key key, long deadline)

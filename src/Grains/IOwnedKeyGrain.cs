@@ -1,4 +1,5 @@
 using Orleans.Concurrency;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations;
 
 namespace OrleansKv.Grains;
@@ -15,13 +16,37 @@ internal interface IOwnedKeyGrain : IGrainWithStringKey
     /// <param name="node">The number of the calling node.</param>
     /// <param name="cluster">The cluster of the calling node; empty if its program is older than that.</param>
     [AlwaysInterleave]
+    [Alias("Propose")]
+    Task<OwnedWrite> ProposeAsync([Immutable] Change change, long deadline, int node, Guid cluster);
+
+    /// <summary><see cref="ProposeAsync"/> as programs below <see cref="FeatureLevel.OwnedWrites"/> know it.</summary>
+    [AlwaysInterleave]
     [Alias("Change")]
     Task<KeyWrite> ChangeAsync([Immutable] Change change, long deadline, int node, Guid cluster);
 
-    /// <inheritdoc cref="ChangeAsync"/>
+    /// <inheritdoc cref="ProposeAsync"/>
     [AlwaysInterleave]
     [Alias("Read")]
     Task<KeyRead> ReadAsync(long deadline, int node, Guid cluster);
+}
+
+/// <summary>A result that Orleans passes to a caller in the same silo as it is.</summary>
+[Immutable]
+internal readonly record struct OwnedWrite(WriteResult Result);
+
+/// <summary>A result in serialized form, for the case that the grain has moved to another silo.</summary>
+[GenerateSerializer, Alias("OrleansKv.OwnedWrite")]
+internal struct WriteSurrogate
+{
+    [Id(0)] public KeyWrite Write;
+}
+
+[RegisterConverter]
+internal sealed class WriteConverter : IConverter<OwnedWrite, WriteSurrogate>
+{
+    public OwnedWrite ConvertFromSurrogate(in WriteSurrogate surrogate) => new(surrogate.Write.ToResult());
+
+    public WriteSurrogate ConvertToSurrogate(in OwnedWrite value) => new() { Write = KeyWrite.From(value.Result) };
 }
 
 /// <summary>A change in serialized form, for the case that the grain has moved to another silo.</summary>

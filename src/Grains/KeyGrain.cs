@@ -76,15 +76,21 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
         if (_key.IsLegacy && !valid.IsDelete) throw new ArgumentException(KeyError.Reserved.Message());
         cancellationToken.ThrowIfCancellationRequested();
         if (host.Cluster.Pauses.HasResumed) return Task.FromResult(KeyWrite.From(NodeStore.Resumed));
-        return host.Cluster.DeadlineBy(change.Deadline) is { } deadline
-            ? ProposeAsync(host.Cluster.WithSentAfter(valid), deadline, host.Store.Metrics, cancellationToken)
-            : Task.FromResult(KeyWrite.From(NodeStore.TooLate));
+        if (host.Cluster.DeadlineBy(change.Deadline) is not { } deadline)
+            return Task.FromResult(KeyWrite.From(NodeStore.TooLate));
+        return ToMessageAsync(
+            ApplyAsync(host.Cluster.WithSentAfter(valid), deadline, host.Store.Metrics, cancellationToken));
     }
 
-    public Task<KeyWrite> ChangeAsync(Change change, long deadline, int node, Guid cluster) =>
+    public Task<OwnedWrite> ProposeAsync(Change change, long deadline, int node, Guid cluster) =>
         cluster == host.ClusterId
-            ? ProposeAsync(change, LocalDeadline(deadline, node), null, default)
-            : Task.FromResult(KeyWrite.From(new WriteResult.NotApplied(OtherStore)));
+            ? ApplyAsync(change, LocalDeadline(deadline, node), null, default)
+            : Task.FromResult(new OwnedWrite(new WriteResult.NotApplied(OtherStore)));
+
+    public Task<KeyWrite> ChangeAsync(Change change, long deadline, int node, Guid cluster) =>
+        ToMessageAsync(ProposeAsync(change, deadline, node, cluster));
+
+    private static async Task<KeyWrite> ToMessageAsync(Task<OwnedWrite> write) => KeyWrite.From((await write).Result);
 
     /// <param name="metrics">Of a call by a client; null: the node has measured the operation already.</param>
     private async Task<KeyRead> ReadEntryByProposingAsync(
@@ -100,7 +106,7 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
         return KeyRead.From(read);
     }
 
-    private async Task<KeyWrite> ProposeAsync(
+    private async Task<OwnedWrite> ApplyAsync(
         Change change, long deadline, OperationMetrics? metrics, CancellationToken cancellationToken)
     {
         using var span = EnterSpan();
@@ -110,7 +116,7 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
         var write = await _operations!.ChangeAsync(_key, change, deadline).WaitAsync(cancellationToken);
         _place.SetBytes(_proposer!.HeldBytes);
         metrics?.Changed(change, write, start);
-        return KeyWrite.From(write);
+        return new(write);
     }
 
     /// <summary>Only nodes call the grains of applications' keys: no client can name such a key (rule R51).</summary>

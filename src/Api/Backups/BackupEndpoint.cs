@@ -43,7 +43,7 @@ internal sealed class BackupEndpoint(IKeyValueStore store, TimeProvider clock, I
         if (header is not [{ } id] || !IdempotencyKeys.IsValid(id))
             return Problems.BadRequest("A restore needs one Idempotency-Key, the same for all parts of a file.");
         var limit = options.Value.MaxBatchBytes;
-        var body = await RequestBody.ReadAsync(context, limit, Problems.BatchTooLong(limit));
+        var body = await RequestBody.ReadAsync(context, limit, () => Problems.BatchTooLong(limit));
         if (body.Problem is { } noBody) return noBody;
         Parsed<List<BackupItem.Entry>> entries;
         using (body.Value) entries = EntriesOf(body.Value!.Bytes);

@@ -53,7 +53,7 @@ internal sealed class BatchEndpoint(
     private async ValueTask<Parsed<Parsed<BatchItem>[]>> ReadAsync(HttpContext context)
     {
         var limit = options.Value.MaxBatchBytes;
-        var body = await RequestBody.ReadAsync(context, limit, Problems.BatchTooLong(limit));
+        var body = await RequestBody.ReadAsync(context, limit, () => Problems.BatchTooLong(limit));
         if (body.Problem is { } problem) return problem;
         using (body.Value)
             return JsonCharset.ProblemOf(context.Request.ContentType, body.Value!.Bytes) is { } notUtf8

@@ -52,11 +52,7 @@ internal sealed class Admission : IDisposable
     }
 
     /// <summary>A place for a change whose value has arrived already; null if there is no room.</summary>
-    internal WorkLimit.Place? TryChange(long valueBytes)
-    {
-        var place = _changes.TryEnter(0);
-        return place?.TryStart(valueBytes) == true ? place : null;
-    }
+    internal WorkLimit.Place? TryChange(long valueBytes) => _changes.TryEnter(valueBytes, hasArrived: true);
 
     /// <summary>For bytes that are held already and cannot be refused.</summary>
     internal void Take(long bytes) => Interlocked.Add(ref _bytes, bytes);
@@ -84,12 +80,14 @@ internal sealed class Admission : IDisposable
         Bytes > _limits.MaxRequestBytes / 2
         || (isListing && Volatile.Read(ref _lists) > ApiLimits.ParallelLists / 2);
 
-    internal async ValueTask<WriteResult> MeasureAsync(Change change, Func<ValueTask<WriteResult>> run)
+    /// <summary>Makes a change, and measures how long it takes: the limit of changes depends on it.</summary>
+    internal async ValueTask<WriteResult> ChangeAsync(
+        IKeyValueStore store, Key key, Change change, CancellationToken cancellation)
     {
         var started = _clock.GetTimestamp();
         try
         {
-            return await run();
+            return await store.ChangeAsync(key, change, cancellation);
         }
         finally
         {

@@ -56,16 +56,16 @@ internal sealed class WorkLimit(TimeProvider clock)
         }
     }
 
-    /// <summary>Takes a place before the body is read.</summary>
+    /// <summary>Takes a place, usually before the body is read.</summary>
     /// <returns>Null if there is no room; otherwise it must be disposed.</returns>
-    public Place? TryEnter(long bodyBytes)
+    public Place? TryEnter(long bodyBytes, bool hasArrived = false)
     {
         var place = new Place(this, OfChange + bodyBytes, clock.GetTimestamp());
         lock (_gate)
         {
             GiveUpSlowBodies();
             if (!TryTake(place)) return null;
-            if (bodyBytes > 0) _arriving.Enqueue(place);
+            if (bodyBytes > 0 && !hasArrived) _arriving.Enqueue(place);
             return place;
         }
     }

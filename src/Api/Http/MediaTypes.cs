@@ -15,7 +15,7 @@ internal static class MediaTypes
     public static Parsed<string> OfBody(string? header)
     {
         if (string.IsNullOrEmpty(header)) return Value.Binary;
-        if (header == Value.Json) return Value.Json;
+        if (header is Value.Json or Value.Binary or Value.PlainText) return header;
         var isType = MediaTypeHeaderValue.TryParse(header, out var type) && FitsHeader(header);
         if (!isType || type!.MatchesAllSubTypes)
             return Problems.BadRequest("The Content-Type is not valid: use a media type such as text/plain.");

@@ -19,21 +19,22 @@ internal sealed class RequestBody : IDisposable
 
     /// <param name="tooLong">The answer to a longer body, of which no more than the limit is held.</param>
     public static async ValueTask<Parsed<RequestBody>> ReadAsync(
-        HttpContext context, int limit, Problem tooLong)
+        HttpContext context, int limit, Func<Problem> tooLong)
     {
         var request = context.Request;
-        if (request.ContentLength > limit) return tooLong;
+        if (request.ContentLength > limit) return tooLong();
         // Content-Length is only a claim: the buffer grows with what actually arrives.
         var body = new RequestBody((int)Math.Min(request.ContentLength ?? FirstBuffer, 16 * FirstBuffer));
-        var problem = tooLong;
+        var isRead = false;
         try
         {
-            problem = await body.FillAsync(context, limit, tooLong);
-            return problem is null ? body : problem;
+            if (await body.FillAsync(context, limit, tooLong) is { } problem) return problem;
+            isRead = true;
+            return body;
         }
         finally
         {
-            if (problem is not null) body.Dispose();
+            if (!isRead) body.Dispose();
         }
     }
 
@@ -41,7 +42,7 @@ internal sealed class RequestBody : IDisposable
     public static async ValueTask<Problem?> UnwantedAsync(HttpContext context, string refusal)
     {
         if (context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: false }) return null;
-        var read = await ReadAsync(context, 0, Problems.BadRequest(refusal));
+        var read = await ReadAsync(context, 0, () => Problems.BadRequest(refusal));
         read.Value?.Dispose();
         return read.Problem;
     }
@@ -53,13 +54,13 @@ internal sealed class RequestBody : IDisposable
         _length = 0;
     }
 
-    private async ValueTask<Problem?> FillAsync(HttpContext context, int limit, Problem tooLong)
+    private async ValueTask<Problem?> FillAsync(HttpContext context, int limit, Func<Problem> tooLong)
     {
         var reader = context.Request.BodyReader;
         while (true)
         {
             var read = await ReadAsync(context, reader, limit + 1 - _length);
-            var problem = _length + read.Buffer.Length > limit ? tooLong
+            var problem = _length + read.Buffer.Length > limit ? tooLong()
                 : read.IsCanceled ? Problems.Overloaded()
                 : RequestBudget.TryTake(context, read.Buffer.Length) ? null
                 : Problems.Overloaded();

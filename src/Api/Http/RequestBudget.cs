@@ -40,13 +40,11 @@ internal static class RequestBudget
     /// <summary>Whether others may soon be refused because of what the request holds.</summary>
     public static bool IsScarce(HttpContext context) => context.Features.Get<Reservation>()?.IsScarce == true;
 
-    /// <summary>
-    /// Makes a change, and measures how long it takes: the limit of changes in progress depends on it.
-    /// </summary>
+    /// <inheritdoc cref="Admission.ChangeAsync"/>
     public static ValueTask<WriteResult> ChangeAsync(
         HttpContext context, IKeyValueStore store, Key key, Change change, CancellationToken cancellation) =>
         context.Features.Get<Reservation>() is { } reservation
-            ? reservation.Admission.MeasureAsync(change, () => store.ChangeAsync(key, change, cancellation))
+            ? reservation.Admission.ChangeAsync(store, key, change, cancellation)
             : store.ChangeAsync(key, change, cancellation);
 
     /// <summary>

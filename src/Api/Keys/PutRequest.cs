@@ -20,7 +20,7 @@ internal static class PutRequest
 
         var isEnvelope = type.Value == Value.Json;
         var limit = isEnvelope ? maxValueBytes + ApiLimits.EnvelopeBytes : maxValueBytes;
-        var read = await RequestBody.ReadAsync(context, limit, Problems.ValueTooLong(maxValueBytes));
+        var read = await RequestBody.ReadAsync(context, limit, () => Problems.ValueTooLong(maxValueBytes));
         if (read.Problem is { } noBody) return noBody;
         using var body = read.Value!;
         if (!isEnvelope) return new PutBody(new(body.Bytes.ToArray(), type.Value!), ttl.Value ?? 0);

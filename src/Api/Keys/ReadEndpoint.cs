@@ -128,6 +128,7 @@ internal static class Representation
     public static bool IsRaw(StringValues accept, string storedType)
     {
         if (accept.Count == 0 || (accept.Count == 1 && accept[0] is "*/*" or Value.Json)) return false;
+        if (accept.Count == 1 && accept[0] == Value.Binary) return true;
         if (!MediaTypeHeaderValue.TryParseList(accept, out var ranges)) return false;
         foreach (var range in ranges) range.Charset = default; // JSON has none, and stored bytes are not converted
         var stored = MediaTypeHeaderValue.TryParse(storedType, out var type) ? type : Binary;

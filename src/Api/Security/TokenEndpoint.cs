@@ -96,7 +96,7 @@ internal sealed class TokenEndpoint(Gate gate, TimeProvider clock, ISystemStore?
     {
         var body = await RequestBody.ReadAsync(
             context, LongestBody,
-            Problems.BadRequest($"The description of a token may have at most {LongestBody:N0} bytes."));
+            () => Problems.BadRequest($"The description of a token may have at most {LongestBody:N0} bytes."));
         if (body.Problem is { } problem) return problem;
         using (body.Value)
             try

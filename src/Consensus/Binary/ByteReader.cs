@@ -9,6 +9,11 @@ namespace OrleansKv.Consensus.Binary;
 /// <exception cref="CodecException">Thrown by every method: the bytes are not in the format.</exception>
 public ref struct ByteReader(ReadOnlySpan<byte> bytes)
 {
+    private const string TooShort = "The bytes end too soon.";
+
+    /// <summary>The index of the byte that has the 64th bit.</summary>
+    private const int LastByteOfNumber = 9;
+
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
     private ReadOnlySpan<byte> _rest = bytes;
@@ -42,15 +47,18 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
 
     public ulong UnsignedNumber()
     {
+        var rest = _rest;
         var value = 0UL;
-        for (var shift = 0; shift < 64; shift += 7)
+        for (var i = 0; i < rest.Length; i++)
         {
-            var next = Byte();
-            if (shift == 63 && next > 1) throw new CodecException("A number is longer than 64 bits.");
-            value |= (ulong)(next & 0x7f) << shift;
-            if (next < 0x80) return value;
+            var next = rest[i];
+            if (i == LastByteOfNumber && next > 1) throw new CodecException("A number is longer than 64 bits.");
+            value |= (ulong)(next & 0x7f) << (7 * i);
+            if (next >= 0x80) continue;
+            _rest = rest[(i + 1)..];
+            return value;
         }
-        throw new CodecException("A number does not end.");
+        throw new CodecException(TooShort);
     }
 
     public long Number()
@@ -109,7 +117,7 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
 
     public ReadOnlySpan<byte> Take(int count)
     {
-        if (count > _rest.Length) throw new CodecException("The bytes end too soon.");
+        if (count > _rest.Length) throw new CodecException(TooShort);
         var taken = _rest[..count];
         _rest = _rest[count..];
         return taken;

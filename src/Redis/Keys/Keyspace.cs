@@ -59,8 +59,7 @@ internal sealed class Keyspace(
     {
         var bytes = change.Value?.Bytes.Length ?? 0;
         using var place = admission.TryChange(bytes) ?? await PlaceAsync(bytes);
-        return Checked(await admission.MeasureAsync(
-            change, () => store.ChangeAsync(key, change, CancellationToken.None)));
+        return Checked(await admission.ChangeAsync(store, key, change, CancellationToken.None));
     }
 
     public async ValueTask ClearAsync() => Checked(await store.ClearAsync(0, CancellationToken.None));

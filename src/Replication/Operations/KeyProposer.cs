@@ -97,7 +97,12 @@ public sealed class KeyProposer : IProposer, IDisposable
         var operation = new Operation(change, deadline, _cluster.Waiting, NodeTraces.Current);
         if (operation.Trace is not null) _traced = operation;
         var found = _initialTerm?.Find() ?? default;
-        Step(now => Submit(operation, found, now));
+        lock (_gate)
+        {
+            Submit(operation, found, _cluster.Now);
+            if (!QueueEffects()) return operation.Task;
+        }
+        ExecuteEffects();
         return operation.Task;
     }
 
@@ -127,35 +132,33 @@ public sealed class KeyProposer : IProposer, IDisposable
         _proposer.Submit(operation, now);
     }
 
-    private void Receive(NodeId from, long round, PeerReply reply)
-    {
-        var answer = reply switch
-        {
-            PeerReply.Protocol m => m.Reply,
-            PeerReply.Unreachable lost => new Reply.Unreachable(lost.Reason) { WasSent = lost.WasSent },
-            _ => new Reply.Unreachable($"{reply.GetType().Name} is not an answer to a proposal."),
-        };
-        Step(now =>
-        {
-            if (from == _cluster.Self && answer is Reply.Acceptance) _initialTerm?.EndClaim();
-            _proposer.Receive(from, round, answer, now);
-        });
-    }
-
-    /// <summary>
-    /// Feeds the proposer, then carries out its effects outside the lock and in order. An answer that arrives
-    /// meanwhile, even on this thread, is only queued.
-    /// </summary>
-    private void Step(Action<long> input)
+    private void Receive(NodeId from, long round, Reply reply)
     {
         lock (_gate)
         {
-            input(_cluster.Now);
-            foreach (var effect in _proposer.TakeEffects()) _effects.Enqueue(effect);
-            ArmTimer();
-            if (_isExecuting) return;
-            _isExecuting = true;
+            if (from == _cluster.Self && reply is Reply.Acceptance) _initialTerm?.EndClaim();
+            _proposer.Receive(from, round, reply, _cluster.Now);
+            if (!QueueEffects()) return;
         }
+        ExecuteEffects();
+    }
+
+    /// <summary>
+    /// Called under the lock after each input of the proposer. Its effects are executed outside the lock and in order:
+    /// those of an answer that arrives meanwhile, even on the same thread, are only queued.
+    /// </summary>
+    /// <returns>Whether the caller must execute them.</returns>
+    private bool QueueEffects()
+    {
+        var effects = _proposer.TakeEffects();
+        for (var i = 0; i < effects.Count; i++) _effects.Enqueue(effects[i]);
+        ArmTimer();
+        if (_isExecuting || _effects.Count == 0) return false;
+        return _isExecuting = true;
+    }
+
+    private void ExecuteEffects()
+    {
         while (TryNextEffect() is { } next) Execute(next);
     }
 
@@ -186,18 +189,14 @@ public sealed class KeyProposer : IProposer, IDisposable
 
     private void Send(Effect.Broadcast send, OpenSpan? span)
     {
-        var request = new PeerRequest.Protocol(send.Request)
-        {
-            ConfigurationEpoch = send.ConfigurationEpoch,
-            Trace = span?.Context,
-        };
+        var call = new ProtocolCall(send.Request, send.ConfigurationEpoch, span?.Context);
         var claim = _initialTerm?.Claim; // this node may store the key before a peer refuses it
         foreach (var link in _cluster.Links)
-            link.Send(request, reply =>
+            link.Send(call, reply =>
             {
                 span?.Answered();
                 // A later request of the same term may have overtaken this one.
-                if (reply is PeerReply.Protocol { Reply: Reply.Rejected { Promised: var promised } }
+                if (reply is Reply.Rejected { Promised: var promised }
                     && promised.Term != (send.Request as Request.Accept)?.Ballot.Term)
                     claim?.InvalidateShare();
                 Receive(link.Node, send.Round, reply);
@@ -226,8 +225,13 @@ public sealed class KeyProposer : IProposer, IDisposable
 
     private void OnTimer(object? state)
     {
-        lock (_gate) _timerAt = long.MaxValue;
-        Step(now => _proposer.Tick(now));
+        lock (_gate)
+        {
+            _timerAt = long.MaxValue;
+            _proposer.Tick(_cluster.Now);
+            if (!QueueEffects()) return;
+        }
+        ExecuteEffects();
     }
 
     private sealed class Operation(Change? change, long deadline, WaitingOperations waiting, TraceParent? trace)

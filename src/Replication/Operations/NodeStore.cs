@@ -163,9 +163,16 @@ public sealed class NodeStore : IKeyValueStore
         }
     }
 
-    /// <summary>Deletes an overdue value where the key's term is, if this node owns the key (rule R25).</summary>
-    internal Task<WriteResult> ExpireAsync(Key key, Entry overdue) =>
-        OwnAsync(key, KeyOperations.Expiry(_cluster, overdue), _cluster.Deadline);
+    /// <summary>
+    /// Deletes an overdue value (rule R25) without activating its grain, which would cost more than the delete. The
+    /// proposer resumes a parked term; if the grain is active and holds the term, it takes that over.
+    /// </summary>
+    internal async Task<WriteResult> ExpireAsync(Key key, Entry overdue)
+    {
+        using var proposer = new KeyProposer(key, _cluster, _replica);
+        return await new KeyOperations(_cluster, proposer)
+            .ChangeAsync(key, KeyOperations.Expiry(_cluster, overdue), _cluster.Deadline);
+    }
 
     /// <summary>Carries out a forwarded operation, and calls back exactly once.</summary>
     internal async Task AnswerAsync(PeerRequest.Forward request, Action<PeerReply> reply)
@@ -188,10 +195,11 @@ public sealed class NodeStore : IKeyValueStore
 
     private Task<WriteResult> ChangeAsync(Key key, Change change, long deadline)
     {
-        var owner = _grains?.OwnerOf(key);
-        if (owner is not { } other || other == _cluster.Self) return OwnAsync(key, change, deadline);
-        return TryForward(other, key, change, deadline) is { } sent
-            ? ResultAsync(sent, other, key, change)
+        if (_grains is not { } grains || grains.OwnerOf(key) is not { } owner)
+            return Quorum.ChangeAsync(key, change, deadline);
+        if (owner == _cluster.Self) return CallGrainAsync(grains, key, change, deadline);
+        return TryForward(owner, key, change, deadline) is { } sent
+            ? ResultAsync(sent, owner, key, change)
             : Quorum.ChangeAsync(key, change, deadline);
     }
 
@@ -208,10 +216,13 @@ public sealed class NodeStore : IKeyValueStore
     /// Through the key's grain on this node. If in this node's view the key belongs elsewhere, by this node itself: two
     /// nodes may see different silos for a moment, and a second hop would not help.
     /// </summary>
-    private async Task<WriteResult> OwnAsync(Key key, Change change, long deadline)
+    private Task<WriteResult> OwnAsync(Key key, Change change, long deadline) =>
+        _grains is { } grains && grains.OwnerOf(key) == _cluster.Self
+            ? CallGrainAsync(grains, key, change, deadline)
+            : Quorum.ChangeAsync(key, change, deadline);
+
+    private async Task<WriteResult> CallGrainAsync(IKeyGrains grains, Key key, Change change, long deadline)
     {
-        if (_grains is not { } grains || grains.OwnerOf(key) != _cluster.Self)
-            return await Quorum.ChangeAsync(key, change, deadline);
         try
         {
             return await grains.ChangeAsync(key, change, deadline);

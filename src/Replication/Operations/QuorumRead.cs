@@ -110,18 +110,17 @@ internal sealed class QuorumRead
                 known = _tally.Known;
             }
             asked = new(_key, _epoch, known);
-            var read = new PeerRequest.Protocol(asked) { ConfigurationEpoch = _configuration, Trace = _trace };
-            link.Send(read, reply => Count(link.Node, reply));
+            link.Send(new ProtocolCall(asked, _configuration, _trace), reply => Count(link.Node, reply));
         }
         if (asked is not null) _cluster.Rounds.Count(asked);
         Settle();
     }
 
-    private void Count(NodeId from, PeerReply reply)
+    private void Count(NodeId from, Reply reply)
     {
         lock (_gate)
         {
-            _tally.Add(from, (reply as PeerReply.Protocol)?.Reply ?? new Reply.Unreachable("lost"));
+            _tally.Add(from, reply);
             if (_tally.Verdict != ReadVerdict.Open) End();
         }
         Settle();

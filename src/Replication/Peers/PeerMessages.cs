@@ -76,6 +76,14 @@ public abstract record PeerReply
     {
     }
 
+    /// <summary>As the answer to a request of the protocol.</summary>
+    public Reply ToReply() => this switch
+    {
+        Protocol m => m.Reply,
+        Unreachable lost => new Reply.Unreachable(lost.Reason) { WasSent = lost.WasSent },
+        _ => new Reply.Unreachable($"{GetType().Name} is not an answer of the protocol."),
+    };
+
     public sealed record Protocol(Reply Reply) : PeerReply;
 
     public sealed record Pong(PeerStatus Status) : PeerReply;
@@ -179,4 +187,16 @@ public interface IReplicaLink : IVoterClock
     /// Never blocks. The callback may run before this method returns, on any thread, and must not block.
     /// </summary>
     void Send(PeerRequest request, Action<PeerReply> reply);
+
+    /// <summary>The same for a request of the protocol. Only a link to a peer makes a message of it.</summary>
+    internal void Send(ProtocolCall call, Action<Reply> reply) =>
+        Send(call.ToMessage(), answer => reply(answer.ToReply()));
+}
+
+/// <summary>A request of the protocol with what accompanies it to a replica.</summary>
+/// <param name="ConfigurationEpoch">A replica in another one refuses (rule R45).</param>
+internal readonly record struct ProtocolCall(Request Request, long ConfigurationEpoch, TraceParent? Trace = null)
+{
+    public PeerRequest ToMessage() =>
+        new PeerRequest.Protocol(Request) { ConfigurationEpoch = ConfigurationEpoch, Trace = Trace };
 }

@@ -131,4 +131,11 @@ internal sealed class LocalLink(NodeId node, Replica replica, Func<bool> hasVote
         if (!hasVote()) reply(NoVote);
         else ReplicaRequestHandler.Answer(replica, request, reply);
     }
+
+    void IReplicaLink.Send(ProtocolCall call, Action<Reply> reply)
+    {
+        if (call.Trace is not null) Send(call.ToMessage(), answer => reply(answer.ToReply())); // it gets a span
+        else if (!hasVote()) reply(NoVote.ToReply());
+        else replica.Handle(call.Request, call.ConfigurationEpoch, reply);
+    }
 }

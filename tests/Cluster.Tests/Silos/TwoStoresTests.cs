@@ -56,6 +56,8 @@ public sealed class TwoStoresTests : IAsyncLifetime
         {
             var write = await grain.ChangeAsync(Change.Set(StoreText.NewId(), StoreText.Of("v")), 0, 0, cluster);
             Assert.IsType<WriteResult.NotApplied>(write.ToResult());
+            var owned = await grain.ProposeAsync(Change.Set(StoreText.NewId(), StoreText.Of("v")), 0, 0, cluster);
+            Assert.IsType<WriteResult.NotApplied>(owned.Result);
             Assert.IsType<ReadResult.Unavailable>((await grain.ReadAsync(0, 0, cluster)).ToResult());
         }
         Assert.Null(await mine.TextAsync("k"));

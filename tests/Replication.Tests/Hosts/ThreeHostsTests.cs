@@ -81,6 +81,8 @@ public sealed class ThreeHostsTests
         await BeginsWithAnAcceptAsync("before");
         Assert.IsType<WriteResult.Committed>(
             await cluster["B"].Store.ClearAsync(0, CancellationToken.None).AsTask().Soon());
+        // A change that meets a clear has an unknown outcome.
+        await Poll.UntilAsync("A knows of the clear", () => cluster["A"].Cluster.Terms.Epoch > 1);
         await BeginsWithAnAcceptAsync("after");
 
         async Task BeginsWithAnAcceptAsync(string prefix)

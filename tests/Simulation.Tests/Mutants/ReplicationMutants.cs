@@ -36,6 +36,8 @@ internal static class ReplicationMutants
             typeof(Replication.Replicas.Replica), "TryAnswerFromMemory",
             "&& _store.IsKnownToHold(read.Key, known, request.Epoch)",
             "")),
+        new("a row is overwritten unread although a higher ballot was promised", 200, new Edit(
+            typeof(Register), "IsOverwritable", "Promised == Accepted && ", "")),
         new("catch-up moves on though a record was not fetched", 2000, new Edit(
             typeof(PeerCatchUp), "FetchAsync", "if (fetched.Contains(false)) return false;", "")) { Theme = "lossy" },
         new("catch-up moves on before it looks", 200, new Edit(
@@ -106,6 +108,6 @@ internal static class ReplicationMutants
             Theme = "floors",
         },
         new("a proposer's timer is armed once", 50, new Edit(
-            typeof(KeyProposer), "OnTimer", "lock (_gate) _timerAt = long.MaxValue;", "")),
+            typeof(KeyProposer), "OnTimer", "_timerAt = long.MaxValue;", "")),
     ];
 }
