@@ -23,7 +23,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
     /// <summary>A boot number in a ballot has a configuration epoch above its 32 bits for the start (R44).</summary>
     internal const long LastBallotBoot = (long)Limits.LastConfiguration << 32;
 
-    private static readonly long LastTime = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
+    internal static readonly long LastTime = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
     private readonly LogThrottle _throttle = new(time);
 

@@ -10,7 +10,6 @@ public sealed class NumberRangeTests
 {
     private static readonly DateTimeOffset Now = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private static readonly long Highest = Now.ToUnixTimeMilliseconds() * 1000;
-    private static readonly long LastTime = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
     private static readonly NodeId B = NodeId.Parse("B");
     private static readonly Key K = Key.From("k");
 
@@ -33,9 +32,10 @@ public sealed class NumberRangeTests
             (Limits.RevisionFloor + Highest, n => Protocol(new Reply.Promise(Ballot.None, null, n))),
         ["revision of an entry"] =
             (Limits.RevisionFloor + Highest, n => Protocol(new Reply.ReadAnswer(new(1, B, 1, 1), Entry(n, 0)))),
-        ["expiry of an entry"] = (LastTime, n => Protocol(new Reply.ReadAnswer(new(1, B, 1, 1), Entry(1, n)))),
+        ["expiry of an entry"] =
+            (NumberRange.LastTime, n => Protocol(new Reply.ReadAnswer(new(1, B, 1, 1), Entry(1, n)))),
         ["epoch of a status"] = (Highest, n => new PeerReply.Pong(new(true, 1, 1, 1, 1, n, false))),
-        ["clock of a status"] = (LastTime, n => new PeerReply.Pong(new(true, 1, 1, 1, n, 1, false))),
+        ["clock of a status"] = (NumberRange.LastTime, n => new PeerReply.Pong(new(true, 1, 1, 1, n, 1, false))),
         ["last change"] = (Limits.LastChange, n => new PeerReply.Pong(new(true, n, 1, 1, 1, 1, false))),
         ["change"] = (Limits.LastChange, n => new PeerReply.Changes([new(1, K, Ballot.None), new(n, K, Ballot.None)])),
         ["epoch to copy"] = (Highest, n => new PeerReply.CopyPoint(n, 1, true)),
