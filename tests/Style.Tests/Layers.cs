@@ -53,6 +53,13 @@ public partial class Layers
         from Match word in Impure().Matches(Code(file))
         select $"{file}: {word.Value}");
 
+    /// <summary>Its host does, through INodeEnvironment: otherwise the simulation could not run it.</summary>
+    [Fact]
+    public void The_replica_opens_no_socket() => Offenders.None(
+        from file in Sources.Under("src/Replication").Concat(Sources.Under("src/Storage"))
+        from Match word in Network().Matches(Code(file))
+        select $"{file}: {word.Value}");
+
     [Fact]
     public void No_test_sleeps() => Offenders.None(
         from file in Sources.Under("tests")
@@ -77,6 +84,9 @@ public partial class Layers
         @"\b(DateTime(Offset)?\.|Stopwatch|TimeProvider|Environment\.Tick|Random\.|new Random|Guid\.NewGuid"
         + @"|RandomNumber|async\b|await\b|(Value)?Task\b|Thread\b|File\.|Stream\b|Socket\b|HttpClient\b)")]
     private static partial Regex Impure();
+
+    [GeneratedRegex(@"\b(Microsoft\.AspNetCore|Socket|TcpClient|TcpListener|HttpClient|SslStream)\b")]
+    private static partial Regex Network();
 
     [GeneratedRegex(@"\b(Thread\.Sleep|Task\.Delay|SpinWait\.)")]
     private static partial Regex Sleep();
