@@ -82,8 +82,10 @@ internal sealed class RespConnection : IDisposable
                 await StartAsync(request);
             }
             if (read.IsCompleted) return;
-            _pipeline.EndBatch();
             unconsumed = buffer.Length;
+            // After a refused MULTI go-redis reads no further reply. It drops the connection if more has arrived with
+            // that one; otherwise it would take the later replies for those of its next commands.
+            if (!_session.IsInTransaction || !(unconsumed > 0 || _parser.IsInRequest)) _pipeline.EndBatch();
             Reserve(_parser.Holds(unconsumed));
             input.AdvanceTo(buffer.Start, read.Buffer.End);
         }

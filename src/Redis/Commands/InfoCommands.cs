@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.Net;
 using OrleansKv.Api.Security;
@@ -14,6 +15,11 @@ internal static class InfoCommands
 
     /// <summary>What is always sent: del, set and expired, to both kinds of channels.</summary>
     private const string EventFlags = "g$xKE";
+
+    /// <summary>
+    /// The flags that ask for changes of keys. Each such change is reported, or cannot happen here, like an eviction.
+    /// </summary>
+    private static readonly SearchValues<byte> Covered = SearchValues.Create("KEAg$lshzxetd"u8);
 
     public static readonly RedisCommand[] All =
     [
@@ -79,10 +85,10 @@ internal static class InfoCommands
     {
         ("GET", > 2) => Settings(call),
         ("SET", 4) when call.Text(2).Equals(Events, StringComparison.OrdinalIgnoreCase) =>
-            call[3].Select(flag => (char)flag).ToHashSet().SetEquals(EventFlags)
+            call[3].AsSpan().ContainsAny("KE"u8) && !call[3].AsSpan().ContainsAnyExcept(Covered)
                 ? Ok
                 : throw CommandTable.NotSupported(
-                    $"changing {Events}", $"it is always {EventFlags} (set, del and expired), so just subscribe"),
+                    $"this value of {Events}", $"it is always {EventFlags} (set, del and expired), so just subscribe"),
         ("GET", _) or ("SET", < 4) => throw ConnectionCommands.SubcommandArity(call),
         ("SET" or "REWRITE" or "RESETSTAT" or "HELP", _) => throw CommandTable.NotSupported(
             $"CONFIG {call.Word(1)}", "read with CONFIG GET, and change options in the cluster file"),

@@ -78,8 +78,8 @@ public sealed partial class CommandTests : RespTest
     [InlineData("SUBSCRIBE news", "subscribe to __keyspace@0__:KEY")]
     [InlineData("CONFIG SET maxmemory 1", "cluster file")]
     [InlineData("CONFIG SET notify-keyspace-events ''", "always g$xKE")]
-    [InlineData("CONFIG SET notify-keyspace-events Ex", "always g$xKE")]
-    [InlineData("CONFIG SET notify-keyspace-events KEA", "always g$xKE")]
+    [InlineData("CONFIG SET notify-keyspace-events xg", "always g$xKE")]
+    [InlineData("CONFIG SET notify-keyspace-events KEAm", "always g$xKE")]
     [InlineData("SET \"\\xff\" v", "The key is not valid UTF-8")]
     [InlineData("SET '' v", "The key is empty")]
     [InlineData("MSET a 1 _/tokens v", "_/")]
@@ -90,8 +90,10 @@ public sealed partial class CommandTests : RespTest
 
     [Fact]
     public async Task The_flags_of_notifications_are_those_of_the_events_that_come() => Assert.Equal(
-        "*2 $22 notify-keyspace-events $5 g$xKE | +OK",
-        await (await ConnectAsync()).AskAsync("CONFIG GET notify*", "CONFIG SET notify-keyspace-events KEx$g"));
+        "*2 $22 notify-keyspace-events $5 g$xKE | +OK | +OK | +OK",
+        await (await ConnectAsync()).AskAsync(
+            "CONFIG GET notify*", "CONFIG SET notify-keyspace-events KEx$g", "CONFIG SET notify-keyspace-events KEA",
+            "CONFIG SET notify-keyspace-events Ex"));
 
     [Fact]
     public async Task No_change_of_a_refused_transaction_is_applied() => Assert.Matches(

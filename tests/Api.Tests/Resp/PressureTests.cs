@@ -36,6 +36,20 @@ public sealed class PressureTests : RespTest
         Assert.Matches(@"^-ERR MULTI .* \| -ERR not carried out", await client.AskAsync("LTI", "SET k v"));
     }
 
+    /// <remarks>Otherwise go-redis takes the second reply for that of its next command.</remarks>
+    [Fact]
+    public async Task The_refusal_of_MULTI_waits_for_the_reply_to_a_request_that_began_with_it()
+    {
+        var node = await StartAsync(time: _time);
+        var (client, other) = (await ConnectAsync(node), await ConnectAsync(node));
+        await client.SendAsync("MULTI\r\n" + RespClient.Frame("SET", "k", Large)[..^2]);
+        await Poll.UntilAsync("it is kept", () => node.Admission.Bytes >= Large.Length);
+        Assert.Equal("+PONG", await other.AskAsync("PING"));
+        Assert.Equal(0, client.Socket.Available);
+        await client.SendAsync("\r\n");
+        Assert.Matches(@"^-ERR MULTI .* \| -ERR not carried out", await client.ReadAsync(2));
+    }
+
     [Theory]
     [InlineData("SET refused v", "-ERR an earlier change")]
     [InlineData("SET unknown v", "-ERR an earlier change")]
