@@ -30,12 +30,12 @@ public class ApplicationCommands
         await cluster.RunAsync("del", "a", "--application", "shop");
         await cluster.RunAsync("clear", "--yes");
         var said = await FailAsync(cluster.Terminal(), ExitCode.ConditionFailed, "restore", file);
-        Assert.Contains("the application shop, so its 2 keys were left out", said, StringComparison.Ordinal);
+        Assert.Contains("the application shop, so this left out its 2 keys", said, StringComparison.Ordinal);
         Assert.Equal(["b", Member], await KeysAsync(cluster, "--application", "shop"));
 
         await cluster.RunAsync("del", "c", "--application", "bank");
         said = await FailAsync(cluster.Terminal(), ExitCode.ConditionFailed, "restore", file, "--application", "shop");
-        Assert.Contains("1 keys of applications were not restored", said, StringComparison.Ordinal);
+        Assert.Contains("1 key of applications already existed", said, StringComparison.Ordinal);
         Assert.Contains("floor was not raised (the cluster has ordinary keys)", said, StringComparison.Ordinal);
         Assert.Equal(["a", "b", Member], await KeysAsync(cluster, "--application", "shop"));
         Assert.Empty(await KeysAsync(cluster, "--application", "bank"));

@@ -278,7 +278,7 @@ public class BulkRuns
         Directory.CreateDirectory(file + ".kv-progress.new");
         var terminal = await cluster.RunAsync("import", file);
         Assert.Contains("The progress cannot be saved", $"{terminal.Error}", StringComparison.Ordinal);
-        Assert.Contains("Imported 1 of 1 lines.", $"{terminal.Error}", StringComparison.Ordinal);
+        Assert.Contains("Imported 1 of 1 line.", $"{terminal.Error}", StringComparison.Ordinal);
     }
 
     [Fact]

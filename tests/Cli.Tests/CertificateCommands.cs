@@ -187,6 +187,10 @@ public sealed class CertificateCommands : IDisposable
         Assert.Contains("A.prod.orleanskv", lines[1]);
         var json = JsonDocument.Parse((await OkAsync("show", "--json")).Split('\n')[1]).RootElement;
         Assert.Contains("node.internal", json.GetProperty("hosts").EnumerateArray().Select(h => h.GetString()));
+        _time.Advance(TimeSpan.FromDays(364.5));
+        Assert.Contains("(in 12 hours)", await OkAsync("show"));
+        _time.Advance(TimeSpan.FromDays(1));
+        Assert.Contains("(expired)", await OkAsync("show"));
     }
 
     [Theory]

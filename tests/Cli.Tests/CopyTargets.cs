@@ -14,7 +14,7 @@ public class CopyTargets
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var backup = await cluster.RunAsync("backup", "-");
         Assert.Equal("", $"{backup.Out}");
-        Assert.StartsWith("Backed up 1 keys (", $"{backup.Error}", StringComparison.Ordinal);
+        Assert.StartsWith("Backed up 1 key (", $"{backup.Error}", StringComparison.Ordinal);
         Assert.False(File.Exists("-"));
         var json = await cluster.RunAsync("backup", "-", "--json");
         Assert.Equal("", $"{json.Out}");

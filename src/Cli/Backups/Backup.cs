@@ -110,7 +110,8 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
             });
         else
             terminal.Error.WriteLine(
-                $"Backed up {_totals.Keys:N0} keys{(isOutput ? "" : $" to {options.File}")} ({bytes:N0} bytes).");
+                $"Backed up {Print.Count(_totals.Keys, "key")}{(isOutput ? "" : $" to {options.File}")} "
+                + $"({bytes:N0} bytes).");
     }
 }
 

@@ -83,7 +83,8 @@ internal sealed class Recovery(Terminal terminal, Home home, string folder, stri
             return;
         }
         var to = terminal.Out;
-        to.WriteLine($"Recovered {done.Keys:N0} keys from {folder} to {file} ({done.Bytes:N0} bytes). {Risks}");
+        to.WriteLine(
+            $"Recovered {Print.Count(done.Keys, "key")} from {folder} to {file} ({done.Bytes:N0} bytes). {Risks}");
         if (done.Loss is { } loss) to.WriteLine($"The store is damaged: {loss.TrimEnd('.')}.");
         if (done.Unreadable > 0) to.WriteLine(Unreadable(done));
         to.WriteLine();
@@ -96,7 +97,7 @@ internal sealed class Recovery(Terminal terminal, Home home, string folder, stri
     {
         var known = string.Join("', '", done.UnreadableKeys ?? []);
         var names = known.Length > 0 ? $", among them '{known}'" : "";
-        return $"{done.Unreadable:N0} keys could not be read{names}. Some may have been deleted before.";
+        return $"{Print.Count(done.Unreadable, "key")} could not be read{names}. Some may have been deleted before.";
     }
 
     /// <summary>Commands if the nodes of this home are on this machine; otherwise what to do on each machine.</summary>

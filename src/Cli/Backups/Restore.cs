@@ -229,7 +229,8 @@ internal sealed class Restore(
         var again = _isSaving
             ? " Run the same command again to resume there."
             : $" Before you restore again, {HowToClear(_progress!)}.";
-        return new(code, $"{why}, after {_progress!.Done.Entries:N0} of {reader.Header.Totals.Keys:N0} keys.{again}");
+        var all = Print.Count(reader.Header.Totals.Keys, "key");
+        return new(code, $"{why}, after {_progress!.Done.Entries:N0} of {all}.{again}");
     }
 
     /// <summary>A clear of the cluster keeps applications. Those that were left alone must not be named.</summary>
@@ -244,12 +245,12 @@ internal sealed class Restore(
     {
         foreach (var (name, keys) in _leftAlone)
             terminal.Error.WriteLine(
-                $"The cluster already has the application {name}, so its {keys:N0} keys were left out: "
+                $"The cluster already has the application {name}, so this left out its {Print.Count(keys, "key")}: "
                 + $"'kv restore {file} --application {name}' creates those that are missing.");
         if (done.ExistingInApplications > 0)
             terminal.Error.WriteLine(
-                $"{done.ExistingInApplications:N0} keys of applications were not restored, because they exist. To get "
-                + "their saved values, restore into a new cluster, or after 'kv clear --application "
+                $"{Print.Count(done.ExistingInApplications, "key")} of applications already existed. To get "
+                + "the saved values, restore into a new cluster, or after 'kv clear --application "
                 + $"{Named ?? "NAME"}', while no client uses the application.");
         if (json)
         {
@@ -263,7 +264,7 @@ internal sealed class Restore(
             });
             return;
         }
-        terminal.Error.WriteLine($"Restored {done.Restored:N0} of {reader.Header.Totals.Keys:N0} keys.");
+        terminal.Error.WriteLine($"Restored {done.Restored:N0} of {Print.Count(reader.Header.Totals.Keys, "key")}.");
         if (_transient > 0)
             terminal.Error.WriteLine(
                 $"{_transient:N0} below '{Applications.Transient}' in applications describe silos and were left out.");

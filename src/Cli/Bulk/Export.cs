@@ -33,7 +33,7 @@ internal sealed class Export(
         }
         if (json && !_isOutput) Print.Saved(terminal.Out, file, _entries);
         else if (!_isOutput || terminal.ErrorIsTerminal)
-            terminal.Error.WriteLine($"Exported {_entries:N0} keys.");
+            terminal.Error.WriteLine($"Exported {Print.Count(_entries, "key")}.");
         if (_entries == 0 && Prefix.Advice(prefix) is { } advice) terminal.Error.WriteLine(advice);
         return ExitCode.Ok;
     }

@@ -167,19 +167,19 @@ internal sealed class Import(
         return _failed.Count == 0 ? ExitCode.Ok : ExitCode.Usage;
     }
 
-    private static string Lines(long count) => count == 1 ? "1 line" : $"{count:N0} lines";
-
     private static string Were(long count) => count == 1 ? "was" : "were";
 
     private void PrintCounts(ImportCounts done)
     {
         var all = done.Imported + done.Expired + _failed.Count;
-        terminal.Error.WriteLine($"Imported {done.Imported:N0} of {all:N0} lines.");
+        terminal.Error.WriteLine($"Imported {done.Imported:N0} of {Print.Count(all, "line")}.");
         if (done.Expired > 0)
-            terminal.Error.WriteLine($"{Lines(done.Expired)} had expired and {Were(done.Expired)} skipped.");
+            terminal.Error.WriteLine(
+                $"{Print.Count(done.Expired, "line")} had expired and {Were(done.Expired)} skipped.");
         if (_failed.Count == 0) return;
         terminal.Error.WriteLine(
-            $"{Lines(_failed.Count)} {Were(_failed.Count)} rejected{(_failed.Path is { } p ? $": see {p}" : "")}.");
+            $"{Print.Count(_failed.Count, "line")} {Were(_failed.Count)} rejected"
+            + (_failed.Path is { } path ? $": see {path}." : "."));
     }
 
     private void PrintJson(ImportCounts done, int refused, string? file) => Print.Json(terminal.Out, w =>

@@ -115,7 +115,7 @@ internal sealed class CertificateCommands(Terminal terminal)
     private void Line(string name, X509Certificate2 certificate, bool json)
     {
         var hosts = CertificateMaker.NamesIn(certificate);
-        var left = (int)(certificate.NotAfter - terminal.Time.GetUtcNow()).TotalDays;
+        var left = certificate.NotAfter - terminal.Time.GetUtcNow();
         if (json) Print.Json(terminal.Out, w =>
         {
             w.WriteString("name", name);
@@ -125,6 +125,14 @@ internal sealed class CertificateCommands(Terminal terminal)
             w.WriteEndArray();
         });
         else terminal.Out.WriteLine(
-            $"{name}  expires {certificate.NotAfter:yyyy-MM-dd} (in {left} days)  {string.Join(' ', hosts)}".TrimEnd());
+            $"{name}  expires {certificate.NotAfter:yyyy-MM-dd} ({When(left)})  {string.Join(' ', hosts)}".TrimEnd());
     }
+
+    private static string When(TimeSpan left) => left.TotalHours switch
+    {
+        <= 0 => "expired",
+        < 1 => "in less than an hour",
+        < 48 => $"in {Print.Count((long)Math.Round(left.TotalHours), "hour")}",
+        _ => $"in {Print.Count(left.Days, "day")}",
+    };
 }

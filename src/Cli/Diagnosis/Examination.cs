@@ -149,7 +149,8 @@ internal sealed partial class Examination(
             { IsTransient = HasNewNode };
         foreach (var peer in node.Nodes.Where(peer => peer is { State: "up", CaughtUp: false, Lag: > 0 }))
             yield return new(
-                $"{name} has not caught up with {peer.Node}: {peer.Lag:N0} changes are missing.",
+                $"{name} has not caught up with {peer.Node}: {peer.Lag:N0} "
+                + $"{(peer.Lag == 1 ? "change is" : "changes are")} missing.",
                 "It is fetching them. Do not stop another node until it has caught up.")
             { IsTransient = HasNewNode };
         foreach (var finding in Disk(node)) yield return finding;

@@ -67,7 +67,8 @@ internal sealed class ReplicaVerification(Terminal terminal, Connection connecti
         var differences = result.Different == 0
             ? "no differences"
             : $"{result.Different:N0} differed, {result.Repaired:N0} repaired";
-        terminal.Out.WriteLine($"{result.Keys:N0} keys compared on all replicas in {time:0.0} s: {differences}.");
+        terminal.Out.WriteLine(
+            $"{Print.Count(result.Keys, "key")} compared on all replicas in {time:0.0} s: {differences}.");
         if (result.Different > 0)
             terminal.Out.WriteLine("Check the memory and disks of the nodes that had a wrong entry.");
         if (result.Problem is { } problem)

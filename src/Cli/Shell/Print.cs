@@ -61,6 +61,9 @@ internal static class Print
             w.WriteString("detail", why);
         });
 
+    /// <summary>"1 key", "1,000 keys".</summary>
+    public static string Count(long count, string noun) => $"{count:N0} {noun}{(count == 1 ? "" : "s")}";
+
     /// <summary>An object as a node sent it, on one line.</summary>
     public static void Element(TextWriter output, JsonElement element) =>
         output.WriteLine(OneLine(element.GetRawText()));

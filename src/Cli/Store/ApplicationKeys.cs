@@ -36,7 +36,7 @@ internal sealed class ApplicationKeys(StoreClient client, ServerChoice servers)
             }
         }
         context.Out.WriteLine(
-            context.Json ? $"{{\"cleared\":true,\"deleted\":{deleted}}}" : $"deleted {deleted:N0} keys");
+            context.Json ? $"{{\"cleared\":true,\"deleted\":{deleted}}}" : $"deleted {Print.Count(deleted, "key")}");
     }
 
     private static CliException Failed(int status, string? detail) => new(
