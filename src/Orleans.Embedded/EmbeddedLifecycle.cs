@@ -2,6 +2,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
+using OrleansKv.Providers;
+using OrleansKv.Providers.Membership;
 
 namespace OrleansKv.Embedded;
 
@@ -34,6 +36,11 @@ internal sealed class EmbeddedLifecycle(
 
     private SiloAddress Self => services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
 
+    /// <summary>The other silos that are not dead.</summary>
+    private IEnumerable<ClusterMember> Others =>
+        services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
+            .Where(silo => silo.Status != SiloStatus.Dead && !silo.SiloAddress.Equals(Self));
+
     /// <summary>Runs before any hosted service starts.</summary>
     public Task StartingAsync(CancellationToken cancellationToken) => node.StartAsync(cancellationToken);
 
@@ -50,7 +57,7 @@ internal sealed class EmbeddedLifecycle(
     /// <summary>Runs before the silo's, which Orleans registers before its builder is configured.</summary>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        await node.PrepareToStopAsync(cancellationToken);
+        await node.PrepareToStopAsync(_isSiloUp && !Others.Any(), cancellationToken);
         if (_isSiloUp && node.HasReplica && node.HasMajority && !IsDispensable)
             await DeactivateOthersAsync(cancellationToken);
     }
@@ -74,12 +81,7 @@ internal sealed class EmbeddedLifecycle(
         var (cluster, since) = (node.Host.Cluster, time.GetTimestamp());
         while (RemainingVoters > 0 && time.GetElapsedTime(since) < AnnounceTime)
             await Task.Delay(Pause, time, CancellationToken.None);
-        SiloAddress[] others =
-        [
-            .. services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
-                .Where(silo => silo.Status == SiloStatus.Active && !silo.SiloAddress.Equals(Self))
-                .Select(silo => silo.SiloAddress),
-        ];
+        var others = Others.Where(silo => silo.Status == SiloStatus.Active).Select(silo => silo.SiloAddress).ToArray();
         if (RemainingVoters == 0 && others.Length < cluster.Links.Count(link => link.IsVoting))
             return; // all are stopping
         if (others.Length == 0) return;
@@ -94,7 +96,10 @@ internal sealed class EmbeddedLifecycle(
     /// </summary>
     private async Task OutliveOthersAsync(CancellationToken cancellation)
     {
-        var (table, since) = (services.GetRequiredService<IMembershipTable>(), time.GetTimestamp());
+        // Not the silo's own table, which hides failures while it stops.
+        var table = new ApplicationMembershipTable(
+            services.GetRequiredKeyedService<ProviderStore>(OrleansKvProviders.Clustering));
+        var since = time.GetTimestamp();
         try
         {
             while (node.HasMajority && !IsDispensable)

@@ -113,10 +113,11 @@ internal sealed class EmbeddedNode(
     }
 
     /// <summary>Announces to the other nodes that this one is about to stop. It still serves.</summary>
+    /// <param name="isLast">All other silos have left, so a majority that is missing will not be back.</param>
     /// <param name="timeout">
-    /// The host's. Orleans ignores it while it records the stop, which a full or hanging disk prevents for minutes.
+    /// The host's. Orleans ignores it while it waits for the store, whose disk may hang.
     /// </param>
-    public Task PrepareToStopAsync(CancellationToken timeout)
+    public Task PrepareToStopAsync(bool isLast, CancellationToken timeout)
     {
         if (!HasReplica || Volatile.Read(ref _disposed) != 0)
         {
@@ -124,15 +125,16 @@ internal sealed class EmbeddedNode(
             return Task.CompletedTask;
         }
         var (reached, inTime) = (time.GetTimestamp(), time.GetTimestamp());
-        _majorityWatch ??= time.CreateTimer(_ => Look(), null, TimeSpan.Zero, 2 * Pause);
+        var allowed = isLast && !HasMajority ? TimeSpan.Zero : MajorityTimeout;
+        _majorityWatch ??= time.CreateTimer(_ => Check(), null, TimeSpan.Zero, 2 * Pause);
         return Host.PrepareToStopAsync();
 
-        void Look()
+        void Check()
         {
             if (HasMajority) reached = time.GetTimestamp();
             if (!timeout.IsCancellationRequested) inTime = time.GetTimestamp();
             var isStranded =
-                time.GetElapsedTime(reached) >= MajorityTimeout || time.GetElapsedTime(inTime) >= Overtime;
+                (!HasMajority && time.GetElapsedTime(reached) >= allowed) || time.GetElapsedTime(inTime) >= Overtime;
             if (isStranded && !_isStranded) Log.Stranded(_log);
             _isStranded = isStranded;
         }

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -49,9 +48,6 @@ public static class OrleansKvEmbedding
         Connect<OrleansKvDirectoryOptions>(services);
         silo.UseOrleansKvClustering().AddOrleansKvGrainStorageAsDefault().UseOrleansKvReminderService()
             .UseOrleansKvGrainDirectoryAsDefault();
-        services.Replace(ServiceDescriptor.Singleton<IMembershipTable>(s =>
-            ActivatorUtilities.CreateInstance<EmbeddedTable>(
-                s, s.GetRequiredKeyedService<ProviderStore>(OrleansKvProviders.Clustering))));
         return silo;
     }
 

@@ -33,7 +33,11 @@ public static class OrleansKvProviders
     {
         ArgumentNullException.ThrowIfNull(silo);
         var store = silo.Services.AddStore(Clustering, Options.DefaultName, configure);
-        silo.Services.AddSingleton<IMembershipTable>(s => Create<ApplicationMembershipTable>(s, store(s)));
+        silo.Services.TryAddSingleton(s => Create<SiloMembershipTable>(s, store(s)));
+        silo.Services.AddSingleton<IMembershipTable>(s => s.GetRequiredService<SiloMembershipTable>());
+        silo.Services.TryAddEnumerable(
+            ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, SiloMembershipTable>(
+                s => s.GetRequiredService<SiloMembershipTable>()));
         silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, SiloLeases>(
             s => Create<SiloLeases>(s, store(s))));
         silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, TableLock>(

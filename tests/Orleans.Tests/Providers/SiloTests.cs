@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Reflection;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -88,6 +89,32 @@ public sealed class SiloTests(StoreCluster cluster) : ProviderTest(cluster)
         var silo = await StartSiloAsync(s => s.UseOrleansKvClustering(o => o.GetClient = (_, _) => client));
         await silo.StopAsync().Soon();
         Assert.Matches(@"^\.\.+w(\(w\)){3}$", ((TurnSpy)client).Steps);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_silo_stops_although_the_store_cannot_record_it(bool isFull)
+    {
+        var silo = await StartSiloAsync(s => s.UseOrleansKvClustering(o =>
+        {
+            Connect(o.Http);
+            o.Http.Retry.Deadline = TimeSpan.FromSeconds(2);
+        }));
+        var table = new ApplicationMembershipTable(Store());
+        var before = await table.ReadAll();
+        Cluster.Fault = (context, next) =>
+        {
+            if (isFull && context.Request.Method != "PUT") return next();
+            if (!isFull) return StoreCluster.RefuseAsync(context, next);
+            (context.Response.StatusCode, context.Response.ContentType) = (507, "application/problem+json");
+            return context.Response.WriteAsync("""{"type":"urn:orleanskv:insufficient-storage","detail":"full"}""");
+        };
+        await silo.StopAsync().WaitAsync(TimeSpan.FromSeconds(25)); // before the host's timeout
+        Cluster.Fault = null;
+        Assert.Equal(SiloStatus.Active, Assert.Single((await table.ReadAll()).Members).Item1.Status);
+        var announced = silo.Services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Version;
+        Assert.Equal(before.Version.Version, announced.Value);
     }
 
     [Fact]

@@ -1,0 +1,72 @@
+using Microsoft.Extensions.Logging;
+
+namespace OrleansKv.Providers.Membership;
+
+/// <summary>
+/// The membership table of a silo, which can stop although the store does not record it: the store may be full, or have
+/// no majority, as for the last silo with a replica.
+/// </summary>
+/// <remarks>
+/// Orleans would retry for minutes, with pauses of up to one, whatever the host's timeout. The client has retried
+/// already, so one failure is enough here. The row stays, and other silos declare this one dead, as after a crash.
+/// </remarks>
+internal sealed class SiloMembershipTable(
+    ProviderStore store, ILocalSiloDetails self, ILogger<SiloMembershipTable> logger)
+    : ApplicationMembershipTable(store), ILifecycleParticipant<ISiloLifecycle>
+{
+    /// <summary>The ETag of a table that was not read from the store.</summary>
+    private const string Remembered = "";
+
+    private volatile MembershipTableData? _last;
+    private volatile bool _isStopping;
+
+    /// <summary>Why the stop could not be recorded, until Orleans has repeated that change of status.</summary>
+    private volatile string? _failure;
+
+    /// <summary>Stages stop in descending order: this one before Orleans writes ShuttingDown.</summary>
+    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
+        nameof(SiloMembershipTable), ServiceLifecycleStage.Active, _ => Task.CompletedTask, _ =>
+        {
+            _isStopping = true;
+            return Task.CompletedTask;
+        });
+
+    /// <remarks>
+    /// The last table is returned with the version before its own. Orleans adds one when it changes its row, so it
+    /// never shows other silos a version that the store has not issued.
+    /// </remarks>
+    public override async Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (_failure is null) return _last = await base.ReadAllAsync(cancellationToken);
+        }
+        catch (OrleansException e) when (_isStopping && _last is not null)
+        {
+            _failure = e.Message;
+        }
+        var last = _last!;
+        return new([.. last.Members], new(last.Version.Version - 1, Remembered));
+    }
+
+    public override async Task<bool> UpdateRowAsync(
+        MembershipEntry entry, string etag, TableVersion tableVersion, CancellationToken cancellationToken)
+    {
+        var isLeaving = entry.SiloAddress.Equals(self.SiloAddress) && entry.Status.IsTerminating();
+        if (isLeaving && tableVersion.VersionEtag == Remembered)
+        {
+            logger.StopNotRecorded(entry.Status, _failure);
+            _failure = null; // the store may be back for the next status
+            return true;
+        }
+        try
+        {
+            return await base.UpdateRowAsync(entry, etag, tableVersion, cancellationToken);
+        }
+        catch (OrleansException e) when (isLeaving && _last is not null)
+        {
+            _failure = e.Message; // success cannot be reported yet: Orleans would announce the next version
+            throw;
+        }
+    }
+}
