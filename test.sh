@@ -132,11 +132,14 @@ run() {
   # By the assembly, so that nothing is evaluated or built again. A hang costs its limit, not the run.
   if [[ $project == Faults.Tests ]]; then watch_attacks; watcher=$!; fi
   # Nodes and tests that run for seconds would spend most of the processor on optimizing themselves: only what is called
-  # thousands of times is worth it. The simulation runs for minutes.
+  # thousands of times is worth it. The simulation runs for minutes, but only a long one gains from profiles.
   # Nor does what they compile need to be protected from them, which costs a starting node a tenth of its time.
   local runtime=(DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=2000 DOTNET_TC_CallCountingDelayMs=64
     DOTNET_EnableWriteXorExecute=0) # the numbers are hexadecimal
-  [[ $project != Simulation.Tests ]] || runtime=(DOTNET_TieredPGO=1)
+  if [[ $project == Simulation.Tests ]]; then
+    runtime=(DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0)
+    [[ -z ${KV_SOAK:-}${KV_LONG:-}${KV_SEEDS:-} ]] || runtime=(DOTNET_TieredPGO=1)
+  fi
   [[ -z $scratch || $project == Faults.Tests ]] || runtime+=("TMPDIR=$scratch")
   local gently=''
   [[ -n $filter || $patient != *" $project "* ]] || gently='nice -n 10'
@@ -175,9 +178,9 @@ run() {
 
 rm -f "$logs"/*.count
 # Three lanes, which take about the same time.
-nodes=(Faults.Tests Process.Tests Orleans.Tests)
+nodes=(Faults.Tests Process.Tests)
 simulated=(Cluster.Tests Simulation.Tests)
-rest=(Core.Tests Api.Tests Style.Tests Replication.Tests Client.Tests Cli.Tests)
+rest=(Core.Tests Api.Tests Style.Tests Replication.Tests Client.Tests Cli.Tests Orleans.Tests)
 # These do not depend on real time and leave the processor to the others.
 patient=' Simulation.Tests Core.Tests Style.Tests '
 lane() {

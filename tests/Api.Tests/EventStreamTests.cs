@@ -13,7 +13,7 @@ public class EventStreamTests
     [Fact]
     public void A_stream_releases_the_memory_of_a_large_event()
     {
-        var value = new Value(new byte[Limits.ValueBytes], Value.Binary);
+        var value = Value.FromText(new('x', Limits.ValueBytes));
         var large = new WatchEvent(WatchKind.Put, "t", Key.From("k"), 1, value);
         var streams = new List<EventStream>();
         var before = GC.GetTotalMemory(forceFullCollection: true);

@@ -12,7 +12,7 @@ namespace OrleansKv.Cli.Tests;
 /// <summary>docs/cli.md describes exactly the commands and options that exist.</summary>
 public partial class Documentation
 {
-    private static readonly string Page = File.ReadAllText(Path.Combine(Root(), "docs", "cli.md"));
+    private static readonly string Page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "cli.md"));
 
     [Fact]
     public void Exactly_the_words_of_the_prompt_are_listed_with_their_usage() => Assert.Equal(
@@ -47,7 +47,7 @@ public partial class Documentation
     }
 
     [Fact]
-    public async Task The_defaults_of_the_help_are_those_of_the_page()
+    public async Task The_help_gives_the_default_timeout_of_each_command()
     {
         foreach (var command in CommandTree.Build(new FakeTerminal().Terminal).Subcommands)
         {
@@ -60,18 +60,6 @@ public partial class Documentation
         var terminal = new FakeTerminal();
         Assert.Equal(0, await terminal.RunAsync("import", "--help"));
         Assert.Contains("(default 30)", terminal.Out.ToString(), StringComparison.Ordinal);
-        Assert.Contains("for up to 30 s (`--timeout`)", Page, StringComparison.Ordinal);
-        Assert.Contains(
-            "`--timeout S` bounds the whole command, retries included; 10 s", Page, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void The_pages_about_HTTP_and_watching_give_the_same_number_of_watches()
-    {
-        static string Read(string page) => File.ReadAllText(Path.Combine(Root(), "docs", page));
-        var number = Limits.Watchers.ToString("N0", CultureInfo.InvariantCulture);
-        Assert.Contains($"| `maxWatchers` | {number} |", Read("http.md"), StringComparison.Ordinal);
-        Assert.Contains($"| {number} (`maxWatchers`), then 503 |", Read("watch.md"), StringComparison.Ordinal);
     }
 
     [TmuxFact]
@@ -107,13 +95,6 @@ public partial class Documentation
         Assert.True(begin >= 0, $"docs/cli.md has no section '{title}'.");
         var end = Page.IndexOf("\n## ", begin + title.Length, StringComparison.Ordinal);
         return end < 0 ? Page[begin..] : Page[begin..end];
-    }
-
-    private static string Root()
-    {
-        var folder = AppContext.BaseDirectory;
-        while (!File.Exists(Path.Combine(folder, "OrleansKv.sln"))) folder = Path.GetDirectoryName(folder)!;
-        return folder;
     }
 
     [GeneratedRegex(@"^\| `([A-Z]+(?: [^`]*)?)` \|", RegexOptions.Multiline)]

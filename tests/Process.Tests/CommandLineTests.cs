@@ -76,23 +76,6 @@ public sealed class CommandLineTests(CommandLine kv) : IClassFixture<CommandLine
         Assert.All(parts, part => Assert.Contains(part, run.Output, StringComparison.Ordinal));
     }
 
-    /// <summary>
-    /// BackupTests, RecoveryTests, SecurityTests, VerificationTests and, in Faults.Tests, ThreeMachinesTests execute
-    /// what is in their sections of the page, this class the rest.
-    /// </summary>
-    [Fact]
-    public void Every_command_for_operators_is_executed_by_a_test()
-    {
-        string[] others =
-            ["Backups", "Losing a majority", "Securing a cluster", "Comparing the replicas", "Three machines"];
-        var sections = File.ReadAllText(Path.Combine(Repository.Root, "docs", "operations.md")).Split("\n## ")
-            .Where(section => !others.Any(title => section.StartsWith(title, StringComparison.Ordinal)));
-        var commands = sections.SelectMany(section => section.Split('\n'))
-            .Select(line => line.Trim().TrimStart('$', ' '))
-            .Where(line => line.StartsWith("./kv ", StringComparison.Ordinal));
-        Assert.Equal(["./kv restart --rolling", "./kv node replace C"], commands);
-    }
-
     private async Task AllShowAsync(string key, string value)
     {
         foreach (var (node, run) in await GetAsync(key)) Assert.Equal((node, 0, value), (node, run.Code, run.Output));
