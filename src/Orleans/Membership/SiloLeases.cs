@@ -42,7 +42,7 @@ internal sealed class SiloLeases(
 
     private readonly string _leases = $"{ProviderKeys.Cluster(store.ClusterId)}leases/";
     private readonly CancellationTokenSource _stop = new();
-    private Task _renewing = Task.CompletedTask;
+    private Task? _renewing;
     private volatile Streak _streak = new(0, 0);
 
     /// <summary>Keys expire in real time, whichever clock the application has.</summary>
@@ -50,16 +50,26 @@ internal sealed class SiloLeases(
     public static TimeProvider Time => TimeProvider.System;
 #pragma warning restore RS0030
 
-    /// <summary>After the silo has bound its port, and before it reads the table.</summary>
-    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
-        nameof(SiloLeases), ServiceLifecycleStage.RuntimeStorageServices, StartAsync, _ => StopAsync());
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        // Renewals begin early, so that the grace of the other silos passes while this one starts.
+        lifecycle.Subscribe(nameof(SiloLeases), ServiceLifecycleStage.First, _ =>
+        {
+            if (table is ApplicationMembershipTable)
+                _renewing = Task.Run(() => KeepAsync(isDue: true), CancellationToken.None);
+            return Task.CompletedTask;
+        });
+        lifecycle.Subscribe(
+            nameof(SiloLeases), ServiceLifecycleStage.RuntimeStorageServices, StartAsync, _ => StopAsync());
+    }
 
+    /// <summary>After the silo has bound its port, and before it reads the table.</summary>
     public async Task StartAsync(CancellationToken cancellation)
     {
         // The program may have replaced the table after it called UseOrleansKvClustering.
         if (table is not ApplicationMembershipTable) return;
         await RenewAsync(Lease, cancellation);
-        _renewing = Task.Run(KeepAsync, CancellationToken.None);
+        _renewing ??= Task.Run(() => KeepAsync(isDue: false), CancellationToken.None);
         if (options.Value.LivenessEnabled) await RemoveCrashedAsync(cancellation);
     }
 
@@ -67,7 +77,7 @@ internal sealed class SiloLeases(
     public async Task StopAsync()
     {
         await _stop.CancelAsync();
-        await _renewing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_renewing is not null) await _renewing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public void Dispose() => _stop.Cancel();
@@ -105,16 +115,16 @@ internal sealed class SiloLeases(
     /// How long live silos have been able to renew, judged by this one. Time does not count while the store is down,
     /// slow or full, and starts again afterwards.
     /// </summary>
-    private TimeSpan SteadySince(long start)
+    private TimeSpan SteadyTime()
     {
         var (streak, now) = (_streak, Time.GetTimestamp());
-        return streak.LastsUntil(now) ? Time.GetElapsedTime(Math.Max(start, streak.First), now) : TimeSpan.Zero;
+        return streak.LastsUntil(now) ? Time.GetElapsedTime(streak.First, now) : TimeSpan.Zero;
     }
 
-    private async Task KeepAsync()
+    private async Task KeepAsync(bool isDue)
     {
         using var timer = new PeriodicTimer(Renewal, Time);
-        while (await timer.WaitForNextTickAsync(_stop.Token))
+        for (; isDue || await timer.WaitForNextTickAsync(_stop.Token); isDue = false)
             try
             {
                 await RenewAsync(Renewed, _stop.Token);
@@ -148,14 +158,14 @@ internal sealed class SiloLeases(
         while (Time.GetElapsedTime(start) < LongestWait)
         {
             await Task.Delay(Pause, Time, cancellation);
-            var waited = SteadySince(start);
+            var waited = SteadyTime();
             var (leases, members) = (await ReadLeasesAsync(cancellation), await table.ReadAllAsync(cancellation));
             silos.RemoveAll(silo => members.TryGet(silo)?.Item1.Status is null or SiloStatus.Dead
                 || leases.GetValueOrDefault(KeyOf(silo)) > first.GetValueOrDefault(KeyOf(silo)));
             var expired = silos.FindAll(silo => !leases.ContainsKey(KeyOf(silo)));
             // A lease outlasts its time to live only if the clocks of the store were set back.
-            if (silos.Count == 0 || (expired.Count == silos.Count && waited >= Grace) || waited >= 2 * Lease.TimeToLive)
-                return expired;
+            var isOverdue = waited >= 2 * Lease.TimeToLive && Time.GetElapsedTime(start) >= 2 * Lease.TimeToLive;
+            if (silos.Count == 0 || (expired.Count == silos.Count && waited >= Grace) || isOverdue) return expired;
         }
         return [];
     }
