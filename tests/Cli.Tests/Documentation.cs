@@ -6,6 +6,7 @@ using OrleansKv.Cli.Editing;
 using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Tests.Support;
 using OrleansKv.Client;
+using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Cli.Tests;
 
