@@ -51,7 +51,8 @@ internal sealed class StoreCluster : IAsyncDisposable, IClusterView
         return cluster;
     }
 
-    public FakeTerminal Terminal() => new() { Environment = { ["KV_HOME"] = _folder.Path } };
+    public FakeTerminal Terminal(string input = "") =>
+        new() { Input = input, Environment = { ["KV_HOME"] = _folder.Path } };
 
     public string PathOf(string file) => _folder[file];
 

@@ -20,8 +20,11 @@ internal sealed class Attempt(long invoked, OperationKind kind, Key? key, Change
     public long Revision { get; private set; }
     public long Returned => Outcome == Outcome.Unknown ? long.MaxValue : _returned;
 
-    /// <summary>What an increment was told its sum is, or a touch its expiry.</summary>
-    public long? Number { get; private set; }
+    /// <summary>The number that it returned, or that of the value that it returned.</summary>
+    public long? Answer { get; private set; }
+
+    /// <inheritdoc cref="Operation.Expected"/>
+    public int Expected { get; init; }
 
     /// <summary>It surely changed nothing and showed nothing.</summary>
     public bool IsVoid { get; private set; }
@@ -39,13 +42,14 @@ internal sealed class Attempt(long invoked, OperationKind kind, Key? key, Change
         {
             case WriteResult.Committed committed:
                 (Outcome, Revision, _isCreated) = (Outcome.Committed, committed.Revision, committed.Created);
-                Number = committed.Number;
-                if (Kind == OperationKind.Increment) _value = (int)committed.Number!.Value;
+                Answer = committed.Value is { } returned ? ValueNumber(returned) : committed.Number;
+                if (Kind == OperationKind.Increment || committed.Value is not null) _value = (int)Answer!.Value;
                 break;
             case WriteResult.ConditionFailed failed:
                 (Outcome, Revision) = (Outcome.ConditionFailed, failed.Revision ?? 0);
                 break;
             case WriteResult.NotApplied:
+            case WriteResult.WrongType: // a late one may meet the JSON that is put when the cluster has healed
                 IsVoid = true;
                 break;
             case WriteResult.Unknown:
@@ -66,8 +70,21 @@ internal sealed class Attempt(long invoked, OperationKind kind, Key? key, Change
 
     public Operation ToOperation() =>
         new(Kind, Invoked, Returned, Outcome, Change?.Condition ?? default, _value, Revision, _isCreated,
-            (int)(Change?.By ?? 0));
+            (int)(Change?.By ?? 0))
+        {
+            Expected = Expected,
+        };
 
-    private static int ValueNumber(Value value) =>
-        Utf8Parser.TryParse(value.Bytes.Span, out int number, out _) ? number : throw new FormatException();
+    /// <summary>Parts after the first begin with a plus sign.</summary>
+    public static int ValueNumber(Value value)
+    {
+        var number = 0;
+        for (var rest = value.Bytes.Span; !rest.IsEmpty;)
+        {
+            if (!Utf8Parser.TryParse(rest, out int part, out var length)) throw new FormatException();
+            number = RegisterState.Joined(number, part);
+            rest = rest[length..];
+        }
+        return number;
+    }
 }

@@ -13,17 +13,15 @@ internal sealed class History(SimulatedWorld world)
     /// <summary>Attempts with an unknown outcome.</summary>
     public int Unknown => _attempts.Count(a => a.Outcome == Outcome.Unknown && !a.IsVoid);
 
-    public Attempt Begin(Key key, Change change)
-    {
-        return Add(new(world.Stamp(), KindOf(change), key, change));
-    }
+    public ValueChanges Values { get; } = new(world);
 
-    private static OperationKind KindOf(Change change) => change.Kind switch
-    {
-        ChangeKind.Increment => OperationKind.Increment,
-        ChangeKind.Touch => OperationKind.Touch,
-        _ => change.Value is null ? OperationKind.Delete : OperationKind.Put,
-    };
+    public Attempt Begin(Key key, Change change) =>
+        Add(new(world.Stamp(), KindOf(change), key, change) { Expected = Values.ExpectedBy(change.Condition) });
+
+    private static OperationKind KindOf(Change change) =>
+        change.Kind != ChangeKind.Write ? Enum.Parse<OperationKind>($"{change.Kind}")
+        : change.Value is null ? OperationKind.Delete
+        : OperationKind.Put;
 
     public Attempt BeginGet(Key key) => Add(new(world.Stamp(), OperationKind.Get, key, null));
 
@@ -42,8 +40,9 @@ internal sealed class History(SimulatedWorld world)
     {
         world.Note(attempt.Key, $"client is told: {result}");
         attempt.End(world.Stamp(), result);
-        if (result is ReadResult.Found found)
-            world.Shown(attempt.Key!.Value, found.Revision, found.Value);
+        if (result is not ReadResult.Found found) return;
+        world.Shown(attempt.Key!.Value, found.Revision, found.Value);
+        Values.Saw(attempt.Key.Value, found.Value);
     }
 
     /// <summary>A clear is in the history of every key but those of the store itself (rule R50).</summary>
@@ -98,9 +97,9 @@ internal sealed class History(SimulatedWorld world)
     {
         var tellings = same.Where(a => a.Outcome == Outcome.Committed && a.Revision == revision).ToList();
         var told = tellings.MinBy(a => a.Returned);
-        if (tellings.Find(a => a.Number != told!.Number) is { } other)
+        if (tellings.Find(a => a.Answer != told!.Answer) is { } other)
             throw new Violation(
-                other.Key, $"{other.Change!.Id} was told {other.Number} and {told!.Number}", other.Returned);
+                other.Key, $"{other.Change!.Id} was told {other.Answer} and {told!.Answer}", other.Returned);
         var operation = (told ?? same[0]).ToOperation() with { Invoked = same.Min(a => a.Invoked) };
         return told is not null
             ? operation

@@ -21,6 +21,7 @@ internal static class Themes
         ["handovers"] = Handovers,
         ["ring-clears"] = plan => Rings(plan) with { Clear = 0.05, Keys = 2 },
         ["system-keys"] = SystemKeys,
+        [ValueChanges.Theme] = plan => (plan.Seed % 2 == 0 ? Rings(plan) : plan) with { IsOnValues = true },
     }.ToFrozenDictionary();
 
     /// <summary>Processes live so shortly that they reach for the numbers of the life before.</summary>

@@ -28,7 +28,7 @@ public sealed class MutantBuild
 
     internal static readonly IReadOnlyList<Mutant> All =
     [
-        .. Readings.Mutants, .. ReplicationMutants.All, .. WatchMutants.All,
+        .. Readings.Mutants, .. ReplicationMutants.All, .. WatchMutants.All, .. OperationMutants.All,
     ];
 
     private static readonly Dictionary<string, int> Numbers = All

@@ -92,17 +92,24 @@ internal sealed class ShellClient(ShellWorld world, int number)
     {
         var condition = world.Dice.Chance(world.Plan.Conditional) ? NewCondition(key) : Condition.Always;
         var id = world.NewId();
+        if (world.Plan.IsOnValues)
+        {
+            var drawn = world.History.Values.Next(key, id, ++_value, condition);
+            return drawn.IsDelete ? drawn : drawn with { Ttl = NewTtl() };
+        }
         if (world.Dice.Chance(world.Plan.Delete))
         {
             long? revision = condition.Kind == ConditionKind.Revision ? condition.Revision : null;
             return Change.Delete(id, revision) with { Fingerprint = 7 };
         }
-        var ttl = world.Dice.Chance(world.Plan.Expiring) ? world.Dice.Around(400) : 0;
+        var ttl = NewTtl();
         var change = world.Dice.Chance(world.Plan.Building)
             ? Build(id, condition)
             : Change.Set(id, Attempt.ValueOf(++_value), condition);
         return change with { Fingerprint = 7, Ttl = ttl };
     }
+
+    private long NewTtl() => world.Dice.Chance(world.Plan.Expiring) ? world.Dice.Around(400) : 0;
 
     private Change Build(OperationId id, Condition condition) => world.Dice.Chance(0.2)
         ? Change.Touch(id, 0, condition.Kind == ConditionKind.Revision ? condition.Revision : null)

@@ -104,6 +104,9 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>The share of changes that build on the value they find: increments, and some touches.</summary>
     public double Building { get; init; }
 
+    /// <summary>The changes are <see cref="ValueChanges"/>.</summary>
+    public bool IsOnValues { get; init; }
+
     public static ShellPlan FromSeed(int seed)
     {
         var dice = new Dice(seed * 37 + 11);

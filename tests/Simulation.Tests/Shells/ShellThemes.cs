@@ -21,6 +21,7 @@ internal static class ShellThemes
             ["replaced"] = Replaced,
             ["clocks"] = Clocks,
             ["repeats"] = Repeats,
+            [ValueChanges.Theme] = plan => plan with { IsOnValues = true, HasTimes = true, Impostor = 0 },
             ["system-keys"] = SystemKeys,
             ["damaged"] = Damaged,
             ["new-keys"] = NewKeys,

@@ -1,7 +1,7 @@
 namespace OrleansKv.TestKit.Histories;
 
 /// <summary>One attempt at one operation, as its client saw it. Times only order the history.</summary>
-/// <param name="Value">What a put writes or a get found; every put has its own.</param>
+/// <param name="Value">What it writes, or what it found; every write has its own.</param>
 /// <param name="Returned">
 /// MaxValue: the client never learned how it ended, so it may take effect at any time.
 /// </param>
@@ -22,26 +22,19 @@ public sealed record Operation(
     bool Created = false,
     int By = 0)
 {
+    /// <summary>The value that its condition is about; 0: it is about none.</summary>
+    public int Expected { get; init; }
+
     public bool IsOptional => Outcome == Outcome.Unknown;
 
     public override string ToString()
     {
         var end = IsOptional ? "..." : $"{Returned}";
-        var condition = Condition == default ? "" : $" if {Condition.Kind} {Condition.Revision}";
+        var condition = Condition == default ? "" : $" if {Condition.Kind} {Condition.Revision + Expected}";
         var created = Created ? " created" : "";
         var by = By == 0 ? "" : $" by {By}";
         return $"[{Invoked} {end}] {Kind}{by} v{Value}{condition}: {Outcome} at {Revision}{created}";
     }
-}
-
-public enum OperationKind
-{
-    Put,
-    Delete,
-    Get,
-    Clear,
-    Increment,
-    Touch,
 }
 
 public enum Outcome

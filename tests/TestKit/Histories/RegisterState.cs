@@ -1,5 +1,16 @@
 namespace OrleansKv.TestKit.Histories;
 
+/// <summary>A kind of change other than a write has the name that it has in <see cref="ChangeKind"/>.</summary>
+public enum OperationKind
+{
+    Put,
+    Delete,
+    Get,
+    Clear,
+    Increment,
+    Touch,
+}
+
 /// <summary>The specification: one key, as a client of a single machine would see it.</summary>
 /// <param name="Value">0: the key has none.</param>
 /// <param name="Revision">The key's; when not exact, only known to be at least this.</param>
@@ -28,6 +39,9 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
     public static bool IsQuery(Operation o) =>
         o.Kind == OperationKind.Get || o.Outcome == Outcome.ConditionFailed;
 
+    /// <summary>The number of a value that consists of two parts: another one for every order of parts.</summary>
+    public static int Joined(int first, int second) => unchecked((first * 31) + second);
+
     private RegisterState? At(long revision)
     {
         if (IsExact ? revision != Revision : revision < Revision) return null;
@@ -37,12 +51,12 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
     private RegisterState? Refuse(Operation o)
     {
         var now = o.Revision == 0 ? (Value == 0 ? this : null) : Value == 0 ? null : At(o.Revision);
-        return now is not { } state || state.Meets(o.Condition) ? null : state;
+        return now is not { } state || state.Meets(o) ? null : state;
     }
 
     private RegisterState? Change(Operation o)
     {
-        if (!Meets(o.Condition) || o.Revision <= Revision) return null;
+        if (!Meets(o) || o.Revision <= Revision) return null;
         var mayCreate = o.Kind is OperationKind.Put or OperationKind.Increment;
         if (mayCreate && o.Created != (Value == 0)) return null;
         if (o.Kind == OperationKind.Increment && o.Value != Value + o.By) return null;
@@ -52,7 +66,7 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
 
     private RegisterState? ChangeUnseen(Operation o)
     {
-        if (!Meets(o.Condition)) return null;
+        if (!Meets(o)) return null;
         var least = Math.Max(Revision, o.Condition.Revision) + 1;
         if (o.Revision == 0) return new(Made(o), least, false);
         return o.Revision < least ? null : Holding(Made(o), o.Revision);
@@ -67,11 +81,11 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
         _ => o.Value,
     };
 
-    private bool Meets(Condition condition) => condition.Kind switch
+    private bool Meets(Operation o) => o.Condition.Kind switch
     {
         ConditionKind.Always => true,
         ConditionKind.Exists => Value != 0,
         ConditionKind.Absent => Value == 0,
-        _ => Value != 0 && (IsExact ? condition.Revision == Revision : condition.Revision >= Revision),
+        _ => Value != 0 && (IsExact ? o.Condition.Revision == Revision : o.Condition.Revision >= Revision),
     };
 }

@@ -1,0 +1,158 @@
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
+using OrleansKv.Replication.Hosts;
+using OrleansKv.Replication.Support;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Every <see cref="OperationCase"/> at a proposer.</summary>
+/// <remarks>docs/protocol.md, Computed changes and R59.</remarks>
+public sealed class OperationTests : IDisposable
+{
+    private static readonly Key K = Key.From("k");
+
+    private readonly Bench _bench = new();
+    private readonly KeyProposer _proposer;
+    private readonly KeyOperations _operations;
+    private int _level = FeatureLevel.Latest;
+
+    public OperationTests()
+    {
+        var cluster = _bench.Cluster with { Level = () => _level };
+        _proposer = new(K, cluster);
+        _operations = new(cluster, _proposer);
+    }
+
+    public void Dispose() => _proposer.Dispose();
+
+    [Theory]
+    [MemberData(nameof(OperationCases.Names), MemberType = typeof(OperationCases))]
+    public void It_is_forwarded_as_these_bytes(string name)
+    {
+        var (spelling, to) = (OperationCases.Named(name).Spelling, new ByteWriter());
+        ChangeCodec.Write(to, spelling.Change);
+        Assert.Equal(spelling.Forwarded, Convert.ToHexString(to.Written));
+        var from = new ByteReader(to.Written);
+        Assert.Equal(spelling.Change, ChangeCodec.Read(ref from));
+    }
+
+    [Theory]
+    [MemberData(nameof(OperationCases.Names), MemberType = typeof(OperationCases))]
+    public async Task It_takes_one_round_and_a_retry_gets_its_result_after_later_changes(string name)
+    {
+        var (given, change) = await ArrangeAsync(name);
+        if (given.Before is null) await _operations.ReadAsync(K, _bench.Cluster.Deadline).Soon(); // takes the term
+        _bench.Forget();
+        var result = await ChangeAsync(change);
+        Assert.Equal(given.Result, OperationCase.Plain(result));
+        Assert.Single(_bench.Links[1].Requests);
+        if (result is not WriteResult.Committed) return;
+        for (var i = 1; i < Limits.AppliedChanges; i++) await ChangeAsync(_bench.Set("later"));
+        Assert.Equal(result, await ChangeAsync(change));
+        Assert.Equal(Bench.Text("later"), await ValueAsync());
+    }
+
+    [Theory]
+    [MemberData(nameof(OperationCases.Names), MemberType = typeof(OperationCases))]
+    public async Task An_expired_key_is_an_absent_one(string name)
+    {
+        var (_, change) = await ArrangeAsync(name, ttl: 1000);
+        _bench.Pass(1000);
+        var absent = Batch.Apply(Entry.Unwritten(1, 0), [new(change, 0)]);
+        Assert.Equal(OperationCase.Plain(absent.Items[0].Result), OperationCase.Plain(await ChangeAsync(change)));
+        Assert.Equal(absent.Entry.Value, await ValueAsync());
+    }
+
+    [Theory]
+    [MemberData(nameof(OperationCases.Names), MemberType = typeof(OperationCases))]
+    public async Task Only_what_level_1_knows_is_proposed_at_level_1(string name)
+    {
+        _level = FeatureLevel.First;
+        var (given, change) = await ArrangeAsync(name);
+        _bench.Forget();
+        var result = await ChangeAsync(change);
+        if (IsOfFirstLevel(change))
+        {
+            Assert.Equal(given.Result, OperationCase.Plain(result));
+            return;
+        }
+        Assert.Contains("needs feature level 2", Assert.IsType<WriteResult.NotApplied>(result).Reason);
+        Assert.Empty(_bench.Links[1].Requests);
+    }
+
+    /// <summary>The owner may run an older program, which would end the stream.</summary>
+    [Fact]
+    public async Task A_node_at_level_1_forwards_nothing_newer()
+    {
+        await using var cluster = new TestCluster("A", "B", "C");
+        await cluster.StartAsync("A");
+        cluster["A"].Store.Grains = new NoGrains();
+        foreach (var change in OperationCases.All.Select(found => found.Spelling.Change).Where(c => !IsOfFirstLevel(c)))
+        {
+            var result = await cluster["A"].Store.ChangeAsync(K, change, default);
+            Assert.Contains("needs feature level 2", Assert.IsType<WriteResult.NotApplied>(result).Reason);
+        }
+    }
+
+    /// <remarks>R66.</remarks>
+    [Fact]
+    public async Task An_entry_drops_the_oldest_returned_values_to_hold_no_more_than_one_longest_value()
+    {
+        var returning = OperationCases.All.Select(found => found.Spelling.Change)
+            .Where(change => change.Operation.Returns == Returns.Value);
+        var (longest, small) = (new Value(new byte[Limits.ValueBytes], new('t', 256)), Bench.Text("small"));
+        foreach (var take in returning.Distinct())
+        {
+            var taken = new List<Change>();
+            foreach (var value in new[] { longest, longest, small })
+            {
+                await ChangeAsync(Change.Set(_bench.Cluster.Ids.Next(), value));
+                taken.Add(take with { Id = _bench.Cluster.Ids.Next() });
+                await ChangeAsync(taken[^1]);
+                Assert.Equal(value, Assert.IsType<WriteResult.Committed>(await ChangeAsync(taken[^1])).Value);
+                Assert.InRange(Stored().Bytes, value.Bytes.Length, Limits.ValueBytes + 2048);
+            }
+            await ChangeAsync(Change.Set(_bench.Cluster.Ids.Next(), longest));
+            Assert.Equal(OutcomeTable.Forgotten, await ChangeAsync(taken[0]));
+            Assert.Equal(small, Assert.IsType<WriteResult.Committed>(await ChangeAsync(taken[2])).Value);
+            Assert.Equal(longest, await ValueAsync());
+            var to = new ByteWriter();
+            EntryCodec.Write(to, Stored());
+            var from = new ByteReader(to.Written);
+            Assert.Equal(Stored(), EntryCodec.Read(ref from));
+            Assert.True(Stored().HasTimes, "It raises the level of a replica that stores it.");
+        }
+    }
+
+    private static bool IsOfFirstLevel(Change change) =>
+        change is { Kind: <= ChangeKind.Touch, Condition.Kind: <= ConditionKind.Revision };
+
+    private Entry Stored() => _bench.Links[0].Store.Read(K)!.Entry!;
+
+    private async Task<(OperationCase, Change)> ArrangeAsync(string name, long ttl = 0)
+    {
+        var given = OperationCases.Named(name);
+        if (given.Before is { } value)
+            await ChangeAsync(Change.Set(_bench.Cluster.Ids.Next(), value) with { Ttl = ttl });
+        return (given, given.Spelling.Change with { Id = _bench.Cluster.Ids.Next() });
+    }
+
+    private Task<WriteResult> ChangeAsync(Change change) =>
+        _operations.ChangeAsync(K, change, _bench.Cluster.Deadline).Soon();
+
+    private async Task<Value?> ValueAsync() =>
+        (await _operations.ReadAsync(K, _bench.Cluster.Deadline).Soon()).OrThrow()?.Value;
+
+    private sealed class NoGrains : IKeyGrains
+    {
+        public int Active => 0;
+
+        public NodeId? OwnerOf(Key key) => throw new InvalidOperationException("The change was about to be routed.");
+
+        public Task<WriteResult> ChangeAsync(Key key, Change change, long deadline) =>
+            throw new NotSupportedException();
+
+        public Task<ReadResult> ReadAsync(Key key, long deadline) => throw new NotSupportedException();
+    }
+}

@@ -1,0 +1,96 @@
+using OrleansKv.Client;
+using static OrleansKv.WriteResult;
+
+namespace OrleansKv.TestKit;
+
+/// <summary>
+/// Operations on the key "k" as every door spells them, and how they end. The tests named OperationTests run each case
+/// through their doors: alone and in a batch, again with the same id, after a lost answer, on an expired key, and below
+/// its feature level.
+/// </summary>
+public static class OperationCases
+{
+    private static readonly Committed Changed = new(0, false);
+
+    public static IReadOnlyList<OperationCase> All { get; } =
+    [
+        .. Counts(),
+    ];
+
+    public static IEnumerable<object[]> Names => All.Select(found => new object[] { found.Name });
+
+    public static OperationCase Named(string name) => All.Single(found => found.Name == name);
+
+    private static Value Text(string text) => Value.FromText(text);
+
+    private static IEnumerable<OperationCase> Counts()
+    {
+        var by2 = new Spelling(
+            new BatchOperation.Increment("k", 2), "POST /k?op=increment&by=2", """ "op":"increment","by":2 """,
+            "incr k 2", "INCR k 2", "0000" + "01" + "0000" + "00" + "00000000" + "04" + "00" + "00");
+        yield return new("a sum", by2, Text("40"), Changed with { Number = 42 }, Text("42"), 200, "\"value\":42", "42");
+        yield return new("the first sum", by2, null, new Committed(0, true, 2), Value.FromJson(2), 201, ":2,", "2");
+        yield return new("a sum of text", by2, Text("x"), new NotANumber(0), Text("x"), 409, "not-a-number", "integer");
+    }
+}
+
+/// <summary>One operation at every door.</summary>
+/// <param name="Request">Method and target; the body is the value of the operation.</param>
+/// <param name="Members">Of its object in a batch, besides the key.</param>
+/// <param name="Command">The arguments of kv.</param>
+/// <param name="Line">At the prompt.</param>
+/// <param name="Forwarded">Between peers, in hexadecimal, with the id 0: these bytes must never change.</param>
+public sealed record Spelling(
+    BatchOperation Operation, string Request, string Members, string Command, string Line, string Forwarded)
+{
+    public string? IfMatch { get; init; }
+
+    /// <summary>Without an id.</summary>
+    public Change Change => Operation.Prepare().Change!;
+}
+
+/// <param name="Before">The value of the key; null: it has none.</param>
+/// <param name="Result">With the revision 0, and an empty reason.</param>
+/// <param name="Answer">A part of the JSON that HTTP answers.</param>
+/// <param name="Output">A part of what kv prints.</param>
+public sealed record OperationCase(
+    string Name, Spelling Spelling, Value? Before, WriteResult Result, Value? After, int Status, string Answer,
+    string Output)
+{
+    public int ExitCode => Status switch
+    {
+        < 300 => 0,
+        404 => 2,
+        412 => 3,
+        _ => 1,
+    };
+
+    /// <summary>A result without what differs between stores and doors, as <see cref="Result"/> has it.</summary>
+    public static WriteResult Plain(WriteResult result) => result switch
+    {
+        Committed committed => committed with { Revision = 0 },
+        ConditionFailed { Revision: not null } => new ConditionFailed(0),
+        NotANumber => new NotANumber(0),
+        WrongType => new WrongType(""),
+        TooLong => new TooLong(""),
+        _ => result,
+    };
+
+    public static async Task<Value?> ValueAsync(IKeyValueStore store, string key = "k") =>
+        (await store.GetAsync(Key.From(key), Consistency.Linearizable, default)).OrThrow()?.Value;
+
+    public async Task ArrangeAsync(IKeyValueStore store, string key = "k")
+    {
+        if (Before is null) return;
+        (await store.ChangeAsync(Key.From(key), Change.Set(new(1, 1), Before), default)).OrThrow(key);
+    }
+
+    /// <summary>Through a client, alone or in a batch.</summary>
+    public async Task<WriteResult> RunAsync(IKeyValueClient client, bool isBatch, string key = "k")
+    {
+        var operation = Spelling.Operation with { Key = key };
+        return Plain(isBatch
+            ? ((BatchResult.Written)(await client.BatchAsync([operation]))[0]).Result
+            : await client.TryChangeAsync(operation));
+    }
+}
