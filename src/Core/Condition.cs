@@ -1,10 +1,21 @@
+using System.Buffers;
+using System.Net;
+using System.Security.Cryptography;
+using System.Text;
+
 namespace OrleansKv;
 
 /// <summary>What must be true of the current entry for a change to apply.</summary>
 public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
 {
     /// <summary>Ends the message about a malformed condition.</summary>
-    internal const string TagForms = ".";
+    internal const string TagForms =
+        ", or the expected value: \"value:<percent-encoded text>\" or \"sha256:<64 hexadecimal digits>\".";
+
+    private const string ByDigest = "sha256:";
+    private const string ByText = "value:";
+
+    private static readonly SearchValues<char> HexDigits = SearchValues.Create("0123456789abcdefABCDEF");
 
     /// <summary>Always holds; the default.</summary>
     public static readonly Condition Always;
@@ -18,9 +29,18 @@ public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
     /// <summary>Holds when the key exists at this revision: compare and set.</summary>
     public static Condition At(long revision) => new(ConditionKind.Revision, revision);
 
+    /// <summary>Holds when the key exists and its value has exactly these bytes, whatever its media type.</summary>
+    /// <remarks>Only their SHA-256 is sent, so it costs the same for every length.</remarks>
+    public static Condition ValueEquals(ReadOnlySpan<byte> bytes) =>
+        new(ConditionKind.Value) { Tag = ByDigest + Convert.ToHexStringLower(SHA256.HashData(bytes)) };
+
+    /// <summary>Holds when the value is this text in UTF-8. A JSON string includes its quotes.</summary>
+    /// <exception cref="ArgumentException">No value can be this text.</exception>
+    public static Condition ValueEquals(string text) => ValueEquals(Value.FromText(text).Bytes.Span);
+
     /// <summary>
-    /// A condition beyond the four above, as it travels: between peers, to grains, and in If-Match, where a node that
-    /// does not know it refuses it. Null for those four.
+    /// A condition that is not about existence or the revision, as it travels: between peers, to grains, and in
+    /// If-Match, where a node that does not know it refuses it. Null for the others.
     /// </summary>
     internal string? Tag { get; private init; }
 
@@ -32,7 +52,17 @@ public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
         : null;
 
     /// <returns>Null if it is not the tag of a condition.</returns>
-    internal static Condition? FromTag(string tag) => null;
+    internal static Condition? FromTag(string tag)
+    {
+        if (tag.StartsWith(ByDigest, StringComparison.Ordinal))
+            return IsHex(tag.AsSpan(ByDigest.Length), 2 * SHA256.HashSizeInBytes)
+                ? new(ConditionKind.Value) { Tag = tag.ToLowerInvariant() }
+                : null;
+        if (!tag.StartsWith(ByText, StringComparison.Ordinal) || tag.Contains('"')) return null;
+        if (tag.Split('%').Skip(1).Any(escape => !IsHex(escape.AsSpan(0, Math.Min(2, escape.Length)), 2))) return null;
+        var encoded = Encoding.UTF8.GetBytes(tag[ByText.Length..].Replace("+", "%2B", StringComparison.Ordinal));
+        return ValueEquals(WebUtility.UrlDecodeToBytes(encoded, 0, encoded.Length));
+    }
 
     /// <param name="value">That of the key; null if it has none.</param>
     internal bool HoldsFor(Value? value, long revision) => Kind switch
@@ -41,8 +71,12 @@ public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
         ConditionKind.Exists => value is not null,
         ConditionKind.Absent => value is null,
         ConditionKind.Revision => value is not null && revision == Revision,
+        ConditionKind.Value => value is not null && ValueEquals(value.Bytes.Span).Tag == Tag,
         _ => throw new InvalidOperationException($"Condition {Kind} is unknown."),
     };
+
+    private static bool IsHex(ReadOnlySpan<char> text, int digits) =>
+        text.Length == digits && !text.ContainsAnyExcept(HexDigits);
 }
 
 /// <summary>What a condition requires. The numbers are part of the wire format.</summary>
@@ -59,4 +93,7 @@ public enum ConditionKind : byte
 
     /// <summary>If-Match: "revision"</summary>
     Revision = 3,
+
+    /// <summary>If-Match: "value:text" or "sha256:digest"</summary>
+    Value = 4,
 }

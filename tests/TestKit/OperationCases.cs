@@ -10,11 +10,15 @@ namespace OrleansKv.TestKit;
 /// </summary>
 public static class OperationCases
 {
+    /// <summary>The media type of text, as it is forwarded.</summary>
+    private const string TextType = "19746578742F706C61696E3B20636861727365743D7574662D38";
+
     private static readonly Committed Changed = new(0, false);
 
     public static IReadOnlyList<OperationCase> All { get; } =
     [
         .. Counts(),
+        .. Comparisons(),
     ];
 
     public static IEnumerable<object[]> Names => All.Select(found => new object[] { found.Name });
@@ -31,6 +35,34 @@ public static class OperationCases
         yield return new("a sum", by2, Text("40"), Changed with { Number = 42 }, Text("42"), 200, "\"value\":42", "42");
         yield return new("the first sum", by2, null, new Committed(0, true, 2), Value.FromJson(2), 201, ":2,", "2");
         yield return new("a sum of text", by2, Text("x"), new NotANumber(0), Text("x"), 409, "not-a-number", "integer");
+    }
+
+    private static IEnumerable<OperationCase> Comparisons()
+    {
+        const string Digest = "7dc9e213e6276d0155b44b23e6024c52a7985949d259bfc917f5e6f61b95bf5b";
+        var tag = "47" + Convert.ToHexString(System.Text.Encoding.ASCII.GetBytes("sha256:" + Digest));
+        var options = new WriteOptions { Condition = Condition.ValueEquals("a+\"é") };
+        var set = new Spelling(
+            new BatchOperation.Set("k", Text("new"), options), "PUT /k",
+            """ "op":"put","value":"new","contentType":"text/plain; charset=utf-8","ifMatch":"value:a+%22é" """,
+            "set k new --if-value a+\"é", "SET k new IFEQ 'a+\"é'",
+            "0000" + "00" + "04" + tag + "00" + "00000000" + "00" + "00" + "01" + TextType + "036E6577")
+        { IfMatch = "\"value:a+%22%C3%A9\"" };
+        var delete = new Spelling(
+            new BatchOperation.Delete("k", options), "DELETE /k", $""" "op":"delete","ifMatch":"sha256:{Digest}" """,
+            "del k --if-value a+\"é", "DEL k IFEQ 'a+\"é'",
+            "0000" + "00" + "04" + tag + "00" + "00000000" + "00" + "00" + "00")
+        { IfMatch = $"\"sha256:{Digest.ToUpperInvariant()}\"" };
+        var (same, other) = (Text("a+\"é"), Text("a \"é"));
+        var (differs, absent) = (new ConditionFailed(0), new ConditionFailed(null));
+        const string Failed = "condition-failed";
+        yield return new("set if equal", set, same, Changed, Text("new"), 200, "revision", "replaced");
+        yield return new("set if equal, but other", set, other, differs, other, 412, Failed, "at revision");
+        yield return new("set if equal, but absent", set, null, absent, null, 412, Failed, "no value");
+        yield return new("delete if equal", delete, same, Changed, null, 204, "", "deleted");
+        yield return new("delete if equal bytes", delete, new(same.Bytes, "a/b"), Changed, null, 204, "", "deleted");
+        yield return new("delete if equal, but other", delete, other, differs, other, 412, Failed, "at revision");
+        yield return new("delete if equal, but absent", delete, null, absent, null, 412, Failed, "no value");
     }
 }
 

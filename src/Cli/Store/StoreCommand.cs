@@ -51,6 +51,8 @@ internal sealed record ConditionOption(
     public static readonly IReadOnlyList<ConditionOption> All =
     [
         new("--if-revision", "REV", "revision", "only at this revision", Revision),
+        new("--if-value", "IFEQ", "value", "only if it has this value",
+            given => Condition.ValueEquals(given.Bytes.Span)),
     ];
 
     public bool TakesValue => Argument == "value";

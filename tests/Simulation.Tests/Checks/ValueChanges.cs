@@ -27,6 +27,11 @@ internal sealed class ValueChanges(SimulatedWorld world)
         var operation = world.Dice.Pick(Operations);
         var value = new Value(Encoding.ASCII.GetBytes($"{(operation.Grows ? "+" : "")}{number}"), "text/plain");
         if (!operation.Allows(condition)) condition = Condition.Always;
+        if (_seen.TryGetValue(key, out var seen) && world.Dice.Chance(0.4))
+        {
+            condition = Condition.ValueEquals(seen.Bytes.Span);
+            _expected[condition] = Attempt.ValueNumber(seen);
+        }
         if (operation == OperationTable.Put) Saw(key, value);
         return operation.NewChange(condition, value) with { Id = id, Fingerprint = 7 };
     }

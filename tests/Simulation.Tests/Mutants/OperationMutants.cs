@@ -11,5 +11,12 @@ internal static class OperationMutants
     [
         new("a touch drops the value", 100, new Edit(
             typeof(ChangeRules), "Apply", "new(entry.Value, change.ExpiresAt,", "new(null, change.ExpiresAt,")),
+        new("a condition on the value holds for every value", 100, new Edit(
+            typeof(Condition), "HoldsFor", "&& ValueEquals(value.Bytes.Span).Tag == Tag", "")),
+        new("a condition on the value holds for an absent key", 100, new Edit(
+            typeof(Condition), "HoldsFor", "ConditionKind.Value => value is not null &&",
+            "ConditionKind.Value => value is null ||")),
+        new("a condition that held for an overdue value, which its batch replaced, has failed", 2000, new Edit(
+            typeof(Batch), "Decide", "IsOverdue = true", "IsOverdue = change.Condition.Tag is null")),
     ];
 }

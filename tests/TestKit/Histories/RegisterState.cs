@@ -86,6 +86,7 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
         ConditionKind.Always => true,
         ConditionKind.Exists => Value != 0,
         ConditionKind.Absent => Value == 0,
+        ConditionKind.Value => Value != 0 && Value == o.Expected,
         _ => Value != 0 && (IsExact ? o.Condition.Revision == Revision : o.Condition.Revision >= Revision),
     };
 }
