@@ -46,6 +46,15 @@ public abstract record BatchOperation(string Key)
         internal override PreparedOperation Prepare() =>
             PreparedOperation.Of(OperationTable.Increment, Key, Options, by: By);
     }
+
+    /// <summary>
+    /// Deletes the key; the Value of the committed result is what it had. The condition fails if there is no such key.
+    /// </summary>
+    public sealed record GetAndDelete(string Key, WriteOptions? Options = null) : BatchOperation(Key)
+    {
+        internal override PreparedOperation Prepare() =>
+            PreparedOperation.Of(OperationTable.GetAndDelete, Key, Options);
+    }
 }
 
 /// <summary>Changes that <see cref="IKeyValueClient"/> has no method for.</summary>
@@ -67,6 +76,20 @@ public static class ChangeCalls
         var results = await client.BatchAsync([operation], operation.Prepare().Deadline, cancellationToken)
             .ConfigureAwait(false);
         return results[0] is BatchResult.Refused(var reason) ? throw reason : ((BatchResult.Written)results[0]).Result;
+    }
+
+    /// <summary>Deletes a key and returns its value, atomically: no two callers get the same one.</summary>
+    /// <returns>Null if there is no such key.</returns>
+    /// <exception cref="KeyValueException">
+    /// The key exists and the condition failed, it did not commit, or the outcome is unknown.
+    /// </exception>
+    public static async Task<Value?> GetAndDeleteAsync(
+        this IKeyValueClient client, string key, WriteOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        var result = await client.TryChangeAsync(new BatchOperation.GetAndDelete(key, options), cancellationToken)
+            .ConfigureAwait(false);
+        return result.FoundOrThrow(key) ? result.OrThrow(key).Value : null;
     }
 }
 

@@ -30,6 +30,8 @@ public static class ChangeRules
         ChangeKind.Write => new(change.Value, change.ExpiresAt), // the tombstone of an expiry keeps it (rule R26)
         ChangeKind.Increment => Increment(change, entry),
         ChangeKind.Touch => new(entry.Value, change.ExpiresAt, Number: change.ExpiresAt),
+        ChangeKind.GetAndDelete when entry.IsTombstone => Update.Refuse(new WriteResult.ConditionFailed(null)),
+        ChangeKind.GetAndDelete => new(null, 0, Returned: entry.Value),
         _ => throw new InvalidOperationException($"There is no rule for {change.Kind}."),
     };
 

@@ -11,6 +11,9 @@ public enum ChangeKind : byte
 
     /// <summary>Keeps the value and replaces its expiry.</summary>
     Touch = 2,
+
+    /// <summary>Deletes it, and returns it.</summary>
+    GetAndDelete = 3,
 }
 
 /// <summary>
@@ -39,8 +42,17 @@ internal static class OperationTable
     public static readonly OperationInfo Touch =
         new("touch", ChangeKind.Touch, Takes.Ttl, Returns.Expiry) { NeedsKey = true };
 
+    public static readonly OperationInfo GetAndDelete =
+        new("getdel", ChangeKind.GetAndDelete, Takes.Nothing, Returns.Value)
+        {
+            Help = "delete a key and show the value that it had",
+            Level = 2,
+            NeedsKey = true,
+            Deletes = true,
+        };
+
     /// <summary>In the order of their kinds, of which the first has two.</summary>
-    private static readonly OperationInfo[] Rows = [Put, Delete, Increment, Touch];
+    private static readonly OperationInfo[] Rows = [Put, Delete, Increment, Touch, GetAndDelete];
 
     public static IReadOnlyList<OperationInfo> All => Rows;
 

@@ -19,6 +19,7 @@ public static class OperationCases
     [
         .. Counts(),
         .. Comparisons(),
+        .. Removals(),
     ];
 
     public static IEnumerable<object[]> Names => All.Select(found => new object[] { found.Name });
@@ -63,6 +64,23 @@ public static class OperationCases
         yield return new("delete if equal bytes", delete, new(same.Bytes, "a/b"), Changed, null, 204, "", "deleted");
         yield return new("delete if equal, but other", delete, other, differs, other, 412, Failed, "at revision");
         yield return new("delete if equal, but absent", delete, null, absent, null, 412, Failed, "no value");
+    }
+
+    private static IEnumerable<OperationCase> Removals()
+    {
+        var take = new Spelling(
+            new BatchOperation.GetAndDelete("k"), "POST /k?op=getdel", """ "op":"getdel" """, "getdel k", "GETDEL k",
+            "0000" + "03" + "0100" + "00" + "00000000" + "00" + "00" + "00");
+        (string Name, Value Value, string Answer, string Output)[] values =
+        [
+            ("text", Text("é"), "\"value\":\"é\",\"contentType\":\"text/plain", "é\n"),
+            ("nothing", Text(""), "\"value\":\"\"", "\n"),
+            ("JSON", new("{\"a\": 1}"u8.ToArray(), Value.Json), "\"value\":{\"a\": 1}", "{\"a\": 1}\n"),
+            ("bytes", new(new byte[] { 0xff, 0 }, "a/b"), "\"value\":\"/wA=\",\"encoding\":\"base64\"", "/wA=\n"),
+        ];
+        foreach (var (name, value, answer, output) in values)
+            yield return new($"taking {name}", take, value, Changed with { Value = value }, null, 200, answer, output);
+        yield return new("taking no key", take, null, new ConditionFailed(null), null, 404, "no-such-key", "No such");
     }
 }
 

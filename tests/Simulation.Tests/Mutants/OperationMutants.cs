@@ -18,5 +18,11 @@ internal static class OperationMutants
             "ConditionKind.Value => value is null ||")),
         new("a condition that held for an overdue value, which its batch replaced, has failed", 2000, new Edit(
             typeof(Batch), "Decide", "IsOverdue = true", "IsOverdue = change.Condition.Tag is null")),
+        new("a value that is returned is not deleted", 100, new Edit(
+            typeof(ChangeRules), "Apply", "ChangeKind.GetAndDelete => new(null,",
+            "ChangeKind.GetAndDelete => new(entry.Value,")),
+        new("a retry gets the current value instead of the one that was returned", 500, new Edit(
+            typeof(Batch), "Decide", "(same.Result ?? Forgotten, null)",
+            "(same.Result! with { Value = same.Value is null ? null : Entry.Value ?? same.Value }, null)")),
     ];
 }

@@ -9,6 +9,7 @@ public enum OperationKind
     Clear,
     Increment,
     Touch,
+    GetAndDelete,
 }
 
 /// <summary>The specification: one key, as a client of a single machine would see it.</summary>
@@ -60,6 +61,7 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
         var mayCreate = o.Kind is OperationKind.Put or OperationKind.Increment;
         if (mayCreate && o.Created != (Value == 0)) return null;
         if (o.Kind == OperationKind.Increment && o.Value != Value + o.By) return null;
+        if (o.Kind == OperationKind.GetAndDelete && o.Value != Value) return null;
         if (o.Revision <= o.Condition.Revision) return null;
         return Holding(Made(o), o.Revision);
     }
@@ -78,6 +80,7 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
     {
         OperationKind.Increment => Value + o.By,
         OperationKind.Touch => Value,
+        OperationKind.GetAndDelete => 0,
         _ => o.Value,
     };
 
