@@ -55,6 +55,16 @@ public abstract record BatchOperation(string Key)
         internal override PreparedOperation Prepare() =>
             PreparedOperation.Of(OperationTable.GetAndDelete, Key, Options);
     }
+
+    /// <summary>Adds bytes to the end of the value; the Number of the committed result is its new length.</summary>
+    /// <param name="Key">The key that it changes.</param>
+    /// <param name="Value">Its media type, like the time to live, counts only if the key is absent.</param>
+    /// <param name="Options">The condition, the time to live and the idempotency key.</param>
+    public sealed record Append(string Key, Value Value, WriteOptions? Options = null) : BatchOperation(Key)
+    {
+        internal override PreparedOperation Prepare() =>
+            PreparedOperation.Of(OperationTable.Append, Key, Options, Value);
+    }
 }
 
 /// <summary>Changes that <see cref="IKeyValueClient"/> has no method for.</summary>
@@ -91,6 +101,17 @@ public static class ChangeCalls
             .ConfigureAwait(false);
         return result.FoundOrThrow(key) ? result.OrThrow(key).Value : null;
     }
+
+    /// <summary>Adds bytes to the end of a value, atomically; an absent key is created with this value.</summary>
+    /// <param name="value">Such as <see cref="Value.FromText"/> makes. An existing key keeps its media type.</param>
+    /// <returns>The new length in bytes.</returns>
+    /// <exception cref="RequestRefusedException">The value is JSON, or would become too long.</exception>
+    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    public static async Task<long> AppendAsync(
+        this IKeyValueClient client, string key, Value value, WriteOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        (await client.TryChangeAsync(new BatchOperation.Append(key, value, options), cancellationToken)
+            .ConfigureAwait(false)).OrThrow(key).Number!.Value;
 }
 
 /// <summary>The result of the operation at the same position.</summary>

@@ -32,6 +32,7 @@ public static class ChangeRules
         ChangeKind.Touch => new(entry.Value, change.ExpiresAt, Number: change.ExpiresAt),
         ChangeKind.GetAndDelete when entry.IsTombstone => Update.Refuse(new WriteResult.ConditionFailed(null)),
         ChangeKind.GetAndDelete => new(null, 0, Returned: entry.Value),
+        ChangeKind.Append => Append(change, change.Value!, entry),
         _ => throw new InvalidOperationException($"There is no rule for {change.Kind}."),
     };
 
@@ -44,6 +45,22 @@ public static class ChangeRules
         if (change.By < 0 ? sum > number : sum < number)
             return Update.Refuse(new WriteResult.Overflow(entry.RevisionOfValue));
         return new(IntegerValue.Of(sum, entry.Value?.ContentType ?? Value.Json), KeptExpiry(change, entry), sum);
+    }
+
+    private static Update Append(Change change, Value end, Entry entry)
+    {
+        var (start, type) = (entry.Value?.Bytes ?? default, (entry.Value ?? end).ContentType);
+        var bare = type.Split(';')[0].Trim();
+        if (ValueJson.IsJson(bare) || bare.EndsWith("+json", StringComparison.OrdinalIgnoreCase))
+            return Update.Refuse(new WriteResult.WrongType(
+                "JSON cannot be appended to: store the value as text or bytes; nothing was changed."));
+        var length = start.Length + end.Bytes.Length;
+        var limit = change.By is > 0 and < Limits.ValueBytes ? change.By : Limits.ValueBytes;
+        if (length > limit)
+            return Update.Refuse(new WriteResult.TooLong(
+                $"The value would have {length} bytes, and may have at most {limit}; nothing was changed."));
+        byte[] joined = [.. start.Span, .. end.Bytes.Span];
+        return new(new Value(joined, type), KeptExpiry(change, entry), length);
     }
 
     /// <summary>The expiry of the change counts only if it creates the key.</summary>

@@ -14,6 +14,9 @@ public enum ChangeKind : byte
 
     /// <summary>Deletes it, and returns it.</summary>
     GetAndDelete = 3,
+
+    /// <summary>Adds bytes to its end; a key without a value gets them as its value.</summary>
+    Append = 4,
 }
 
 /// <summary>
@@ -51,8 +54,17 @@ internal static class OperationTable
             Deletes = true,
         };
 
+    public static readonly OperationInfo Append =
+        new("append", ChangeKind.Append, Takes.Value | Takes.Ttl, Returns.Number)
+        {
+            Help = "add to the end of a value and show its new length",
+            NumberName = "length",
+            Level = 2,
+            Grows = true,
+        };
+
     /// <summary>In the order of their kinds, of which the first has two.</summary>
-    private static readonly OperationInfo[] Rows = [Put, Delete, Increment, Touch, GetAndDelete];
+    private static readonly OperationInfo[] Rows = [Put, Delete, Increment, Touch, GetAndDelete, Append];
 
     public static IReadOnlyList<OperationInfo> All => Rows;
 

@@ -20,6 +20,7 @@ public static class OperationCases
         .. Counts(),
         .. Comparisons(),
         .. Removals(),
+        .. Appends(),
     ];
 
     public static IEnumerable<object[]> Names => All.Select(found => new object[] { found.Name });
@@ -81,6 +82,28 @@ public static class OperationCases
         foreach (var (name, value, answer, output) in values)
             yield return new($"taking {name}", take, value, Changed with { Value = value }, null, 200, answer, output);
         yield return new("taking no key", take, null, new ConditionFailed(null), null, 404, "no-such-key", "No such");
+    }
+
+    private static IEnumerable<OperationCase> Appends()
+    {
+        var cd = new Spelling(
+            new BatchOperation.Append("k", Text("cd")), "POST /k?op=append",
+            """ "op":"append","value":"cd","contentType":"text/plain; charset=utf-8" """, "append k cd", "APPEND k cd",
+            "0000" + "04" + "0000" + "00" + "00000000" + "00" + "00" + "01" + TextType + "026364");
+        yield return Grown("a longer text", Text("ab"), Text("abcd"));
+        yield return Grown("longer bytes", new(new byte[] { 0xff }, "a/b"), new(new byte[] { 0xff, 99, 100 }, "a/b"));
+        var most = new string('x', Limits.ValueBytes - 2);
+        yield return Grown("the longest text", Text(most), Text(most + "cd"));
+        yield return new("the first text", cd, null, new Committed(0, true, 2), Text("cd"), 201, "\"length\":2", "2");
+        var full = Text(most + "x");
+        yield return new("too long a text", cd, full, new TooLong(""), full, 409, "result-too-long", "at most 1048576");
+        Value[] documents = [Value.FromJson("ab"), new("{}"u8.ToArray(), "application/Problem+JSON; charset=utf-8")];
+        foreach (var json in documents)
+            yield return new($"more {json.ContentType}", cd, json, new WrongType(""), json, 409, "wrong-type", "JSON");
+
+        OperationCase Grown(string name, Value before, Value after) => new(
+            name, cd, before, Changed with { Number = after.Bytes.Length }, after, 200,
+            $"\"length\":{after.Bytes.Length},", $"{after.Bytes.Length}\n");
     }
 }
 

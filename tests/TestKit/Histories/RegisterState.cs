@@ -10,6 +10,7 @@ public enum OperationKind
     Increment,
     Touch,
     GetAndDelete,
+    Append,
 }
 
 /// <summary>The specification: one key, as a client of a single machine would see it.</summary>
@@ -58,7 +59,7 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
     private RegisterState? Change(Operation o)
     {
         if (!Meets(o) || o.Revision <= Revision) return null;
-        var mayCreate = o.Kind is OperationKind.Put or OperationKind.Increment;
+        var mayCreate = o.Kind is OperationKind.Put or OperationKind.Increment or OperationKind.Append;
         if (mayCreate && o.Created != (Value == 0)) return null;
         if (o.Kind == OperationKind.Increment && o.Value != Value + o.By) return null;
         if (o.Kind == OperationKind.GetAndDelete && o.Value != Value) return null;
@@ -81,6 +82,7 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
         OperationKind.Increment => Value + o.By,
         OperationKind.Touch => Value,
         OperationKind.GetAndDelete => 0,
+        OperationKind.Append => Joined(Value, o.Value),
         _ => o.Value,
     };
 
