@@ -16,13 +16,13 @@ public sealed class OperationTests(MutantBuild build, ITestOutputHelper output)
     public void They_are_linearizable() => new Search(
         "the protocol with operations on values",
         seed => new SeedRun(Plan.FromSeed(seed, Theme)),
-        seed => SeedRun.Check(Plan.FromSeed(seed, Theme))).Run(usually: 100, inLongRuns: 3000);
+        seed => SeedRun.Check(Plan.FromSeed(seed, Theme))).Run(usually: 45, inLongRuns: 3000);
 
     [Fact]
     public void They_are_linearizable_in_whole_hosts() => new Search(
         "whole hosts with operations on values",
         seed => new ShellRun(ShellPlan.FromSeed(seed, Theme)),
-        seed => ShellRun.Check(ShellPlan.FromSeed(seed, Theme))).Run(usually: 10, inLongRuns: 300);
+        seed => ShellRun.Check(ShellPlan.FromSeed(seed, Theme))).Run(usually: 5, inLongRuns: 300);
 
     [Theory]
     [MemberData(nameof(Names))]

@@ -35,6 +35,16 @@ public partial class OperationFiles
     }
 
     [Fact]
+    public void The_condition_on_the_value_is_named_only_in_the_listed_files()
+    {
+        string[] replaced = ["src/Core/OperationTable.cs", "src/Consensus/", "src/Client/"];
+        var listed = Listed(Tables[0]).Where(file => !replaced.Any(file.StartsWith)).Concat(Listed(Tables[1]));
+        var naming = Matching(@"ConditionKind\.Value\b|ValueEquals|--if-value|IFEQ|""value:\S|value: and");
+        Assert.Equal(listed.Order(StringComparer.Ordinal), naming);
+        Assert.InRange(naming.Length, 1, Most);
+    }
+
+    [Fact]
     public void The_list_has_at_most_twelve_files_that_exist()
     {
         Assert.InRange(Listed(Tables[0]).Length, 1, Most);
@@ -48,7 +58,7 @@ public partial class OperationFiles
     private static string[] Listed(string table) =>
         [.. FileName().Matches(table).Select(found => found.Groups[1].Value).Order(StringComparer.Ordinal)];
 
-    /// <summary>As a member of an enum, the table or the client; or in quotes, in code font or in a query.</summary>
+    /// <summary>As a kind, a row or a call of the client; or in quotes, in code font or in a query.</summary>
     private static string[] Naming(string kind, string name) => Matching(
         $@"(Kind|Table|Operation)\.{kind}\b|(?<!\w){kind}Async\b"
         + $@"|[""'`=]({name}|{name.ToUpperInvariant()})(?=[""'`&]| k| K)");

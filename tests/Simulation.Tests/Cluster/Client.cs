@@ -64,17 +64,17 @@ internal sealed class Client(World world, int number)
         if (world.Plan.IsOnValues)
         {
             var change = world.History.Values.Next(key, id, ++_value, condition);
-            return change.IsDelete ? change : change with { ExpiresAt = NewExpiry() };
+            return change.IsDelete ? change : change with { ExpiresAt = NewExpiry(world.Plan.ThinkTime) };
         }
         if (world.Dice.Chance(world.Plan.Delete)) return Change.Delete(id, RevisionOf(condition));
-        var expires = NewExpiry();
+        var expires = NewExpiry(400);
         if (world.Dice.Chance(world.Plan.Building))
             return Build(id, condition, expires) with { Fingerprint = 7 };
         return Change.Set(id, Attempt.ValueOf(++_value), condition, expires) with { Fingerprint = 7 };
     }
 
-    private long NewExpiry() =>
-        world.Dice.Chance(world.Plan.Expiring) ? World.Start + world.Now + world.Dice.Around(400) : 0;
+    private long NewExpiry(long mean) =>
+        world.Dice.Chance(world.Plan.Expiring) ? World.Start + world.Now + world.Dice.Around(mean) : 0;
 
     private Change Build(OperationId id, Condition condition, long expires) => world.Dice.Chance(0.2)
         ? Change.Touch(id, expires, RevisionOf(condition))

@@ -21,7 +21,7 @@ internal static class Themes
         ["handovers"] = Handovers,
         ["ring-clears"] = plan => Rings(plan) with { Clear = 0.05, Keys = 2 },
         ["system-keys"] = SystemKeys,
-        [ValueChanges.Theme] = plan => (plan.Seed % 2 == 0 ? Rings(plan) : plan) with { IsOnValues = true },
+        [ValueChanges.Theme] = Values,
     }.ToFrozenDictionary();
 
     /// <summary>Processes live so shortly that they reach for the numbers of the life before.</summary>
@@ -99,6 +99,15 @@ internal static class Themes
         DeliverEvery = 50,
         CrashEvery = 500,
     };
+
+    /// <summary>Some seeds have many retries, and some have values that expire while changes wait.</summary>
+    private static Plan Values(Plan plan) => (plan.Seed % 3) switch
+    {
+        0 => Rings(plan),
+        1 => Handovers(plan) with { Expiring = 0.8, Fallback = 0, Duplicate = 0, GiveUp = 0 },
+        _ => plan,
+    } with
+    { IsOnValues = true };
 
     /// <summary>Fresh keys with clears, which reach some replicas and not others.</summary>
     private static Plan Clears(Plan plan) => FreshKeys(plan) with { Clear = 0.1, Delete = 0.1 };

@@ -16,7 +16,7 @@ internal static class OperationMutants
         new("a condition on the value holds for an absent key", 100, new Edit(
             typeof(Condition), "HoldsFor", "ConditionKind.Value => value is not null &&",
             "ConditionKind.Value => value is null ||")),
-        new("a condition that held for an overdue value, which its batch replaced, has failed", 2000, new Edit(
+        new("a condition that held for an overdue value, which its batch replaced, has failed", 500, new Edit(
             typeof(Batch), "Decide", "IsOverdue = true", "IsOverdue = change.Condition.Tag is null")),
         new("a value that is returned is not deleted", 100, new Edit(
             typeof(ChangeRules), "Apply", "ChangeKind.GetAndDelete => new(null,",
