@@ -25,7 +25,7 @@ public sealed class GenericClientTests : ApiTest
         foreach (var call in GenericCall.All(document.RootElement))
         {
             // So that there is something to read, to count and to delete.
-            await node.SendAsync("PUT", "/users%2F7", Json("""{"value":1}"""), token);
+            await node.SendAsync("PUT", "/users%2F7", Text("1"), token);
             var answer = await node.SendAsync(call.Method, call.Target, call.Body(), [.. call.Headers, token]);
             int[] ends = call.IsConditional ? [200, 201, 204, 304, 412] : [200, 201, 204];
             Assert.True(ends.Contains(answer.Status), $"{call}: {answer.Status} {answer.Text}");

@@ -80,12 +80,7 @@ public sealed class OperationTests : ApiTest
     }
 
     [Theory]
-    [InlineData("sha256:abc")]
-    [InlineData("sha256:000000000000000000000000000000000000000000000000000000000000000g")]
-    [InlineData("value:100%")]
-    [InlineData("value:%zz")]
-    [InlineData("value:a\", \"value:b")]
-    [InlineData("other:a")]
+    [MemberData(nameof(OperationCases.MalformedTags), MemberType = typeof(OperationCases))]
     public async Task A_malformed_tag_is_refused_and_not_ignored(string tag)
     {
         (await PutAsync("/k", "1", ("If-Match", $"\"{tag}\""))).IsProblem(400, "bad-request");

@@ -39,7 +39,7 @@ public partial class OperationFiles
     {
         string[] replaced = ["src/Core/OperationTable.cs", "src/Consensus/", "src/Client/"];
         var listed = Listed(Tables[0]).Where(file => !replaced.Any(file.StartsWith)).Concat(Listed(Tables[1]));
-        var naming = Matching(@"ConditionKind\.Value\b|ValueEquals|--if-value|IFEQ|""value:\S|value: and");
+        var naming = Matching(@"ConditionKind\.Value\b|Condition.ValueEquals|--if-value|IFEQ|""value:|value: and");
         Assert.Equal(listed.Order(StringComparer.Ordinal), naming);
         Assert.InRange(naming.Length, 1, Most);
     }

@@ -25,6 +25,13 @@ public static class OperationCases
 
     public static IEnumerable<object[]> Names => All.Select(found => new object[] { found.Name });
 
+    /// <summary>Texts in If-Match that are no condition.</summary>
+    public static IEnumerable<object[]> MalformedTags =>
+    [
+        ["sha256:abc"], ["sha256:" + new string('0', 63) + "g"], ["value:100%"], ["value:%zz"],
+        ["value:a\", \"value:b"], ["other:a"],
+    ];
+
     public static OperationCase Named(string name) => All.Single(found => found.Name == name);
 
     private static Value Text(string text) => Value.FromText(text);

@@ -34,7 +34,9 @@ internal sealed record GenericCall(
         from operation in path.Value.EnumerateObject()
         from content in Contents(operation.Value)
         from given in Choices(root, operation.Value)
-        select new GenericCall(operation.Name.ToUpperInvariant(), path.Name, given, content);
+        select new GenericCall(operation.Name.ToUpperInvariant(), path.Name, given, content)
+        into call
+        select OperationOf(call.Given)?.Has(Takes.Value) == false ? call with { Content = null } : call;
 
     public HttpContent? Body() => Content is not { } content ? null : new ByteArrayContent(content.Bytes)
     {
@@ -80,14 +82,18 @@ internal sealed record GenericCall(
             .SelectMany(p => With(b, p)).Prepend(b));
     }
 
-    /// <summary>What the schema cannot say: what is absent cannot be touched.</summary>
-    private static bool Fits(JsonElement parameter, List<(JsonElement, string Value)> given) =>
-        NameOf(parameter) != "If-None-Match" || !given.Any(g => g.Value == "touch");
+    /// <summary>The descriptions say what each operation of a POST takes; the schema cannot.</summary>
+    private static OperationInfo? OperationOf(IEnumerable<(JsonElement Parameter, string Value)> given) =>
+        OperationTable.Find(given.Where(g => NameOf(g.Parameter) == "op").Select(g => g.Value).FirstOrDefault());
 
-    /// <summary>Likewise: a touch needs a time to live.</summary>
+    /// <summary>What is absent cannot be touched.</summary>
+    private static bool Fits(JsonElement parameter, List<(JsonElement, string Value)> given) =>
+        NameOf(parameter) != "If-None-Match" || OperationOf(given) is not { NeedsKey: true };
+
+    /// <summary>A touch needs a time to live.</summary>
     private static List<(JsonElement, string)> Completed(
         List<(JsonElement Parameter, string Value)> given, List<JsonElement> all) =>
-        given.Any(g => g.Value == "touch") ? [.. given, (all.Single(p => NameOf(p) == "ttl"), "60")] : given;
+        OperationOf(given) is { NeedsTtl: true } ? [.. given, (all.Single(p => NameOf(p) == "ttl"), "60")] : given;
 
     private static IEnumerable<string> ValuesOf(JsonElement parameter)
     {
