@@ -81,7 +81,7 @@ internal sealed class BackgroundWork
         CatchUp.RunAsync(_stop), _sharePreparer.RunAsync(_stop), _eraser.RunAsync(_stop), _expirer.RunAsync(_stop),
         Learner.RunAsync(_stop), _watches.RunAsync(_stop), _levels.RunAsync(_stop), AwaitMajorityAsync(hasMajority),
         TickAsync(), DetectPausesAsync(), Scrubber?.RunAsync(_stop) ?? Task.CompletedTask, Verifier.RunAsync(),
-        new RunFinder(_replica, _cluster).RunAsync(_stop));
+        new RunFinder(_replica, _cluster).RunAsync(() => _expirer.HasBacklog, _stop));
 
     public async Task StoreSeenAsync()
     {

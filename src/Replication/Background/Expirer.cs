@@ -48,6 +48,10 @@ internal sealed class Expirer(
     /// <summary>For each other node, when a key that it owns was last found to have been deleted.</summary>
     private readonly Dictionary<NodeId, long> _working = [];
     private bool _isWalked;
+    private volatile bool _hasBacklog;
+
+    /// <summary>More keys are due than are deleted at a time.</summary>
+    public bool HasBacklog => _hasBacklog;
 
     /// <summary>The clock of this node alone expires nothing (rule R48).</summary>
     private long Now => cluster.Clock.Earliest;
@@ -99,6 +103,7 @@ internal sealed class Expirer(
             for (; deleting.Count < Parallel && _expiries.TryTake(now, out var key); taken++)
                 if (DueEntry(key, now) is { } overdue)
                     deleting.Add(ExpireAsync(key, overdue));
+            _hasBacklog = deleting.Count == Parallel;
             if (taken == 0) return;
             await Task.WhenAll(deleting).WaitAsync(cancellation);
             TakeAnnounced();
@@ -137,7 +142,13 @@ internal sealed class Expirer(
     /// <returns>The value that this node must delete now; null if it is gone, or was queued for later.</returns>
     private Entry? DueEntry(Key key, long now)
     {
-        var (entry, before) = (replica.ReadLocal(key), NodesBefore(key));
+        var before = NodesBefore(key);
+        if (before.Count > 0 && now - _working.GetValueOrDefault(before[0]) is >= 0 and < Pause)
+        {
+            Requeue(key, now + TakeoverDelay); // its owner is at work, so there is no need to read it yet
+            return null;
+        }
+        var entry = replica.ReadLocal(key);
         if (entry is { IsExpiry: true } && before.Count > 0) _working[before[0]] = now;
         if (entry is not { IsTombstone: false, ExpiresAt: > 0 and var at }) return null;
         var turn = at;

@@ -18,12 +18,21 @@ internal sealed class RunFinder(Replica replica, ClusterContext cluster)
     private const int BusyRounds = 50;
     private const int IdlePause = 500;
 
+    /// <summary>In milliseconds: keys may expire without end.</summary>
+    private const int MaxDeferral = 3000;
+
     private readonly QuorumScan _scan = new(cluster);
 
-    public async Task RunAsync(CancellationToken cancellation)
+    /// <param name="isExpiring">
+    /// Whether many keys expire now. The nodes delete them out of order, so runs are short until all are gone, and
+    /// looking for them would take a quarter of the time.
+    /// </param>
+    public async Task RunAsync(Func<bool> isExpiring, CancellationToken cancellation)
     {
         for (var idle = BusyRounds; !cancellation.IsCancellationRequested;)
         {
+            for (var waited = 0; waited < MaxDeferral && isExpiring(); waited += IdlePause)
+                await cluster.PauseAsync(IdlePause, cancellation);
             idle = await RunOnceAsync(cancellation) ? 0 : Math.Min(idle + 1, BusyRounds);
             await cluster.PauseAsync(idle < BusyRounds ? BusyPause : IdlePause, cancellation);
         }

@@ -16,6 +16,13 @@ internal sealed class Watcher
     /// <summary>Reads started ahead of the next event.</summary>
     private const int ReadAhead = 16;
 
+    /// <summary>
+    /// The same while entries are small. Each read is a round trip, so this bounds the rate of events; large entries
+    /// would be evicted before they are delivered.
+    /// </summary>
+    private const int MaxReadAhead = 64;
+    private const int SmallEntry = 16 * 1024;
+
     /// <summary>Keys in one page of a snapshot.</summary>
     private const int SnapshotPage = 100;
 
@@ -32,6 +39,7 @@ internal sealed class Watcher
     /// </summary>
     private readonly long _opened;
     private long _lastEventAt;
+    private int _readAhead = ReadAhead;
     private string? _resync;
     private WatchToken _token;
 
@@ -171,12 +179,13 @@ internal sealed class Watcher
         else if (_watermarksAfter == long.MaxValue) _watermarksAfter = _context.Feed.WatermarkNumber;
         if (MayHaveMissed(Position)) yield break;
         var wanted = page.Changes.Where(changed => IsWanted(changed.Key)).ToArray();
-        foreach (var (change, i) in wanted.Select((change, i) => (change, i)))
+        var started = 0;
+        foreach (var (i, change) in wanted.Index())
         {
-            if (i % ReadAhead == 0)
-                foreach (var next in wanted.Skip(i).Take(ReadAhead))
-                    _context.Reads.Prefetch(next.Key, next.Change, _opened);
+            for (; started < Math.Min(wanted.Length, i + _readAhead); started++)
+                _context.Reads.Prefetch(wanted[started].Key, wanted[started].Change, _opened);
             var entry = await _context.Reads.ReadAsync(change.Key, change.Change, _opened, cancellation);
+            _readAhead = entry?.Bytes > SmallEntry ? ReadAhead : Math.Min(_readAhead + 1, MaxReadAhead);
             if (entry is null && MayHaveMissed(change.Change - 1)) yield break;
             if (entry is not null && await ClearBeforeAsync(entry.Epoch, cancellation) is { } before)
                 yield return before;
