@@ -136,6 +136,12 @@ internal static partial class RocksNative
     // Writing
 
     [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_memtable_whole_key_filtering(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_memtable_prefix_bloom_size_ratio(nint options, double ratio);
+
+    [LibraryImport(Library)]
     public static partial void rocksdb_set_perf_level(int level);
 
     [LibraryImport(Library)]

@@ -13,6 +13,7 @@ internal sealed class RocksOptions : IDisposable
     private const int Warnings = 2;
     private const int Uncompressed = 0;
     private const int BitsPerKey = 10; // of the bloom filters: 1% of false positives
+    private const double MemtableFilterShare = 0.005; // of its bytes: 10 bits for a row of 250 bytes
     private const int SmallQuota = 8; // times the size of the logs
     private const int FilesOfLevel = 8;
     private const int MiB = 1024 * 1024;
@@ -82,6 +83,9 @@ internal sealed class RocksOptions : IDisposable
     private static nint OfRegisters(StoreOptions options, nint cache)
     {
         var handle = OfSmallRows(options, cache);
+        // Most keys of a large store are not among the rows in memory, and searching those is a fifth of a read.
+        rocksdb_options_set_memtable_whole_key_filtering(handle, 1);
+        rocksdb_options_set_memtable_prefix_bloom_size_ratio(handle, MemtableFilterShare);
         // Large records are kept out of the levels, so that compaction does not copy them again and again.
         rocksdb_options_set_enable_blob_files(handle, 1);
         rocksdb_options_set_min_blob_size(handle, (ulong)options.BlobBytes);
