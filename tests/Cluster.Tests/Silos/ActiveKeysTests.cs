@@ -113,7 +113,7 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
     [Fact]
     public void Keys_that_are_called_in_turn_stay_active_from_the_second_round_on()
     {
-        var active = new ActiveKeys(maxKeys: 1600, maxBytes: 1000); // a hundred of them on trial
+        var active = new ActiveKeys(maxKeys: 1600, maxBytes: 1000);
         var places = new Dictionary<int, ActiveKeys.Place>();
         for (var turn = 0; turn < 2; turn++)
             foreach (var i in Enumerable.Range(0, 1000).Where(i => places.GetValueOrDefault(i)?.Node is null))
