@@ -31,6 +31,9 @@ internal sealed class StoreCluster(Options options) : Cluster("store", options.H
     public override bool IsServedBy(string key, int node) =>
         options.IsWithoutSilos || Rendezvous.Owner(key, Voters) == Voters[node];
 
+    public override Func<long, int> OwnerOf =>
+        key => Array.IndexOf(Voters, Rendezvous.Owner(Protocol.KeyName(key), Voters));
+
     protected override void Prepare()
     {
         var file = new
