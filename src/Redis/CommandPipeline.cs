@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using OrleansKv.Api;
 using OrleansKv.Api.Budgets;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Wire;

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
-using OrleansKv.Api;
 using OrleansKv.Api.Budgets;
 using OrleansKv.Api.Http;
 using OrleansKv.Redis.Commands;

@@ -2,7 +2,6 @@ using System.IO.Pipelines;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
-using OrleansKv.Api;
 using OrleansKv.Api.Budgets;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Wire;

@@ -1,6 +1,5 @@
 using System.Threading.Channels;
 using OrleansKv.Cli.Http;
-using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Bulk;
 

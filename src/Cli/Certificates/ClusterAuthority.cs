@@ -1,7 +1,6 @@
 using System.Net;
 using System.Security.Cryptography;
 using OrleansKv.Cli.Clusters;
-using OrleansKv.Cli.Local;
 
 namespace OrleansKv.Cli.Certificates;
 

@@ -1,6 +1,5 @@
 using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Http;
-using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Cli.Local;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using OrleansKv.Api;
 using OrleansKv.Api.Budgets;
 using OrleansKv.Api.Security;
 using OrleansKv.Redis.Keys;

@@ -92,23 +92,18 @@ public sealed class SiloTests(StoreCluster cluster) : ProviderTest(cluster)
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_silo_stops_although_the_store_cannot_record_it(bool isFull)
+    [InlineData("PUT", 507, "insufficient-storage")]
+    [InlineData("GET", 500, "internal")]
+    public async Task A_silo_stops_although_the_store_cannot_record_it(string method, int status, string problem)
     {
-        var silo = await StartSiloAsync(s => s.UseOrleansKvClustering(o =>
-        {
-            Connect(o.Http);
-            o.Http.Retry.Deadline = TimeSpan.FromSeconds(2);
-        }));
+        var silo = await StartSiloAsync();
         var table = new ApplicationMembershipTable(Store());
         var before = await table.ReadAll();
         Cluster.Fault = (context, next) =>
         {
-            if (isFull && context.Request.Method != "PUT") return next();
-            if (!isFull) return StoreCluster.RefuseAsync(context, next);
-            (context.Response.StatusCode, context.Response.ContentType) = (507, "application/problem+json");
-            return context.Response.WriteAsync("""{"type":"urn:orleanskv:insufficient-storage","detail":"full"}""");
+            if (context.Request.Method != method) return next();
+            (context.Response.StatusCode, context.Response.ContentType) = (status, "application/problem+json");
+            return context.Response.WriteAsync($$"""{"type":"urn:orleanskv:{{problem}}","detail":"no"}""");
         };
         await silo.StopAsync().WaitAsync(TimeSpan.FromSeconds(25)); // before the host's timeout
         Cluster.Fault = null;
