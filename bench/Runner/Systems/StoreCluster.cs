@@ -8,6 +8,9 @@ namespace OrleansKv.Runner.Systems;
 /// <summary>This store: three nodes as the systemd unit starts them, on their own ports and folders.</summary>
 internal sealed class StoreCluster(Options options) : Cluster("store", options.Home)
 {
+    /// <summary>As <c>kv up</c> starts nodes on a machine with few processors.</summary>
+    private const string WithoutProfiles = "DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=12C";
+
     private static readonly NodeId[] Voters = [.. Enumerable.Range(1, UsualSize).Select(n => new NodeId((byte)n))];
 
     public override string Promise => "two of three disks have synced it; reads are linearizable";
@@ -52,7 +55,7 @@ internal sealed class StoreCluster(Options options) : Cluster("store", options.H
     }
 
     protected override string Command(int node) =>
-        $"env MALLOC_ARENA_MAX=2 DOTNET_TieredPGO={(IsProfiled ? 1 : 0)} dotnet '{Program}' --config '{Config}'"
+        $"env MALLOC_ARENA_MAX=2 {(IsProfiled ? "" : WithoutProfiles)} dotnet '{Program}' --config '{Config}'"
         + $" --node {NodeName(node)} --data '{Folder(node)}'";
 
     protected override async Task<bool> IsReadyAsync(int node)

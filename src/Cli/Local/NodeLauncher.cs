@@ -48,17 +48,10 @@ internal sealed class NodeLauncher(string dll, Home home)
     /// <param name="arguments">Those of the node.</param>
     public ProcessStartInfo Check(IEnumerable<string> arguments) => Captured([dll, "--check", .. arguments]);
 
-    /// <summary>
-    /// Profile-guided optimization makes a node faster in the end, but triples the work of its compiler. If the nodes
-    /// have no processors to spare for that, they are slow for half a minute instead of five seconds.
-    /// </summary>
-    private static bool IsCrowded(int nodes, int processors) => processors < 2 * nodes;
-
     private void Prepare(ProcessStartInfo start)
     {
         LimitHeaps(start);
-        if (IsCrowded(home.Cluster().Nodes.Count, Environment.ProcessorCount))
-            start.Environment.TryAdd("DOTNET_TieredPGO", "0");
+        if (Environment.ProcessorCount < 2 * home.Cluster().Nodes.Count) SkipProfiling(start);
         if (home.IsStandalone) start.Environment["ORLEANSKV_MEMBERSHIP"] = "none";
     }
 
@@ -67,6 +60,16 @@ internal sealed class NodeLauncher(string dll, Home home)
     /// Two save about 30 MB at the same speed.
     /// </summary>
     private static void LimitHeaps(ProcessStartInfo start) => start.Environment.TryAdd("MALLOC_ARENA_MAX", "2");
+
+    /// <summary>
+    /// Profile-guided optimization makes a node faster in the end, but triples the work of its compiler. If the nodes
+    /// have no processors to spare for that, they are slow for half a minute instead of ten seconds.
+    /// </summary>
+    private static void SkipProfiling(ProcessStartInfo start)
+    {
+        if (start.Environment.TryAdd("DOTNET_TieredPGO", "0"))
+            start.Environment.TryAdd("DOTNET_TC_CallCountThreshold", "12C"); // 300 calls, in hexadecimal
+    }
 
     private static ProcessStartInfo Captured(IEnumerable<string> arguments) => new(Host, arguments)
     {
