@@ -12,7 +12,7 @@ public sealed record Register(Ballot Promised, Ballot Accepted, Entry? Entry)
 
     /// <summary>
     /// Whether it has a value, and nothing was promised since. Then the acceptor's answer to the next accept of the
-    /// same term depends on nothing else in it (rule R66).
+    /// same term depends on nothing else in it (rule R67).
     /// </summary>
     public bool IsOverwritable => Promised == Accepted && Entry is { IsTombstone: false };
 

@@ -77,7 +77,7 @@ public interface IAcceptorStore : IDisposable
 
     /// <summary>
     /// <see cref="Read"/>, for an accept in the next commit. If the register is known to be overwritable and to hold
-    /// this ballot and clear epoch, a stand-in may save a read of the disk (rule R66). For the thread that commits.
+    /// this ballot and clear epoch, a stand-in may save a read of the disk (rule R67). For the thread that commits.
     /// </summary>
     Register? ReadToOverwrite(Key key, Ballot accepted, long epoch) => Read(key);
 

@@ -4,7 +4,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Storage;
 
-/// <summary>Rows that are not in memory are overwritten without a read (rule R66).</summary>
+/// <summary>Rows that are not in memory are overwritten without a read (rule R67).</summary>
 public sealed class OverwriteTests : IDisposable
 {
     private const int Keys = 12;
