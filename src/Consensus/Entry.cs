@@ -55,9 +55,7 @@ public sealed record Entry(
 
     public AppliedChange? Find(OperationId id) => Applied.Find(id);
 
-    /// <summary>
-    /// Whether it contains what programs without <see cref="Cluster.FeatureLevel.Times"/> cannot read.
-    /// </summary>
+    /// <summary>Whether it contains what programs without <see cref="FeatureLevel.Times"/> cannot read.</summary>
     public bool HasTimes => SinceTime != 0 || Applied.HaveTimes;
 }
 

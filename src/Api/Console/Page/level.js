@@ -37,7 +37,7 @@ export async function listLevel(prefix, cursor, signal) {
   return { rows, cursor };
 }
 
-/** The format of src/Api/Cursor.cs; null if the text is longer than a key may be. */
+/** The format of Cursor in src/Api/Listing/ListRequest.cs; null if the text is longer than a key may be. */
 function cursorAfter(key) {
   const bytes = new TextEncoder().encode(key);
   if (bytes.length > 1024) return null;
