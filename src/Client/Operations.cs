@@ -82,7 +82,7 @@ public static class ChangeCalls
         if (operation is BatchOperation.Get) throw new ArgumentException("A get is not a change.", nameof(operation));
         if (client is IChangeClient own)
             return await own.ChangeAsync(operation, cancellationToken).ConfigureAwait(false);
-        // A client of another author, such as a wrapper of ours, passes a batch on without knowing its operations.
+        // A third-party client, such as a wrapper around ours, can pass on a batch without knowing its operations.
         var results = await client.BatchAsync([operation], operation.Prepare().Deadline, cancellationToken)
             .ConfigureAwait(false);
         return results[0] is BatchResult.Refused(var reason) ? throw reason : ((BatchResult.Written)results[0]).Result;
@@ -103,7 +103,7 @@ public static class ChangeCalls
     }
 
     /// <summary>Adds bytes to the end of a value, atomically; an absent key is created with this value.</summary>
-    /// <param name="value">Such as <see cref="Value.FromText"/> makes. An existing key keeps its media type.</param>
+    /// <param name="value">For example, <see cref="Value.FromText"/>. An existing key keeps its media type.</param>
     /// <returns>The new length in bytes.</returns>
     /// <exception cref="RequestRefusedException">The value is JSON, or would become too long.</exception>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>

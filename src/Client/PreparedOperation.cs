@@ -50,7 +50,7 @@ internal readonly record struct PreparedOperation(
         return prepared;
     }
 
-    /// <summary>The caller's, or a new one. Called once: all attempts carry the same.</summary>
+    /// <summary>The caller's idempotency key, or a new one. Called once, so all attempts share it.</summary>
 #pragma warning disable RS0030 // unique among all clients
     public string ChooseIdempotencyKey() => IdempotencyKey ?? Guid.NewGuid().ToString("N");
 #pragma warning restore RS0030

@@ -72,7 +72,7 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
         return null;
     }
 
-    /// <summary>The same changes in at most so many bytes: the oldest lose the values that they returned.</summary>
+    /// <summary>Trims the changes to the given size: the oldest lose the values that they returned.</summary>
     public AppliedChanges Within(int bytes)
     {
         if (Bytes <= bytes) return this;

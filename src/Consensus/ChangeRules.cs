@@ -68,7 +68,7 @@ public static class ChangeRules
         entry.IsTombstone ? change.ExpiresAt : entry.ExpiresAt;
 }
 
-/// <summary>What a change makes of an entry, and what it returns: also to a retry (rules R18 and R66).</summary>
+/// <summary>How a change updates an entry, and what it returns, to a retry as well (rules R18 and R66).</summary>
 /// <param name="Value">Null: the key is deleted.</param>
 /// <param name="Refusal">Not null: nothing is changed.</param>
 internal readonly record struct Update(

@@ -17,7 +17,7 @@ internal sealed class ApplicationStore(string name, IKeyValueStore store, IWatch
     public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
         store.ChangeAsync(Applications.Stored(name, key), change, cancellationToken);
 
-    /// <exception cref="NotSupportedException">Always: every door refuses it before.</exception>
+    /// <exception cref="NotSupportedException">Always: every interface refuses it first.</exception>
     public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
         throw new NotSupportedException(Applications.NoClear);
 

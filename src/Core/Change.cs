@@ -14,7 +14,7 @@ namespace OrleansKv;
 /// A hash of the client's request: a request with the same id and another hash is refused. 0: not checked.
 /// </param>
 /// <param name="By">
-/// The number that an increment adds. Of a change that makes the value longer: the most bytes that it may have then;
+/// The number that an increment adds. For a change that makes the value longer, the maximum length of the result;
 /// 0: <see cref="Limits.ValueBytes"/>.
 /// </param>
 /// <param name="AsOf">

@@ -39,8 +39,8 @@ public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
     public static Condition ValueEquals(string text) => ValueEquals(Value.FromText(text).Bytes.Span);
 
     /// <summary>
-    /// A condition that is not about existence or the revision, as it travels: between peers, to grains, and in
-    /// If-Match, where a node that does not know it refuses it. Null for the others.
+    /// The text form of a condition, as sent to peers, to grains and in If-Match; a node refuses a tag that it does not
+    /// know. Null for conditions on existence or the revision.
     /// </summary>
     internal string? Tag { get; private init; }
 
@@ -64,7 +64,7 @@ public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
         return ValueEquals(WebUtility.UrlDecodeToBytes(encoded, 0, encoded.Length));
     }
 
-    /// <param name="value">That of the key; null if it has none.</param>
+    /// <param name="value">The current value of the key; null if it has none.</param>
     internal bool HoldsFor(Value? value, long revision) => Kind switch
     {
         ConditionKind.Always => true,

@@ -20,8 +20,8 @@ public enum ChangeKind : byte
 }
 
 /// <summary>
-/// Every operation that changes one key. HTTP, the clients, the command line, grains and peers take from here what an
-/// operation is called, takes and returns; only the proposer knows what it does to an entry.
+/// Every operation that changes one key. HTTP, the clients, the command line, grains and peers look up its name,
+/// arguments and result here; only the proposer knows what it does to an entry (ChangeRules).
 /// </summary>
 internal static class OperationTable
 {
@@ -63,7 +63,7 @@ internal static class OperationTable
             Grows = true,
         };
 
-    /// <summary>In the order of their kinds, of which the first has two.</summary>
+    /// <summary>Ordered by kind. The first kind, Write, has two rows: put and delete.</summary>
     private static readonly OperationInfo[] Rows = [Put, Delete, Increment, Touch, GetAndDelete, Append];
 
     public static IReadOnlyList<OperationInfo> All => Rows;
@@ -96,7 +96,7 @@ internal sealed record OperationInfo(string Name, ChangeKind Kind, Takes Takes, 
     /// <summary>Its help on the command line, if the command is made from this row.</summary>
     public string? Help { get; init; }
 
-    /// <summary>The member of an answer that has the number which it returns.</summary>
+    /// <summary>The name of the JSON member that holds the number it returns.</summary>
     public string NumberName { get; init; } = "value";
 
     /// <summary>The feature level from which nodes carry it out (rule R59).</summary>
@@ -105,13 +105,13 @@ internal sealed record OperationInfo(string Name, ChangeKind Kind, Takes Takes, 
     /// <summary>It changes only a key that exists: without a condition, an absent key is "no such key".</summary>
     public bool NeedsKey { get; init; }
 
-    /// <summary>It leaves no value: so it is accepted on a full disk, and for a legacy key.</summary>
+    /// <summary>It leaves no value, so it is accepted on a full disk, and for a legacy key.</summary>
     public bool Deletes { get; init; }
 
-    /// <summary>It makes the value longer: <see cref="Change.By"/> is the longest that its node allows.</summary>
+    /// <summary>It makes the value longer: <see cref="Change.By"/> is the node's limit on its length.</summary>
     public bool Grows { get; init; }
 
-    /// <summary>It sets the expiry, so a caller must say which, if only "never".</summary>
+    /// <summary>It sets the expiry, so a caller must give a time to live, even if that is "never".</summary>
     public bool NeedsTtl => Returns == Returns.Expiry;
 
     public bool Has(Takes argument) => (Takes & argument) != 0;

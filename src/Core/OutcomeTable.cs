@@ -131,8 +131,8 @@ internal static class OutcomeTable
     }
 
     /// <summary>By the problem type, or else by the status: an overloaded node has not applied the change.</summary>
-    /// <param name="type">Without the prefix that all have.</param>
-    /// <returns>Null if the answer is no outcome of a change: a refused request, or an internal error.</returns>
+    /// <param name="type">Without the common prefix.</param>
+    /// <returns>Null if the answer is not the outcome of a change: a refused request, or an internal error.</returns>
     public static OutcomeInfo? FromHttp(int status, string? type)
     {
         OutcomeInfo? byStatus = status == 429 ? OfNotApplied : null;
@@ -151,7 +151,7 @@ internal static class OutcomeTable
 /// <summary>A row of the <see cref="OutcomeTable"/>.</summary>
 /// <param name="Wire">Its number between peers.</param>
 /// <param name="Grain">Its number in the messages of grains: a WriteKind.</param>
-/// <param name="Type">Its problem type over HTTP, without the prefix that all have.</param>
+/// <param name="Type">Its problem type over HTTP, without the common prefix.</param>
 /// <param name="ExitCode">Of the command line.</param>
 /// <param name="Exception">Takes the key, for the message.</param>
 internal sealed record OutcomeInfo(

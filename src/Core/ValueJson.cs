@@ -19,7 +19,7 @@ internal static class ValueJson
 
     private static readonly JsonReaderOptions Reading = new() { MaxDepth = Depth };
 
-    /// <summary>Whether a node stores it as <see cref="Value.Json"/>: in any case, and with any parameters.</summary>
+    /// <summary>Whether a node stores it as <see cref="Value.Json"/>; case and parameters are ignored.</summary>
     public static bool IsJson(string contentType) =>
         contentType.AsSpan().Trim().StartsWith(Value.Json, StringComparison.OrdinalIgnoreCase)
         && contentType.AsSpan().Trim()[Value.Json.Length..].TrimStart() is "" or [';', ..];

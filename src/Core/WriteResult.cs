@@ -26,7 +26,7 @@ public abstract record WriteResult
     /// <param name="Revision">The current revision; null when the key has no value.</param>
     public sealed record ConditionFailed(long? Revision) : WriteResult
     {
-        /// <summary>It held, but the value is overdue: the proposer judges the change again (rule R19).</summary>
+        /// <summary>The condition held, but the value is overdue: the change is judged again (rule R19).</summary>
         internal bool IsOverdue { get; init; }
     }
 

@@ -51,7 +51,7 @@ public sealed class KeyChange
     /// </summary>
     [Id(12)] public long Age { get; init; }
 
-    /// <summary>Of a condition that has one. An older node refuses the kind of such a condition.</summary>
+    /// <summary>The tag of the condition, if it has one. An older node refuses such a condition.</summary>
     [Id(13)] internal string? ConditionTag { get; init; }
 
     /// <summary>The same change as a repeat.</summary>

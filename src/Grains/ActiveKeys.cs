@@ -21,7 +21,7 @@ internal sealed class ActiveKeys(int maxKeys, long maxBytes)
     /// </summary>
     private const int MaxExamined = 16;
 
-    /// <summary>Every collection copies the new grains: with 256 of them that took a tenth of a cold put.</summary>
+    /// <summary>Every garbage collection copies the new grains: 256 would cost a tenth of a cold put.</summary>
     private readonly int _maxNewcomers = Math.Clamp(maxKeys / 16, 1, 64);
     private readonly Lock _gate = new();
     private readonly LinkedList<Place> _newcomers = new();

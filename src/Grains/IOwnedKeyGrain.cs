@@ -30,7 +30,7 @@ internal interface IOwnedKeyGrain : IGrainWithStringKey
     Task<KeyRead> ReadAsync(long deadline, int node, Guid cluster);
 }
 
-/// <summary>A result that Orleans passes to a caller in the same silo as it is.</summary>
+/// <summary>A result that Orleans passes to a caller in the same silo without copying it.</summary>
 [Immutable]
 internal readonly record struct OwnedWrite(WriteResult Result);
 

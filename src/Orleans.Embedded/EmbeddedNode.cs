@@ -115,7 +115,7 @@ internal sealed class EmbeddedNode(
     /// <summary>Announces to the other nodes that this one is about to stop. It still serves.</summary>
     /// <param name="isLast">All other silos have left, so a majority that is missing will not be back.</param>
     /// <param name="timeout">
-    /// The host's. Orleans ignores it while it waits for the store, whose disk may hang.
+    /// The host's shutdown timeout. Orleans ignores it while it waits for the store, whose disk may hang.
     /// </param>
     public Task PrepareToStopAsync(bool isLast, CancellationToken timeout)
     {

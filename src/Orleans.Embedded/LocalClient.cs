@@ -105,7 +105,7 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
 
     private async Task<WriteResult> ChangeAsync(PreparedOperation operation, CancellationToken cancellationToken)
     {
-        var key = operation.Key.IsLegacy ? Key.From(operation.Key.Text, "key") : operation.Key; // throws for those
+        var key = operation.Key.IsLegacy ? Key.From(operation.Key.Text, "key") : operation.Key; // throws if legacy
         var (change, age) = (operation.Identified(node.Host.Ids).Change!, new RepeatAge(time));
         var ending = await RunAsync<WriteResult>(
             new(change.Operation.CallName, Operation.OfChange(change.Condition), operation.Deadline),

@@ -9,7 +9,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication;
 
-/// <summary>Whether a replica can serve, and how it describes itself and its peers to clients and to them.</summary>
+/// <summary>Whether a replica can serve, and the status that it reports to clients and peers.</summary>
 internal sealed class ReplicaHealth(
     ReplicaOptions options, IAcceptorStore disk, NodeMembership membership, ImmutableArray<PeerLink> links,
     ClusterContext cluster, CommitMonitor commits, BackgroundWork background, INodeEnvironment machine)

@@ -76,7 +76,7 @@ internal sealed class BallotFingerprints(int slots)
 
     private static int SizeOf(byte sizeClass) => (8 | (sizeClass & 7)) << (sizeClass >> 3);
 
-    /// <returns>The slot, or nothing.</returns>
+    /// <returns>The slot; empty if there is none.</returns>
     private ReadOnlySpan<Slot> Find(Key key, Ballot accepted, long epoch)
     {
         var bucket = BucketOf(key, out var tag);

@@ -110,7 +110,7 @@ public sealed class MemoryStore : IAcceptorStore
     public bool IsKnownToHold(Key key, Ballot accepted, long epoch) =>
         Read(key) is { } row && row.Holds(accepted, epoch);
 
-    /// <summary>Gives a stand-in whenever it may, so that the simulation meets as many as possible.</summary>
+    /// <summary>Returns a stand-in whenever that is allowed, so that the simulation tests many of them.</summary>
     public Register? ReadToOverwrite(Key key, Ballot accepted, long epoch) =>
         Read(key) is var row && row is { IsOverwritable: true } && row.Holds(accepted, epoch)
             ? Register.StandIn(accepted, epoch)

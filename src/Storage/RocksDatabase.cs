@@ -83,7 +83,7 @@ internal sealed class RocksDatabase : IDisposable
     {
         using var use = Use();
         nint error = 0;
-        rocksdb_set_perf_level(NoCounters); // of this thread: by default every comparison of keys is counted
+        rocksdb_set_perf_level(NoCounters); // per thread; by default every comparison of keys is counted
         rocksdb_write(_database, Synced, batch, ref error);
         ThrowIf(error);
     }

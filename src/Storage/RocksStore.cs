@@ -20,7 +20,7 @@ public sealed class RocksStore : IAcceptorStore
     private readonly StoreWriter _writer;
     private readonly LiveKeys _keys;
 
-    /// <summary>Of the rows that the next commit overwrites unread. For the one thread that commits.</summary>
+    /// <summary>A stand-in for each row that the next commit overwrites unread. For its thread only.</summary>
     private readonly Dictionary<Key, StoredRow> _standIns = [];
     private volatile CommittedState _committed;
     private volatile CommitInFlight _inFlight = CommitInFlight.None();

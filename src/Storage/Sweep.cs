@@ -8,7 +8,7 @@ namespace OrleansKv.Storage;
 /// </summary>
 public static class Sweep
 {
-    /// <summary>Fewer rows are erased within a second, and every sweep is followed by a compaction.</summary>
+    /// <summary>Below this, erasing row by row takes under a second and saves the compaction after a sweep.</summary>
     internal const long MinRows = 2000;
 
     /// <summary>The writer reads and writes what is kept, and all changes wait for that.</summary>

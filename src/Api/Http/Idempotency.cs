@@ -48,7 +48,7 @@ internal static class Idempotency
 
     /// <summary>The change as this node passes it to the store.</summary>
     /// <param name="fromClient">The id from the client's Idempotency-Key; null if there is none.</param>
-    /// <param name="age">With <paramref name="received"/>, what the headers of a repeat say.</param>
+    /// <param name="age">From the headers of a retry, as is <paramref name="received"/>.</param>
     public static Change Identify(
         Change change, OperationId? fromClient, OperationIdAllocator ids, int maxValueBytes, long age = 0,
         long received = 0) => change with

@@ -18,7 +18,7 @@ internal static class ResultMap
         };
     }
 
-    /// <param name="given">The condition of the request: if only the operation needs the key, it is a 404.</param>
+    /// <param name="given">The condition as sent. If only the implied "key exists" fails, that is a 404.</param>
     public static Problem? ProblemOf(WriteResult result, Key key, Change change, Condition given) =>
         result is WriteResult.ConditionFailed && change.Condition != given
             ? Problems.NoSuchKey(key)

@@ -11,7 +11,7 @@ internal sealed class WriteEndpoint(
     /// <summary>The query parameter that names the operation of a POST.</summary>
     public const string Op = "op";
 
-    /// <summary>The names that it takes, for messages.</summary>
+    /// <summary>The valid values of that parameter, for messages.</summary>
     public static readonly string Posted =
         Problems.Either(OperationTable.All.Where(row => row.Method == "POST").Select(row => row.Name));
 

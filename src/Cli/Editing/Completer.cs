@@ -29,7 +29,7 @@ internal sealed class Completer(
         var (found, lead) = await FindAsync(tokens, place, last, cancellation);
         var typed = last.Text[lead.Length..];
         var fits = found.Texts.Where(t => t.StartsWith(typed, StringComparison.OrdinalIgnoreCase)).ToList();
-        // A command with which all others begin is the one that is meant: GET.
+        // If one command is a prefix of all other matches, as GET is, complete to that one.
         if (place == 0 && fits.Count > 1 && fits.Contains(Common(fits))) fits = [Common(fits)];
         return Extend(text, cursor, last, lead, typed, new(fits, found.All));
     }

@@ -78,7 +78,7 @@ internal sealed class LineParser(Func<string, Content> readFile)
         return StoreCommand.Write.Of(operation, key.Text, condition, content, ttl: ttl);
     }
 
-    /// <param name="before">Is replaced, unless that would drop what it requires.</param>
+    /// <param name="before">The condition so far; it is replaced unless that would drop a requirement.</param>
     private Condition ConditionOf(Token word, Token argument, Condition before)
     {
         var option = ConditionOption.Find(word.Text) ?? throw TooMany(word);

@@ -38,7 +38,7 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
     public static CliException TooLong() => CliException.Usage(string.Create(
         CultureInfo.InvariantCulture, $"The value is too long: the limit is {Limits.ValueBytes:N0} bytes."));
 
-    /// <exception cref="CliException">It, or its type, is longer than that of any value may be.</exception>
+    /// <exception cref="CliException">The content or its media type is too long for a value.</exception>
     public Value ToValue() => System.Text.Encoding.UTF8.GetByteCount(Type) <= Limits.ContentTypeBytes
         ? new(Fitting().Bytes, Type)
         : throw CliException.Usage($"The media type is longer than {Limits.ContentTypeBytes} bytes.");

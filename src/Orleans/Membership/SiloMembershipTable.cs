@@ -7,8 +7,8 @@ namespace OrleansKv.Providers.Membership;
 /// no majority, as for the last silo with a replica.
 /// </summary>
 /// <remarks>
-/// Orleans would retry for minutes, with pauses of up to one, whatever the host's timeout. The client has retried
-/// already, so one failure is enough here. The row stays, and other silos declare this one dead, as after a crash.
+/// Orleans would retry for minutes, with pauses of up to a minute, whatever the host's timeout. The client has already
+/// retried, so one failure is enough here. The row remains, and other silos declare this one dead, as after a crash.
 /// </remarks>
 internal sealed class SiloMembershipTable(
     ProviderStore store, ILocalSiloDetails self, ILogger<SiloMembershipTable> logger)

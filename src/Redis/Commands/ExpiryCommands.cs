@@ -9,7 +9,7 @@ internal static class ExpiryCommands
 {
     private const int Second = 1000;
 
-    /// <summary>The end of the year 9999: the other doors show an expiry as a date.</summary>
+    /// <summary>The end of the year 9999: the other interfaces show an expiry as a date.</summary>
     private static readonly long LastTime = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
     public static readonly RedisCommand[] All =

@@ -77,7 +77,7 @@ internal static class CollectionJson
         return bytes.WrittenSpan.ToArray();
     }
 
-    /// <summary>Any door can store anything under the two media types.</summary>
+    /// <summary>Any interface can store anything under the two media types.</summary>
     private static List<string> Read(Value value, JsonTokenType start)
     {
         try

@@ -28,7 +28,7 @@ internal sealed class Keyspace(
         return key.Problem is { } problem ? throw new CommandException($"ERR {problem.Detail}") : key.Value;
     }
 
-    /// <summary>Text if the bytes are UTF-8, so that the other doors show it as such.</summary>
+    /// <summary>Text if the bytes are UTF-8, so that the other interfaces show it as such.</summary>
     public Value ValueOf(ReadOnlyMemory<byte> bytes) =>
         ValueOf(bytes, Utf8.IsValid(bytes.Span) ? Value.PlainText : Value.Binary);
 

@@ -61,7 +61,7 @@ internal sealed class BackgroundWork
 
     public ClockCheck Clocks { get; }
 
-    /// <summary>The size of the store as of at most a second ago: files are counted for it.</summary>
+    /// <summary>The size of the store, cached for up to a second because it is summed over the files.</summary>
     public long DiskBytes => Volatile.Read(ref _diskBytes);
 
     public PeerReply.CopyPoint CopyPoint

@@ -145,7 +145,7 @@ internal sealed class Expirer(
         var before = NodesBefore(key);
         if (before.Count > 0 && now - _working.GetValueOrDefault(before[0]) is >= 0 and < Pause)
         {
-            Requeue(key, now + TakeoverDelay); // its owner is at work, so there is no need to read it yet
+            Requeue(key, now + TakeoverDelay); // its owner is deleting keys, so it need not be read yet
             return null;
         }
         var entry = replica.ReadLocal(key);

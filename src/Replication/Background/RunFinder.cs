@@ -18,7 +18,7 @@ internal sealed class RunFinder(Replica replica, ClusterContext cluster)
     private const int BusyRounds = 50;
     private const int IdlePause = 500;
 
-    /// <summary>In milliseconds: keys may expire without end.</summary>
+    /// <summary>In milliseconds. The wait is bounded, because keys may keep expiring forever.</summary>
     private const int MaxDeferral = 3000;
 
     private readonly QuorumScan _scan = new(cluster);

@@ -165,7 +165,7 @@ public sealed class NodeStore : IKeyValueStore
 
     /// <summary>
     /// Deletes an overdue value (rule R25) without activating its grain, which would cost more than the delete. The
-    /// proposer resumes a parked term; if the grain is active and holds the term, it takes that over.
+    /// proposer resumes a parked term; if the grain is active and holds the term, the proposer takes it over.
     /// </summary>
     internal async Task<WriteResult> ExpireAsync(Key key, Entry overdue)
     {
