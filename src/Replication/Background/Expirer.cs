@@ -142,13 +142,7 @@ internal sealed class Expirer(
     /// <returns>The value that this node must delete now; null if it is gone, or was queued for later.</returns>
     private Entry? DueEntry(Key key, long now)
     {
-        var before = NodesBefore(key);
-        if (before.Count > 0 && now - _working.GetValueOrDefault(before[0]) is >= 0 and < Pause)
-        {
-            Requeue(key, now + TakeoverDelay); // its owner is deleting keys, so it need not be read yet
-            return null;
-        }
-        var entry = replica.ReadLocal(key);
+        var (entry, before) = (replica.ReadLocal(key), NodesBefore(key));
         if (entry is { IsExpiry: true } && before.Count > 0) _working[before[0]] = now;
         if (entry is not { IsTombstone: false, ExpiresAt: > 0 and var at }) return null;
         var turn = at;
