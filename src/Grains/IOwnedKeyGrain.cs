@@ -54,12 +54,17 @@ internal sealed class WriteConverter : IConverter<OwnedWrite, WriteSurrogate>
 internal struct ChangeSurrogate
 {
     [Id(0)] public KeyChange Change;
+
+    /// <summary>Without it, a repeat whose id the entry has dropped would be applied again (rule R60).</summary>
+    [Id(1)] public long SentAfter;
 }
 
 [RegisterConverter]
 internal sealed class ChangeConverter : IConverter<Change, ChangeSurrogate>
 {
-    public Change ConvertFromSurrogate(in ChangeSurrogate surrogate) => surrogate.Change.ToChange();
+    public Change ConvertFromSurrogate(in ChangeSurrogate surrogate) =>
+        surrogate.Change.ToChange() with { SentAfter = surrogate.SentAfter };
 
-    public ChangeSurrogate ConvertToSurrogate(in Change value) => new() { Change = KeyChange.From(value) };
+    public ChangeSurrogate ConvertToSurrogate(in Change value) =>
+        new() { Change = KeyChange.From(value), SentAfter = value.SentAfter };
 }

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Runtime;
+using Orleans.Serialization;
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Grains;
 using OrleansKv.Hosting.Options;
@@ -45,6 +46,17 @@ public sealed class TwoStoresTests : IAsyncLifetime
         await _stores[0].StopSiloAsync();
         await SeeAsync(3);
         await WriteAndCountAsync("after a loss");
+    }
+
+    [Fact]
+    public void A_call_that_reaches_another_silo_keeps_the_time_of_its_first_attempt_and_its_result()
+    {
+        using var services = new ServiceCollection().AddSerializer().BuildServiceProvider();
+        var wire = services.GetRequiredService<Serializer>();
+        var repeat = Change.Set(StoreText.NewId(), StoreText.Of("v")) with { SentAfter = 12_345 };
+        Assert.Equal(12_345, wire.Deserialize<Change>(wire.SerializeToArray(repeat))!.SentAfter);
+        var write = new OwnedWrite(new WriteResult.Committed(7, true));
+        Assert.Equal(write, wire.Deserialize<OwnedWrite>(wire.SerializeToArray(write)));
     }
 
     [Fact]
