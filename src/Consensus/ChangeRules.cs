@@ -50,10 +50,12 @@ public static class ChangeRules
     private static Update Append(Change change, Value end, Entry entry)
     {
         var (start, type) = (entry.Value?.Bytes ?? default, (entry.Value ?? end).ContentType);
-        var bare = type.Split(';')[0].Trim();
-        if (ValueJson.IsJson(bare) || bare.EndsWith("+json", StringComparison.OrdinalIgnoreCase))
+        if (IsJson(type))
             return Update.Refuse(new WriteResult.WrongType(
                 "JSON cannot be appended to: store the value as text or bytes; nothing was changed."));
+        if (IsJson(end.ContentType))
+            return Update.Refuse(new WriteResult.WrongType(
+                "JSON cannot be appended: send it with a type such as text/plain; nothing was changed."));
         var length = start.Length + end.Bytes.Length;
         var limit = change.By is > 0 and < Limits.ValueBytes ? change.By : Limits.ValueBytes;
         if (length > limit)
@@ -62,6 +64,9 @@ public static class ChangeRules
         byte[] joined = [.. start.Span, .. end.Bytes.Span];
         return new(new Value(joined, type), KeptExpiry(change, entry), length);
     }
+
+    private static bool IsJson(string type) => type.Split(';')[0].Trim() is var bare
+        && (ValueJson.IsJson(bare) || bare.EndsWith("+json", StringComparison.OrdinalIgnoreCase));
 
     /// <summary>The expiry of the change counts only if it creates the key.</summary>
     private static long KeptExpiry(Change change, Entry entry) =>

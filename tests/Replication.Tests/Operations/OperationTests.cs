@@ -95,6 +95,15 @@ public sealed class OperationTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task Text_does_not_grow_by_JSON_with_its_quotes()
+    {
+        await ChangeAsync(Change.Set(_bench.Cluster.Ids.Next(), Value.FromText("x")));
+        var growing = OperationTable.All.Single(row => row.Grows).NewChange(value: Value.FromJson("abc"));
+        Assert.IsType<WriteResult.WrongType>(await ChangeAsync(growing with { Id = _bench.Cluster.Ids.Next() }));
+        Assert.Equal(Value.FromText("x"), await ValueAsync());
+    }
+
     /// <remarks>R66.</remarks>
     [Fact]
     public async Task An_entry_drops_the_oldest_returned_values_to_hold_no_more_than_one_longest_value()
