@@ -142,6 +142,13 @@ internal sealed class Reservation(Admission admission, WorkLimit.Place? place) :
 
     public bool TryList() => _isListing = admission.TryList();
 
+    /// <summary>For bytes that cannot be refused.</summary>
+    public void Take(long bytes)
+    {
+        admission.Take(Copies * bytes);
+        Interlocked.Add(ref _taken, Copies * bytes);
+    }
+
     public bool TryTake(long bytes)
     {
         if (!admission.TryTake(Copies * bytes)) return false;

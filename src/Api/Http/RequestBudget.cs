@@ -57,7 +57,7 @@ internal static class RequestBudget
     /// <inheritdoc cref="HasRoomForResult"/>
     public static void CountResult(HttpContext context, WriteResult.Committed committed)
     {
-        if (committed.Value is { } value) TryTake(context, JsonBody.BytesOf(value));
+        if (committed.Value is { } value) context.Features.Get<Reservation>()?.Take(JsonBody.BytesOf(value));
     }
 
     public static bool HasBody(HttpContext context) =>
