@@ -68,6 +68,9 @@ internal sealed class PeerServer : IPeerServer
     /// </summary>
     private static readonly ActivitySource Untraced = new("OrleansKv.Peers");
 
+    /// <summary>As released: filters may name it.</summary>
+    private const string LogCategory = "OrleansKv.Replication.Peers.PeerServer";
+
     private readonly ILocalNode _self;
     private readonly WebApplication _app;
     private readonly ILogger _log;
@@ -85,7 +88,7 @@ internal sealed class PeerServer : IPeerServer
         ListenAddress address, ILocalNode self, ILoggerFactory logs, ClusterCertificates? certificates = null)
     {
         _certificates = certificates;
-        (_self, _address, _log) = (self, address, logs.CreateLogger<PeerServer>());
+        (_self, _address, _log) = (self, address, logs.CreateLogger(LogCategory));
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.Services.AddSingleton(logs);
         builder.Services.AddSingleton(Untraced);
