@@ -48,10 +48,12 @@ internal sealed class Expirer(
     /// <summary>For each other node, when a key that it owns was last found to have been deleted.</summary>
     private readonly Dictionary<NodeId, long> _working = [];
     private bool _isWalked;
-    private volatile bool _hasBacklog;
+    private long _busyUntil;
 
-    /// <summary>More keys are due than are deleted at a time.</summary>
-    public bool HasBacklog => _hasBacklog;
+    /// <summary>
+    /// A moment ago more keys were due than are deleted at a time. Other nodes and watchers may still be at them.
+    /// </summary>
+    public bool HasBacklog => cluster.Now < Volatile.Read(ref _busyUntil);
 
     /// <summary>The clock of this node alone expires nothing (rule R48).</summary>
     private long Now => cluster.Clock.Earliest;
@@ -103,7 +105,7 @@ internal sealed class Expirer(
             for (; deleting.Count < Parallel && _expiries.TryTake(now, out var key); taken++)
                 if (DueEntry(key, now) is { } overdue)
                     deleting.Add(ExpireAsync(key, overdue));
-            _hasBacklog = deleting.Count == Parallel;
+            if (deleting.Count == Parallel) Volatile.Write(ref _busyUntil, cluster.Now + IdlePause);
             if (taken == 0) return;
             await Task.WhenAll(deleting).WaitAsync(cancellation);
             TakeAnnounced();
