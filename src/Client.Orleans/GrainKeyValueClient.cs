@@ -42,12 +42,12 @@ internal sealed class GrainKeyValueClient : IChangeClient
         string key, ReadOptions? options = null, CancellationToken cancellationToken = default)
     {
         var (valid, given) = (Key.Existing(key).Text, options.Checked());
-        var ending = await RunAsync<ReadResult>(
+        var ended = await RunAsync<ReadResult>(
             new("get", Repetition.Read, given.Deadline), (p, c) => _store.ReadAsync(valid, p, c),
             cancellationToken).ConfigureAwait(false);
-        return ending is RetryResult<ReadResult>.Answered(var result, _)
+        return ended is RetryResult<ReadResult>.Answered(var result, _)
             ? result
-            : new ReadResult.Unavailable(ending.WhyNot);
+            : new ReadResult.Unavailable(ended.WhyNot);
     }
 
     public async Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken) =>
@@ -159,11 +159,11 @@ internal sealed class GrainKeyValueClient : IChangeClient
         Operation operation, Func<TimeSpan, CancellationToken, Task<Attempt<TReply>>> attempt,
         CancellationToken cancellationToken)
     {
-        var ending = await _loop.RunAsync<TReply>(
+        var ended = await _loop.RunAsync<TReply>(
             operation, Cluster, (_, maxWait, stop) => attempt(maxWait, stop), cancellationToken)
                 .ConfigureAwait(false);
-        if (ending is RetryResult<TReply>.Unknown(var reason)) _logger.OutcomeUnknown(operation.Name, reason);
-        return ending;
+        if (ended is RetryResult<TReply>.Unknown(var reason)) _logger.OutcomeUnknown(operation.Name, reason);
+        return ended;
     }
 
     private void NoteFailure(string operation, string target, string reason)
@@ -172,12 +172,12 @@ internal sealed class GrainKeyValueClient : IChangeClient
         _logger.AttemptFailed(operation, reason);
     }
 
-    private static WriteResult ResultOf(RetryResult<WriteResult> ending) =>
-        ending is RetryResult<WriteResult>.Answered(var result, _) ? result : ending.Unanswered;
+    private static WriteResult ResultOf(RetryResult<WriteResult> ended) =>
+        ended is RetryResult<WriteResult>.Answered(var result, _) ? result : ended.Unanswered;
 
     /// <exception cref="StoreUnavailableException">There was none.</exception>
-    private static T Answer<T>(RetryResult<T> ending) =>
-        ending is RetryResult<T>.Answered(var reply, _) ? reply : throw new StoreUnavailableException(ending.WhyNot);
+    private static T Answer<T>(RetryResult<T> ended) =>
+        ended is RetryResult<T>.Answered(var reply, _) ? reply : throw new StoreUnavailableException(ended.WhyNot);
 
     private static KeyEntry EntryOf(string key, KeyRead read) =>
         new(key, read.Revision, Bytes.ToValue(read.Value, read.ContentType), read.ExpiresAt);

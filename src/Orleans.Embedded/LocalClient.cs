@@ -31,7 +31,7 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
         string key, ReadOptions? options = null, CancellationToken cancellationToken = default)
     {
         var (valid, given) = (Key.From(key, nameof(key)), options.Checked());
-        var ending = await RunAsync<ReadResult>(
+        var ended = await RunAsync<ReadResult>(
             new("get", Repetition.Read, given.Deadline),
             async stop => node.IsStranded
                 ? new Attempt<ReadResult>.Answered(new ReadResult.Unavailable(Stranded), true)
@@ -41,9 +41,9 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
                     var read => new Attempt<ReadResult>.Answered(read, true),
                 },
             cancellationToken).ConfigureAwait(false);
-        return ending is RetryResult<ReadResult>.Answered(var result, _)
+        return ended is RetryResult<ReadResult>.Answered(var result, _)
             ? result
-            : new ReadResult.Unavailable(ending.WhyNot);
+            : new ReadResult.Unavailable(ended.WhyNot);
     }
 
     public Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken) =>
@@ -77,7 +77,7 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
     {
         ArgumentNullException.ThrowIfNull(query);
         var valid = query.Checked();
-        var ending = await RunAsync<ListResult>(
+        var ended = await RunAsync<ListResult>(
             new("list", Repetition.Read),
             async stop => await Store.ListAsync(valid, stop) switch
             {
@@ -86,9 +86,9 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
                 var found => new Attempt<ListResult>.Answered(found, true),
             },
             cancellationToken).ConfigureAwait(false);
-        return ending is RetryResult<ListResult>.Answered(var page, _)
+        return ended is RetryResult<ListResult>.Answered(var page, _)
             ? new([.. page.Keys.Select(EntryOf)], page.Cursor, page.Count)
-            : throw new StoreUnavailableException(ending.WhyNot);
+            : throw new StoreUnavailableException(ended.WhyNot);
 
         KeyEntry EntryOf(ListedKey listed) =>
             new(listed.Key.Text, listed.Entry.Revision, values ? listed.Entry.Value : null, listed.Entry.ExpiresAt);
@@ -107,11 +107,11 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
     {
         var key = operation.Key.IsLegacy ? Key.From(operation.Key.Text, "key") : operation.Key; // throws if legacy
         var (change, age) = (operation.Identified(node.Host.Ids).Change!, new RepeatAge(time));
-        var ending = await RunAsync<WriteResult>(
+        var ended = await RunAsync<WriteResult>(
             new(change.Operation.CallName, Operation.OfChange(change.Condition), operation.Deadline),
             stop => age.TryAsync(since => AttemptAsync(key, change, since, stop)),
             cancellationToken).ConfigureAwait(false);
-        return ending is RetryResult<WriteResult>.Answered(var result, _) ? result : ending.Unanswered;
+        return ended is RetryResult<WriteResult>.Answered(var result, _) ? result : ended.Unanswered;
     }
 
     /// <param name="age">Of a repeat after an unknown outcome.</param>

@@ -12,7 +12,7 @@ internal sealed class ProcessTree(int root, TimeProvider time)
 {
     private const int HangUp = 1, Interrupt = 2, Quit = 3, BrokenPipe = 13;
 
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     private static readonly Lazy<PosixSignalRegistration> PipeHandler = new(() =>
     {
@@ -62,8 +62,8 @@ internal sealed class ProcessTree(int root, TimeProvider time)
         }
         var start = time.GetTimestamp();
         foreach (var member in RunningPids()) Signal.Send(member, Signal.Terminate);
-        while (RunningPids().Length > 0 && time.GetElapsedTime(start) + LookEvery < windDown)
-            await Task.Delay(LookEvery, time);
+        while (RunningPids().Length > 0 && time.GetElapsedTime(start) + PollInterval < windDown)
+            await Task.Delay(PollInterval, time);
         foreach (var member in RunningPids()) Signal.Send(member, Signal.Kill);
     }
 

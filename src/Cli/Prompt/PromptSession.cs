@@ -85,7 +85,7 @@ internal sealed class PromptSession(
         for (var i = 0; i < statements.Length; i++)
         {
             _misused = false;
-            if (await CarryOutAsync(statements[i])) return true;
+            if (await ExecuteAsync(statements[i])) return true;
             if (!_misused || i == statements.Length - 1) continue;
             terminal.Error.WriteLine("The lines after it were not executed.");
             break;
@@ -125,7 +125,7 @@ internal sealed class PromptSession(
     }
 
     /// <returns>True to leave.</returns>
-    private async Task<bool> CarryOutAsync(string text)
+    private async Task<bool> ExecuteAsync(string text)
     {
         var scope = terminal.Interrupts.Begin();
         Line line = new Line.Nothing();
@@ -134,7 +134,7 @@ internal sealed class PromptSession(
         {
             line = _parser.Parse(text);
             if (line is Line.Exit) return true;
-            await CarryOutAsync(line, scope.Token);
+            await ExecuteAsync(line, scope.Token);
         }
         catch (CliException e)
         {
@@ -156,7 +156,7 @@ internal sealed class PromptSession(
         return false;
     }
 
-    private async Task CarryOutAsync(Line line, CancellationToken cancellation)
+    private async Task ExecuteAsync(Line line, CancellationToken cancellation)
     {
         switch (line)
         {

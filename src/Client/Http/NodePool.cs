@@ -48,12 +48,12 @@ internal sealed class NodePool : IDisposable
     public async Task<RetryResult<KvReply>> SendAsync(
         string name, KvRequest request, TimeSpan? deadline, CancellationToken cancellation)
     {
-        var ending =
+        var ended =
             await _sender.SendAsync(name, _choice.Servers, request, deadline, cancellation).ConfigureAwait(false);
-        if (ending is RetryResult<KvReply>.Unknown(var reason)) _logger.OutcomeUnknown(name, reason);
+        if (ended is RetryResult<KvReply>.Unknown(var reason)) _logger.OutcomeUnknown(name, reason);
         // A request that meets the last moment of a stopping node would have an unknown outcome.
-        if (ending is RetryResult<KvReply>.Answered({ Succeeded: true, IsLast: true } reply, _)) Leave(reply.Server);
-        return ending;
+        if (ended is RetryResult<KvReply>.Answered({ Succeeded: true, IsLast: true } reply, _)) Leave(reply.Server);
+        return ended;
     }
 
     /// <summary>

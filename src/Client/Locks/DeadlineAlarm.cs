@@ -10,7 +10,7 @@ internal sealed class DeadlineAlarm : IDisposable
     private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Less than the time that a new lease has left, so a new alarm need not wake the thread.</summary>
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Also the lock of <see cref="_isWatched"/>.</summary>
     private static readonly HashSet<DeadlineAlarm> Armed = [];
@@ -46,7 +46,7 @@ internal sealed class DeadlineAlarm : IDisposable
         {
             while (Armed.Count > 0)
             {
-                var sleep = LookEvery;
+                var sleep = PollInterval;
                 foreach (var alarm in Armed)
                 {
                     var left = alarm._left() + Grace;

@@ -8,11 +8,11 @@ internal static class BatchResults
 {
     /// <exception cref="RequestRefusedException">The batch as a whole was rejected.</exception>
     public static IReadOnlyList<BatchResult> Of(
-        IReadOnlyList<PreparedOperation> operations, RetryResult<KvReply> ending)
+        IReadOnlyList<PreparedOperation> operations, RetryResult<KvReply> ended)
     {
-        if (ending is not RetryResult<KvReply>.Answered(var reply, _) || reply.Status >= 500)
-            return [.. operations.Select(o => Unanswered(o, ending))];
-        using var document = Parse(ReplyMap.Body(ending));
+        if (ended is not RetryResult<KvReply>.Answered(var reply, _) || reply.Status >= 500)
+            return [.. operations.Select(o => Unanswered(o, ended))];
+        using var document = Parse(ReplyMap.Body(ended));
         return [.. operations.Zip(ResultsIn(document), (operation, result) => Of(operation, result, reply.Lost))];
     }
 
@@ -49,10 +49,10 @@ internal static class BatchResults
     };
 
     /// <summary>The batch as a whole failed: so did each operation.</summary>
-    private static BatchResult Unanswered(PreparedOperation operation, RetryResult<KvReply> ending) =>
+    private static BatchResult Unanswered(PreparedOperation operation, RetryResult<KvReply> ended) =>
         operation.Change is { } change
-            ? new BatchResult.Written(ReplyMap.Write(ending, change.Operation))
-            : new BatchResult.Read(ReplyMap.Read(ending));
+            ? new BatchResult.Written(ReplyMap.Write(ended, change.Operation))
+            : new BatchResult.Read(ReplyMap.Read(ended));
 
     private static BatchResult.Refused Refusal(int status, JsonElement result) =>
         new(new RequestRefusedException(status, TypeOf(result), Describe(result)));

@@ -7,15 +7,15 @@ namespace OrleansKv.Client;
 internal static class ReplyMap
 {
     /// <exception cref="RequestRefusedException">The request was rejected.</exception>
-    public static ReadResult Read(RetryResult<KvReply> ending) => ending switch
+    public static ReadResult Read(RetryResult<KvReply> ended) => ended switch
     {
         RetryResult<KvReply>.Answered(var reply, _) => Read(reply),
-        _ => new ReadResult.Unavailable(ending.WhyNot),
+        _ => new ReadResult.Unavailable(ended.WhyNot),
     };
 
     /// <exception cref="RequestRefusedException">The request was rejected.</exception>
-    public static WriteResult Write(RetryResult<KvReply> ending, OperationInfo operation) =>
-        ending is RetryResult<KvReply>.Answered(var reply, _) ? Write(reply, operation) : ending.Unanswered;
+    public static WriteResult Write(RetryResult<KvReply> ended, OperationInfo operation) =>
+        ended is RetryResult<KvReply>.Answered(var reply, _) ? Write(reply, operation) : ended.Unanswered;
 
     /// <summary>The result of a change whose answer is not a success, alone or in a batch.</summary>
     /// <returns>Null if the request was rejected.</returns>
@@ -28,12 +28,12 @@ internal static class ReplyMap
     /// <summary>The body of an answer, which must be a success.</summary>
     /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
     /// <exception cref="RequestRefusedException">The request was rejected.</exception>
-    public static ReadOnlyMemory<byte> Body(RetryResult<KvReply> ending) => ending switch
+    public static ReadOnlyMemory<byte> Body(RetryResult<KvReply> ended) => ended switch
     {
         RetryResult<KvReply>.Answered({ Succeeded: true } reply, _) => reply.Body,
         RetryResult<KvReply>.Answered({ Status: >= 500 } reply, _) => throw new StoreUnavailableException($"{reply}"),
         RetryResult<KvReply>.Answered(var reply, _) => throw ProblemText.Refusal(reply),
-        _ => throw new StoreUnavailableException(ending.WhyNot),
+        _ => throw new StoreUnavailableException(ended.WhyNot),
     };
 
     private static ReadResult Read(KvReply reply) => reply.Status switch

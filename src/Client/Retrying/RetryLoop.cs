@@ -48,10 +48,10 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
         using var span = ClientTelemetry.Start(name, transport);
         try
         {
-            var ending = await RepeatAsync(operation, targets, attempt, cancellation).ConfigureAwait(false);
+            var ended = await RepeatAsync(operation, targets, attempt, cancellation).ConfigureAwait(false);
             var took = time.GetElapsedTime(start);
-            ClientTelemetry.Ended(span, name, transport, ending.Error, took);
-            return ending;
+            ClientTelemetry.Ended(span, name, transport, ended.Error, took);
+            return ended;
         }
         catch (Exception e)
         {
@@ -78,7 +78,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
                 {
                     var end = await attempt(target, maxWait, cancellation).ConfigureAwait(false);
                     Note(operation, targets, target, end);
-                    if (run.Settle($"{target}", end, isCut: maxWait == left) is { } ending) return ending;
+                    if (run.Settle($"{target}", end, isCut: maxWait == left) is { } ended) return ended;
                 }
                 catch (RequestRefusedException e) when (run.AfterLoss(e.Message) is { } unknown)
                 {

@@ -183,8 +183,8 @@ public sealed class NodeStore : IKeyValueStore
         {
             var deadline = DeadlineOf(request);
             answer = request.Change is { } change
-                ? new PeerReply.Written(deadline is { } end ? await OwnAsync(request.Key, change, end) : TooLate)
-                : new PeerReply.Shown(deadline is { } limit ? await OwnAsync(request.Key, limit) : TooLateToRead);
+                ? new PeerReply.Written(deadline is { } end ? await ChangeHereAsync(request.Key, change, end) : TooLate)
+                : new PeerReply.Shown(deadline is { } limit ? await ReadHereAsync(request.Key, limit) : TooLateToRead);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -216,7 +216,7 @@ public sealed class NodeStore : IKeyValueStore
     /// Through the key's grain on this node. If in this node's view the key belongs elsewhere, by this node itself: two
     /// nodes may see different silos for a moment, and a second hop would not help.
     /// </summary>
-    private Task<WriteResult> OwnAsync(Key key, Change change, long deadline) =>
+    private Task<WriteResult> ChangeHereAsync(Key key, Change change, long deadline) =>
         _grains is { } grains && grains.OwnerOf(key) == _cluster.Self
             ? CallGrainAsync(grains, key, change, deadline)
             : Quorum.ChangeAsync(key, change, deadline);
@@ -242,13 +242,13 @@ public sealed class NodeStore : IKeyValueStore
         if (FeatureLevel.Hides(_cluster.Level(), key)) return new ReadResult.Unavailable(NoLegacyKeys.Reason);
         if (await Quorum.TryReadAsync(key, deadline) is { } read) return read;
         var owner = _grains?.OwnerOf(key);
-        if (owner is not { } other || other == _cluster.Self) return await OwnAsync(key, deadline);
+        if (owner is not { } other || other == _cluster.Self) return await ReadHereAsync(key, deadline);
         return TryForward(other, key, null, deadline) is { } sent && await sent is PeerReply.Shown shown
             ? shown.Result
             : await Quorum.ReadByProposingAsync(key, deadline);
     }
 
-    private async Task<ReadResult> OwnAsync(Key key, long deadline)
+    private async Task<ReadResult> ReadHereAsync(Key key, long deadline)
     {
         if (_grains is { } grains && grains.OwnerOf(key) == _cluster.Self)
         {
