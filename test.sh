@@ -121,6 +121,14 @@ show_coverage() {
   echo "Every line: $coverage/index.html"
 }
 
+# Each failed test of a log with the start of its message and its line: a CI service may keep only the end of the output.
+show_failures() {
+  awk '/^  Failed /       { print substr($0, 3, 200); left = 7; tracing = 0; next }
+       /^  Stack Trace:/  { tracing = left > 0 || tracing; left = 0; next }
+       tracing && /\/tests\/[^\/]+\.Tests\/.*:line/ { sub(/.* in /, "   at "); print; tracing = 0 }
+       left > 0 && !/^  Error Message:/ { print substr($0, 1, 300); tracing = --left == 0 }' "$1" 2>/dev/null
+}
+
 run() {
   local project=$1 log=$logs/$1.log code start=$SECONDS watcher=
   local assembly=tests/$project/bin/Release/net10.0/OrleansKv.$project.dll
@@ -210,5 +218,6 @@ for project in "${projects[@]}"; do
   read -r p f s <"$logs/$project.count" || { echo "$project: no result"; p=0 f=1 s=0; }
   passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
 done
+for project in "${projects[@]}"; do show_failures "$logs/$project.log"; done
 echo "$passed passed, $failed failed, $skipped skipped"
 ((failed == 0))

@@ -15,7 +15,7 @@ public sealed class AddressTests(ITestOutputHelper output)
         {
             await cluster.StartAsync();
             await LocalCluster.SeeSilosAsync(3, cluster.Nodes);
-            foreach (var node in cluster.Nodes) Assert.True((await node.Client.PutAsync(node.Name, "1")).IsSuccess);
+            foreach (var node in cluster.Nodes) (await node.Client.PutAsync(node.Name, "1")).MustSucceed();
         }
         finally
         {

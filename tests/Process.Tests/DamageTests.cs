@@ -126,7 +126,7 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
         if (status.IsSuccess) Assert.Contains("was moved away", status.Json().GetProperty("problem").GetString());
         var value = $"\"{new string('v', 250_000)}\"";
         var exit = b.Process.ExitAsync(Poll.Patience);
-        for (var i = 0; !exit.IsCompleted; i++) Assert.True((await a.Client.PutAsync($"k{i % 9}", value)).IsSuccess);
+        for (var i = 0; !exit.IsCompleted; i++) (await a.Client.PutAsync($"k{i % 9}", value)).MustSucceed();
         Assert.Equal(78, await exit);
         Assert.Contains("was moved away", Assert.Single(b.Process.Errors), StringComparison.Ordinal);
         Assert.False(Directory.Exists(b.Data));
@@ -137,7 +137,7 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
 
     private static async Task WriteAsync(Node node, int version)
     {
-        for (var i = 0; i < Keys; i++) Assert.True((await node.Client.PutAsync($"k{i}", Value(i, version))).IsSuccess);
+        for (var i = 0; i < Keys; i++) (await node.Client.PutAsync($"k{i}", Value(i, version))).MustSucceed();
     }
 
     /// <summary>Some in the levels, some in files of their own.</summary>

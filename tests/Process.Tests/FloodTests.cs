@@ -138,7 +138,7 @@ public sealed class FloodTests(FloodTests.SmallCluster shared, ITestOutputHelper
 
     private static async Task ServesAsync(Node node)
     {
-        Assert.True((await node.Client.PutAsync("after", "1")).IsSuccess);
+        (await node.Client.PutAsync("after", "1")).MustSucceed();
         Assert.Equal("1", (await node.Client.GetAsync("after")).MustBe(200).Value());
     }
 

@@ -35,7 +35,7 @@ public sealed class OverloadTests(OverloadTests.SmallCluster shared, ITestOutput
             using var client = node.NewClient();
             foreach (var path in (string[])["/_/health/live", "/_/health/ready", "/_/cluster"])
                 (await client.GetAsync(path)).MustBe(200);
-            Assert.True((await client.PutAsync("k", "1")).IsSuccess);
+            (await client.PutAsync("k", "1")).MustSucceed();
             foreach (var connection in idle) connection.Dispose();
         }
         Assert.Equal(1, busy.Connections);
@@ -67,7 +67,7 @@ public sealed class OverloadTests(OverloadTests.SmallCluster shared, ITestOutput
         var cluster = await WholeAsync(shared);
         await using var memory = await MemoryWatch.StartAsync(cluster.A);
         var streams = await Attack.ManyAsync(120, () => RudeClient.BeginFrameAsync(cluster.A.Peer));
-        foreach (var node in cluster.Nodes) Assert.True((await node.Client.PutAsync("k", "1")).IsSuccess);
+        foreach (var node in cluster.Nodes) (await node.Client.PutAsync("k", "1")).MustSucceed();
         await memory.MeasureAsync(Measurements);
         foreach (var stream in streams) stream.Dispose();
         Print($"{memory}");
@@ -95,7 +95,7 @@ public sealed class OverloadTests(OverloadTests.SmallCluster shared, ITestOutput
             using var client = node.NewClient();
             (await client.GetAsync("/_/health/live")).MustBe(200);
             for (var i = 0; i < 20; i++)
-                Assert.True((await client.PutAsync($"k{i}", $"\"{new string('x', 5000)}\"")).IsSuccess);
+                (await client.PutAsync($"k{i}", $"\"{new string('x', 5000)}\"")).MustSucceed();
         }
         foreach (var connection in idle) connection.Dispose();
         await node.JoinedAsync();

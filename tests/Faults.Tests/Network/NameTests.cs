@@ -33,7 +33,7 @@ public sealed class NameTests(ITestOutputHelper output)
 
     private static async Task ServesAsync(LocalCluster cluster, string value)
     {
-        foreach (var node in cluster.Nodes) Assert.True((await node.Client.PutAsync(node.Name, value)).IsSuccess);
+        foreach (var node in cluster.Nodes) (await node.Client.PutAsync(node.Name, value)).MustSucceed();
         foreach (var node in cluster.Nodes)
             foreach (var key in cluster.Nodes.Select(other => other.Name))
                 Assert.Equal(value, (await node.Client.GetAsync(key)).MustBe(200).Value());

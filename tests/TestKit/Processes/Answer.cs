@@ -25,4 +25,6 @@ public sealed record Answer(int Status, string Body, long? Revision, bool TellsW
 
     public Answer MustBe(int status) =>
         Status == status ? this : throw new Xunit.Sdk.XunitException($"Expected {status}, and it was {this}");
+
+    public Answer MustSucceed() => IsSuccess ? this : throw new Xunit.Sdk.XunitException($"It failed: {this}");
 }
