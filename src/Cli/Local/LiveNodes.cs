@@ -51,7 +51,8 @@ internal sealed class LiveNodes(Terminal terminal, IReadOnlyList<NodeSampler> sa
             {
                 if (await terminal.Keyboard.NextAsync(pause.Token) is { } key && !Press(key)) return;
             }
-            catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+            catch (OperationCanceledException)
+                when (refresh.IsCancellationRequested && !cancellation.IsCancellationRequested)
             {
                 // Time to redraw.
             }

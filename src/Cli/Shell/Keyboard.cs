@@ -10,6 +10,8 @@ namespace OrleansKv.Cli.Shell;
 /// <param name="isPressed">Whether a key can be read without waiting.</param>
 internal sealed class Keyboard(Func<ConsoleKeyInfo> read, Func<bool> isPressed) : IDisposable
 {
+    private const int StandardInput = 0;
+
     private TaskCompletionSource _resized = New();
     private Task<ConsoleKeyInfo>? _pending;
     private PosixSignalRegistration? _listening;
@@ -69,13 +71,26 @@ internal sealed class Keyboard(Func<ConsoleKeyInfo> read, Func<bool> isPressed) 
     // Alt is sent as an escape before the key; the framework combines the two only if nothing follows yet.
     private static ConsoleKeyInfo ReadConsole()
     {
-        var key = Console.ReadKey(intercept: true);
+        var key = ReadKey();
         if (key.Key != ConsoleKey.Escape || key.Modifiers != 0 || !Console.KeyAvailable) return key;
-        var next = Console.ReadKey(intercept: true);
+        var next = ReadKey();
         var (shift, control) = (ConsoleModifiers.Shift, ConsoleModifiers.Control);
         var held = next.Modifiers;
         return new(next.KeyChar, next.Key, held.HasFlag(shift), alt: true, held.HasFlag(control));
     }
+
+    /// <summary>From a closed terminal the framework returns an endless series of characters without a key.</summary>
+    /// <exception cref="OperationCanceledException">The terminal was closed.</exception>
+    private static ConsoleKeyInfo ReadKey()
+    {
+        var key = Console.ReadKey(intercept: true);
+        var isClosed = key.Key == ConsoleKey.None && !OperatingSystem.IsWindows() && IsTerminal(StandardInput) == 0;
+        return isClosed ? throw new OperationCanceledException("The terminal was closed.") : key;
+    }
+
+    [DllImport("libc", EntryPoint = "isatty")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int IsTerminal(int descriptor);
 
     public void Resize() => Volatile.Read(ref _resized).TrySetResult();
 

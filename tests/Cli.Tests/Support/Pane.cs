@@ -1,5 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Globalization;
+using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Cli.Tests.Support;
 
@@ -8,10 +10,9 @@ internal sealed class Pane : IDisposable
 {
     private static readonly Lazy<bool> Found = new(() => TryRun("-V") is not null);
     private readonly string _socket = $"kv-{Guid.NewGuid():N}";
+    private readonly string _pidFile;
 
-    private Pane()
-    {
-    }
+    private Pane(string home) => _pidFile = Path.Combine(home, $"{_socket}.pid");
 
     public static bool IsThere => Found.Value;
 
@@ -27,13 +28,14 @@ internal sealed class Pane : IDisposable
     /// <param name="home">The folder with the cluster file.</param>
     public static Pane Start(string home, string arguments, string environment = "")
     {
-        var pane = new Pane();
+        var pane = new Pane(home);
         var program = Path.Combine(AppContext.BaseDirectory, "kv.dll");
         var self = Environment.ProcessPath;
         var host = Path.GetFileName(self) == "dotnet" ? self : "dotnet";
         // A shell round it shows how it ended and keeps the screen; a Ctrl-C is not for the shell.
         var command = $"trap : INT; cd '{home}'; env KV_HOME='{home}' "
             + $"KV_HISTORY='{home}/history' {environment} "
+            + $"sh -c 'echo $$ >\"$0\"; exec \"$@\"' '{pane._pidFile}' "
             + $"'{host}' '{program}' {arguments}; echo \"exit $?\"; exec cat";
         pane.Tmux(
             "-f", "/dev/null", "new-session", "-d", "-s", "kv", "-x", "80", "-y", "24", "sh", "-c", command);
@@ -79,6 +81,34 @@ internal sealed class Pane : IDisposable
                 && rows.Any(r => r.TrimEnd() == $"{prompt} {line}"),
             state: () => Screen);
         return Screen;
+    }
+
+    /// <summary>
+    /// Closes the terminal while the program is stopped, and waits until it has ended. A read that is waiting would
+    /// fail; one that begins later finds only the end of the input.
+    /// </summary>
+    public async Task CloseAsync()
+    {
+        using var program = Process.GetProcessById(
+            int.Parse(await File.ReadAllTextAsync(_pidFile), CultureInfo.InvariantCulture));
+        try
+        {
+            Signals.Send(program.Id, Signals.Stop);
+            await Poll.UntilAsync("the program is stopped", () => Directory.GetDirectories($"/proc/{program.Id}/task")
+                .All(thread => File.ReadAllText($"{thread}/status").Contains("(stopped)", StringComparison.Ordinal)));
+            Dispose();
+            await Poll.UntilAsync(
+                "the terminal is gone", () => Input()?.EndsWith("(deleted)", StringComparison.Ordinal) != false);
+            Signals.Send(program.Id, Signals.Continue);
+            await Poll.UntilAsync("the program ends", () => Input() is null);
+        }
+        finally
+        {
+            program.Kill();
+        }
+
+        // A program that has ended has no files, even if its new parent does not collect it.
+        string? Input() => new FileInfo($"/proc/{program.Id}/fd/0").LinkTarget;
     }
 
     public void Dispose() => TryRun("-L", _socket, "kill-server");
