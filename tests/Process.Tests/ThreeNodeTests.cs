@@ -22,6 +22,7 @@ public sealed class ThreeNodeTests(SharedCluster shared, ITestOutputHelper outpu
         (await a.PutAsync("dropped", "0")).MustBe(201);
 
         await cluster.B.KillAsync();
+        await cluster.NoticeLossAsync(cluster.B);
         var kept = (await a.PutAsync("kept", "1", ifMatch: "*")).MustBe(200);
         var made = (await c.PutAsync("made", "[2]")).MustBe(201);
         (await c.DeleteAsync("dropped")).MustBe(204);

@@ -66,6 +66,15 @@ public sealed class LocalCluster : IAsyncDisposable
 
     public IReadOnlyList<Node> AllBut(Node node) => [.. Nodes.Where(other => other != node)];
 
+    /// <summary>
+    /// The others know that this node is down. Until then they may forward a change to it, whose outcome is unknown.
+    /// </summary>
+    public Task NoticeLossAsync(Node lost) => Task.WhenAll(AllBut(lost).Select(node => Poll.UntilAsync(
+        $"{node.Name} notices that {lost.Name} is down",
+        async () => (await node.Client.GetAsync("/_/cluster")).MustBe(200).Json().GetProperty("nodes").EnumerateArray()
+            .Single(other => other.GetProperty("node").GetString() == lost.Name)
+            .GetProperty("state").GetString() != "up")));
+
     /// <summary>This node has looked at everything the others stored up to a moment ago.</summary>
     /// <param name="underLoad">Then there is always something newer; else nothing is left to look at.</param>
     public Task CaughtUpAsync(Node node, bool underLoad = false)
