@@ -25,6 +25,7 @@ internal sealed class NodeHttp
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
 
     private readonly NodeOptions _options;
+    private readonly ConnectionLimit _open;
     private readonly Connections _connections;
     private readonly TimeProvider _time;
     private readonly int _watchers;
@@ -39,7 +40,7 @@ internal sealed class NodeHttp
         var clients = OpenFiles.Current.Clients;
         if (clients < limits.MaxConnections)
             Log.FewFiles(log, options.Node, OpenFiles.Current.Limit, clients, limits.MaxConnections);
-        (Open, _watchers) =
+        (_open, _watchers) =
             (ConnectionLimit.Within(limits.MaxConnections, clients), Math.Min(limits.MaxWatchers, clients / 2));
         Builder.Services.AddSingleton(logs);
         Builder.Services.AddSingleton<IHostLifetime, NullLifetime>();
@@ -48,18 +49,17 @@ internal sealed class NodeHttp
         {
             kestrel.ConfigureEndpointDefaults(listen =>
             {
-                listen.Use(Open.Count).Use(_connections.Count);
+                listen.Use(ConnectionLimit.Release).Use(_connections.Count);
                 if (options.Certificates is { } certificates) listen.UseTlsForClients(certificates);
             });
             options.Self.HttpListener.Listen(kestrel);
         });
+        LimitedListeners.UseInKestrel(Builder.Services, _open);
         options.Self.HttpListener.EnsureFree();
     }
 
     /// <summary>For what a host adds before <see cref="Build"/>.</summary>
     public WebApplicationBuilder Builder { get; } = WebApplication.CreateEmptyBuilder(new());
-
-    public ConnectionLimit Open { get; }
 
     public RequestCount Requests { get; } = new();
 
@@ -88,7 +88,7 @@ internal sealed class NodeHttp
         if (_options.Certificates is { } certificates) // then tokens are checked
             services.AddSingleton(certificates).AddSingleton<ISystemStore>(new SystemStore(host.SystemKeys));
         _app = Builder.Build();
-        _app.Use(Open.Before);
+        _app.Use(_open.Before);
         _app.Use(Requests.Before);
         _app.Use(_connections.Before);
         _app.MapKeyValueApi();

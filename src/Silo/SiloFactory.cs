@@ -43,6 +43,7 @@ internal static class SiloFactory
         builder.UseOrleans(silo =>
         {
             Configure(silo, options, address);
+            SiloPortGuard.LimitConnections(silo);
             if (options.Certificates is { } certificates) silo.UseCertificates(certificates);
             SiloPortGuard.Guard(silo);
             if (membership == MembershipOptions.Quorum)

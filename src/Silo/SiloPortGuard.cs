@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Net.Security;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans;
 using Orleans.Configuration;
 using Orleans.Connections.Security;
@@ -20,13 +21,32 @@ internal static class SiloPortGuard
     /// <summary>Orleans begins with a preamble: its length in four bytes, then at most this many bytes.</summary>
     private const int LongestPreamble = 1024;
 
-    /// <summary>Connections to a port; the next one is closed, because the process may not open more files.</summary>
+    /// <summary>Connections to a port: the process may not open more files.</summary>
     private static readonly int MaxOpen = OpenFiles.Current.Silos;
 
     /// <summary>Connections that have not sent anything yet; the next one is closed.</summary>
     private static readonly int MaxSilent = Math.Min(256, MaxOpen / 2);
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
+
+    /// <summary>Must be configured before TLS, to count connections that never finish the handshake.</summary>
+    public static void LimitConnections(ISiloBuilder silo)
+    {
+        // Orleans registers the listeners of the silo port and of the gateway under keys that are not public.
+        foreach (var port in silo.Services.Where(s => s.ServiceType == typeof(IConnectionListenerFactory)).ToArray())
+        {
+            silo.Services.Remove(port);
+            silo.Services.AddKeyedSingleton<IConnectionListenerFactory>(port.ServiceKey, (provider, key) =>
+                new LimitedListeners(
+                    (IConnectionListenerFactory)port.KeyedImplementationFactory!(provider, key),
+                    ConnectionLimit.Within(MaxOpen, MaxOpen)));
+        }
+        silo.Configure<SiloConnectionOptions>(options =>
+        {
+            options.ConfigureSiloInboundConnection(connections => connections.Use(ConnectionLimit.Release));
+            options.ConfigureGatewayInboundConnection(connections => connections.Use(ConnectionLimit.Release));
+        });
+    }
 
     /// <summary>Must be configured after TLS, to see what is inside it.</summary>
     public static void Guard(ISiloBuilder silo) => silo.Configure<SiloConnectionOptions>(options =>
@@ -37,20 +57,16 @@ internal static class SiloPortGuard
 
     private static void Add(IConnectionBuilder connections)
     {
-        var (open, silent) = (0, 0);
+        var silent = 0;
         connections.Use(next => async connection =>
         {
-            try
+            if (!await IsOrleansAsync(connection))
             {
-                if (Interlocked.Increment(ref open) <= MaxOpen && await IsOrleansAsync(connection))
-                    await next(connection);
-                else
-                    connection.Abort();
+                connection.Abort();
+                return;
             }
-            finally
-            {
-                Interlocked.Decrement(ref open);
-            }
+            ConnectionLimit.ActivityOf(connection)(true); // it is never closed to make room
+            await next(connection);
         });
 
         async Task<bool> IsOrleansAsync(ConnectionContext connection)

@@ -13,7 +13,7 @@ public sealed record OpenFiles(int? Limit)
 
     /// <summary>
     /// What a node without clients has open, mostly its assemblies, each of them twice: 270. The rest is for
-    /// connections that the system has accepted and the node has not counted yet.
+    /// those that it loads later, and for connections that it opens itself.
     /// </summary>
     private const int UsedByNode = 384;
 

@@ -102,6 +102,28 @@ public sealed class OverloadTests(OverloadTests.SmallCluster shared, ITestOutput
         Assert.Empty(node.Process.Errors);
     }
 
+    /// <summary>
+    /// The connections wait while the node is paused, and then arrive together. They never begin with TLS.
+    /// </summary>
+    [Fact]
+    public async Task A_burst_of_connections_does_not_use_up_the_files_even_for_a_moment()
+    {
+        await using var cluster = new LocalCluster(
+            new FewFiles(640), limits: new { maxConnections = 20 }, tls: new { cluster = SecuredCluster.Name });
+        await new SecuredCluster { Nodes = cluster }.InitializeAsync();
+        var node = cluster.A;
+        foreach (var address in (string[])[node.Http, node.Peer, node.Silo, node.Gateway])
+        {
+            node.Pause();
+            var burst = await Attack.ManyAsync(400, () => RudeClient.StartAsync(address, ""));
+            node.Resume();
+            await Poll.UntilAsync("most of them are closed", () => burst.Count(client => client.IsClosed) > 350);
+            foreach (var client in burst) client.Dispose();
+            // The system doubles the table of a process's files when it is full, and never shrinks it.
+            Assert.Contains("FDSize:\t512", await File.ReadAllLinesAsync($"/proc/{node.Process.Id}/status"));
+        }
+    }
+
     /// <summary>'ulimit -n'.</summary>
     private sealed class FewFiles(int files) : Surroundings
     {

@@ -26,24 +26,32 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
         ? new(max)
         : new(Math.Min(max, files - (files / 8)), Math.Min(Reserve, files / 8));
 
-    /// <summary>For the listener, before anything else that takes memory.</summary>
-    public ConnectionDelegate Count(ConnectionDelegate next) => async connection =>
+    /// <summary>Counts a connection that was just accepted; may close another one for it.</summary>
+    /// <returns>False: there is no room, and it was closed.</returns>
+    public bool TryAdmit(ConnectionContext connection)
     {
-        var use = new Use(connection);
+        var use = new Use(this, connection);
         if (!TryOpen(use, out var idle))
         {
             connection.Abort();
-            return;
+            return false;
         }
         idle?.Connection.Abort();
         connection.Features.Set(use);
+        return true;
+    }
+
+    /// <summary>The first middleware of an admitted connection: it counts until this ends.</summary>
+    public static ConnectionDelegate Release(ConnectionDelegate next) => async connection =>
+    {
+        var use = connection.Features.GetRequiredFeature<Use>();
         try
         {
             await next(connection);
         }
         finally
         {
-            Close(use);
+            use.Limit.Close(use);
         }
     };
 
@@ -64,13 +72,13 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
 
     /// <summary>For a protocol other than HTTP.</summary>
     /// <returns>What to call with true when the connection becomes busy, and with false when it is idle.</returns>
-    public Action<bool> ActivityOf(ConnectionContext connection)
+    public static Action<bool> ActivityOf(ConnectionContext connection)
     {
         var use = connection.Features.GetRequiredFeature<Use>();
         return isBusy =>
         {
-            if (isBusy) Begin(use);
-            else End(use);
+            if (isBusy) use.Limit.Begin(use);
+            else use.Limit.End(use);
         };
     }
 
@@ -124,7 +132,10 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
     /// <summary>A connection; its fields are guarded by the lock.</summary>
     private sealed class Use
     {
-        public Use(ConnectionContext connection) => (Connection, Place) = (connection, new(this));
+        public Use(ConnectionLimit limit, ConnectionContext connection) =>
+            (Limit, Connection, Place) = (limit, connection, new(this));
+
+        public ConnectionLimit Limit { get; }
 
         public ConnectionContext Connection { get; }
 

@@ -97,6 +97,7 @@ internal sealed class PeerServer : IPeerServer
         // Processing a frame never blocks, so it may run on the thread that received it.
         builder.WebHost.UseSockets(
             sockets => (sockets.UnsafePreferInlineScheduling, sockets.MaxReadBufferSize) = (true, UnreadBytes));
+        LimitedListeners.UseInKestrel(builder.Services, _connections);
         builder.Services.AddRoutingCore();
         _app = builder.Build();
         _app.Use(_connections.Before);
@@ -130,7 +131,7 @@ internal sealed class PeerServer : IPeerServer
         kestrel.ConfigureEndpointDefaults(listen =>
         {
             listen.Protocols = HttpProtocols.Http1;
-            listen.Use(_connections.Count);
+            listen.Use(ConnectionLimit.Release);
             if (_certificates is not null) listen.UseTlsForNodes(_certificates, Refused);
         });
         _address.Listen(kestrel);

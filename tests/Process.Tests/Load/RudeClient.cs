@@ -14,6 +14,9 @@ internal sealed class RudeClient : IDisposable
 
     private RudeClient(Socket socket) => _socket = socket;
 
+    /// <summary>By the node, if it has sent nothing.</summary>
+    public bool IsClosed => _socket.Poll(0, SelectMode.SelectRead);
+
     public static Task<RudeClient> StartAsync(string address, string text) =>
         StartAsync(address, Encoding.ASCII.GetBytes(text));
 

@@ -46,8 +46,7 @@ public sealed class ConnectionLimitTests
         for (var i = 0; i < 600; i++)
         {
             var connection = new Connection(() => _closed.Add("refused"));
-            _ = limit.Count(_ => connection.End.Task)(connection.Context);
-            if (!_closed.Contains("refused")) Request(connection, limit);
+            if (limit.TryAdmit(connection.Context)) Request(connection, limit);
         }
         Assert.Equal(600 - expected, _closed.Count);
     }
@@ -62,7 +61,8 @@ public sealed class ConnectionLimitTests
     private Connection Open(string name)
     {
         var connection = new Connection(() => _closed.Add(name));
-        _ = _limit.Count(_ => connection.End.Task)(connection.Context);
+        if (_limit.TryAdmit(connection.Context))
+            _ = ConnectionLimit.Release(_ => connection.End.Task)(connection.Context);
         return connection;
     }
 

@@ -1,0 +1,42 @@
+using System.Net;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+
+namespace OrleansKv.Hosting.Network;
+
+/// <summary>
+/// Listeners that apply a <see cref="ConnectionLimit"/> before they accept the next connection. Middleware would be
+/// too late: it runs on another thread, and until then a burst of connections has used all files of the process.
+/// </summary>
+internal sealed class LimitedListeners(IConnectionListenerFactory listeners, ConnectionLimit limit)
+    : IConnectionListenerFactory
+{
+    /// <summary>The endpoints of the server must use <see cref="ConnectionLimit.Release"/>.</summary>
+    public static void UseInKestrel(IServiceCollection services, ConnectionLimit limit) =>
+        services.RemoveAll<IConnectionListenerFactory>().AddSingleton<IConnectionListenerFactory>(provider =>
+            new LimitedListeners(ActivatorUtilities.CreateInstance<SocketTransportFactory>(provider), limit));
+
+    public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken) =>
+        new Listener(await listeners.BindAsync(endpoint, cancellationToken), limit);
+
+    private sealed class Listener(IConnectionListener listener, ConnectionLimit limit) : IConnectionListener
+    {
+        public EndPoint EndPoint => listener.EndPoint;
+
+        public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken)
+        {
+            while (await listener.AcceptAsync(cancellationToken) is { } connection)
+            {
+                if (limit.TryAdmit(connection)) return connection;
+                await connection.DisposeAsync();
+            }
+            return null;
+        }
+
+        public ValueTask UnbindAsync(CancellationToken cancellationToken) => listener.UnbindAsync(cancellationToken);
+
+        public ValueTask DisposeAsync() => listener.DisposeAsync();
+    }
+}
