@@ -85,10 +85,36 @@ internal sealed class ListsPart(Cluster cluster) : IDisposable
         var at = DateTime.UtcNow + (2 * filling.Elapsed) + TimeSpan.FromSeconds(2);
         await BatchesAsync(Expiring, i => Put($"x/{i:d8}", $",\"expiresAt\":\"{at:O}\""));
         using var events = new StreamReader(await _http.GetStreamAsync(Address(0, "/_/watch?prefix=x/&values=false")));
+        using var ended = new CancellationTokenSource();
+        var probing = ProbeAsync(ended.Token);
         for (var expired = 0; expired < Expiring;)
             if ((await events.ReadLineAsync() ?? throw new BenchException("the watch ended")) == "event: expire")
                 expired++;
         Show($"{Expiring:N0} keys expire together: last event", $"{(DateTime.UtcNow - at).TotalSeconds:F1} s");
+        await ended.CancelAsync();
+        var gets = await probing;
+        ShowGets("gets in the two seconds before", gets.Where(get => get.At < at && get.At >= at.AddSeconds(-2)));
+        ShowGets("gets meanwhile", gets.Where(get => get.At >= at));
+
+        static void ShowGets(string what, IEnumerable<(DateTime At, double Milliseconds)> gets)
+        {
+            if (gets.Select(get => get.Milliseconds).Order().ToArray() is [.., var longest] taken)
+                Show($"{what}: median, longest", $"{taken[taken.Length / 2]:F1} ms, {longest:F1} ms");
+        }
+    }
+
+    /// <summary>One client reads other keys, with pauses, so that it takes little from what it observes.</summary>
+    private async Task<List<(DateTime At, double Milliseconds)>> ProbeAsync(CancellationToken stop)
+    {
+        var gets = new List<(DateTime, double)>();
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        while (!stop.IsCancellationRequested && await timer.WaitForNextTickAsync(CancellationToken.None))
+        {
+            var (at, start) = (DateTime.UtcNow, Stopwatch.GetTimestamp());
+            await SendAsync(gets.Count, HttpMethod.Get, $"/w/{gets.Count % Expiring:d8}");
+            gets.Add((at, Stopwatch.GetElapsedTime(start).TotalMilliseconds));
+        }
+        return gets;
     }
 
     private async Task ShowCountAsync(int expected)
