@@ -41,16 +41,16 @@ public sealed class FullDiskTests(ITestOutputHelper output) : IAsyncLifetime
         (await a.Client.PutAsync("brief", "1", ttl: 5)).MustBe(201);
 
         await FillAsync(b);
-        await AssertOnlyValuesAreRefusedAsync("two");
+        await AssertOnlyValuesAreRefusedAsync("two", b, c);
         await Poll.UntilAsync("the expired key is deleted", async () =>
             (await a.Client.LocalAsync("brief")).Status == 404 && (await b.Client.LocalAsync("brief")).Status == 404);
 
         await FillAsync(a);
-        await AssertOnlyValuesAreRefusedAsync("three");
+        await AssertOnlyValuesAreRefusedAsync("three", a, b, c);
         Assert.Equal(0, await c.TerminateAsync());
         await c.StartAndServeAsync();
         await KeepsFullAsync(Cluster.Nodes);
-        await AssertOnlyValuesAreRefusedAsync("started");
+        await AssertOnlyValuesAreRefusedAsync("started", a, b, c);
 
         // Every other one: no file becomes free without being copied.
         for (var i = 0; i < Large; i += 2) (await Cluster.Nodes[i % 3].Client.DeleteAsync($"large/{i}")).MustBe(204);
@@ -59,7 +59,7 @@ public sealed class FullDiskTests(ITestOutputHelper output) : IAsyncLifetime
                 $"{node.Name} accepts values again",
                 async () => (await node.Client.PutAsync($"again/{node.Name}", "1")).IsSuccess, 3 * Poll.Patience);
 
-        foreach (var node in Cluster.Nodes) await FillAsync(node);
+        await KeepsFullAsync(Cluster.Nodes);
         (await b.Client.PutAsync("again/B", "2")).MustBe(507);
         (await b.Client.ClearAsync()).MustBe(204);
         foreach (var node in Cluster.Nodes) (await node.Client.GetAsync("keep/1")).MustBe(404);
@@ -137,14 +137,17 @@ public sealed class FullDiskTests(ITestOutputHelper output) : IAsyncLifetime
         return true;
     }
 
-    private async Task AssertOnlyValuesAreRefusedAsync(string phase)
+    /// <param name="full">Their disks are filled again before each put: they may have returned space.</param>
+    private async Task AssertOnlyValuesAreRefusedAsync(string phase, params Node[] full)
     {
         foreach (var (i, node) in Cluster.Nodes.Index())
         {
+            await KeepsFullAsync(full);
             var refused = (await node.Client.PutAsync($"new/{phase}", "1")).MustBe(507);
             Assert.Contains("insufficient-storage", refused.Body);
             (await node.Client.GetAsync($"new/{phase}")).MustBe(404);
             Assert.Equal("1", (await node.Client.GetAsync("keep/1")).MustBe(200).Value());
+            await KeepsFullAsync(full);
             (await node.Client.PutAsync("keep/1", "2", ifMatch: "*")).MustBe(507);
         }
         var gone = $"keep/{10 + phase.Length}"; // another one in each phase
