@@ -117,10 +117,15 @@ public sealed class OverloadTests(OverloadTests.SmallCluster shared, ITestOutput
             node.Pause();
             var burst = await Attack.ManyAsync(400, () => RudeClient.StartAsync(address, ""));
             node.Resume();
-            await Poll.UntilAsync("most of them are closed", () => burst.Count(client => client.IsClosed) > 350);
+            var (most, since) = (0, Stopwatch.GetTimestamp());
+            do // without a pause: the peak lasts for milliseconds
+            {
+                most = Math.Max(most, Directory.GetFileSystemEntries($"/proc/{node.Process.Id}/fd").Length);
+                Assert.InRange(Stopwatch.GetElapsedTime(since), TimeSpan.Zero, Poll.Patience);
+            }
+            while (burst.Count(client => client.IsClosed) < 350);
             foreach (var client in burst) client.Dispose();
-            // The system doubles the table of a process's files when it is full, and never shrinks it.
-            Assert.Contains("FDSize:\t512", await File.ReadAllLinesAsync($"/proc/{node.Process.Id}/status"));
+            Assert.InRange(most, 0, 480);
         }
     }
 
