@@ -1,8 +1,6 @@
 using System.Data.Common;
 using System.Net.Sockets;
-using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans;
 using Orleans.Runtime;
@@ -11,6 +9,7 @@ using OrleansKv.Grains.Placement;
 using OrleansKv.Hosting;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Silo.Membership;
@@ -18,8 +17,8 @@ using OrleansKv.Silo.Membership;
 namespace OrleansKv.Silo;
 
 /// <summary>
-/// Keeps the node's silo running: starts it, retries what fails, and replaces a silo that the others declared dead.
-/// While no silo is up, the node serves without one: the grains make the store fast, not correct.
+/// Keeps the node's silo running: starts it, retries what fails, and replaces a silo that was declared dead or has
+/// lost its table. While no silo is up, the node serves without one: the grains make the store fast, not correct.
 /// </summary>
 /// <param name="options">Null: the node runs without a silo.</param>
 /// <param name="fatal">Ends the node, if its membership can never work as configured.</param>
@@ -35,11 +34,6 @@ internal sealed class SiloRunner(
     /// <summary>After a refusal that lasts until someone changes the configuration or the table.</summary>
     private static readonly TimeSpan RefusedPause = TimeSpan.FromSeconds(20);
 
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
-
-    /// <summary>For what the end of the process does anyway.</summary>
-    private static readonly TimeSpan EndTimeout = TimeSpan.FromMilliseconds(500);
-
     private readonly TimeSpan _startTimeout = startTimeout ?? TimeSpan.FromSeconds(30);
 
     private readonly ILogger _log = logs.CreateLogger<SiloRunner>();
@@ -49,6 +43,7 @@ internal sealed class SiloRunner(
     private volatile SiloState _state = options is null ? SiloState.None : SiloState.Starting;
     private volatile string? _problem;
     private Task _running = Task.CompletedTask;
+    private bool _failedToJoin;
 
     public SiloState State => _state;
 
@@ -90,6 +85,7 @@ internal sealed class SiloRunner(
             {
                 ReportDown(e);
             }
+            MembershipSchema.CloseConnections(silo.Membership);
             await WaitAsync(_problem is null ? RetryPause : RefusedPause);
         }
     }
@@ -134,115 +130,63 @@ internal sealed class SiloRunner(
         _ => e.Message.TrimEnd('.'),
     };
 
-    /// <returns>When this node stops, or its silo was declared dead.</returns>
+    /// <returns>When this node stops, or its silo was declared dead or has lost its table.</returns>
     private async Task RunSiloAsync(SiloSettings silo, IClusterView view)
     {
         var dead = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         var address = await silo.ResolveAsync(_stop.Token);
         var store = new StoreSilos(node, time);
-        var orleans = await SiloFactory.BuildAsync(
-            silo, address, host, store, view, logs, new SiloFatalErrorHandler(dead));
+        await using var orleans = new SiloHost(
+            await SiloFactory.BuildAsync(silo, address, host, store, view, logs, new SiloFatalErrorHandler(dead)),
+            node.Node, () => IsAlone, _log, time, _stop.Token);
+        Log.SiloStarting(_log, node.Node);
+        var table = orleans.Services.GetRequiredService<IMembershipTable>();
+        var claim = silo.Membership == MembershipOptions.Quorum || host.ClusterId is not { } cluster
+            ? null // a table in the store belongs to it
+            : new TableClaim(silo.Membership, table, cluster, store, time);
+        if (claim is not null) await claim.TakeAsync(_stop.Token);
+        await DeadSilos.MarkAsync(table, address, $"{node.Node}", store, time, _stop.Token);
+        if (_failedToJoin) await DeadSilos.MarkSilentAsync(table, time, _stop.Token);
+        await DeadSilos.RaiseGenerationAsync(table, address, _stop.Token);
+        _failedToJoin = true;
+        await orleans.StartAsync(_startTimeout);
+        _failedToJoin = false;
         try
         {
-            Log.SiloStarting(_log, node.Node);
-            var table = orleans.Services.GetRequiredService<IMembershipTable>();
-            var claim = silo.Membership == MembershipOptions.Quorum || host.ClusterId is not { } cluster
-                ? null // a table in the store belongs to it
-                : new TableClaim(silo.Membership, table, cluster, store, time);
-            if (claim is not null) await claim.TakeAsync(_stop.Token);
-            await DeadSilos.MarkAsync(table, address, $"{node.Node}", store, time, _stop.Token);
-            await DeadSilos.RaiseGenerationAsync(table, address, _stop.Token);
-            await StartAsync(orleans);
-            try
-            {
-                if (claim is not null) await claim.ConfirmAsync(_stop.Token);
-                await ServeAsync(orleans, dead.Task);
-            }
-            finally
-            {
-                await StopAsync(orleans.StopAsync);
-            }
+            if (claim is not null) await claim.ConfirmAsync(_stop.Token);
+            await ServeAsync(orleans, dead.Task);
         }
         finally
         {
-            await DisposeAsync(orleans);
+            await orleans.StopAsync();
         }
     }
 
-    /// <returns>When this node stops, or its silo was declared dead.</returns>
-    private async Task ServeAsync(IHost orleans, Task<string> dead)
+    /// <returns>When this node stops, or its silo was declared dead or has lost its table.</returns>
+    private async Task ServeAsync(SiloHost orleans, Task<string> dead)
     {
         _active = orleans.Services.GetRequiredService<ActiveNodes>();
         (_state, _problem) = (SiloState.Up, null);
         _downs.Clear();
         Log.SiloUp(_log, node.Node);
-        var stopping = Task.Delay(Timeout.InfiniteTimeSpan, time, _stop.Token);
-        if (await Task.WhenAny(dead, stopping) == dead) Log.SiloReplaced(_log, node.Node, await dead);
+        using var serving = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+        var stopping = Task.Delay(Timeout.InfiniteTimeSpan, time, serving.Token);
+        if (await Task.WhenAny(dead, WatchTable(orleans, serving.Token) ?? dead, stopping)
+            is Task<string> { IsCompletedSuccessfully: true } ended)
+            Log.SiloReplaced(_log, node.Node, await ended);
+        await serving.CancelAsync();
         host.Store.Grains = null;
         (_active, _state) = (null, SiloState.Down);
     }
 
-    /// <summary>Does not wait long for a silo that does not stop.</summary>
-    private async Task DisposeAsync(IHost orleans)
+    /// <returns>Null for a table in the store, which cannot be replaced while the node runs.</returns>
+    private Task<string>? WatchTable(SiloHost orleans, CancellationToken cancellation)
     {
-        try
-        {
-            var patience = _stop.IsCancellationRequested ? EndTimeout : StopTimeout;
-            await Task.Run(() => ((IAsyncDisposable)orleans).DisposeAsync().AsTask()).WaitAsync(patience, time);
-        }
-        catch (TimeoutException)
-        {
-            // It is disposed in the background.
-        }
-    }
-
-    private async Task StartAsync(IHost orleans)
-    {
-        using var timeout = new CancellationTokenSource(_startTimeout, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, timeout.Token);
-        try
-        {
-            await orleans.StartAsync(limit.Token);
-        }
-        catch
-        {
-            await AbandonAsync(orleans);
-            throw;
-        }
-    }
-
-    /// <summary>
-    /// Stops what a silo had started before its start failed. A host that is only disposed leaves loops running, each
-    /// of which uses a whole processor, and a silo that has already joined would have to be evicted by the others.
-    /// </summary>
-    private Task AbandonAsync(IHost orleans) => StopAsync(limit =>
-    {
-        TerminationOf(orleans.Services.GetRequiredService<Orleans.Runtime.Silo>()).TrySetResult(0);
-        // A silo cannot be stopped unless it is running.
-        return orleans.Services.GetRequiredService<ISiloLifecycleSubject>().OnStop(limit);
-    });
-
-    /// <summary>
-    /// The disposal of a host waits for it. Orleans 10.4.2 completes it only when a running silo stops: without this,
-    /// each failed start would leave a host in memory.
-    /// </summary>
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "siloTerminatedTask")]
-    private static extern ref TaskCompletionSource<int> TerminationOf(Orleans.Runtime.Silo silo);
-
-    private async Task StopAsync(Func<CancellationToken, Task> stop)
-    {
-        using var limit = new CancellationTokenSource(StopTimeout, time);
-        try
-        {
-            var stopping = stop(limit.Token).WaitAsync(StopTimeout + Pause, time);
-            while (await Task.WhenAny(stopping, Task.Delay(Pause, time)) != stopping)
-                if (IsAlone) await limit.CancelAsync();
-            await stopping;
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            Log.SiloStopFailed(_log, node.Node, e.Message); // the others evict it
-        }
+        if (options!.Membership == MembershipOptions.Quorum) return null;
+        var silo = orleans.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+        var view = orleans.Services.GetRequiredService<IClusterMembershipService>();
+        return new TableWatch(options.Membership, silo, () => view.CurrentSnapshot.Version.Value)
+            .UntilLostAsync(new MembershipTime(time), cancellation);
     }
 
     /// <summary>The silo cannot leave the membership table, because the other nodes have stopped before.</summary>

@@ -7,7 +7,7 @@ namespace OrleansKv.Silo.Membership;
 
 /// <summary>
 /// Marks silos dead whose processes have ended without leaving the table, when no other silo was left to evict them. A
-/// silo joins only when all active ones answer it; it would wait until their last heartbeats are 15 s old.
+/// silo joins only when all active ones answer it.
 /// </summary>
 internal static class DeadSilos
 {
@@ -45,6 +45,16 @@ internal static class DeadSilos
             store.Contains(silo) ? RefusesAsync(silo.SiloAddress.Endpoint, cancellation) : Task.FromResult(true)));
         var suspects = others.Where((_, i) => refuse[i]).ToArray();
         foreach (var silo in await FindSilentAsync(table, suspects, time, cancellation))
+            await MarkAsync(table, silo.SiloAddress, cancellation);
+    }
+
+    /// <summary>
+    /// After a silo failed to join: marks all whose heartbeats have stopped, whoever answers at their addresses. If
+    /// that is a later silo from another table, Orleans takes its rejections for signs of life and never evicts them.
+    /// </summary>
+    public static async Task MarkSilentAsync(IMembershipTable table, TimeProvider time, CancellationToken cancellation)
+    {
+        foreach (var silo in await FindSilentAsync(table, await ReadAsync(table, cancellation), time, cancellation))
             await MarkAsync(table, silo.SiloAddress, cancellation);
     }
 

@@ -77,6 +77,12 @@ internal static class MembershipQueries
             WHERE DeploymentId = @DeploymentId AND ClusterId = @OldClusterId AND Silos = @OldSilos
         """;
 
+    /// <summary>The version of the table; no result if the silo has no row in it.</summary>
+    public const string VersionWithSilo = $"""
+        SELECT Version FROM OrleansMembershipVersionTable
+        WHERE DeploymentId = @DeploymentId AND EXISTS (SELECT 1 FROM OrleansMembershipTable WHERE {OneSilo})
+        """;
+
     public static IEnumerable<(string Key, string Text)> All(bool isSqlite) =>
     [
         ("UpdateIAmAlivetimeKey",

@@ -67,18 +67,13 @@ public static class MembershipSchema
 
     private static bool IsPermanent(DbException e) => e switch
     {
-        SqliteException sqlite => sqlite.SqliteErrorCode is CannotOpen or NotADatabase or ReadOnly or Corrupt,
+        SqliteException sqlite => sqlite.SqliteErrorCode
+            is SqliteCode.CannotOpen or SqliteCode.NotADatabase or SqliteCode.ReadOnly or SqliteCode.Corrupt,
         // Invalid authorization, invalid catalog name, insufficient privilege.
         PostgresException { SqlState: var state } => state.StartsWith("28", StringComparison.Ordinal)
             || state is PostgresErrorCodes.InvalidCatalogName or PostgresErrorCodes.InsufficientPrivilege,
         _ => false,
     };
-
-    // SQLite's result codes: https://www.sqlite.org/rescode.html
-    private const int ReadOnly = 8;
-    private const int Corrupt = 11;
-    private const int CannotOpen = 14;
-    private const int NotADatabase = 26;
 
     /// <summary>The database as people know it; without credentials.</summary>
     public static string NameOf(MembershipOptions options)
@@ -86,6 +81,14 @@ public static class MembershipSchema
         if (options.Invariant == Sqlite) return Server(options)!;
         var database = new NpgsqlConnectionStringBuilder(options.ConnectionString);
         return $"the database {database.Database ?? database.Username} at {database.Host}:{database.Port}";
+    }
+
+    /// <summary>Pooled connections keep a file open that was deleted or replaced since.</summary>
+    internal static void CloseConnections(MembershipOptions options)
+    {
+        if (options.Invariant != Sqlite) return;
+        using var connection = new SqliteConnection(options.ConnectionString);
+        SqliteConnection.ClearPool(connection);
     }
 
     private static string? Server(MembershipOptions options) => options.Invariant == Sqlite
@@ -112,9 +115,17 @@ public static class MembershipSchema
     internal static async Task<DbConnection> OpenAsync(MembershipOptions options)
     {
         var connection = Connection(options);
-        await connection.OpenAsync();
-        if (options.Invariant == Sqlite) await RunAsync(connection, null, "PRAGMA journal_mode=WAL");
-        return connection;
+        try
+        {
+            await connection.OpenAsync();
+            if (options.Invariant == Sqlite) await RunAsync(connection, null, "PRAGMA journal_mode=WAL");
+            return connection;
+        }
+        catch
+        {
+            await connection.DisposeAsync();
+            throw;
+        }
     }
 
     private static async Task RunAsync(DbConnection connection, DbTransaction? transaction, string text)
@@ -139,10 +150,22 @@ public static class MembershipSchema
         await command.ExecuteNonQueryAsync();
     }
 
-    internal static void Add(DbCommand command, string name, string value)
+    internal static void Add(DbCommand command, string name, object value)
     {
         var parameter = command.CreateParameter();
         (parameter.ParameterName, parameter.Value) = (name, value);
         command.Parameters.Add(parameter);
     }
+}
+
+/// <summary>SQLite's result codes: https://www.sqlite.org/rescode.html</summary>
+internal static class SqliteCode
+{
+    /// <summary>Among others: there is no such table.</summary>
+    public const int Error = 1;
+    public const int ReadOnly = 8;
+    public const int IoError = 10;
+    public const int Corrupt = 11;
+    public const int CannotOpen = 14;
+    public const int NotADatabase = 26;
 }

@@ -58,6 +58,14 @@ public sealed class DeadSilosTests
         Assert.Equal(status, table.Status);
     }
 
+    [Fact]
+    public async Task After_a_failed_join_a_silo_with_heartbeats_stays()
+    {
+        var table = new OneSilo("B", new(IPAddress.Loopback, FreePorts.Next())) { Beats = true };
+        await DeadSilos.MarkSilentAsync(table, new SkippedTime(), CancellationToken.None).Soon();
+        Assert.Equal(SiloStatus.Active, table.Status);
+    }
+
     private static Task MarkAsync(OneSilo table, IPEndPoint? b = null)
     {
         var nodes = new Dictionary<NodeId, NodeAddress>

@@ -38,10 +38,32 @@ public sealed class AbandonedSiloTests : IDisposable
         silent.Start();
         var membership = await MembershipWithSiloAsync(((IPEndPoint)silent.LocalEndpoint).Port);
         await RunSiloAsync(membership, SiloState.Down);
-        var before = ThreadPool.CompletedWorkItemCount;
-        using var second = new PeriodicTimer(TimeSpan.FromSeconds(1));
-        await second.WaitForNextTickAsync();
-        Assert.InRange(ThreadPool.CompletedWorkItemCount - before, 0, MostWorkItems);
+        await NoLoopRunsAsync();
+    }
+
+    /// <summary>Orleans tries for more than a minute to write to the table that the silo stops.</summary>
+    [Fact]
+    public async Task A_silo_that_cannot_leave_its_table_leaves_no_loop_behind()
+    {
+        var membership = await MembershipWithSiloAsync(IPEndPoint.Parse(_nodes[A].Silo!).Port, "A");
+        await RunSiloAsync(membership, SiloState.Up, then: _ =>
+            MembershipRows.RunAsync(membership, "ALTER TABLE OrleansMembershipTable RENAME TO Away"));
+        await NoLoopRunsAsync();
+        await MembershipRows.RunAsync(membership, "ALTER TABLE Away RENAME TO OrleansMembershipTable");
+        await Poll.UntilAsync("the silo has left", async () =>
+            (await MembershipRows.LatestAsync(membership, "A"))!.Status == MembershipRow.Dead);
+    }
+
+    /// <summary>As when the node B has restarted with another table.</summary>
+    [Fact]
+    public async Task A_silo_without_heartbeats_keeps_another_from_joining_only_once_whoever_answers_at_its_address()
+    {
+        using var other = new TcpListener(IPAddress.Loopback, 0);
+        other.Start();
+        var membership = await MembershipWithSiloAsync(((IPEndPoint)other.LocalEndpoint).Port);
+        await RunSiloAsync(membership, SiloState.Down, then: runner =>
+            Poll.UntilAsync("the silo is up", () => runner.State == SiloState.Up));
+        Assert.Equal(MembershipRow.Dead, (await MembershipRows.LatestAsync(membership, "B"))!.Status);
     }
 
     /// <summary>While a firewall keeps silos apart, a node tries to start one every half minute.</summary>
@@ -84,8 +106,17 @@ public sealed class AbandonedSiloTests : IDisposable
         Assert.InRange((await MembershipRows.LatestAsync(membership, "A"))!.Generation, ahead + 1, int.MaxValue);
     }
 
+    private static async Task NoLoopRunsAsync()
+    {
+        var before = ThreadPool.CompletedWorkItemCount;
+        using var second = new PeriodicTimer(TimeSpan.FromSeconds(1));
+        await second.WaitForNextTickAsync();
+        Assert.InRange(ThreadPool.CompletedWorkItemCount - before, 0, MostWorkItems);
+    }
+
     /// <summary>Runs the silo of A until it is in this state, and stops it.</summary>
-    private async Task RunSiloAsync(MembershipOptions membership, SiloState state)
+    /// <param name="then">What happens before it is stopped.</param>
+    private async Task RunSiloAsync(MembershipOptions membership, SiloState state, Func<SiloRunner, Task>? then = null)
     {
         var node = new NodeOptions(A, _folder.Path, _nodes, new());
         await using var host = NodeEnvironment.NewReplica(
@@ -102,6 +133,7 @@ public sealed class AbandonedSiloTests : IDisposable
         {
             runner.Start(new NodeView(host, runner, new(), TimeProvider.System));
             await Poll.UntilAsync($"the silo is {state}", () => runner.State == state);
+            if (then is not null) await then(runner);
         }
     }
 

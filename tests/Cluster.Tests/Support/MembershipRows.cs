@@ -30,6 +30,15 @@ internal static class MembershipRows
         return rows;
     }
 
+    public static async Task RunAsync(MembershipOptions membership, string statements)
+    {
+        await using var connection = Connection(membership);
+        await connection.OpenAsync();
+        await using var command = connection.CreateCommand();
+        command.CommandText = statements;
+        await command.ExecuteNonQueryAsync();
+    }
+
     public static DbConnection Connection(MembershipOptions membership) =>
         membership.Invariant == MembershipSchema.Sqlite
             ? new SqliteConnection(membership.ConnectionString)

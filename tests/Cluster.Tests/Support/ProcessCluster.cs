@@ -23,6 +23,8 @@ internal sealed class ProcessCluster : IAsyncDisposable
 
     public MembershipOptions Membership { get; }
 
+    public string MembershipFile => _nodes.MembershipFile;
+
     public Node this[string node] => _nodes.Nodes.Single(n => n.Name == node);
 
     /// <param name="membership">By default SQLite in the cluster's folder.</param>

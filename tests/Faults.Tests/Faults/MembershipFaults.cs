@@ -1,13 +1,16 @@
 namespace OrleansKv.Faults.Faults;
 
-/// <summary>Orleans' table of silos is unavailable.</summary>
+/// <summary>Orleans' table of silos is replaced under the nodes.</summary>
 internal static class MembershipFaults
 {
+    private const string Original = "original.db";
+
+    /// <summary>The restarted node joins another table, and must leave it when the first one is back.</summary>
     public static readonly Fault TableGone = new(
-        "the membership table unavailable, a node killed and started",
+        "the membership table replaced, a node killed and started",
         async scene =>
         {
-            Move(scene.Cluster.Home, "membership.db", "gone.db");
+            Link(scene.Cluster, $"{Guid.NewGuid():N}.db");
             await scene.HoldAsync(0.3, 30);
             await scene.Victim.KillAsync();
             scene.Victim.Start();
@@ -15,16 +18,16 @@ internal static class MembershipFaults
         },
         scene =>
         {
-            Move(scene.Cluster.Home, "gone.db", "membership.db");
-            return Task.CompletedTask;
+            Link(scene.Cluster);
+            return LocalCluster.SeeSilosAsync(3, scene.Cluster.Nodes);
         },
         Needs.Membership);
 
-    /// <summary>Restores the database with its side files, and overwrites what was created in its place.</summary>
-    private static void Move(string folder, string from, string to)
+    /// <summary>The membership file is a link, so that it changes together with its side files in one step.</summary>
+    public static void Link(LocalCluster cluster, string target = Original)
     {
-        foreach (var path in Directory.GetFiles(folder, $"{to}*")) File.Delete(path);
-        foreach (var path in Directory.GetFiles(folder, $"{from}*"))
-            File.Move(path, Path.Combine(folder, to + Path.GetFileName(path)[from.Length..]));
+        var link = Path.Combine(cluster.Home, "link");
+        File.CreateSymbolicLink(link, target);
+        File.Move(link, cluster.MembershipFile, overwrite: true);
     }
 }

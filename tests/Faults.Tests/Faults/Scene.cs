@@ -20,6 +20,7 @@ internal sealed class Scene : IAsyncDisposable
         // Every second seed has its membership in the store itself.
         Cluster = new(
             Network, new { grace = pace == Pace.Random ? 5_000 : 2_000 }, membership: seed % 2 == 0 ? null : "quorum");
+        MembershipFaults.Link(Cluster);
         Clock = FakeClock.Missing is null && !isMeasured ? new(Cluster.B) : null;
         if (Disk is not null) Cluster.C.Data = Path.Combine(Disk.Folder, "C");
         Victim = Cluster.A;

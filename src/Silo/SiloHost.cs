@@ -1,0 +1,103 @@
+using System.Runtime.CompilerServices;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Runtime;
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Silo;
+
+/// <summary>
+/// Starts and ends one silo in a process that goes on. A host that is disposed before it has stopped leaves loops
+/// running, each of which uses a whole processor.
+/// </summary>
+/// <param name="isAlone">Whether the silo cannot leave its table, because the other nodes have stopped before.</param>
+/// <param name="ending">The process ends.</param>
+internal sealed class SiloHost(
+    IHost orleans, NodeId node, Func<bool> isAlone, ILogger log, TimeProvider time, CancellationToken ending)
+    : IAsyncDisposable
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>For what the end of the process does anyway.</summary>
+    private static readonly TimeSpan EndTimeout = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>A stop writes to the membership table three times, and retries each for up to 30 s.</summary>
+    private static readonly TimeSpan LongestStop = TimeSpan.FromMinutes(2);
+
+    private Task _stopping = Task.CompletedTask;
+
+    public IServiceProvider Services => orleans.Services;
+
+    public async Task StartAsync(TimeSpan within)
+    {
+        using var timeout = new CancellationTokenSource(within, time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ending, timeout.Token);
+        try
+        {
+            await orleans.StartAsync(limit.Token);
+        }
+        catch
+        {
+            await AbandonAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Does not wait long: the stop continues in the background.</summary>
+    public Task StopAsync() => StopAsync(orleans.StopAsync);
+
+    /// <summary>Does not wait long: the host is disposed in the background.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        var disposal = Task.Run(async () =>
+        {
+            await _stopping.WaitAsync(LongestStop, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((IAsyncDisposable)orleans).DisposeAsync();
+        });
+        try
+        {
+            await disposal.WaitAsync(ending.IsCancellationRequested ? EndTimeout : StopTimeout, time);
+        }
+        catch (TimeoutException)
+        {
+            // The next silo may have to wait for its ports.
+        }
+    }
+
+    /// <summary>
+    /// Stops what a silo had started before its start failed. If it has already joined, the others would have to evict
+    /// it.
+    /// </summary>
+    private Task AbandonAsync() => StopAsync(limit =>
+    {
+        TerminationOf(Services.GetRequiredService<Orleans.Runtime.Silo>()).TrySetResult(0);
+        // A silo cannot be stopped unless it is running.
+        return Services.GetRequiredService<ISiloLifecycleSubject>().OnStop(limit);
+    });
+
+    /// <summary>
+    /// The disposal of a host waits for it. Orleans 10.4.2 completes it only when a running silo stops: without this,
+    /// each failed start would leave a host in memory.
+    /// </summary>
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "siloTerminatedTask")]
+    private static extern ref TaskCompletionSource<int> TerminationOf(Orleans.Runtime.Silo silo);
+
+    private async Task StopAsync(Func<CancellationToken, Task> stop)
+    {
+        using var limit = new CancellationTokenSource(StopTimeout, time);
+        try
+        {
+            _stopping = stop(limit.Token);
+            var stopping = _stopping.WaitAsync(StopTimeout + Pause, time);
+            while (await Task.WhenAny(stopping, Task.Delay(Pause, time)) != stopping)
+                if (isAlone()) await limit.CancelAsync();
+            await stopping;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            Log.SiloStopFailed(log, node, e.Message); // the others evict it
+        }
+    }
+}
