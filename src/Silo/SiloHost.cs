@@ -8,7 +8,7 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Silo;
 
 /// <summary>
-/// Starts and ends one silo in a process that goes on. A host that is disposed before it has stopped leaves loops
+/// Starts and stops one silo without ending the process. A host that is disposed before it has stopped leaves loops
 /// running, each of which uses a whole processor.
 /// </summary>
 /// <param name="isAlone">Whether the silo cannot leave its table, because the other nodes have stopped before.</param>
