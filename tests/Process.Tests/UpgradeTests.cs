@@ -57,9 +57,16 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     }
 
     [LongFact]
-    public async Task A_rolling_restart_by_kv_upgrades_without_an_error_and_old_clients_keep_working()
+    public Task A_rolling_restart_upgrades_from_0_2_without_an_error_and_old_clients_keep_working() =>
+        RollAsync(ReleasedProgram.Level1);
+
+    [LongFact]
+    public Task A_rolling_restart_upgrades_from_0_3_without_an_error_and_old_clients_keep_working() =>
+        RollAsync(ReleasedProgram.Level2);
+
+    private async Task RollAsync(string commit)
     {
-        var released = await ReleasedProgram.BuildAsync(ReleasedProgram.Level1);
+        var released = await ReleasedProgram.BuildAsync(commit);
         await using var cluster = new LocalCluster();
         var home = cluster.Home;
         try
