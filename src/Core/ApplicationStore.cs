@@ -21,6 +21,9 @@ internal sealed class ApplicationStore(string name, IKeyValueStore store, IWatch
     public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
         throw new NotSupportedException(Applications.NoClear);
 
+    public ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken) =>
+        store.HighestRevisionAsync(cancellationToken);
+
     public async ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken)
     {
         var page = await store.ListAsync(Stored(query), cancellationToken).ConfigureAwait(false);

@@ -121,6 +121,12 @@ public interface IAcceptorStore : IDisposable
     Floor? Highest => null;
 
     /// <summary>
+    /// At least the revision of the floor and of every row that <see cref="StoreExtensions.IsBackedUp"/>; null until
+    /// <see cref="CountKeys"/> has counted them. Any thread.
+    /// </summary>
+    long? HighestRevision => null;
+
+    /// <summary>
     /// Hashes the values of the current clear epoch after a key, up to another one, as they are on the disk: no cache
     /// may hide what is wrong there. It covers a few hundred keys at most. Any thread; blocks while the disk is read.
     /// </summary>
@@ -136,6 +142,9 @@ public static class StoreExtensions
     /// <summary>The keys with a prefix after a key, in byte order; including tombstones and promises.</summary>
     public static IReadOnlyList<Key> Scan(this IAcceptorStore store, string prefix, string? after, int limit) =>
         store.Scan(KeySpan.Of(new(prefix, after, limit)), descending: false, limit);
+
+    /// <summary>Whether the key belongs to a client or an application, and not to the store itself.</summary>
+    public static bool IsBackedUp(this Key key) => !key.IsSystem || key.IsOfApplication;
 
     public static bool HasValueIn(this Register? row, long epoch) =>
         row?.Entry is { IsTombstone: false } entry && entry.Epoch == epoch;

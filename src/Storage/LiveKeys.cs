@@ -34,6 +34,7 @@ internal sealed class LiveKeys(bool isComplete)
     private long _cleared;
     private long _erasures;
     private Floor _highest;
+    private long _highestRevision;
 
     /// <summary>The rows up to this change number are counted. MaxValue: all are, and new ones are added.</summary>
     private long _counted = isComplete ? long.MaxValue : 0;
@@ -53,6 +54,15 @@ internal sealed class LiveKeys(bool isComplete)
         get
         {
             lock (_lock) return IsComplete ? _highest : null;
+        }
+    }
+
+    /// <summary>Of all rows that were counted, and the floors of all commits since the start. It never falls.</summary>
+    public long? HighestRevision
+    {
+        get
+        {
+            lock (_lock) return IsComplete ? _highestRevision : null;
         }
     }
 
@@ -79,6 +89,7 @@ internal sealed class LiveKeys(bool isComplete)
         {
             _writing = null;
             SetEpoch(commit.State.State.Epoch);
+            _highestRevision = Math.Max(_highestRevision, commit.State.State.Floor.Revision);
             if (commit.Survivors is not null || commit.After.Any(row => row.Register is null)) _erasures++;
             if (commit.Survivors is { } survivors)
             {
@@ -134,6 +145,7 @@ internal sealed class LiveKeys(bool isComplete)
     {
         if (stored is not { Key: var key, Register: { } row }) return;
         if (!key.IsSystem) _highest = _highest.Including(row);
+        if (key.IsBackedUp()) _highestRevision = Math.Max(_highestRevision, row.Entry?.Revision ?? 0);
         if (row.Entry is not { IsTombstone: false } entry)
         {
             ref var slot = ref Slot(key);

@@ -65,6 +65,9 @@ public sealed class MemoryStore : IAcceptorStore
         ? _rows.Values.Where(row => !row.Key.IsSystem).Aggregate(default(Floor), (a, row) => a.Including(row.Register!))
         : null);
 
+    public long? HighestRevision => ReadState(() => _rows.Values.Where(row => row.Key.IsBackedUp())
+        .Select(row => row.Register!.Entry?.Revision ?? 0).Append(State.Floor.Revision).Max());
+
     public long DiskBytes => ReadState(() => _rows.Values.Sum(row => (long)row.Bytes));
 
     /// <summary>

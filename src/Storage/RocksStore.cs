@@ -61,6 +61,8 @@ public sealed class RocksStore : IAcceptorStore
 
     public Floor? Highest => Count >= Sweep.MinRows ? _keys.Highest : null;
 
+    public long? HighestRevision => _keys.HighestRevision is { } rows ? Math.Max(rows, State.Floor.Revision) : null;
+
     public long Erasures => _keys.Erasures;
 
     public long DiskBytes => _folder.DiskBytes;

@@ -70,6 +70,16 @@ public sealed class BackupTests : ApiTest
         Assert.Empty(await BackUpAsync());
     }
 
+    [Fact]
+    public async Task The_floor_covers_a_deleted_key_for_the_store_and_for_an_application()
+    {
+        for (var i = 0; i < 3; i++) await PutAsync("/k", "1");
+        (await Node.SendAsync("DELETE", "/k")).Is(204);
+        foreach (var target in new[] { "/_/backup?floor", "/_/apps/shop/_/backup?floor=true&limit=1" })
+            Assert.Equal([new BackupItem.Floor(4)], BackupCodec.ReadAll((await GetAsync(target)).Is(200).Body));
+        (await GetAsync("/_/backup?floor=4")).IsProblem(400, "bad-request");
+    }
+
     /// <summary>No later reader could show it.</summary>
     [Fact]
     public async Task An_expiry_beyond_the_calendar_is_refused()

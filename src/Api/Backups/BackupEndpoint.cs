@@ -12,9 +12,16 @@ namespace OrleansKv.Api.Backups;
 /// </summary>
 internal sealed class BackupEndpoint(IKeyValueStore store, TimeProvider clock, IOptions<ApiOptions> options)
 {
-    /// <summary>A page of a listing with values, as records.</summary>
+    private const string NoFloor =
+        "The highest revision is not known yet: this node reaches no majority, is catching up, or the replicas are "
+        + "still reading their keys after a start or a clear.";
+
+    /// <summary>A page of a listing with values, as records; or the revision floor.</summary>
     public async ValueTask<Problem?> PageAsync(HttpContext context, QueryText query)
     {
+        var floor = query.Flag("floor");
+        if (floor.Problem is { } noFlag) return noFlag;
+        if (floor.Value) return await FloorAsync(context);
         var request = ListRequest.Parse(query);
         if (request.Problem is { } problem) return problem;
         if (request.Value!.Query.Mode != ListMode.Keys)
@@ -22,14 +29,7 @@ internal sealed class BackupEndpoint(IKeyValueStore store, TimeProvider clock, I
         var wanted = request.Value with { WithValues = true };
         var collected = await ListEndpoint.CollectAsync(context, store, wanted, isRaw: true);
         if (collected.Problem is { } notCollected) return notCollected;
-        var page = collected.Value!;
-        var response = context.Response;
-        response.Headers.CacheControl = "no-cache";
-        response.Headers.XContentTypeOptions = "nosniff";
-        response.ContentType = Value.Binary;
-        var records = Records(page);
-        response.ContentLength = records.WrittenCount;
-        if (context.Request.Method == "GET") await SlowClients.SendAsync(context, records.WrittenMemory);
+        await SendAsync(context, Records(collected.Value!));
         return null;
     }
 
@@ -58,6 +58,27 @@ internal sealed class BackupEndpoint(IKeyValueStore store, TimeProvider clock, I
         if (await run.RunAsync(entries.Value!, context.RequestAborted) is { } problem) return problem;
         await run.SendAsync(context);
         return null;
+    }
+
+    private async ValueTask<Problem?> FloorAsync(HttpContext context)
+    {
+        if (!RequestBudget.TryList(context)) return Problems.Overloaded();
+        if (await store.HighestRevisionAsync(context.RequestAborted) is not { } revision)
+            return ResultMap.Unavailable(NoFloor);
+        var record = new ArrayBufferWriter<byte>();
+        BackupCodec.Write(record, new BackupItem.Floor(revision));
+        await SendAsync(context, record);
+        return null;
+    }
+
+    private static async ValueTask SendAsync(HttpContext context, ArrayBufferWriter<byte> records)
+    {
+        var response = context.Response;
+        response.Headers.CacheControl = "no-cache";
+        response.Headers.XContentTypeOptions = "nosniff";
+        response.ContentType = Value.Binary;
+        response.ContentLength = records.WrittenCount;
+        if (context.Request.Method == "GET") await SlowClients.SendAsync(context, records.WrittenMemory);
     }
 
     private static Parsed<List<BackupItem.Entry>> EntriesOf(ReadOnlySpan<byte> body)

@@ -88,7 +88,7 @@ internal sealed class BackupReader : IDisposable
             var item = BackupCodec.Read(head, content);
             return item switch
             {
-                BackupItem.More => throw new FormatException("a page ends in the middle of it"),
+                BackupItem.More or BackupItem.Floor => throw new FormatException("a page ends in the middle of it"),
                 BackupItem.End end when end.Totals != Header.Totals || body.ReadByte() != -1 =>
                     throw new FormatException("it does not end as its header says"),
                 _ => item,

@@ -27,6 +27,7 @@ internal static class BackupCodec
         Entry = 1,
         More = 2,
         End = 3,
+        Floor = 4,
     }
 
     public static void Write(IBufferWriter<byte> to, BackupItem item)
@@ -46,6 +47,11 @@ internal static class BackupCodec
                 BinaryPrimitives.WriteInt64LittleEndian(content[9..], end.Totals.HighestRevision);
                 BinaryPrimitives.WriteInt64LittleEndian(content[17..], end.UnixMilliseconds);
                 Write(to, content);
+                break;
+            case BackupItem.Floor floor:
+                Span<byte> number = stackalloc byte[8];
+                BinaryPrimitives.WriteInt64LittleEndian(number, floor.Revision);
+                Write(to, [(byte)Kind.Floor, .. number]);
                 break;
         }
     }
@@ -73,6 +79,7 @@ internal static class BackupCodec
                 Kind.More => new BackupItem.More(Strict.GetString(content[1..])),
                 Kind.End when content.Length == 25 => new BackupItem.End(
                     new(NumberAt(content, 1), NumberAt(content, 9)), NumberAt(content, 17)),
+                Kind.Floor when content.Length == 9 => new BackupItem.Floor(NumberAt(content, 1)),
                 _ => throw new FormatException("a record has an unknown kind or a wrong length"),
             };
         }

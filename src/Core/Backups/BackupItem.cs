@@ -17,6 +17,9 @@ internal abstract record BackupItem
 
     /// <summary>The end. A stream without it is not complete.</summary>
     public sealed record End(BackupTotals Totals, long UnixMilliseconds) : BackupItem;
+
+    /// <summary>A node's answer when it is asked for the revision floor of a backup. It is never in a file.</summary>
+    public sealed record Floor(long Revision) : BackupItem;
 }
 
 /// <param name="HighestRevision">

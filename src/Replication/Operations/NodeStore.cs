@@ -163,6 +163,9 @@ public sealed class NodeStore : IKeyValueStore
         }
     }
 
+    public ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken) =>
+        new(new RevisionSurvey(_cluster, _replica).RunAsync(cancellationToken));
+
     /// <summary>
     /// Deletes an overdue value (rule R25) without activating its grain, which would cost more than the delete. The
     /// proposer resumes a parked term; if the grain is active and holds the term, the proposer takes it over.

@@ -52,5 +52,29 @@ public sealed class LiveKeysTests : IDisposable
         Assert.Equal(live, reopened.Keys);
     }
 
+    [Fact]
+    public void The_highest_revision_covers_tombstones_applications_and_the_floor_but_not_the_stores_own_keys()
+    {
+        using (var store = Open())
+        {
+            store.Put(Samples.Key(0), Samples.Accepted(5, (string?)null));
+            Assert.Equal(5, store.HighestRevision);
+            store.Put(Applications.Stored("shop", Samples.Key(0)), Samples.Accepted(7, (string?)null));
+            Assert.True(Key.TryCreateAny("_/tokens", out var tokens, out _));
+            store.Put(tokens, Samples.Accepted(99, "x"));
+            Assert.Equal(7, store.HighestRevision);
+        }
+        using (var store = Open())
+        {
+            Assert.Null(store.HighestRevision);
+            while (store.CountKeys()) { }
+            Assert.Equal(7, store.HighestRevision);
+            store.Commit(new() { State = store.State with { Floor = new(default, 9) } });
+        }
+        using var reopened = Open();
+        while (reopened.CountKeys()) { }
+        Assert.Equal(9, reopened.HighestRevision);
+    }
+
     private RocksStore Open() => RocksStore.Open(_folder.Path, Samples.A, Samples.Tiny);
 }

@@ -62,6 +62,11 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
         }
     }
 
+    public ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken)
+    {
+        lock (_lock) return new(_entries.Values.Select(entry => entry.Revision).Append(_floor).Max());
+    }
+
     private ReadResult.Found? Read(Key key, Consistency consistency) =>
         Current(key) is { Value: { } value } entry
             ? new(value, entry.Revision, ExpiryOf(entry), consistency == Consistency.Linearizable)
