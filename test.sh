@@ -21,10 +21,13 @@ TEXT
 
 fail() { echo "$*" >&2; exit 1; }
 
-projects=(Core.Tests Simulation.Tests Replication.Tests Api.Tests Client.Tests Cli.Tests Style.Tests Faults.Tests
-  Process.Tests Cluster.Tests Orleans.Tests)
+folder_of() { if [[ -d bench/$1 ]]; then echo "bench/$1"; else echo "tests/$1"; fi; }
+
+projects=(Core.Tests Simulation.Tests Consensus.Tests Storage.Tests Replication.Tests Api.Tests Redis.Tests
+  Hosting.Tests Client.Tests Cli.Tests Style.Tests Load.Tests Faults.Tests Process.Tests Cluster.Tests Orleans.Tests)
 # The product runs in the process of the test; the simulation would take hours with every line counted.
-covered=(Core.Tests Replication.Tests Api.Tests Client.Tests Cli.Tests Cluster.Tests Orleans.Tests)
+covered=(Core.Tests Consensus.Tests Storage.Tests Replication.Tests Api.Tests Redis.Tests Hosting.Tests
+  Client.Tests Cli.Tests Cluster.Tests Orleans.Tests)
 limit=2700 filter='' attacks='' coverage='' in_turn=''
 while (($#)); do
   case $1 in
@@ -71,7 +74,7 @@ passed=0 failed=0 skipped=0
 if [[ -z $filter || ${projects[0]} == Process.Tests || ${projects[0]} == Faults.Tests ]]; then
   what=OrleansKv.sln
 else
-  what=tests/${projects[0]}
+  what=$(folder_of "${projects[0]}")
 fi
 # The collector finds the framework's assemblies only beside the tests.
 context=(${coverage:+-p:PreserveCompilationContext=true})
@@ -125,13 +128,14 @@ show_coverage() {
 show_failures() {
   awk '/^  Failed /       { print substr($0, 3, 200); left = 7; tracing = 0; next }
        /^  Stack Trace:/  { tracing = left > 0 || tracing; left = 0; next }
-       tracing && /\/tests\/[^\/]+\.Tests\/.*:line/ { sub(/.* in /, "   at "); print; tracing = 0 }
+       tracing && /\/(tests|bench)\/[^\/]+\.Tests\/.*:line/ { sub(/.* in /, "   at "); print; tracing = 0 }
        left > 0 && !/^  Error Message:/ { print substr($0, 1, 300); tracing = --left == 0 }' "$1" 2>/dev/null
 }
 
 run() {
   local project=$1 log=$logs/$1.log code start=$SECONDS watcher=
-  local assembly=tests/$project/bin/Release/net10.0/OrleansKv.$project.dll
+  local assembly
+  assembly=$(folder_of "$project")/bin/Release/net10.0/OrleansKv.$project.dll
   local watching=''
   if [[ $project == Simulation.Tests ]]; then
     : >"$KV_REPORT"
@@ -188,9 +192,10 @@ rm -f "$logs"/*.count
 # Three lanes, which take about the same time.
 nodes=(Faults.Tests Process.Tests)
 simulated=(Cluster.Tests Simulation.Tests)
-rest=(Core.Tests Api.Tests Style.Tests Replication.Tests Client.Tests Cli.Tests Orleans.Tests)
+rest=(Core.Tests Consensus.Tests Api.Tests Redis.Tests Style.Tests Storage.Tests Replication.Tests Hosting.Tests
+  Load.Tests Client.Tests Cli.Tests Orleans.Tests)
 # These do not depend on real time and leave the processor to the others.
-patient=' Simulation.Tests Core.Tests Style.Tests '
+patient=' Simulation.Tests Core.Tests Consensus.Tests Style.Tests '
 lane() {
   local project
   for project in "$@"; do

@@ -3,8 +3,8 @@ using static OrleansKv.WriteResult;
 namespace OrleansKv;
 
 /// <summary>
-/// Every way in which a change can end without being committed, as peers, grains, HTTP, exceptions, the command line
-/// and metrics express it. The numbers and problem types are released: never change them.
+/// Every way in which a change can end without being committed, as peers, grains, HTTP, exceptions and metrics
+/// express it. The numbers and problem types are released: never change them.
 /// </summary>
 internal static class OutcomeTable
 {
@@ -13,49 +13,49 @@ internal static class OutcomeTable
         new("An earlier attempt may have been applied; the entry no longer has its id.") { IsForgotten = true };
 
     private static readonly OutcomeInfo OfFailedCondition = new(
-        Wire: 2, Grain: 1, Status: 412, "condition-failed", ExitCode: 3, Carries.Revision,
+        Wire: 2, Grain: 1, Status: 412, "condition-failed", Carries.Revision,
         "The condition is not met",
         o => o.Revision is { } r ? $"The key is at revision {r}; nothing was changed." : "The key has no value.",
         o => new ConditionFailed(o.Revision),
         (o, key) => new ConditionFailedException(key, o.Revision));
 
     private static readonly OutcomeInfo OfNotANumber = new(
-        Wire: 9, Grain: 5, Status: 409, "not-a-number", ExitCode: 1, Carries.Revision,
+        Wire: 9, Grain: 5, Status: 409, "not-a-number", Carries.Revision,
         "The value is not an integer",
         _ => "Only a 64-bit integer in decimal digits can be incremented; nothing was changed.",
         o => new NotANumber(o.Revision ?? 0),
         (_, key) => new IncrementRefusedException($"The value of {key} is not a 64-bit integer."));
 
     private static readonly OutcomeInfo OfOverflow = new(
-        Wire: 10, Grain: 6, Status: 409, "overflow", ExitCode: 1, Carries.Revision,
+        Wire: 10, Grain: 6, Status: 409, "overflow", Carries.Revision,
         "The sum is too large",
         _ => "The sum does not fit in 64 bits; nothing was changed.",
         o => new Overflow(o.Revision),
         (_, key) => new IncrementRefusedException($"The sum for {key} does not fit in 64 bits."));
 
     private static readonly OutcomeInfo OfWrongType = new(
-        Wire: 14, Grain: 8, Status: 409, "wrong-type", ExitCode: 1, Carries.Reason,
+        Wire: 14, Grain: 8, Status: 409, "wrong-type", Carries.Reason,
         "The operation does not apply to a value of this type",
         o => o.Reason,
         o => new WrongType(o.Reason),
         Refusal);
 
     private static readonly OutcomeInfo OfTooLong = new(
-        Wire: 15, Grain: 9, Status: 409, "result-too-long", ExitCode: 1, Carries.Reason,
+        Wire: 15, Grain: 9, Status: 409, "result-too-long", Carries.Reason,
         "The value would become too long",
         o => o.Reason,
         o => new TooLong(o.Reason),
         Refusal);
 
     private static readonly OutcomeInfo OfMismatch = new(
-        Wire: 3, Grain: 2, Status: 422, "idempotency-mismatch", ExitCode: 1, Carries.Nothing,
+        Wire: 3, Grain: 2, Status: 422, "idempotency-mismatch", Carries.Nothing,
         "The Idempotency-Key was used before",
         _ => "An earlier, different request for this key had the same Idempotency-Key; nothing was changed.",
         _ => new IdempotencyMismatch(),
         (_, key) => new IdempotencyMismatchException(key));
 
     private static readonly OutcomeInfo OfNotApplied = new(
-        Wire: 4, Grain: 3, Status: 503, "not-applied", ExitCode: 4, Carries.Reason,
+        Wire: 4, Grain: 3, Status: 503, "not-applied", Carries.Reason,
         "The change was not applied",
         o => o.Reason,
         o => new NotApplied(o.Reason),
@@ -63,7 +63,7 @@ internal static class OutcomeTable
         Metric: "not_applied");
 
     private static readonly OutcomeInfo OfFullDisks = new(
-        Wire: 12, Grain: 7, Status: 507, "insufficient-storage", ExitCode: 4, Carries.Reason,
+        Wire: 12, Grain: 7, Status: 507, "insufficient-storage", Carries.Reason,
         "The disks are full",
         o => o.Reason,
         o => new InsufficientStorage(o.Reason),
@@ -71,7 +71,7 @@ internal static class OutcomeTable
         Metric: "not_applied");
 
     private static readonly OutcomeInfo OfUnknown = new(
-        Wire: 5, Grain: 4, Status: 504, "outcome-unknown", ExitCode: 5, Carries.Reason,
+        Wire: 5, Grain: 4, Status: 504, "outcome-unknown", Carries.Reason,
         "The change may or may not have taken effect",
         o => o.Reason + " Repeat it with the same Idempotency-Key, or read the key, to find out.",
         o => new Unknown(o.Reason),
@@ -83,7 +83,7 @@ internal static class OutcomeTable
     /// the row above: peers recognize it by its reason, grains by a flag.
     /// </summary>
     private static readonly OutcomeInfo OfForgotten = new(
-        Wire: 5, Grain: 4, Status: 500, "outcome-forgotten", ExitCode: 5, Carries.Reason,
+        Wire: 5, Grain: 4, Status: 500, "outcome-forgotten", Carries.Reason,
         "The change may have taken effect, and a repeat would not be recognized",
         _ => "The key no longer records whether the change was applied: it had many changes meanwhile, or the store was"
             + " cleared. Read the key to find out; do not repeat the change.",
@@ -152,10 +152,9 @@ internal static class OutcomeTable
 /// <param name="Wire">Its number between peers.</param>
 /// <param name="Grain">Its number in the messages of grains: a WriteKind.</param>
 /// <param name="Type">Its problem type over HTTP, without the common prefix.</param>
-/// <param name="ExitCode">Of the command line.</param>
 /// <param name="Exception">Takes the key, for the message.</param>
 internal sealed record OutcomeInfo(
-    byte Wire, int Grain, int Status, string Type, int ExitCode, Carries Carries, string Title,
+    byte Wire, int Grain, int Status, string Type, Carries Carries, string Title,
     Func<Failure, string> Detail, Func<Failure, WriteResult> Result,
     Func<Failure, string, KeyValueException> Exception, string Metric = "refused")
 {

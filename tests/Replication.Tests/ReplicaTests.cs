@@ -3,6 +3,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;
 using OrleansKv.Storage;
+using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Replication;
 

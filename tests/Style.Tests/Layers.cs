@@ -8,29 +8,31 @@ public partial class Layers
     private static readonly Dictionary<string, string[]> Below = new()
     {
         ["Core"] = [],
+        ["Common"] = ["Core"],
         ["Consensus"] = ["Core"],
-        ["Storage"] = ["Consensus"],
+        ["Storage"] = ["Common", "Consensus"],
         ["Replication"] = ["Consensus", "Storage"],
-        ["Api"] = ["Core"],
+        ["Api"] = ["Core", "Common"],
         ["Redis"] = ["Core", "Api"],
         ["Client"] = ["Core"],
         ["Client.Http"] = ["Client"],
         ["Client.Abstractions"] = ["Client"],
-        ["Cli"] = ["Core", "Client"],
+        ["Cli"] = ["Core", "Common", "Client"],
         ["Grains.Abstractions"] = ["Core"],
         ["Client.Orleans"] = ["Core", "Client", "Grains.Abstractions"],
         ["AspNetCore"] = ["Client"],
         ["DistributedLock"] = ["Client"],
         ["Orleans"] = ["Core", "Client"],
         ["Hosting"] = ["Core", "Replication", "Api"],
-        ["Orleans.Embedded"] = ["Core", "Client", "Orleans", "Consensus", "Storage", "Replication", "Api", "Hosting"],
+        ["Orleans.Embedded"] =
+            ["Core", "Common", "Client", "Orleans", "Consensus", "Storage", "Replication", "Api", "Hosting"],
         ["Grains"] = ["Core", "Replication", "Grains.Abstractions"],
         ["Silo"] = ["Core", "Replication", "Api", "Hosting", "Redis", "Grains.Abstractions", "Grains"],
         ["Tool"] = ["Cli", "Silo"],
     };
 
     private static readonly string[] WithoutOrleans =
-        ["Core", "Consensus", "Storage", "Replication", "Api", "Hosting", "Redis", "Client", "Cli"];
+        ["Core", "Common", "Consensus", "Storage", "Replication", "Api", "Hosting", "Redis", "Client", "Cli"];
 
     [Fact]
     public void References_point_downwards_only() => Offenders.None(

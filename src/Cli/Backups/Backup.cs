@@ -66,6 +66,7 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
         {
             var request = new KvRequest(HttpMethod.Get, $"/_/backup?limit={limit}&cursor={cursor}")
             {
+                IsAnswer = BackupCodec.IsPage,
                 Application = application,
             };
             var reply = await client.SendAndCheckAsync(servers, request, cancellation);

@@ -76,13 +76,14 @@ internal sealed class StoreClient : IDisposable
         };
 
     /// <param name="type">Of the problem, without the prefix that all have.</param>
-    public static int ExitCodeOf(int status, string? type) => OutcomeTable.FromHttp(status, type)?.ExitCode
-        ?? status switch
-        {
-            404 => ExitCode.NotFound,
-            >= 400 and < 500 => ExitCode.Usage,
-            _ => ExitCode.Internal,
-        };
+    public static int ExitCodeOf(int status, string? type) => OutcomeTable.FromHttp(status, type)?.Status switch
+    {
+        412 => ExitCode.ConditionFailed,
+        503 or 507 => ExitCode.Unavailable,
+        500 or 504 => ExitCode.Unknown,
+        not null => ExitCode.Usage,
+        null => status == 404 ? ExitCode.NotFound : status is >= 400 and < 500 ? ExitCode.Usage : ExitCode.Internal,
+    };
 
     public void Dispose() => _sender.Dispose();
 

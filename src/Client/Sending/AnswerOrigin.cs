@@ -4,7 +4,6 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using OrleansKv.Backups;
 
 namespace OrleansKv.Client;
 
@@ -105,13 +104,13 @@ internal static class AnswerOrigin
         return request.PathAndQuery.Split('?')[0] switch
         {
             _ when request.IsRaw => reply.IsMarked || (reply.Revision is not null && !IsPage(reply.ContentType)),
+            _ when request.IsAnswer is { } isAnswer => isAnswer(body),
             "/_/batch" => HasResults(reply.Body, request.Operations),
             "/_/keys" => Has(body, ("keys", JsonTokenType.StartArray), ("cursor", JsonTokenType.None)),
             "/_/cluster" => Has(body, ("node", text), ("nodes", JsonTokenType.StartArray)),
             "/_/apps" => Has(body, ("applications", JsonTokenType.StartArray)),
             "/_/tokens" => Has(body, ("tokens", JsonTokenType.StartArray)),
             "/_/health/ready" => Has(body, ("status", text)) && body.IndexOf("\"ready\""u8) > 0,
-            "/_/backup" => IsBackup(body),
             "/_/restore" => Has(body, ("restored", JsonTokenType.Number), ("existing", JsonTokenType.Number)),
             _ => Has(body, ("key", text), ("revision", JsonTokenType.Number)),
         };
@@ -164,21 +163,6 @@ internal static class AnswerOrigin
     private static bool HasMember(JsonElement holder, string name, JsonValueKind kind) =>
         holder.ValueKind == JsonValueKind.Object && holder.TryGetProperty(name, out var member)
         && member.ValueKind == kind;
-
-    /// <summary>Whether the records fill the page, and the last one is an end with the right checksum.</summary>
-    private static bool IsBackup(ReadOnlySpan<byte> page)
-    {
-        try
-        {
-            var last = page[BackupCodec.EndOf(page)..];
-            return BackupCodec.Read(last[..BackupCodec.HeadBytes], last[BackupCodec.HeadBytes..])
-                is not BackupItem.Entry;
-        }
-        catch (Exception e) when (e is FormatException or ArgumentOutOfRangeException)
-        {
-            return false;
-        }
-    }
 }
 
 /// <summary>What answered at the address of a node without being one, for messages.</summary>

@@ -16,6 +16,9 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
     /// <summary>The application whose keys it means; null: that of the client, if it has one.</summary>
     public string? Application { get; init; }
 
+    /// <summary>Whether a body is what nodes answer, for a format that the client does not know.</summary>
+    public Func<ReadOnlySpan<byte>, bool>? IsAnswer { get; init; }
+
     /// <summary>Seconds until the key expires.</summary>
     public double? Ttl { get; init; }
 

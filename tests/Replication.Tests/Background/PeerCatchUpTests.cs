@@ -1,9 +1,9 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
-using OrleansKv.Replication.Storage;
 using OrleansKv.Replication.Support;
 using OrleansKv.Storage;
+using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Replication.Background;
 

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.Replication.Storage;
 using OrleansKv.Replication.Support;
 using OrleansKv.Storage;
+using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Replication.Background;
 

@@ -2,8 +2,8 @@ using System.IO.Pipelines;
 using OrleansKv.Consensus;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Storage;
 using OrleansKv.Storage;
+using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Replication.Hosts;
 

@@ -1,6 +1,6 @@
 using OrleansKv.Consensus.Binary;
-using OrleansKv.Replication.Codec;
 using OrleansKv.Replication.Peers;
+using OrleansKv.TestKit.Messages;
 
 namespace OrleansKv.Replication.Hosts;
 

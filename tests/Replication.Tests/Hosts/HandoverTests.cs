@@ -1,6 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Support;
+using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Replication.Hosts;
 

@@ -1,7 +1,7 @@
 using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Replicas;
-using OrleansKv.Replication.Storage;
 using OrleansKv.Storage;
+using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Replication.Listing;
 

@@ -1,6 +1,6 @@
 using OrleansKv.Replication.Operations;
-using OrleansKv.Replication.Storage;
 using OrleansKv.Replication.Support;
+using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Replication.Listing;
 

@@ -1,4 +1,3 @@
-using OrleansKv.Replication.Consensus;
 using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Operations;

@@ -7,6 +7,7 @@ using OrleansKv.Replication.Hosts;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Support;
 using OrleansKv.Storage;
+using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Replication.Operations;
 

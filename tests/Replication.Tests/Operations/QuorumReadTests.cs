@@ -1,7 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Storage;
 using OrleansKv.Replication.Support;
+using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Replication.Operations;
 

@@ -1,0 +1,200 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Text;
+
+namespace OrleansKv.Backups;
+
+/// <summary>
+/// Records as bytes, the same in a file and over HTTP: length, CRC-32C, content. docs/backup.md has the tables.
+/// </summary>
+public static class BackupCodec
+{
+    /// <summary>Length and checksum.</summary>
+    public const int HeadBytes = 8;
+
+    /// <summary>Kind, revision, expiry, two lengths, and the longest key, media type and value.</summary>
+    public const int LongestRecord =
+        1 + 8 + 8 + 2 + 2 + Limits.KeyBytes + Limits.ContentTypeBytes + Limits.ValueBytes;
+
+    private const int ShortestEntry = 1 + 8 + 8 + 2 + 1 + 2;
+
+    private static readonly long LastTime = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
+
+    private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
+
+    private enum Kind : byte
+    {
+        Entry = 1,
+        More = 2,
+        End = 3,
+        Floor = 4,
+    }
+
+    public static void Write(IBufferWriter<byte> to, BackupItem item)
+    {
+        switch (item)
+        {
+            case BackupItem.Entry entry:
+                Write(to, entry);
+                break;
+            case BackupItem.More more:
+                Write(to, [(byte)Kind.More, .. Strict.GetBytes(more.Cursor)]);
+                break;
+            case BackupItem.End end:
+                Span<byte> content = stackalloc byte[1 + 8 + 8 + 8];
+                content[0] = (byte)Kind.End;
+                BinaryPrimitives.WriteInt64LittleEndian(content[1..], end.Totals.Keys);
+                BinaryPrimitives.WriteInt64LittleEndian(content[9..], end.Totals.HighestRevision);
+                BinaryPrimitives.WriteInt64LittleEndian(content[17..], end.UnixMilliseconds);
+                Write(to, content);
+                break;
+            case BackupItem.Floor floor:
+                Span<byte> number = stackalloc byte[8];
+                BinaryPrimitives.WriteInt64LittleEndian(number, floor.Revision);
+                Write(to, [(byte)Kind.Floor, .. number]);
+                break;
+        }
+    }
+
+    /// <summary>The length of the content of the record that begins here.</summary>
+    /// <param name="head">The first <see cref="HeadBytes"/> bytes of the record.</param>
+    /// <exception cref="FormatException">No record is that long.</exception>
+    public static int LengthOf(ReadOnlySpan<byte> head) =>
+        BinaryPrimitives.ReadUInt32LittleEndian(head) is >= 1 and <= LongestRecord and var length
+            ? (int)length
+            : throw new FormatException("a record has an impossible length");
+
+    /// <param name="head">The first <see cref="HeadBytes"/> bytes of the record.</param>
+    /// <param name="content">The rest of it.</param>
+    /// <exception cref="FormatException">The record is damaged; the message says how it was noticed.</exception>
+    public static BackupItem Read(ReadOnlySpan<byte> head, ReadOnlySpan<byte> content)
+    {
+        if (BinaryPrimitives.ReadUInt32LittleEndian(head[4..]) != Crc32C.Of(content))
+            throw new FormatException("the checksum of a record is wrong");
+        try
+        {
+            return (Kind)content[0] switch
+            {
+                Kind.Entry when content.Length >= ShortestEntry => ReadEntry(content),
+                Kind.More => new BackupItem.More(Strict.GetString(content[1..])),
+                Kind.End when content.Length == 25 => new BackupItem.End(
+                    new(NumberAt(content, 1), NumberAt(content, 9)), NumberAt(content, 17)),
+                Kind.Floor when content.Length == 9 => new BackupItem.Floor(NumberAt(content, 1)),
+                _ => throw new FormatException("a record has an unknown kind or a wrong length"),
+            };
+        }
+        catch (DecoderFallbackException)
+        {
+            throw new FormatException("a text in a record is not UTF-8");
+        }
+    }
+
+    /// <summary>Whether records fill the page, and the last one ends it and has the right checksum.</summary>
+    public static bool IsPage(ReadOnlySpan<byte> page)
+    {
+        try
+        {
+            var last = page[EndOf(page)..];
+            return Read(last[..HeadBytes], last[HeadBytes..]) is not BackupItem.Entry;
+        }
+        catch (Exception e) when (e is FormatException or ArgumentOutOfRangeException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Where the entries of a valid page end and its last record begins.</summary>
+    private static int EndOf(ReadOnlySpan<byte> page)
+    {
+        for (var at = 0; ;)
+        {
+            var next = at + HeadBytes + LengthOf(page[at..]);
+            if (next == page.Length) return at;
+            at = next;
+        }
+    }
+
+    /// <summary>The items of a whole page.</summary>
+    /// <exception cref="FormatException">It is damaged or incomplete.</exception>
+    public static List<BackupItem> ReadAll(ReadOnlySpan<byte> page)
+    {
+        var items = new List<BackupItem>();
+        while (!page.IsEmpty)
+        {
+            if (page.Length < HeadBytes) throw new FormatException("the last record is cut off");
+            var head = page[..HeadBytes];
+            var rest = page[HeadBytes..];
+            var length = LengthOf(head);
+            if (rest.Length < length) throw new FormatException("the last record is cut off");
+            items.Add(Read(head, rest[..length]));
+            page = rest[length..];
+        }
+        return items is [.. var entries, not BackupItem.Entry] && entries.TrueForAll(item => item is BackupItem.Entry)
+            ? items
+            : throw new FormatException("the records do not end with an end");
+    }
+
+    private static void Write(IBufferWriter<byte> to, BackupItem.Entry entry)
+    {
+        var (keyBytes, typeBytes) =
+            (Strict.GetByteCount(entry.Key.Text), Strict.GetByteCount(entry.Value.ContentType));
+        var value = entry.Value.Bytes.Span;
+        var length = 1 + 8 + 8 + 2 + keyBytes + 2 + typeBytes + value.Length;
+        var record = to.GetSpan(HeadBytes + length)[..(HeadBytes + length)];
+        var content = record[HeadBytes..];
+        content[0] = (byte)Kind.Entry;
+        BinaryPrimitives.WriteInt64LittleEndian(content[1..], entry.Revision);
+        BinaryPrimitives.WriteInt64LittleEndian(content[9..], entry.ExpiresAt);
+        BinaryPrimitives.WriteUInt16LittleEndian(content[17..], (ushort)keyBytes);
+        Strict.GetBytes(entry.Key.Text, content[19..]);
+        var rest = content[(19 + keyBytes)..];
+        BinaryPrimitives.WriteUInt16LittleEndian(rest, (ushort)typeBytes);
+        Strict.GetBytes(entry.Value.ContentType, rest[2..]);
+        value.CopyTo(rest[(2 + typeBytes)..]);
+        WriteHead(record, content);
+        to.Advance(record.Length);
+    }
+
+    private static void Write(IBufferWriter<byte> to, ReadOnlySpan<byte> content)
+    {
+        var record = to.GetSpan(HeadBytes + content.Length)[..(HeadBytes + content.Length)];
+        content.CopyTo(record[HeadBytes..]);
+        WriteHead(record, content);
+        to.Advance(record.Length);
+    }
+
+    private static void WriteHead(Span<byte> record, ReadOnlySpan<byte> content)
+    {
+        BinaryPrimitives.WriteUInt32LittleEndian(record, (uint)content.Length);
+        BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Crc32C.Of(content));
+    }
+
+    private static BackupItem.Entry ReadEntry(ReadOnlySpan<byte> content)
+    {
+        var (revision, expiresAt) = (NumberAt(content, 1), NumberAt(content, 9));
+        var rest = content[17..];
+        var key = Take(ref rest, Limits.KeyBytes);
+        var type = Take(ref rest, Limits.ContentTypeBytes);
+        var isKey = Applications.IsStoredKey(key)
+            ? Key.TryCreateAny(key, out var valid, out _)
+            : Key.TryCreateExisting(key, out valid, out _);
+        if (!isKey || rest.Length > Limits.ValueBytes || revision == 0 || expiresAt > LastTime)
+            throw new FormatException("a record holds something that is not an entry");
+        return new(valid, new(rest.ToArray(), type), revision, expiresAt);
+    }
+
+    private static string Take(ref ReadOnlySpan<byte> rest, int longest)
+    {
+        var length = rest.Length < 2 ? int.MaxValue : BinaryPrimitives.ReadUInt16LittleEndian(rest);
+        if (length > longest || length > rest.Length - 2)
+            throw new FormatException("a text in a record has an impossible length");
+        var text = Strict.GetString(rest.Slice(2, length));
+        rest = rest[(2 + length)..];
+        return text;
+    }
+
+    private static long NumberAt(ReadOnlySpan<byte> content, int offset) =>
+        BinaryPrimitives.ReadInt64LittleEndian(content[offset..]) is >= 0 and var number
+            ? number
+            : throw new FormatException("a number in a record is out of range");
+}

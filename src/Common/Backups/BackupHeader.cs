@@ -1,0 +1,70 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+
+namespace OrleansKv.Backups;
+
+/// <summary>The first bytes of a backup file: what it holds, and the digest of the rest. docs/backup.md.</summary>
+/// <param name="Digest">SHA-256 of everything after the header.</param>
+public sealed record BackupHeader(
+    Guid ClusterId, DateTimeOffset Started, DateTimeOffset Ended, BackupTotals Totals, ReadOnlyMemory<byte> Digest)
+{
+    public const int Bytes = 96;
+
+    /// <summary>The format of a file with keys of applications, which a program that knows none must refuse.</summary>
+    public const int WithApplications = 2;
+
+    private const int Checksum = Bytes - sizeof(uint);
+
+    /// <summary>The line end is damaged by a transfer as text, which is the usual accident.</summary>
+    private static ReadOnlySpan<byte> Magic => "OKVBAK\r\n"u8;
+
+    public int Version { get; init; } = 1;
+
+    public byte[] ToBytes()
+    {
+        var bytes = new byte[Bytes];
+        Magic.CopyTo(bytes);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(8), Version);
+        ClusterId.TryWriteBytes(bytes.AsSpan(12));
+        BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(28), Started.ToUnixTimeMilliseconds());
+        BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(36), Ended.ToUnixTimeMilliseconds());
+        BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(44), Totals.Keys);
+        BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(52), Totals.HighestRevision);
+        Digest.Span.CopyTo(bytes.AsSpan(60));
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(Checksum), Crc32C.Of(bytes.AsSpan(0, Checksum)));
+        return bytes;
+    }
+
+    /// <exception cref="FormatException">The bytes are not a header; the message says why.</exception>
+    public static BackupHeader Parse(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.Length < Magic.Length || !bytes.StartsWith(Magic)) throw new FormatException("it is not a backup");
+        if (bytes.Length < Bytes) throw new FormatException("it is cut off");
+        var version = BinaryPrimitives.ReadInt32LittleEndian(bytes[8..]);
+        if (version is not (1 or WithApplications))
+            throw new FormatException($"it has format {version}, and this program knows format {WithApplications}");
+        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[Checksum..]) != Crc32C.Of(bytes[..Checksum]))
+            throw new FormatException("the checksum of its header is wrong");
+        return new(
+            new(bytes.Slice(12, 16)), TimeAt(bytes, 28), TimeAt(bytes, 36),
+            new(NumberAt(bytes, 44), NumberAt(bytes, 52)), bytes.Slice(60, SHA256.HashSizeInBytes).ToArray())
+        {
+            Version = version,
+        };
+    }
+
+    private static long NumberAt(ReadOnlySpan<byte> bytes, int offset) =>
+        BinaryPrimitives.ReadInt64LittleEndian(bytes[offset..]);
+
+    private static DateTimeOffset TimeAt(ReadOnlySpan<byte> bytes, int offset)
+    {
+        try
+        {
+            return DateTimeOffset.FromUnixTimeMilliseconds(NumberAt(bytes, offset));
+        }
+        catch (ArgumentOutOfRangeException)
+        {
+            throw new FormatException("a time in its header is out of range");
+        }
+    }
+}

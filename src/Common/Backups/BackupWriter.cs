@@ -1,0 +1,69 @@
+using System.Buffers;
+using System.IO.Compression;
+using System.Security.Cryptography;
+
+namespace OrleansKv.Backups;
+
+/// <summary>Writes a backup, which gets its name once it is complete and synced.</summary>
+public sealed class BackupWriter : IDisposable
+{
+    private readonly PartFile _part;
+    private readonly FileStream _file;
+    private readonly SHA256 _digest = SHA256.Create();
+    private readonly CryptoStream _hashed;
+    private readonly BrotliStream _body;
+    private bool _isComplete;
+
+    /// <exception cref="IOException">The file cannot be created, or another backup is writing it.</exception>
+    public BackupWriter(string path) : this(new PartFile(path))
+    {
+    }
+
+    /// <param name="part">It is completed, and disposed of, with the backup.</param>
+    public BackupWriter(PartFile part)
+    {
+        _part = part;
+        _file = _part.Stream;
+        _file.Write(new byte[BackupHeader.Bytes]); // no valid header until the file is complete
+        _hashed = new(_file, _digest, CryptoStreamMode.Write, leaveOpen: true);
+        _body = new(_hashed, CompressionLevel.Fastest, leaveOpen: true);
+    }
+
+    /// <param name="records">Whole records, as a node sent them.</param>
+    public ValueTask WriteAsync(ReadOnlyMemory<byte> records, CancellationToken cancellation) =>
+        _body.WriteAsync(records, cancellation);
+
+    /// <summary>Ends the file, syncs it and renames it.</summary>
+    /// <param name="header">Without the digest.</param>
+    /// <param name="replace">Whether an older file of the name is replaced; otherwise it is an IOException.</param>
+    /// <returns>The size of the file.</returns>
+    public long Complete(BackupHeader header, bool replace)
+    {
+        var end = new ArrayBufferWriter<byte>();
+        BackupCodec.Write(end, new BackupItem.End(header.Totals, header.Ended.ToUnixTimeMilliseconds()));
+        _body.Write(end.WrittenSpan);
+        _body.Dispose();
+        _hashed.FlushFinalBlock();
+        _file.Position = 0;
+        _file.Write((header with { Digest = _digest.Hash! }).ToBytes());
+        var bytes = _part.Complete(replace);
+        _isComplete = true;
+        return bytes;
+    }
+
+    /// <summary>Deletes what was written, unless it is complete.</summary>
+    public void Dispose()
+    {
+        try
+        {
+            _body.Dispose();
+            _hashed.Dispose();
+        }
+        catch (IOException) when (!_isComplete)
+        {
+            // They write what they hold; the file, which is deleted now, may be what failed.
+        }
+        _digest.Dispose();
+        _part.Dispose();
+    }
+}

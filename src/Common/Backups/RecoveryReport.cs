@@ -1,0 +1,14 @@
+namespace OrleansKv.Backups;
+
+/// <summary>
+/// What the node program prints, one object a line, while it recovers a data folder. Only the last one has a size.
+/// </summary>
+/// <param name="Keys">Written so far.</param>
+/// <param name="Total">The registers of the store, including deleted keys; 0 if unknown.</param>
+/// <param name="Bytes">The size of the complete file; null while it is being written.</param>
+/// <param name="Loss">What the store is known to have lost; null if it is whole.</param>
+/// <param name="Unreadable">Keys that could not be read.</param>
+/// <param name="UnreadableKeys">The names of the first of them, as far as they are known.</param>
+public sealed record RecoveryReport(
+    long Keys, long Total, long? Bytes = null, string? Loss = null, long Unreadable = 0,
+    IReadOnlyList<string>? UnreadableKeys = null);

@@ -1,0 +1,90 @@
+using Microsoft.Extensions.Time.Testing;
+using OrleansKv.Api.Security;
+using OrleansKv.Redis.Commands;
+
+namespace OrleansKv.Redis.Tests;
+
+/// <summary>The tokens of HTTP on the Redis port; the secret of each token is its name.</summary>
+public sealed class AuthTests : RespTest
+{
+    private readonly FakeTimeProvider _time = new();
+    private readonly MemorySystem _system = new();
+
+    public AuthTests() =>
+        _system.Add(("reader", Role.Read, []), ("app", Role.Write, ["app/"]), ("admin", Role.Admin, []));
+
+    [Fact]
+    public async Task Without_a_token_no_command_runs()
+    {
+        var client = await ConnectAsync(await SecuredAsync());
+        foreach (var command in CommandTable.All.Values.Where(one => one.Name is not ("auth" or "quit" or "reset")))
+            Assert.StartsWith("-NOAUTH", await client.AskAsync(
+                command.Name + string.Concat(Enumerable.Repeat(" 1", Math.Abs(command.Arity) - 1))));
+        await client.SendAsync("*1\r\n$20000\r\n");
+        Assert.Equal("-ERR Protocol error: unauthenticated bulk length | closed", await client.ReadAsync(2));
+    }
+
+    [Theory]
+    [InlineData("AUTH admin", "+OK")]
+    [InlineData("AUTH default admin", "+OK")]
+    [InlineData("AUTH admin admin", "+OK")]
+    [InlineData("HELLO 3 AUTH default admin", "+OK")]
+    [InlineData("AUTH reader admin", "-NOAUTH")]
+    [InlineData("AUTH wrong", "-NOAUTH")]
+    [InlineData("HELLO 3 AUTH default wrong", "-NOAUTH")]
+    public async Task The_password_is_a_token_and_holds_for_what_is_sent_with_it(string login, string reply)
+    {
+        var client = await ConnectAsync(await SecuredAsync());
+        Assert.StartsWith(reply, (await client.AskAsync(login, "SET k v")).Split(" | ")[1]);
+        Assert.Equal("+RESET | -NOAUTH Authentication required.", await client.AskAsync("RESET", "GET k"));
+    }
+
+    [Theory]
+    [InlineData("reader", "GET k", true)]
+    [InlineData("reader", "SET k v", false)]
+    [InlineData("reader", "GETEX k PERSIST", false)]
+    [InlineData("app", "MSET app/a v app/b v", true)]
+    [InlineData("app", "MSET app/a v k v", false)]
+    [InlineData("app", "MGET app/a k", false)]
+    [InlineData("app", "EVALSHA 00 1 k v", false)]
+    [InlineData("app", "SCAN 0 MATCH app/*", true)]
+    [InlineData("app", "SCAN 0", false)]
+    [InlineData("app", "KEYS app?*", false)]
+    [InlineData("app", "DBSIZE", false)]
+    [InlineData("app", "SUBSCRIBE __keyspace@0__:k", false)]
+    [InlineData("app", "SUBSCRIBE __keyevent@0__:set", false)]
+    [InlineData("app", "PSUBSCRIBE *", false)]
+    [InlineData("app", "FLUSHDB", false)]
+    public async Task Roles_and_prefixes_hold(string token, string command, bool isAllowed)
+    {
+        var client = await ConnectAsync(await SecuredAsync());
+        await client.AskAsync($"AUTH {token}");
+        Assert.Matches(isAllowed ? "^[+$*]" : "^-NOPERM", await client.AskAsync(command));
+        if (!isAllowed) Assert.Equal("+OK | :0", await client.AskAsync("AUTH admin", "DBSIZE"));
+    }
+
+    [Fact]
+    public async Task A_flush_is_in_the_audit_log()
+    {
+        var node = await SecuredAsync();
+        await (await ConnectAsync(node)).AskAsync("AUTH admin", "FLUSHALL");
+        Assert.Equal(["Requested by token admin at 127.0.0.1: flushall on the Redis port"], node.Log.Audit);
+    }
+
+    [Fact]
+    public async Task A_revoked_token_ends_for_open_connections_and_subscribers()
+    {
+        var node = await SecuredAsync();
+        var (client, subscriber) = (await ConnectAsync(node), await ConnectAsync(node));
+        Watch.Tell(new(WatchKind.Ready, "t"));
+        await client.AskAsync("AUTH reader");
+        await subscriber.AskAsync("AUTH reader", "SUBSCRIBE __keyspace@0__:k");
+        await _system.CompareAndSetAsync(TokenTable.Name, TokenTable.Empty.ToValue()!, 1, default);
+        _time.Advance(TokenCache.MaxAge + TimeSpan.FromSeconds(1));
+        Watch.Tell(new(WatchKind.Put, "t", Key.From("k")));
+        Assert.StartsWith("-NOAUTH", await client.AskAsync("GET k"));
+        Assert.Equal(RespClient.Closed, await subscriber.ReadAsync());
+    }
+
+    private Task<RespNode> SecuredAsync() => StartAsync(time: _time, system: _system);
+}

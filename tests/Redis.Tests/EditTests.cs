@@ -1,0 +1,136 @@
+using Microsoft.Extensions.Time.Testing;
+
+namespace OrleansKv.Redis.Tests;
+
+/// <summary>Commands that are a read and a compare-and-set, and changes that fail.</summary>
+/// <remarks>docs/redis.md, What a reply promises.</remarks>
+public sealed class EditTests : RespTest
+{
+    private readonly HookedStore _store = new();
+    private int _changes;
+    private ulong _overtaken;
+
+    [Fact]
+    public async Task A_change_between_the_read_and_the_write_is_not_lost()
+    {
+        _store.Change = async (key, _, apply) =>
+        {
+            if (++_changes <= 2) await OvertakeAsync(key);
+            return await apply();
+        };
+        var client = await ConnectAsync(await StartAsync(_store));
+        Assert.Equal(":2 | $2 2x", await client.AskAsync("APPEND k x", "GET k"));
+    }
+
+    [Fact]
+    public async Task A_command_that_always_loses_ends_as_not_carried_out()
+    {
+        var time = new FakeTimeProvider();
+        _store.Change = async (key, _, apply) =>
+        {
+            time.Advance(TimeSpan.FromSeconds(1));
+            await OvertakeAsync(key);
+            return await apply();
+        };
+        var client = await ConnectAsync(await StartAsync(_store, time));
+        Assert.Matches(@"^-TRYAGAIN .* \| \$1 3$", await client.AskAsync("APPEND k x", "GET k"));
+    }
+
+    [Theory]
+    [InlineData("APPEND k 1")]
+    [InlineData("INCR k")]
+    [InlineData("SET k 1 IFNE 2")]
+    public async Task An_unknown_outcome_is_an_error_that_says_so_and_is_not_repeated(string command)
+    {
+        _store.Change = async (_, _, apply) =>
+        {
+            _changes++;
+            await apply();
+            return new WriteResult.Unknown("No majority answered.");
+        };
+        var client = await ConnectAsync(await StartAsync(_store));
+        Assert.Matches(@"^-UNKNOWN The change may or may not .* \| \$1 1$", await client.AskAsync(command, "GET k"));
+        Assert.Equal(1, _changes);
+    }
+
+    [Theory]
+    [InlineData("MSET refused 1 refused-too 1", "-TRYAGAIN")]
+    [InlineData("MSET a 1 refused 1", "-UNKNOWN Some of the keys")]
+    [InlineData("SET full 1", "-OOM The disks are full")]
+    public async Task Only_a_command_that_changed_nothing_asks_to_be_repeated(string command, string reply)
+    {
+        _store.Change = async (key, _, apply) => key switch
+        {
+            "a" => await apply(),
+            "full" => new WriteResult.InsufficientStorage(""),
+            _ => new WriteResult.NotApplied(""),
+        };
+        Assert.StartsWith(reply, await (await ConnectAsync(await StartAsync(_store))).AskAsync(command));
+    }
+
+    [Fact]
+    public async Task Commands_of_many_clients_at_two_nodes_are_each_applied_once_and_only_what_does_not_fit_fails()
+    {
+        Limits.MaxValueBytes = 4000;
+        _store.Change = async (_, _, apply) =>
+        {
+            await Task.Yield();
+            return await apply();
+        };
+        // Time stands still, so that no command is late on a busy machine.
+        var time = new FakeTimeProvider();
+        RespNode[] nodes = [await StartAsync(_store, time), await StartAsync(_store, time)];
+        var replies = await Task.WhenAll(Enumerable.Range(0, 12).Select(async i =>
+        {
+            var command = i < 2 ? $"RPUSH l {new string('x', 4000)}" : "RPUSH l x";
+            var client = await ConnectAsync(nodes[i % 2]);
+            return (await client.AskAsync([.. Enumerable.Repeat(command, 30)])).Split(" | ");
+        }));
+        Assert.All(replies[..2].SelectMany(all => all), reply => Assert.StartsWith("-ERR string exceeds", reply));
+        Assert.Equal(
+            Enumerable.Range(1, 300),
+            replies[2..].SelectMany(all => all).Select(reply => int.Parse(reply[1..])).Order());
+    }
+
+    [Fact]
+    public async Task A_node_that_keeps_winning_pauses_so_that_others_can_win()
+    {
+        var time = new FakeTimeProvider();
+        _store.Change = (_, _, apply) =>
+        {
+            time.Advance(TimeSpan.FromMilliseconds(10));
+            return apply();
+        };
+        var node = await StartAsync(_store, time);
+        var (client, other) = (await ConnectAsync(node), await ConnectAsync(node));
+        var replies = client.AskAsync([.. Enumerable.Repeat("APPEND k x", 9)]);
+        await Poll.UntilAsync("it has won eight times", async () => await other.AskAsync("STRLEN k") == ":8");
+        await _store.Inner.ChangeAsync(Key.From("k"), Change.Delete(new(1, 1)), default);
+        await Poll.UntilAsync("the pause is over", () =>
+        {
+            time.Advance(TimeSpan.FromMilliseconds(10));
+            return replies.IsCompleted;
+        });
+        Assert.EndsWith(":8 | :1", await replies);
+    }
+
+    [Fact]
+    public async Task A_plain_write_lets_a_compare_and_set_of_its_node_go_first()
+    {
+        var (begun, released) = (new TaskCompletionSource(), new TaskCompletionSource());
+        _store.Change = async (key, change, apply) =>
+        {
+            if (key == "next") released.SetResult();
+            else if (change.Condition != Condition.Always && begun.TrySetResult()) await released.Task;
+            return await apply();
+        };
+        var node = await StartAsync(_store, new FakeTimeProvider());
+        var appended = (await ConnectAsync(node)).AskAsync("APPEND k 5");
+        await begun.Task.Soon();
+        Assert.Equal(":6 | +OK", await (await ConnectAsync(node)).AskAsync("INCR k", "SET next v"));
+        Assert.Equal(":1", await appended);
+    }
+
+    private async Task OvertakeAsync(string key) =>
+        await _store.Inner.ChangeAsync(Key.From(key), Change.Increment(new(1, ++_overtaken), 1), default);
+}

@@ -1,0 +1,191 @@
+using System.Diagnostics;
+using Microsoft.Extensions.Time.Testing;
+
+namespace OrleansKv.Redis.Tests;
+
+/// <summary>What holds when the node refuses commands, and what a single command or client may cost.</summary>
+/// <remarks>docs/redis.md, Commands and Limits.</remarks>
+public sealed class PressureTests : RespTest
+{
+    private static readonly string Large = new('x', 100_000);
+
+    private readonly FakeTimeProvider _time = new();
+
+    [Theory]
+    [InlineData("EXEC")]
+    [InlineData("DISCARD")]
+    public async Task A_transaction_begins_and_ends_even_if_the_node_has_no_room_for_that(string end)
+    {
+        var node = await StartAsync(time: _time);
+        var client = await ConnectAsync(node);
+        Assert.StartsWith("-TRYAGAIN", await WithRoomAsync(node, 0, () => client.AskAsync("MULTI")));
+        Assert.StartsWith("-ERR not carried out", await client.AskAsync("SET k v"));
+        Assert.StartsWith("-TRYAGAIN", await WithRoomAsync(node, 0, () => client.AskAsync(end)));
+        Assert.Equal("+OK", await client.AskAsync("SET k v NX"));
+    }
+
+    [Fact]
+    public async Task A_transaction_begins_even_if_there_is_no_room_for_half_of_its_first_word()
+    {
+        var node = await StartAsync(time: _time);
+        var client = await ConnectAsync(node);
+        node.Admission.Take(Limits.MaxRequestBytes);
+        await client.SendAsync("*1\r\n$5\r\nMU");
+        await Poll.UntilAsync("it is kept", () => node.Admission.Bytes == Limits.MaxRequestBytes + 2);
+        node.Admission.Return(Limits.MaxRequestBytes);
+        Assert.Matches(@"^-ERR MULTI .* \| -ERR not carried out", await client.AskAsync("LTI", "SET k v"));
+    }
+
+    /// <remarks>Otherwise go-redis takes the second reply for that of its next command.</remarks>
+    [Fact]
+    public async Task The_refusal_of_MULTI_waits_for_the_reply_to_a_request_that_began_with_it()
+    {
+        var node = await StartAsync(time: _time);
+        var (client, other) = (await ConnectAsync(node), await ConnectAsync(node));
+        await client.SendAsync("MULTI\r\n" + RespClient.Frame("SET", "k", Large)[..^2]);
+        await Poll.UntilAsync("it is kept", () => node.Admission.Bytes >= Large.Length);
+        Assert.Equal("+PONG", await other.AskAsync("PING"));
+        Assert.Equal(0, client.Socket.Available);
+        await client.SendAsync("\r\n");
+        Assert.Matches(@"^-ERR MULTI .* \| -ERR not carried out", await client.ReadAsync(2));
+    }
+
+    [Theory]
+    [InlineData("SET refused v", "-ERR an earlier change")]
+    [InlineData("SET unknown v", "-ERR an earlier change")]
+    [InlineData("SET full v", "-ERR an earlier change")]
+    [InlineData("UPD missing v", ":")]
+    public async Task Wait_reports_once_that_a_change_was_not_stored(string command, string reply)
+    {
+        var store = new HookedStore
+        {
+            Change = async (key, _, apply) => key switch
+            {
+                "refused" => new WriteResult.NotApplied(""),
+                "unknown" => new WriteResult.Unknown(""),
+                "full" => new WriteResult.InsufficientStorage(""),
+                _ => await apply(),
+            },
+        };
+        var client = await ConnectAsync(await StartAsync(store));
+        Assert.Matches(
+            $@"^-[^|]* \| \+OK \| {reply}[^|]* \| :\d$",
+            await client.AskAsync(command, "SET k v", "WAIT 0 0", "WAIT 0 0"));
+    }
+
+    [Fact]
+    public async Task Wait_reports_a_change_that_was_not_admitted()
+    {
+        var node = await StartAsync(time: _time);
+        var client = await ConnectAsync(node);
+        Assert.StartsWith("-TRYAGAIN", await WithRoomAsync(node, 0, () => client.AskAsync("SET k v")));
+        Assert.StartsWith("-ERR an earlier change", await client.AskAsync("WAIT 0 0"));
+    }
+
+    [Theory]
+    [InlineData("HSCAN h 0 MATCH", 1)]
+    [InlineData("SCAN 0 COUNT 100 MATCH", 1)]
+    [InlineData("KEYS", 1)]
+    [InlineData("CONFIG GET", 100)]
+    public async Task The_patterns_of_a_command_have_a_budget(string command, int patterns)
+    {
+        var client = await ConnectAsync();
+        await client.AskAsync(
+            [$"HSET h {Large[..10_000]} v", .. Enumerable.Range(0, 10).Select(i => $"SET {i}{Large[..1000]} v")]);
+        var costly = Enumerable.Repeat($"*[{new string('0', 2000)}]", patterns);
+        await client.SendAsync(RespClient.Frame([.. command.Split(' '), .. costly]));
+        Assert.StartsWith("-ERR the pattern takes too many steps", await client.ReadAsync());
+        Assert.StartsWith("*", await client.AskAsync($"{command} *x[a-z]y"));
+    }
+
+    [Fact]
+    public async Task Deleting_many_fields_costs_about_as_much_as_setting_them()
+    {
+        var client = await ConnectAsync(await StartAsync(time: _time));
+        string[] fields = [.. Enumerable.Range(0, 90_000).Select(i => $"{i}")];
+        var watch = Stopwatch.StartNew();
+        await client.SendAsync(RespClient.Frame(["HSET", "h", .. fields.SelectMany(field => new[] { field, "" })]));
+        Assert.Equal(":90000", await client.ReadAsync());
+        var setting = watch.Elapsed;
+        await client.SendAsync(RespClient.Frame(["HDEL", "h", "1", "none", .. fields[1..^1]]));
+        Assert.Equal(":89998", await client.ReadAsync());
+        Assert.InRange(watch.Elapsed, default, (10 * setting) + TimeSpan.FromSeconds(5));
+        Assert.Equal("*2 $1 0 $5 89999", await client.AskAsync("HKEYS h"));
+    }
+
+    [Theory]
+    [InlineData("SET", "GETEX k EX 100")]
+    [InlineData("SET", "GETDEL k")]
+    [InlineData("SET", "GETSET k v")]
+    [InlineData("SET", "SET k v GET")]
+    [InlineData("RPUSH", "LPOP k")]
+    [InlineData("RPUSH", "RPOP k 2")]
+    public async Task A_change_whose_reply_does_not_fit_is_not_made(string write, string command)
+    {
+        var node = await StartAsync(time: _time);
+        var client = await ConnectAsync(node);
+        await client.SendAsync(RespClient.Frame(write, "k", Large));
+        await client.ReadAsync();
+        Assert.StartsWith("-TRYAGAIN", await WithRoomAsync(node, 10_000, () => client.AskAsync(command)));
+        Assert.Equal(":-1", await client.AskAsync("TTL k"));
+        Assert.EndsWith(Large, await client.AskAsync(command));
+    }
+
+    [Theory]
+    [InlineData("GETDEL", ":0")]
+    [InlineData("GET", ":100")]
+    public async Task Large_replies_of_a_full_window_stay_within_the_share_of_a_client_and_all_arrive(
+        string command, string left)
+    {
+        (Limits.MaxBatchAnswerBytes, Limits.MaxRequestBytes) = (1024 * 1024, 4 * 1024 * 1024);
+        var (begun, released) = (new TaskCompletionSource(), new TaskCompletionSource());
+        var store = new HookedStore();
+        var node = await StartAsync(store, _time);
+        var client = await ConnectAsync(node);
+        string[] keys = [.. Enumerable.Range(0, 100).Select(i => $"k{i}")];
+        foreach (var key in keys) await client.AskAsync($"SETRANGE {key} {Large.Length} x", "PING");
+        // All begin before one has read its value, and no reply can be sent before the first.
+        store.Readable = begun.Task;
+        store.Change = async (key, _, apply) =>
+        {
+            if (key == "first") await released.Task;
+            if (key == "last") begun.SetResult();
+            return await apply();
+        };
+        await client.SendAsync(
+            "SET first v\r\n" + string.Concat(keys.Select(key => $"{command} {key}\r\n")) + "SET last v\r\n");
+        await Poll.UntilAsync("replies pile up", () => node.Admission.Bytes >= Limits.MaxBatchAnswerBytes);
+        await (await ConnectAsync(node)).AskAsync("PING");
+        var held = node.Admission.Bytes;
+        released.SetResult();
+        Assert.InRange(held, 0, 2 * Limits.MaxBatchAnswerBytes);
+        Assert.Equal("+OK", await client.ReadAsync());
+        foreach (var _ in keys) Assert.StartsWith($"${Large.Length + 1} ", await client.ReadAsync());
+        Assert.Equal("+OK", await client.ReadAsync());
+        Assert.Equal(left, await client.AskAsync($"EXISTS {string.Join(' ', keys)}"));
+    }
+
+    [Fact]
+    public async Task Subscriptions_stay_as_they_were_if_their_confirmations_do_not_fit()
+    {
+        const string channel = " __Booksleeve_MasterChanged";
+        var node = await StartAsync(time: _time);
+        var client = await ConnectAsync(node);
+        var many = string.Concat(Enumerable.Repeat(channel, 100));
+        Assert.StartsWith("-TRYAGAIN", await WithRoomAsync(node, 10_000, () => client.AskAsync("SUBSCRIBE" + many)));
+        Assert.Equal("+PONG", await client.AskAsync("PING"));
+        await client.AskAsync("SUBSCRIBE" + channel);
+        Assert.StartsWith("-TRYAGAIN", await WithRoomAsync(node, 10_000, () => client.AskAsync("UNSUBSCRIBE" + many)));
+        Assert.Equal("*2 $4 pong $0", await client.AskAsync("PING"));
+    }
+
+    /// <param name="bytes">What is left of the node's memory meanwhile. With none, time passes.</param>
+    private async Task<string> WithRoomAsync(RespNode node, long bytes, Func<Task<string>> ask)
+    {
+        await Poll.UntilAsync("earlier replies are sent", () => node.Admission.Bytes == 0);
+        node.Admission.Take(Limits.MaxRequestBytes - bytes);
+        var reply = await (bytes == 0 ? WhileTimePassesAsync(_time, ask()) : ask());
+        node.Admission.Return(Limits.MaxRequestBytes - bytes);
+        return reply;
+    }
+}

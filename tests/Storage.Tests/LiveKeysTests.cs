@@ -1,0 +1,80 @@
+using OrleansKv.Storage;
+
+namespace OrleansKv.Storage.Tests;
+
+/// <summary>The number of keys that people see in the status: those that have a value.</summary>
+public sealed class LiveKeysTests : IDisposable
+{
+    private readonly TempFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public void Only_keys_with_a_value_are_counted()
+    {
+        using var store = Open();
+        store.PutAll(Samples.Keys(5), 1, "x");
+        store.Put(Samples.Key(0), Samples.Accepted(2, (string?)null));
+        store.Put(Samples.Key(9), Samples.PromisedOnly(1));
+        store.Put(Samples.Key(1), Samples.Accepted(2, "changed"));
+        store.Put(Samples.Key(2), null);
+        Assert.Equal((3, 5), (store.Keys, store.Count));
+
+        var batch = new StoreBatch { State = store.State with { Epoch = 2 } };
+        store.Commit(batch);
+        Assert.Equal(0, store.Keys);
+    }
+
+    [Fact]
+    public async Task After_a_start_the_rows_are_counted_while_they_change()
+    {
+        using (var store = Open())
+        {
+            for (var i = 0; i < 3000; i += 500) store.PutAll(Samples.Keys(3000).Skip(i).Take(500), 1, "x");
+            store.PutAll(Samples.Keys(700), 2, null);
+        }
+        using var reopened = Open();
+        Assert.Null(reopened.Keys);
+        var random = new Random(1);
+        var isCounted = false;
+        var writing = Task.Run(() =>
+        {
+            for (var revision = 3; !Volatile.Read(ref isCounted) || revision < 500; revision++)
+            {
+                var text = random.Next(2) == 0 ? null : "y";
+                reopened.Put(Samples.Key(random.Next(4000)), Samples.Accepted(revision, text));
+            }
+        });
+        while (reopened.CountKeys()) { }
+        Volatile.Write(ref isCounted, true);
+        await writing;
+        var live = Samples.Keys(4000).Count(key => reopened.Read(key)?.Entry is { IsTombstone: false });
+        Assert.Equal(live, reopened.Keys);
+    }
+
+    [Fact]
+    public void The_highest_revision_covers_tombstones_applications_and_the_floor_but_not_the_stores_own_keys()
+    {
+        using (var store = Open())
+        {
+            store.Put(Samples.Key(0), Samples.Accepted(5, (string?)null));
+            Assert.Equal(5, store.HighestRevision);
+            store.Put(Applications.Stored("shop", Samples.Key(0)), Samples.Accepted(7, (string?)null));
+            Assert.True(Key.TryCreateAny("_/tokens", out var tokens, out _));
+            store.Put(tokens, Samples.Accepted(99, "x"));
+            Assert.Equal(7, store.HighestRevision);
+        }
+        using (var store = Open())
+        {
+            Assert.Null(store.HighestRevision);
+            while (store.CountKeys()) { }
+            Assert.Equal(7, store.HighestRevision);
+            store.Commit(new() { State = store.State with { Floor = new(default, 9) } });
+        }
+        using var reopened = Open();
+        while (reopened.CountKeys()) { }
+        Assert.Equal(9, reopened.HighestRevision);
+    }
+
+    private RocksStore Open() => RocksStore.Open(_folder.Path, Samples.A, Samples.Tiny);
+}

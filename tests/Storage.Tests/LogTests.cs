@@ -1,0 +1,168 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Storage.Tests;
+
+/// <summary>
+/// The write-ahead logs of a store, plain and written over an older one, after a crash and with changed bytes.
+/// </summary>
+public sealed class LogTests : IDisposable
+{
+    private const int Keys = 12;
+
+    private readonly TempFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    /// <summary>Types of a recycled log, in the second record: the first says which kind of log it is.</summary>
+    [Theory]
+    [InlineData(5)]
+    [InlineData(6)]
+    [InlineData(7)]
+    [InlineData(8)]
+    [InlineData(11)]
+    [InlineData(131)]
+    public async Task A_record_with_a_type_of_the_other_kind_is_reported_and_the_rest_recovered(byte type)
+    {
+        Fill(isRecycled: false);
+        var log = NewestLog(_folder);
+        var bytes = File.ReadAllBytes(log);
+        var records = Records(bytes).Where(at => bytes[at + 6] == 1).ToArray();
+        bytes[records[1] + 6] = type;
+        File.WriteAllBytes(log, bytes);
+        var before = _folder.Content();
+
+        var damage = await Assert.ThrowsAsync<StoreException>(
+            () => Task.Run(() => Open(_folder, false).Dispose()).Soon());
+        Assert.True(damage.IsDamage, damage.ToString());
+        Assert.Contains($"{Path.GetFileName(log)} has an unknown record at {records[1]}", damage.Message);
+
+        using var salvage = await Task.Run(() => StoreSalvage.Open(_folder.Path)).Soon();
+        Assert.Contains("has an unknown record", salvage.Loss, StringComparison.Ordinal);
+        Assert.Equal(Keys, salvage.Entries().Count());
+        Assert.Equal(before, _folder.Content());
+    }
+
+    /// <summary>One byte of a log is changed to any other value.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_changed_byte_never_hangs_a_start_and_never_hides_a_commit(bool isRecycled)
+    {
+        Fill(isRecycled);
+        var random = new Random(7);
+        var whole = File.ReadAllBytes(NewestLog(_folder));
+        int[] types = [.. Records(whole).Select(at => at + 6)];
+        var noticed = 0;
+        for (var i = 0; i < 60; i++)
+        {
+            using var damaged = _folder.Copy();
+            var bytes = (byte[])whole.Clone();
+            var at = i % 3 == 0 ? types[random.Next(types.Length)] : random.Next(bytes.Length);
+            var change = (byte)random.Next(1, i % 2 == 0 ? 16 : 256);
+            bytes[at] ^= change;
+            File.WriteAllBytes(NewestLog(damaged), bytes);
+            var isNoticed = await Task.Run(() => IsNoticed(damaged, isRecycled)).Soon();
+            if (isNoticed) noticed++;
+            else AssertNewest(damaged, isRecycled, $"case {i}: byte {at} ^ {change}");
+            using var salvage = await Task.Run(() => StoreSalvage.Open(damaged.Path)).Soon();
+            Assert.True(isNoticed || salvage.Entries().Count() == Keys);
+        }
+        Assert.InRange(noticed, 20, 60);
+    }
+
+    /// <summary>
+    /// Two logs are needed then. In one that was written over a longer one, records of that one follow.
+    /// </summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_crash_while_rows_are_written_to_files_loses_nothing_and_a_missing_log_is_a_loss(bool isRecycled)
+    {
+        var random = new Random(11);
+        var revision = 0;
+        using var store = Open(_folder, isRecycled);
+        for (var round = 0; round < 12; round++)
+        {
+            for (var i = random.Next(4); i >= 0; i--) Put(random.Next(6000));
+            if (random.Next(2) == 0) store.Flush(); // its log is no longer needed
+            rocksdb_pause_background_work(HandleOf(store.Database));
+            var older = NewestLog(_folder);
+            for (var size = random.Next(2000); NewestLog(_folder) == older;) Put(size);
+            for (var i = random.Next(3); i >= 0; i--) Put(random.Next(100));
+            using var crashed = _folder.Copy();
+            using var damaged = _folder.Copy();
+            rocksdb_continue_background_work(HandleOf(store.Database));
+            using (var reopened = Open(crashed, isRecycled))
+            {
+                Assert.Null(reopened.Loss);
+                Assert.Equal(revision, reopened.Read(Samples.Key(3))!.Entry!.Revision);
+            }
+            File.Delete(Path.Combine(damaged.Database, Path.GetFileName(older)));
+            Assert.True(IsNoticed(damaged, isRecycled), $"round {round}: {older}");
+        }
+
+        void Put(int size) => store.PutAll(Samples.Keys(10), ++revision, new string('x', size));
+    }
+
+    private void Fill(bool isRecycled)
+    {
+        using var store = Open(_folder, isRecycled);
+        for (var i = 0; i < 3; i++)
+        {
+            store.PutAll(Samples.Keys(Keys), i + 1, new string('x', 200));
+            store.Flush();
+        }
+        for (var i = 0; i < Keys; i++) store.Put(Samples.Key(i), Samples.Accepted(100 + i, "newest"));
+    }
+
+    private static void AssertNewest(TempFolder folder, bool isRecycled, string what)
+    {
+        using var store = Open(folder, isRecycled);
+        for (var i = 0; i < Keys; i++)
+            Assert.True(store.Read(Samples.Key(i))?.Entry?.Revision == 100 + i, what);
+    }
+
+    /// <summary>Whether the store is refused, or says that it has lost something.</summary>
+    private static bool IsNoticed(TempFolder folder, bool isRecycled)
+    {
+        try
+        {
+            using var store = Open(folder, isRecycled);
+            return store.Loss is not null;
+        }
+        catch (StoreException)
+        {
+            return true;
+        }
+    }
+
+    private static RocksStore Open(TempFolder folder, bool isRecycled) => RocksStore.Open(
+        folder.Path, Samples.A, isRecycled ? Samples.Tiny : Samples.Tiny with { QuotaBytes = 512 * 1024 });
+
+    private static string NewestLog(TempFolder folder) => Directory.GetFiles(folder.Database, "*.log").Max()!;
+
+    /// <summary>Where the records of a log begin.</summary>
+    private static IEnumerable<int> Records(byte[] log)
+    {
+        for (var at = 0; at + 11 < log.Length && log[at + 6] != 0;)
+        {
+            yield return at;
+            var header = log[at + 6] is > 4 and not 130 ? 11 : 7;
+            at += header + BinaryPrimitives.ReadUInt16LittleEndian(log.AsSpan(at + 4));
+        }
+    }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_database")]
+    private static extern ref nint HandleOf(RocksDatabase database);
+
+    [DllImport("rocksdb")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern void rocksdb_pause_background_work(nint database);
+
+    [DllImport("rocksdb")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern void rocksdb_continue_background_work(nint database);
+}

@@ -1,0 +1,131 @@
+using System.Text;
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
+using Xunit.Abstractions;
+
+namespace OrleansKv.Storage.Tests;
+
+/// <summary>What 'kv recover' reads from a data folder, whole or damaged.</summary>
+/// <remarks>docs/storage.md, Reading a store for a recovery.</remarks>
+public sealed class SalvageTests(ITestOutputHelper output) : IDisposable
+{
+    private const int Keys = 300;
+
+    private readonly TempFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public void The_keys_of_applications_are_recovered_whatever_the_clear_epoch()
+    {
+        var key = Applications.Stored("shop", Key.From("k"));
+        using (var store = RocksStore.Open(_folder.Path, Samples.A))
+        {
+            store.Commit(new() { State = new(2, default) });
+            var ballot = new Ballot(1000, Samples.A, 1, 1);
+            store.Put(key, new Register(ballot, ballot, Live(revision: 5, "kept", expires: 0) with { Epoch = 0 }));
+        }
+        using var salvage = StoreSalvage.Open(_folder.Path);
+        Assert.Equal(key, Assert.Single(salvage.Entries()).Key);
+    }
+
+    [Fact]
+    public void A_whole_store_has_every_live_value_of_its_clear_epoch_and_is_left_as_it_is()
+    {
+        using (var store = RocksStore.Open(_folder.Path, Samples.A))
+        {
+            store.Put(Samples.Key(1), Samples.Accepted(900, "cleared"));
+            store.Commit(new() { State = new(2, new(default, 40)) });
+            var ballot = new Ballot(1000, Samples.A, 1, 1);
+            store.Put(Samples.Key(2), new Register(ballot, ballot, Live(revision: 50, "kept", expires: 7_000)));
+            store.Put(Samples.Key(3), new Register(ballot, ballot, Live(revision: 70, null, expires: 0)));
+            store.Put(Samples.Key(4), Samples.PromisedOnly(5));
+            // The tokens and the membership of the old cluster are not for a new one.
+            Assert.True(Key.TryCreateAny("_/tokens", out var system, out _));
+            store.Put(system, new Register(ballot, ballot, Live(revision: 60, "secret", expires: 0)));
+        }
+        var before = _folder.Content();
+        var files = Directory.GetFiles(_folder.Path, "*", SearchOption.AllDirectories);
+        using (var salvage = StoreSalvage.Open(_folder.Path))
+        {
+            var (key, entry) = Assert.Single(salvage.Entries());
+            Assert.Equal((Samples.Key(2), 50, 7_000, "text/plain"),
+                (key, entry.Revision, entry.ExpiresAt, entry.Value!.ContentType));
+            Assert.Equal((900, 5, 0, null),
+                (salvage.HighestRevision, salvage.Count, salvage.Unreadable, salvage.Loss));
+            Assert.Equal(Samples.A, salvage.Found!.Identity.Node);
+        }
+        Assert.Equal(before, _folder.Content());
+        Assert.Equal(files, Directory.GetFiles(_folder.Path, "*", SearchOption.AllDirectories));
+    }
+
+    [Fact]
+    public void A_folder_that_a_node_uses_is_refused_and_so_is_one_without_a_store()
+    {
+        using var store = RocksStore.Open(_folder.Path, Samples.A);
+        var used = Assert.Throws<StoreException>(() => StoreSalvage.Open(_folder.Path));
+        Assert.Contains("is in use by a running node", used.Message, StringComparison.Ordinal);
+        using var empty = new TempFolder();
+        var none = Assert.Throws<StoreException>(() => StoreSalvage.Open(empty.Path));
+        Assert.Contains("has no store", none.Message, StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFileSystemEntries(empty.Path));
+    }
+
+    [Theory]
+    [MemberData(nameof(RotTests.Seeds), MemberType = typeof(RotTests))]
+    public void What_is_readable_of_a_damaged_store_is_recovered_and_the_rest_is_reported(int seed)
+    {
+        const int Cases = 100;
+        var random = new Random(seed);
+        var live = Fill(random);
+        var (read, refused, silent) = (0L, 0, 0);
+        for (var i = 0; i < Cases; i++)
+        {
+            using var damaged = _folder.Copy();
+            var what = $"seed {seed}, case {i}: {Damage.Any(random, damaged)}";
+            try
+            {
+                using var salvage = StoreSalvage.Open(damaged.Path);
+                var found = salvage.Entries().ToDictionary(pair => pair.Key, pair => pair.Value);
+                foreach (var (key, entry) in found)
+                    Assert.True(Encoding.UTF8.GetString(entry.Value!.Bytes.Span) == Text(key, entry.Revision), what);
+                read += found.Keys.Count(live.ContainsKey);
+                var isAll = live.All(pair => found.GetValueOrDefault(pair.Key)?.Revision == pair.Value);
+                Assert.DoesNotContain("replace its voter", salvage.Loss ?? "", StringComparison.Ordinal);
+                if (!isAll && salvage.Loss is null && salvage.Unreadable == 0) silent++;
+            }
+            catch (StoreException e)
+            {
+                Assert.DoesNotContain('\n', e.Message);
+                refused++;
+            }
+        }
+        output.WriteLine($"seed {seed}: {read} of {Cases * live.Count} values read, {refused} stores refused");
+        Assert.Equal(0, silent);
+        // How much one place of damage costs depends on how the store has arranged its files.
+        Assert.InRange(read, Cases * live.Count / 2, Cases * live.Count);
+    }
+
+    private static Entry Live(long revision, string? text, long expires) => new(
+        2, revision, text is null ? null : new(Encoding.UTF8.GetBytes(text), "text/plain"), expires, revision, []);
+
+    private static string Text(Key key, long revision) => $"{key}/{revision}/{new string('x', (int)(revision % 400))}";
+
+    /// <summary>Rows in several files, of all sizes, and in the log.</summary>
+    /// <returns>The revisions of the keys that are not deleted.</returns>
+    private Dictionary<Key, long> Fill(Random random)
+    {
+        var live = new Dictionary<Key, long>();
+        using var store = RocksStore.Open(_folder.Path, Samples.A, Samples.Tiny);
+        for (var revision = 1; revision <= 3 * Keys; revision++)
+        {
+            var key = Samples.Key(random.Next(Keys));
+            var isDeleted = random.Next(5) == 0;
+            store.Put(key, Samples.Accepted(revision, isDeleted ? null : Text(key, revision)));
+            if (isDeleted) live.Remove(key);
+            else live[key] = revision;
+            if (revision % 200 == 0) store.Flush();
+        }
+        return live;
+    }
+}

@@ -1,0 +1,94 @@
+using Microsoft.Extensions.Time.Testing;
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Storage.Tests;
+
+/// <summary>A store at its quota refuses values, and accepts them again by itself once keys were deleted.</summary>
+public sealed class SpaceTests : IDisposable
+{
+    private const int MiB = 1 << 20;
+
+    private static readonly StoreOptions Options = new()
+    {
+        QuotaBytes = 12 * MiB,
+        ReserveBytes = 4 * MiB,
+        MemtableBytes = 2 * MiB,
+        LogBytes = 4 * MiB,
+    };
+
+    private readonly TempFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task Space_that_deletes_free_is_returned_and_values_are_accepted_again()
+    {
+        using var store = RocksStore.Open(_folder.Path, Samples.A, Options);
+        var keys = 0;
+        for (; store.Room == DiskRoom.Ample; keys++)
+        {
+            Assert.True(keys < 1000, "the quota is never reached");
+            store.Put(Samples.Key(keys), Large(keys));
+        }
+        Assert.InRange(store.DiskBytes, 8 * MiB, 20 * MiB);
+        for (var i = 1; i < keys; i++) store.Put(Samples.Key(i), Samples.Accepted(i + 2, (string?)null));
+        await Poll.UntilAsync("there is room again", () => store.Room == DiskRoom.Ample);
+        Assert.InRange(store.DiskBytes, 0, 12 * MiB);
+        Assert.Equal(Large(0), store.Read(Samples.Key(0)));
+        Assert.Equal(keys, store.Count);
+    }
+
+    [Fact]
+    public async Task Overwriting_large_values_takes_a_bounded_space()
+    {
+        using var store = RocksStore.Open(_folder.Path, Samples.A, new() { MemtableBytes = MiB, LogBytes = 2 * MiB });
+        for (var i = 0; i < 1500; i++) store.Put(Samples.Key(i % 10), Large(i));
+        await Poll.UntilAsync("the space is returned", () => store.DiskBytes < 90 * MiB);
+        for (var i = 1490; i < 1500; i++) Assert.Equal(Large(i), store.Read(Samples.Key(i % 10)));
+    }
+
+    [Fact]
+    public void A_store_can_be_closed_while_it_reclaims_space()
+    {
+        for (var round = 0; round < 3; round++)
+        {
+            using var store = RocksStore.Open(_folder.Path, Samples.A, Options);
+            for (var i = 0; i < 100; i++) store.Put(Samples.Key(i), Large(i));
+        }
+    }
+
+    [Fact]
+    public void A_disk_that_cannot_be_measured_ends_neither_the_process_nor_the_close()
+    {
+        var (time, measured) = (new FakeTimeProvider(), 0);
+        using var database = new RocksDatabase(_folder.Path, _folder["store"], Options, readOnly: false);
+        var reserve = new DiskReserve(Options with { Time = time }, () =>
+        {
+            measured++;
+            throw new IOException("The device is gone.");
+        });
+        using var reclaimer = new SpaceReclaimer(database, reserve, time);
+        time.Advance(TimeSpan.FromSeconds(2));
+        Assert.Equal(1, measured);
+    }
+
+    /// <summary>In MiB: a few keys that change often must not make it copy gigabytes of others.</summary>
+    [Theory]
+    [InlineData(63, 0, DiskRoom.Ample, false)]
+    [InlineData(65, 0, DiskRoom.Ample, true)]
+    [InlineData(65, 2000, DiskRoom.Ample, false)]
+    [InlineData(1065, 2000, DiskRoom.Ample, true)]
+    [InlineData(2, 60, DiskRoom.Low, true)]
+    [InlineData(2, 2000, DiskRoom.Low, false)]
+    public void Files_are_copied_once_half_of_them_may_be_superseded(
+        long superseded, long stored, DiskRoom room, bool isWorthwhile) =>
+        Assert.Equal(isWorthwhile, SpaceReclaimer.IsWorthwhile(superseded * MiB, stored * MiB, room));
+
+    private static Register Large(long revision)
+    {
+        var bytes = new byte[100_000];
+        new Random((int)revision).NextBytes(bytes);
+        return Samples.Accepted(revision + 1, new Value(bytes, Value.Binary));
+    }
+}

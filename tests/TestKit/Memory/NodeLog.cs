@@ -1,0 +1,37 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+
+namespace OrleansKv.TestKit.Memory;
+
+/// <summary>Keeps what a node logs as an error, and its audit log.</summary>
+public sealed class NodeLog : ILoggerProvider
+{
+    public ConcurrentQueue<string> Errors { get; } = [];
+
+    public ConcurrentQueue<string> Audit { get; } = [];
+
+    public ILogger CreateLogger(string categoryName) => categoryName == "OrleansKv.Audit"
+        ? new Lines(Audit, LogLevel.Information)
+        : new Lines(Errors, LogLevel.Error);
+
+    public void Dispose()
+    {
+    }
+
+    private sealed class Lines(ConcurrentQueue<string> lines, LogLevel lowest) : ILogger
+    {
+        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= lowest;
+
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter)
+        {
+            if (IsEnabled(logLevel)) lines.Enqueue($"{formatter(state, exception)} {exception}".TrimEnd());
+        }
+    }
+}

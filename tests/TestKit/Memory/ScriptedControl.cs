@@ -1,0 +1,30 @@
+using OrleansKv.Api;
+
+namespace OrleansKv.TestKit.Memory;
+
+/// <summary>Records what an operator asks for, and refuses when the test says so.</summary>
+public sealed class ScriptedControl : IClusterControl
+{
+    public List<NodeId> Replaced { get; } = [];
+
+    /// <summary>The rates of verifications.</summary>
+    public List<long> Verified { get; } = [];
+
+    public string? Refusal { get; set; }
+
+    public bool IsBroken { get; init; }
+
+    public Task<string?> ReplaceDiskAsync(NodeId node)
+    {
+        if (IsBroken) throw new InvalidOperationException("a bug");
+        Replaced.Add(node);
+        return Task.FromResult(Refusal);
+    }
+
+    public string? Verify(long bytesPerSecond)
+    {
+        if (IsBroken) throw new InvalidOperationException("a bug");
+        Verified.Add(bytesPerSecond);
+        return Refusal;
+    }
+}

@@ -1,0 +1,76 @@
+namespace OrleansKv.TestKit.Memory;
+
+/// <summary>Ends every call as the test says, and records the calls.</summary>
+public sealed class ScriptedStore : IKeyValueStore
+{
+    private int _begun;
+
+    public ReadResult Read { get; set; } = new ReadResult.Absent();
+
+    public WriteResult Write { get; set; } = new WriteResult.Committed(1, true);
+
+    public Queue<ListResult> Pages { get; } = [];
+
+    public Change? LastChange { get; private set; }
+
+    public Exception? Failure { get; set; }
+
+    /// <summary>While set, a read hangs until its caller disconnects.</summary>
+    public HangingRead? Hanging { get; set; }
+
+    /// <summary>Changes and listings wait for it.</summary>
+    public Task Resumed { get; set; } = Task.CompletedTask;
+
+    /// <summary>Changes and listings that have begun.</summary>
+    public int Begun => Volatile.Read(ref _begun);
+
+    public async ValueTask<ReadResult> GetAsync(
+        Key key, Consistency consistency, CancellationToken cancellationToken)
+    {
+        if (Failure is not null) throw Failure;
+        if (Hanging is not null) await Hanging.WaitAsync(cancellationToken);
+        return Read;
+    }
+
+    public async ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken)
+    {
+        LastChange = change;
+        await BeginAsync();
+        return Failure is null ? Write : throw Failure;
+    }
+
+    public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
+        Failure is null ? new(Write) : throw Failure;
+
+    public async ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken)
+    {
+        await BeginAsync();
+        return Pages.Dequeue();
+    }
+
+    private Task BeginAsync()
+    {
+        Interlocked.Increment(ref _begun);
+        return Resumed;
+    }
+}
+
+public sealed class HangingRead
+{
+    private const TaskCreationOptions Elsewhere = TaskCreationOptions.RunContinuationsAsynchronously;
+
+    private readonly TaskCompletionSource _begun = new(Elsewhere);
+    private readonly TaskCompletionSource _cancelled = new(Elsewhere);
+
+    public Task Begun => _begun.Task;
+
+    public Task Cancelled => _cancelled.Task;
+
+    public async Task WaitAsync(CancellationToken cancellationToken)
+    {
+        using var registration = cancellationToken.Register(_cancelled.SetResult);
+        _begun.SetResult();
+        await _cancelled.Task;
+        cancellationToken.ThrowIfCancellationRequested();
+    }
+}
