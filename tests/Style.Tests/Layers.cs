@@ -22,12 +22,17 @@ public partial class Layers
         ["Client.Orleans"] = ["Core", "Client", "Grains.Abstractions"],
         ["AspNetCore"] = ["Client"],
         ["DistributedLock"] = ["Client"],
-        ["Orleans"] = ["Core", "Client"],
+        ["Orleans.Membership"] = ["Core"],
+        ["Orleans"] = ["Core", "Client", "Orleans.Membership"],
         ["Hosting"] = ["Core", "Replication", "Api"],
         ["Orleans.Embedded"] =
-            ["Core", "Common", "Client", "Orleans", "Consensus", "Storage", "Replication", "Api", "Hosting"],
+        [
+            "Core", "Common", "Client", "Orleans", "Orleans.Membership", "Consensus", "Storage", "Replication", "Api",
+            "Hosting",
+        ],
         ["Grains"] = ["Core", "Replication", "Grains.Abstractions"],
-        ["Silo"] = ["Core", "Replication", "Api", "Hosting", "Redis", "Grains.Abstractions", "Grains"],
+        ["Silo"] =
+            ["Core", "Replication", "Api", "Hosting", "Redis", "Grains.Abstractions", "Grains", "Orleans.Membership"],
         ["Tool"] = ["Cli", "Silo"],
     };
 

@@ -6,7 +6,10 @@ public class Unused
         ["Core", "Client", "Client.Orleans", "Grains.Abstractions", "Orleans", "Orleans.Embedded"];
 
     private static readonly string[] Programs =
-        ["Common", "Consensus", "Storage", "Replication", "Api", "Hosting", "Redis", "Grains", "Silo", "Cli"];
+    [
+        "Common", "Consensus", "Storage", "Replication", "Api", "Hosting", "Redis", "Grains", "Silo", "Cli",
+        "Orleans.Membership",
+    ];
 
     /// <summary>Members that only tests use, and why they need them.</summary>
     private static readonly Dictionary<string, string> Exceptions = new()

@@ -9,8 +9,8 @@ namespace OrleansKv.Providers.Membership;
 /// and below it one for the heartbeat of each silo address.
 /// </summary>
 /// <remarks>
-/// The node program compiles this file too, for the store's own silos. What is not known to be written throws, and so
-/// does a read that no majority answered: Orleans takes an empty table for a cluster without silos.
+/// It serves the silos of applications and the store's own. What is not known to be written throws, and so does a read
+/// that no majority answered: Orleans takes an empty table for a cluster without silos.
 /// </remarks>
 internal abstract class KeyValueMembershipTable(string cluster) : IMembershipTable
 {
