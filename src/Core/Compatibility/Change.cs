@@ -1,0 +1,46 @@
+namespace OrleansKv;
+
+// Releases up to 0.3 have the times and durations of a change as milliseconds, and a positional constructor.
+public sealed partial record Change
+{
+    /// <summary>A <see cref="SentAfter"/> that says no more than that it was long ago.</summary>
+    public const long LongAgo = 1;
+
+    /// <summary>A change with these properties.</summary>
+    public Change(
+        OperationId Id, Value? Value, Condition Condition, long ExpiresAt = 0, uint Fingerprint = 0,
+        ChangeKind Kind = ChangeKind.Write, long By = 0, long AsOf = 0)
+        : this(Id, Value, Condition) =>
+        (this.ExpiresAt, this.Fingerprint, this.Kind, this.By, this.AsOf) = (ExpiresAt, Fingerprint, Kind, By, AsOf);
+
+    /// <summary><see cref="Expiry"/> in Unix milliseconds.</summary>
+    public long ExpiresAt { get => Expiry.Milliseconds; init => Expiry = new(value); }
+
+    /// <summary>The time of the proposal in Unix milliseconds. The store sets it.</summary>
+    public long AsOf { get => ProposedAt.Milliseconds; init => ProposedAt = new(value); }
+
+    /// <summary><see cref="TimeToLive"/> in milliseconds.</summary>
+    public long Ttl { get => TimeToLive.WholeMilliseconds(); init => TimeToLive = Durations.FromMilliseconds(value); }
+
+    /// <summary><see cref="RepeatAge"/> in milliseconds.</summary>
+    public long Age { get => RepeatAge.WholeMilliseconds(); init => RepeatAge = Durations.FromMilliseconds(value); }
+
+    /// <summary><see cref="FirstSentAfter"/> in Unix milliseconds.</summary>
+    public long SentAfter { get => FirstSentAfter.Milliseconds; init => FirstSentAfter = new(value); }
+
+    /// <summary>The time by which it had been sent, in Unix milliseconds. The store sets it.</summary>
+    public long SentBy { get => LastSentBy.Milliseconds; init => LastSentBy = new(value); }
+
+    /// <summary>The same change with an absolute expiry.</summary>
+    /// <param name="unixMilliseconds">The time from which the time to live counts.</param>
+    public Change WithExpiryFrom(long unixMilliseconds) => ExpiringFrom(new(unixMilliseconds));
+
+    /// <summary>The arguments of the constructor.</summary>
+    public void Deconstruct(
+        out OperationId Id, out Value? Value, out Condition Condition, out long ExpiresAt, out uint Fingerprint,
+        out ChangeKind Kind, out long By, out long AsOf)
+    {
+        (Id, Value, Condition, ExpiresAt) = (this.Id, this.Value, this.Condition, this.ExpiresAt);
+        (Fingerprint, Kind, By, AsOf) = (this.Fingerprint, this.Kind, this.By, this.AsOf);
+    }
+}
