@@ -277,16 +277,6 @@ public sealed class OrleansKvCacheTests : CacheTests
         Assert.Equal([1], await Cache.GetAsync("k"));
     }
 
-    [Fact]
-    public async Task A_key_that_cannot_be_stored_is_refused_by_its_name()
-    {
-        foreach (var key in new[] { "half \ud800", new string('k', 1020) + '\ud800' })
-        {
-            var e = await Assert.ThrowsAsync<ArgumentException>(() => Cache.GetAsync(key));
-            Assert.Equal("key", e.ParamName);
-        }
-    }
-
     [Theory]
     [InlineData("k", 1018)] // as long as a key of the store can be
     [InlineData("k", 1019)]

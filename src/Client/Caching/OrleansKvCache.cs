@@ -1,6 +1,4 @@
 using System.Buffers;
-using System.Security.Cryptography;
-using System.Text;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Options;
 
@@ -18,6 +16,7 @@ public sealed class OrleansKvCache : IBufferDistributedCache
     private readonly TimeProvider _time;
     private readonly OrleansKvCacheOptions _options;
     private readonly CacheCircuit _circuit;
+    private readonly CacheKeys _keys;
 
     /// <param name="client">The store; the cache's deadline replaces the client's.</param>
     /// <param name="options">Read once.</param>
@@ -30,7 +29,7 @@ public sealed class OrleansKvCache : IBufferDistributedCache
         ArgumentNullException.ThrowIfNull(time);
         new OrleansKvCacheOptionsValidator().ThrowUnlessValid(options.Value, nameof(options));
         (_client, _time, _options) = (client, time, options.Value);
-        _circuit = new(_options, time);
+        (_circuit, _keys) = (new(_options, time), new(_options.KeyPrefix));
     }
 
     /// <inheritdoc/>
@@ -65,12 +64,8 @@ public sealed class OrleansKvCache : IBufferDistributedCache
     public Task RefreshAsync(string key, CancellationToken token = default) => AccessAsync(key, token);
 
     /// <inheritdoc/>
-    public Task RemoveAsync(string key, CancellationToken token = default)
-    {
-        var full = KeyOf(key);
-        return _circuit.RunAsync(
-            stop => _client.DeleteAsync(full, new() { Deadline = _options.Deadline }, stop), token);
-    }
+    public Task RemoveAsync(string key, CancellationToken token = default) =>
+        CallAsync(key, (name, stop) => _client.DeleteAsync(name, new() { Deadline = _options.Deadline }, stop), token);
 
     // The synchronous calls of the interface block the thread, as in every cache behind a network.
 #pragma warning disable RS0030
@@ -99,19 +94,21 @@ public sealed class OrleansKvCache : IBufferDistributedCache
 
     private async Task<ReadOnlyMemory<byte>?> AccessAsync(string key, CancellationToken token)
     {
-        var full = KeyOf(key);
-        var found = await _circuit.RunAsync(stop => ReadAsync(full, stop), token).ConfigureAwait(false);
+        var (name, found) = await CallAsync(key, ReadAsync, token).ConfigureAwait(false);
         if (found is null) return null;
         var lifetime = CacheLifetime.Parse(found.Value.ContentType);
         var now = _time.GetUtcNow();
         if (lifetime.Absolute <= now) return null;
         if (lifetime.Sliding is not null && IsWorthExtending(found, lifetime, now))
-            await ExtendAsync(full, lifetime.LeftAt(now), found.Revision, token).ConfigureAwait(false);
+            await ExtendAsync(name, lifetime.LeftAt(now), found.Revision, token).ConfigureAwait(false);
         return found.Value.Bytes;
     }
 
-    private async Task<ReadResult.Found?> ReadAsync(string key, CancellationToken token) =>
-        (await _client.TryGetAsync(key, new() { Deadline = _options.Deadline }, token).ConfigureAwait(false)).OrThrow();
+    private async Task<(string Name, ReadResult.Found? Found)> ReadAsync(string name, CancellationToken token)
+    {
+        var read = await _client.TryGetAsync(name, new() { Deadline = _options.Deadline }, token).ConfigureAwait(false);
+        return (name, read.OrThrow());
+    }
 
     /// <summary>
     /// Only at this revision: an entry that was set in the meantime has its own lifetime. The value that was read
@@ -134,45 +131,19 @@ public sealed class OrleansKvCache : IBufferDistributedCache
         ArgumentNullException.ThrowIfNull(given, "options");
         var now = _time.GetUtcNow();
         var lifetime = CacheLifetime.Of(given, now);
-        var (full, value) = (KeyOf(key), new Value(bytes, lifetime.ContentType));
+        var value = new Value(bytes, lifetime.ContentType);
         var options = new WriteOptions { TimeToLive = lifetime.LeftAt(now), Deadline = _options.Deadline };
-        return _circuit.RunAsync(
-            async stop => (await _client.TrySetAsync(full, value, options, stop).ConfigureAwait(false)).OrThrow(full),
+        return CallAsync(
+            key,
+            async (name, stop) =>
+                (await _client.TrySetAsync(name, value, options, stop).ConfigureAwait(false)).OrThrow(name),
             token);
     }
 
-    private string KeyOf(string key)
+    /// <param name="call">Gets the name of the entry in the store.</param>
+    private Task<T> CallAsync<T>(string key, Func<string, CancellationToken, Task<T>> call, CancellationToken token)
     {
         ArgumentNullException.ThrowIfNull(key);
-        return CacheKeys.NameOf(_options.KeyPrefix + key, nameof(key));
+        return _circuit.RunAsync(stop => _keys.CallAsync(key, name => call(name, stop)), token);
     }
-}
-
-/// <summary>
-/// The keys of cached entries in the store. Callers build cache keys of any length from URLs or queries: a key that is
-/// too long for the store is cut, and ends with the hash of all of it.
-/// </summary>
-internal static class CacheKeys
-{
-    private const string Mark = "~sha256-";
-    private const int End = 72; // the mark and the hash in hexadecimal
-    private const int LongestCharacter = 4;
-
-    /// <exception cref="ArgumentException">The text cannot be a key for another reason than its length.</exception>
-    public static string NameOf(string text, string paramName)
-    {
-        if (!Key.TryCreate(text, out _, out var error) && error != KeyError.TooLong)
-            return Key.From(text, paramName).Text; // throws
-        var bytes = Encoding.UTF8.GetBytes(text);
-        if (error == KeyError.None && !IsCut(text, bytes.Length)) return text;
-        var room = Limits.KeyBytes - End;
-        while ((bytes[room] & 0b1100_0000) == 0b1000_0000) room--; // not inside a character
-        var name = Encoding.UTF8.GetString(bytes, 0, room) + Mark + Convert.ToHexStringLower(SHA256.HashData(bytes));
-        return Key.From(name, paramName).Text;
-    }
-
-    /// <summary>A key that looks like a cut one is cut too, so that it cannot be made to name another entry.</summary>
-    private static bool IsCut(string text, int bytes) =>
-        bytes > Limits.KeyBytes - LongestCharacter
-        && text.AsSpan(text.Length - End).StartsWith(Mark, StringComparison.Ordinal);
 }
