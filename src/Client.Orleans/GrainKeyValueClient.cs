@@ -38,6 +38,8 @@ internal sealed class GrainKeyValueClient : IChangeClient
 
     public JsonSerializerOptions Json => _options.Json;
 
+    public ILogger Logger => _logger;
+
     public async Task<ReadResult> TryGetAsync(
         string key, ReadOptions? options = null, CancellationToken cancellationToken = default)
     {

@@ -24,4 +24,28 @@ internal static partial class ClientLog
 
     [LoggerMessage(306, LogLevel.Debug, "An attempt to {Operation} failed: {Reason}.")]
     public static partial void AttemptFailed(this ILogger logger, string operation, string reason);
+
+    [LoggerMessage(307, LogLevel.Warning, "The work of the leader of '{Name}' failed while it was being stopped.")]
+    public static partial void StoppedWorkFailed(this ILogger logger, string name, Exception exception);
+
+    [LoggerMessage(310, LogLevel.Error, "The settings under '{Prefix}' are not being updated: {Reason}")]
+    public static partial void SettingsStale(this ILogger logger, string prefix, string reason);
+
+    [LoggerMessage(311, LogLevel.Warning, "The settings under '{Prefix}' have lost their connection: {Reason}")]
+    public static partial void SettingsDisconnected(this ILogger logger, string prefix, string reason);
+
+    [LoggerMessage(312, LogLevel.Information, "The settings under '{Prefix}' are being updated again.")]
+    public static partial void SettingsCurrent(this ILogger logger, string prefix);
+
+    [LoggerMessage(313, LogLevel.Error, "The settings ignore the value of the key '{Key}': {Reason}.")]
+    public static partial void SettingsUnreadable(this ILogger logger, string key, string reason);
+
+    [LoggerMessage(314, LogLevel.Warning, "Check the settings in the key '{Key}': {Reason}.")]
+    public static partial void SettingsDoubtful(this ILogger logger, string key, string reason);
+
+    [LoggerMessage(315, LogLevel.Warning, "The keys '{Used}' and '{Other}' both set '{Setting}'; the first is used.")]
+    public static partial void SettingsConflict(this ILogger logger, string used, string other, string setting);
+
+    [LoggerMessage(316, LogLevel.Error, "A listener rejected the new settings under '{Prefix}'.")]
+    public static partial void SettingsRejected(this ILogger logger, string prefix, Exception exception);
 }

@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+
 namespace OrleansKv.Client;
 
 /// <summary>An operation whose arguments are valid, in the form from which every transport sends it.</summary>
@@ -79,6 +81,9 @@ internal readonly record struct PreparedOperation(
 /// <summary>A client of this library: it sends every change in the same way.</summary>
 internal interface IChangeClient : IKeyValueClient
 {
+    /// <summary>For what is built on the client and has no log of its own.</summary>
+    ILogger? Logger => null;
+
     /// <param name="operation">Not a read.</param>
     Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken);
 

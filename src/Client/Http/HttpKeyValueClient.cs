@@ -41,6 +41,8 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IDispos
     /// <inheritdoc/>
     public JsonSerializerOptions Json => _options.Json;
 
+    ILogger IChangeClient.Logger => _pool.Logger;
+
     /// <inheritdoc/>
     public async Task<ReadResult> TryGetAsync(
         string key, ReadOptions? options = null, CancellationToken cancellationToken = default)

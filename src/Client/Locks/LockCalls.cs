@@ -51,10 +51,13 @@ public static class LockCalls
 
     /// <summary>
     /// Waits to become the leader, then runs the work. If the leadership is lost, it cancels the work, waits for it to
-    /// end, and runs it again after the next win. It outlasts outages of the store.
+    /// end in any way, and runs it again after the next win. It outlasts outages of the store.
     /// </summary>
     /// <param name="work">Gets the lease, and a token that is canceled with the lease or with this call.</param>
-    /// <returns>Completes, after resigning, when the work ends while it still leads, or when it throws.</returns>
+    /// <returns>Completes, after resigning, when the work returns or throws while it still leads.</returns>
+    /// <exception cref="OperationCanceledException">
+    /// The call was canceled. What the work threw after that is the inner exception.
+    /// </exception>
     public static async Task RunWhileLeaderAsync(
         this IKeyValueClient client, string name, Func<LockLease, CancellationToken, Task> work,
         LockOptions? options = null, CancellationToken cancellationToken = default)
@@ -71,10 +74,13 @@ public static class LockCalls
                 await work(lease, stop.Token).ConfigureAwait(false);
                 if (!lease.Lost.IsCancellationRequested) return;
             }
-            catch (OperationCanceledException) when (
-                lease.Lost.IsCancellationRequested || cancellationToken.IsCancellationRequested)
+            catch (Exception e) when (cancellationToken.IsCancellationRequested || lease.WasLost
+                || (e is OperationCanceledException && lease.Lost.IsCancellationRequested))
             {
-                cancellationToken.ThrowIfCancellationRequested();
+                // Libraries report a cancellation in their own ways: SqlClient as a SqlException.
+                if (e is not OperationCanceledException) (client as IChangeClient)?.Logger?.StoppedWorkFailed(name, e);
+                if (cancellationToken.IsCancellationRequested)
+                    throw new OperationCanceledException("The election was canceled.", e, cancellationToken);
             }
         }
     }

@@ -31,6 +31,7 @@ public sealed class LockLease : IAsyncDisposable
     /// <summary>Ends the renewals; a slow callback of <see cref="Lost"/> cannot delay that.</summary>
     private readonly CancellationTokenSource _ended = new();
     private int _isDisposed;
+    private volatile bool _wasReleased;
 
     /// <param name="leavingQueue">Removes the caller's place among the waiters.</param>
     internal LockLease(IKeyValueClient client, LockKeys keys, LockClaim claim, LockOptions options, Task leavingQueue)
@@ -73,6 +74,9 @@ public sealed class LockLease : IAsyncDisposable
     /// <summary>Called after each renewal.</summary>
     internal Action? Renewed { get; set; }
 
+    /// <summary>The lease has ended, and not because its holder released it.</summary>
+    internal bool WasLost => Lost.IsCancellationRequested && !_wasReleased;
+
     /// <summary>The lease was lost because its key was deleted or replaced, not because its time ran out.</summary>
     internal bool WasRemoved { get; private set; }
 
@@ -89,6 +93,7 @@ public sealed class LockLease : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) == 1) return;
+        _wasReleased = !Lost.IsCancellationRequested;
         End();
         await _claim.ReleaseAsync().ConfigureAwait(false);
         await _leavingQueue.ConfigureAwait(false);
