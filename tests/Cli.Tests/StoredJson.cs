@@ -53,6 +53,20 @@ public class StoredJson
     }
 
     [Theory]
+    [InlineData("utf-8", """{ "a": "ä" }""", """{ "a": "ä" }""")]
+    [InlineData("utf-16", """{ "a": "ä" }""", """{ "a": "ä" }""")]
+    [InlineData("utf-8", "// note\n{ \"a\": [1.50, \"ä//\",], /* b */ }", """{"a":[1.50,"ä//"]}""")]
+    public async Task A_file_with_a_byte_order_mark_comments_or_trailing_commas_is_stored_as_standard_JSON(
+        string encoding, string text, string stored)
+    {
+        await using var cluster = await FakeCluster.StartAsync();
+        await File.WriteAllTextAsync(cluster.PathOf("in"), text, Encoding.GetEncoding(encoding));
+        await cluster.RunAsync("set", "k", "@" + cluster.PathOf("in"), "--type", "application/json");
+        Assert.Equal(stored, Encoding.UTF8.GetString(cluster.Store.Entries["k"].Bytes));
+        Assert.Equal(1, await cluster.Terminal().RunAsync("set", "k", "[1,]", "--type", "application/json"));
+    }
+
+    [Theory]
     [MemberData(nameof(Values))]
     public async Task Set_sends_it(string json)
     {

@@ -1,15 +1,11 @@
 using System.Reflection;
-using System.Threading.Channels;
-using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Primitives;
 using OrleansKv.Client.Tests.Support;
 using OrleansKv.Grains;
 
 namespace OrleansKv.Client.Tests;
 
-/// <summary>What is built on lists and watches: their typed forms, the state of the connection, and settings.</summary>
+/// <summary>What is built on lists and watches: their typed forms, and the state of the connection.</summary>
 public sealed class StreamTests : IAsyncLifetime
 {
     private KvCluster _cluster = null!;
@@ -79,57 +75,10 @@ public sealed class StreamTests : IAsyncLifetime
         Assert.Equal(names, await events.Take(names.Length).Select(e => e.GetType().Name).ToArrayAsync());
     }
 
-    [Fact]
-    public async Task Settings_follow_the_store_and_never_show_a_part_of_a_snapshot()
-    {
-        var (store, events) = (_cluster.Client(), FeedWatch());
-        await store.SetAsync("config/Shop", new { Name = "tea", Sizes = new[] { 1, 2 } });
-        await store.SetStringAsync("config/Shop/name", "coffee");
-        using var settings = (ConfigurationRoot)new ConfigurationBuilder().AddOrleansKv(store).Build();
-        Assert.Equal(("coffee", "2"), (settings["Shop:Name"], settings["Shop:Sizes:1"]));
-        var seen = Channel.CreateUnbounded<string>();
-        using var listening = ChangeToken.OnChange(settings.GetReloadToken, () =>
-        {
-            seen.Writer.TryWrite($"{settings["A"]},{settings["B"]},{settings["Shop:Name"]}");
-            throw new InvalidOperationException("A listener may throw.");
-        });
-        var (snapshot, synced) = (Put("config/A", "1") + Put("config/B", "true"), Event("synced"));
-        events.TryWrite(
-            snapshot + synced + Event("resync") + snapshot + synced + Put("config/A", "\"x\"")
-            + Event("delete", """{"key":"config/B","revision":2}""") + Event("clear", """{"epoch":1}"""));
-        foreach (var expected in new[] { "1,true,", "x,true,", "x,,", ",," })
-            Assert.Equal(expected, await seen.Reader.ReadAsync().AsTask().Soon());
-    }
-
-    [Fact]
-    public async Task Only_optional_settings_start_without_the_store_and_they_arrive_later()
-    {
-        var store = _cluster.Client(o => o.Retry.Deadline = TimeSpan.FromMilliseconds(100));
-        _cluster.A.Fault = Faults.Answer(503);
-        Assert.Throws<StoreUnavailableException>(new ConfigurationBuilder().AddOrleansKv(store).Build);
-        using var settings = (ConfigurationRoot)new ConfigurationBuilder().AddOrleansKv(store, optional: true).Build();
-        FeedWatch().TryWrite(Put("config/A", "1") + Event("synced"));
-        await Poll.UntilAsync("the setting arrives", () => settings["A"] == "1");
-    }
-
     private static string Event(string kind, string data = "{}") => $"event: {kind}\nid: t\ndata: {data}\n\n";
 
     private static string Put(string key, string json) =>
         Event("put", $$"""{"key":"{{key}}","revision":1,"value":{{json}},"contentType":"application/json"}""");
-
-    private ChannelWriter<string> FeedWatch()
-    {
-        var events = Channel.CreateUnbounded<string>();
-        async Task FeedAsync(HttpContext context)
-        {
-            context.Response.ContentType = "text/event-stream";
-            await context.Response.Body.FlushAsync();
-            await foreach (var text in events.Reader.ReadAllAsync(context.RequestAborted))
-                await context.Response.WriteAsync(text);
-        }
-        _cluster.A.Fault = (context, next) => context.Request.Path == "/_/watch" ? FeedAsync(context) : next();
-        return events.Writer;
-    }
 
     /// <summary>Answers every call of an interface in the same way.</summary>
     public class Stub : DispatchProxy

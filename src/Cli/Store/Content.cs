@@ -1,5 +1,8 @@
+using System.Buffers;
 using System.Globalization;
 using System.Net.Http.Headers;
+using System.Text;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 
@@ -12,7 +15,8 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
     public static Content Text(string text) => new(Utf8Text.Encode(text, "The value"), Value.PlainText);
 
     /// <summary>A file's bytes: as text if they are UTF-8, otherwise as binary.</summary>
-    public static Content Guess(byte[] bytes) => new(bytes, Utf8.IsValid(bytes) ? Value.PlainText : Value.Binary);
+    public static Content Guess(byte[] bytes) =>
+        new(bytes, Utf8.IsValid(bytes) ? Value.PlainText : Value.Binary) { IsFile = true };
 
     /// <summary>
     /// The argument of set and upd: text, @file, @- for standard input, @@text for text that begins with @.
@@ -32,6 +36,8 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
 
     public bool IsJson => ValueJson.IsJson(Type);
 
+    private bool IsFile { get; init; }
+
     /// <exception cref="CliException">It is longer than any value may be.</exception>
     public Content Fitting() => Bytes.Length <= Limits.ValueBytes ? this : throw TooLong();
 
@@ -39,11 +45,11 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
         CultureInfo.InvariantCulture, $"The value is too long: the limit is {Limits.ValueBytes:N0} bytes."));
 
     /// <exception cref="CliException">The content or its media type is too long for a value.</exception>
-    public Value ToValue() => System.Text.Encoding.UTF8.GetByteCount(Type) <= Limits.ContentTypeBytes
+    public Value ToValue() => Encoding.UTF8.GetByteCount(Type) <= Limits.ContentTypeBytes
         ? new(Fitting().Bytes, Type)
         : throw CliException.Usage($"The media type is longer than {Limits.ContentTypeBytes} bytes.");
 
-    /// <summary>The same bytes under another type, if it is one.</summary>
+    /// <summary>The same bytes under another type, if it is one. A file of JSON is made standard JSON.</summary>
     /// <exception cref="CliException">
     /// The type is not a media type, or it is JSON and the bytes are not.
     /// </exception>
@@ -51,22 +57,40 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
     {
         if (!MediaTypeHeaderValue.TryParse(type, out _))
             throw CliException.Usage($"'{type}' is not a media type, such as text/html or application/json.");
-        var content = this with { Type = type };
-        if (content.IsJson) CheckJson();
-        return content;
+        return this with { Type = type, Bytes = ValueJson.IsJson(type) ? AsJson(type) : Bytes };
     }
 
-    private void CheckJson()
+    private ReadOnlyMemory<byte> AsJson(string type)
     {
+        var bytes = IsFile && SavedText.Decode(Bytes.Span, type) is { } text ? Encoding.UTF8.GetBytes(text) : Bytes;
         // The parser accepts any bytes inside a string.
-        if (!Utf8.IsValid(Bytes.Span)) throw CliException.Usage("The value is not JSON: it is not UTF-8.");
+        if (!Utf8.IsValid(bytes.Span)) throw CliException.Usage("The value is not JSON: it is not UTF-8.");
         try
         {
-            JsonDocument.Parse(Bytes, ValueJson.Deep).Dispose();
+            return ParseJson(bytes);
         }
-        catch (JsonException e)
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
             throw CliException.Usage($"The value is not JSON: {e.Message}");
+        }
+    }
+
+    /// <returns>The same bytes, unless they are a file with comments or trailing commas.</returns>
+    private ReadOnlyMemory<byte> ParseJson(ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            JsonDocument.Parse(bytes, ValueJson.Deep).Dispose();
+            return bytes;
+        }
+        catch (JsonException) when (IsFile)
+        {
+            using var document = JsonDocument.Parse(bytes, SavedText.Json);
+            var standard = new ArrayBufferWriter<byte>();
+            using (var json = new Utf8JsonWriter(
+                standard, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+                document.WriteTo(json);
+            return standard.WrittenMemory;
         }
     }
 

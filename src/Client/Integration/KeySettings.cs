@@ -1,0 +1,117 @@
+using System.Text.Json;
+
+namespace OrleansKv.Client;
+
+/// <summary>The settings that one key of the store contributes (docs/integrations.md).</summary>
+internal sealed class KeySettings
+{
+    private readonly Dictionary<string, string?> _settings = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <param name="section">See <see cref="SectionOf"/>.</param>
+    public KeySettings(string section, Value value)
+    {
+        (Value, Depth) = (value, section.Length == 0 ? 0 : section.Count(':') + 1);
+        var text = SavedText.Decode(value.Bytes.Span, value.ContentType);
+        if (text is null && (text = SavedText.Guess(value.Bytes.Span)) is not null)
+            Warnings.Add("it is not UTF-8, and was read as Windows-1252 (Latin-1); save it as UTF-8");
+        if (text is null) Error = "it is not text in UTF-8, UTF-16 or the charset of its media type";
+        else if (section.Length == 0) ReadRoot(text);
+        else Read(section, text);
+    }
+
+    public Value Value { get; }
+
+    /// <summary>The number of sections that the key names: the deeper key overrides.</summary>
+    public int Depth { get; }
+
+    public IReadOnlyDictionary<string, string?> Settings => _settings;
+
+    /// <summary>Why the value cannot be used. Like the warnings, it never quotes a value: that may be secret.</summary>
+    public string? Error { get; private set; }
+
+    /// <summary>Whether it is the document of all settings, and AddJsonFile would throw for it too.</summary>
+    public bool IsBrokenFile { get; private set; }
+
+    public List<string> Warnings { get; } = [];
+
+    /// <returns>
+    /// "Shop:Currency" for "config/Shop/Currency"; empty for the prefix itself; null for a key that only begins like
+    /// the prefix, as "config/shopAdmin" does for "config/shop".
+    /// </returns>
+    public static string? SectionOf(string key, string prefix)
+    {
+        var rest = key[prefix.Length..];
+        var endsInName = prefix is [.., var last] && (char.IsAsciiLetterOrDigit(last) || !char.IsAscii(last));
+        if (endsInName && rest is [not ('/' or ':'), ..]) return null;
+        return (endsInName && rest is [':', ..] ? rest[1..] : rest).Trim('/').Replace('/', ':');
+    }
+
+    private static bool BeginsLikeDocument(string text) =>
+        text.AsSpan().TrimStart() is ['{' or '[', ..] or ['/', '/' or '*', ..];
+
+    /// <summary>No setting has the empty name, so the value can only be a document, whatever its media type.</summary>
+    private void ReadRoot(string text)
+    {
+        if (string.IsNullOrWhiteSpace(text)) return; // other stores mark a folder in this way
+        Error = BeginsLikeDocument(text) ? AddJson(null, text) : "the value at the prefix must be a JSON object";
+        IsBrokenFile = Error is not null && BeginsLikeDocument(text);
+    }
+
+    private void Read(string section, string text)
+    {
+        var isJson = ValueJson.IsJson(Value.ContentType);
+        if (!isJson && !BeginsLikeDocument(text))
+        {
+            _settings[section] = text;
+            return;
+        }
+        var error = AddJson(section, text);
+        if (isJson && error is not null) Warnings.Add(error);
+        // 'kv set KEY @file' stores a document as text, but a program may also want that text as it is.
+        if (!isJson || error is not null) _settings[section] = text;
+    }
+
+    /// <returns>Why nothing was added; null if it is JSON.</returns>
+    private string? AddJson(string? section, string text)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(text, SavedText.Json);
+            var root = json.RootElement;
+            if (root.ValueKind is not (JsonValueKind.True or JsonValueKind.False)) Add(section, root);
+            else if (section is not null) _settings[section] = root.GetRawText(); // the same as if it were text
+            return null;
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            _settings.Clear();
+            return e is JsonException at
+                ? $"it is not valid JSON, at line {at.LineNumber + 1}, byte {at.BytePositionInLine + 1}"
+                : "its JSON has an unpaired surrogate";
+        }
+    }
+
+    /// <summary>As AddJsonFile does, except that a repeated name is not an error.</summary>
+    private void Add(string? path, JsonElement json)
+    {
+        string Below(string name) => path is null ? name : $"{path}:{name}";
+        if (json.ValueKind == JsonValueKind.Object && json.GetPropertyCount() > 0)
+        {
+            foreach (var member in json.EnumerateObject()) Add(Below(member.Name), member.Value);
+        }
+        else if (json.ValueKind == JsonValueKind.Array && json.GetArrayLength() > 0)
+        {
+            foreach (var (i, item) in json.EnumerateArray().Index()) Add(Below($"{i}"), item);
+        }
+        else if (path is not null)
+        {
+            if (_settings.ContainsKey(path)) Warnings.Add($"it sets '{path}' more than once; the last value is used");
+            _settings[path] = json.ValueKind switch
+            {
+                JsonValueKind.Object or JsonValueKind.Null => null,
+                JsonValueKind.Array => "",
+                _ => json.ToString(),
+            };
+        }
+    }
+}

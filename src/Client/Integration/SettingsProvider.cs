@@ -1,0 +1,216 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.Configuration;
+
+namespace OrleansKv.Client;
+
+/// <summary>The keys with a prefix as settings: a load lists them, and a watch keeps them current.</summary>
+internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
+{
+    /// <summary>Changes are published after a pause this long, so that a burst costs a few reloads.</summary>
+    private static readonly TimeSpan Quiet = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Changes that never pause are published after this many times <see cref="Quiet"/>.</summary>
+    private const int MaxPostponements = 8;
+
+    /// <summary>Before a watch that was refused is opened again.</summary>
+    private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(5);
+
+    private readonly IKeyValueClient _client;
+    private readonly string _prefix;
+    private readonly bool _isOptional;
+    private readonly TimeProvider _time;
+    private readonly HostLog _log;
+    private readonly CancellationTokenSource _disposed = new();
+    private readonly Channel<bool> _changed = Channel.CreateBounded<bool>(1);
+
+    /// <summary>One load at a time. Guards <see cref="_watch"/>.</summary>
+    private readonly Lock _loading = new();
+
+    /// <summary>Ends the current watch; null before the first load.</summary>
+    private CancellationTokenSource? _watch;
+
+    /// <summary>Guards the fields below it. Never held while the store or a listener is called.</summary>
+    private readonly Lock _gate = new();
+
+    /// <summary>Always whole: a listing or a snapshot replaces it only when it is complete.</summary>
+    private Dictionary<string, KeySettings> _keys = [];
+    private HashSet<(string Setting, string Loser, string Winner)> _conflicts = [];
+
+    /// <summary>Why the settings are stale, as it was logged; null while they are current.</summary>
+    private string? _failure;
+
+    public SettingsProvider(IKeyValueClient client, string prefix, bool isOptional, TimeProvider time)
+    {
+        (_client, _prefix, _isOptional, _time) = (client, prefix, isOptional, time);
+        _log = new(this, (client as IChangeClient)?.Logger);
+    }
+
+    /// <summary>
+    /// Only the first load throws. The watch ends before the listing and begins again after it, so that neither can
+    /// overwrite what the other has read later.
+    /// </summary>
+    public override void Load()
+    {
+        lock (_loading)
+        {
+            if (_disposed.IsCancellationRequested) return;
+            var isFirst = _watch is null;
+            _watch?.Cancel();
+            _watch?.Dispose();
+            try
+            {
+#pragma warning disable RS0030 // the interface is synchronous
+                Task.Run(() => ListAsync(mayThrow: isFirst && !_isOptional)).GetAwaiter().GetResult();
+#pragma warning restore RS0030
+            }
+            catch (Exception e) when (!isFirst || (_isOptional && e is StoreUnavailableException))
+            {
+                NoteFailure(e);
+            }
+            _watch = CancellationTokenSource.CreateLinkedTokenSource(_disposed.Token);
+            var stop = _watch.Token;
+            _ = Task.Run(() => FollowAsync(stop));
+            if (!isFirst) return;
+            _log.AwaitHost();
+            _ = Task.Run(PublishAsync);
+        }
+    }
+
+    public void Dispose()
+    {
+        _disposed.Cancel();
+        _changed.Writer.TryComplete();
+        _log.Dispose();
+    }
+
+    public override string ToString() => $"OrleansKv '{_prefix}'";
+
+    private async Task ListAsync(bool mayThrow)
+    {
+        var listed = new Dictionary<string, KeySettings>();
+        await foreach (var entry in _client.ListAsync(_prefix, values: true, _disposed.Token).ConfigureAwait(false))
+            lock (_gate) Put(listed, entry.Key, entry.Value!);
+        if (mayThrow && listed.FirstOrDefault(key => key.Value.IsBrokenFile) is { Value: { } file, Key: var name })
+            throw new FormatException($"The settings in the key '{name}' cannot be read: {file.Error}.");
+        lock (_gate)
+        {
+            _keys = listed;
+            Data = Merge();
+        }
+    }
+
+    private async Task FollowAsync(CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            try
+            {
+                await WatchAsync(stop).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                if (!stop.IsCancellationRequested) NoteFailure(e);
+            }
+            await KeySignal.PauseAsync(RefusalPause, _time, stop).ConfigureAwait(false);
+        }
+    }
+
+    private async Task WatchAsync(CancellationToken stop)
+    {
+        Dictionary<string, KeySettings>? snapshot = [];
+        var events = _client.WatchAsync(_prefix, new() { Snapshot = true, ReportConnection = true }, stop);
+        await foreach (var e in events.ConfigureAwait(false))
+            lock (_gate)
+            {
+                if (stop.IsCancellationRequested) return;
+                var keys = snapshot ?? _keys;
+                switch (e)
+                {
+                    case StoreEvent.Put put: Put(keys, put.Key, put.Value!); break;
+                    case StoreEvent.Deleted deleted: keys.Remove(deleted.Key); break;
+                    case StoreEvent.Expired expired: keys.Remove(expired.Key); break;
+                    case StoreEvent.Cleared: keys.Clear(); break;
+                    case StoreEvent.Resync: snapshot = []; break;
+                    case StoreEvent.Synced: (_keys, snapshot) = (keys, null); break;
+                    case StoreEvent.Disconnected lost:
+                        _log.SettingsDisconnected(_prefix, _failure = lost.Reason);
+                        continue;
+                }
+                if (snapshot is not null) continue;
+                if (_failure is not null) _log.SettingsCurrent(_prefix);
+                _failure = null;
+                _changed.Writer.TryWrite(true);
+            }
+    }
+
+    /// <summary>A value that cannot be read leaves the key's earlier settings in effect.</summary>
+    private void Put(Dictionary<string, KeySettings> keys, string key, Value value)
+    {
+        if (KeySettings.SectionOf(key, _prefix) is not { } section) return;
+        var known = _keys.GetValueOrDefault(key);
+        var read = known?.Value == value ? known : new(section, value);
+        keys[key] = read.Error is null ? read : known ?? read;
+        if (read == known) return;
+        if (read.Error is { } error) _log.SettingsUnreadable(key, error);
+        else foreach (var warning in read.Warnings) _log.SettingsDoubtful(key, warning);
+    }
+
+    private void NoteFailure(Exception e)
+    {
+        lock (_gate)
+        {
+            if (_failure != e.Message) _log.SettingsStale(_prefix, e.Message);
+            _failure = e.Message;
+        }
+    }
+
+    private async Task PublishAsync()
+    {
+        while (await _changed.Reader.WaitToReadAsync().ConfigureAwait(false))
+        {
+            for (var i = 0; i < MaxPostponements && _changed.Reader.TryRead(out _); i++)
+                await KeySignal.PauseAsync(Quiet, _time, _disposed.Token).ConfigureAwait(false);
+            try
+            {
+                if (!_disposed.IsCancellationRequested && TryUpdate()) OnReload();
+            }
+            catch (AggregateException e)
+            {
+                // As validated options do. The correction must still arrive.
+                _log.SettingsRejected(_prefix, e);
+            }
+        }
+    }
+
+    /// <returns>Whether a setting has changed.</returns>
+    private bool TryUpdate()
+    {
+        lock (_gate)
+        {
+            var settings = Merge();
+            if (settings.Count == Data.Count && settings.All(s => Data.TryGetValue(s.Key, out var v) && v == s.Value))
+                return false;
+            Data = settings;
+            return true;
+        }
+    }
+
+    /// <summary>Of the keys that name one setting, the deepest wins, and of those the last in ordinal order.</summary>
+    private Dictionary<string, string?> Merge()
+    {
+        var settings = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+        var sources = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
+        var conflicts = new HashSet<(string, string, string)>();
+        foreach (var (key, read) in _keys.OrderBy(k => k.Value.Depth).ThenBy(k => k.Key, StringComparer.Ordinal))
+            foreach (var (name, value) in read.Settings)
+            {
+                if (sources.TryGetValue(name, out var rival) && _keys[rival].Depth == read.Depth
+                    && settings[name] != value)
+                    conflicts.Add((name, rival, key));
+                (settings[name], sources[name]) = (value, key);
+            }
+        foreach (var (name, loser, winner) in conflicts.Except(_conflicts)) _log.SettingsConflict(winner, loser, name);
+        _conflicts = conflicts;
+        return settings;
+    }
+}
