@@ -1,50 +1,5 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>The durable state of one key on one replica.</summary>
-/// <param name="Promised">Lower ballots are rejected. Never decreases.</param>
-/// <param name="Accepted">The ballot of the entry; never above promised. None: the register is only promised.</param>
-public sealed record Register(Ballot Promised, Ballot Accepted, Entry? Entry)
-{
-    private static readonly Value Unread = new(ReadOnlyMemory<byte>.Empty, Value.Binary);
-
-    /// <summary>Whether the entry was accepted under this ballot and clear epoch.</summary>
-    public bool Holds(Ballot accepted, long epoch) => Accepted == accepted && Entry?.Epoch == epoch;
-
-    /// <summary>
-    /// Whether it has a value, and nothing was promised since. Then the acceptor's answer to the next accept of the
-    /// same term depends on nothing else in it (rule R67).
-    /// </summary>
-    public bool IsOverwritable => Promised == Accepted && Entry is { IsTombstone: false };
-
-    /// <summary>Whether it only stands in for an overwritable register. It must never be stored or shown.</summary>
-    public bool IsStandIn => ReferenceEquals(Entry?.Value, Unread);
-
-    /// <summary>Stands in for an overwritable register that was accepted under this ballot and clear epoch.</summary>
-    public static Register StandIn(Ballot accepted, long epoch) =>
-        new(accepted, accepted, new(epoch, 0, Unread, 0, 0, []));
-}
-
-/// <summary>
-/// The highest ballot and revision of all erased rows: an absent key counts as promised at the ballot, so that
-/// erasing forgets no promise and no revision (rules R2 and R27). A clear may raise the revision further (rule R42).
-/// </summary>
-public readonly record struct Floor(Ballot Ballot, long Revision);
-
-/// <summary>A replica's durable state besides its registers.</summary>
-/// <param name="Epoch">The clear epoch; never decreases.</param>
-public readonly record struct ReplicaState(long Epoch, Floor Floor)
-{
-    private readonly SharePromises? _shares;
-
-    public SharePromises Shares
-    {
-        get => _shares ?? SharePromises.None;
-        init => _shares = value.Terms.IsEmpty ? null : value;
-    }
-
-    public static readonly ReplicaState Initial = new(1, default);
-}
-
 /// <summary>A new state and a reply. The shell makes the state durable before it sends the reply (rule R5).</summary>
 /// <param name="Row">The register after the step; null when the key is absent.</param>
 public readonly record struct Step(ReplicaState State, Register? Row, Reply Reply);
@@ -184,22 +139,4 @@ public static class Acceptor
         row is { Entry: { } entry } held && entry.Epoch == state.Epoch
             ? (held.Accepted, entry)
             : (Ballot.None, null);
-}
-
-/// <summary>
-/// The clear epoch in which a key is read and written (rule R50). Whatever compares the epoch of an entry with that of
-/// a replica asks here.
-/// </summary>
-public static class ClearEpochs
-{
-    /// <summary>Below every epoch of a replica, which start at 1.</summary>
-    public const long OfSystemKeys = 0;
-
-    /// <param name="epoch">The clear epoch of the replica.</param>
-    public static long Of(Key key, long epoch) => key.IsSystem ? OfSystemKeys : epoch;
-
-    /// <summary>
-    /// The epoch of the entries that clients see, for comparisons and watches. No entry of the store's own keys has it.
-    /// </summary>
-    public static long Visible(Key key, long epoch) => key.IsOfApplication ? OfSystemKeys : epoch;
 }

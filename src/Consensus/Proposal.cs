@@ -45,21 +45,3 @@ public sealed record ProposerTiming(long RoundTimeout, long MinBackOff, long Max
 {
     public static readonly ProposerTiming Default = new(RoundTimeout: 1000, MinBackOff: 1, MaxBackOff: 200);
 }
-
-/// <summary>What the shell must do for a proposer.</summary>
-public abstract record Effect
-{
-    private Effect()
-    {
-    }
-
-    /// <summary>
-    /// Sends a request to every voter; <see cref="Proposer.Receive"/> gets the replies with the round.
-    /// </summary>
-    /// <param name="ConfigurationEpoch">Only answers of this configuration epoch may be counted (rule R45).</param>
-    public sealed record Broadcast(long Round, Request.OfKey Request, long ConfigurationEpoch) : Effect;
-
-    /// <summary>Completes an operation.</summary>
-    /// <param name="Entry">The chosen entry that the operation saw; null when none is proven chosen.</param>
-    public sealed record Complete(Proposal Proposal, WriteResult Result, Entry? Entry) : Effect;
-}

@@ -344,20 +344,3 @@ public sealed class Proposer(
         }
     }
 }
-
-/// <summary>
-/// A lost accept that every replica has refused so far. Once all have, its changes count as never proposed (rule R16).
-/// </summary>
-internal sealed class RefusedAccept(long round, Batch batch, Tally answers, int voters)
-{
-    private bool _isStored;
-
-    public long Round => round;
-
-    public void Add(NodeId from, Reply reply)
-    {
-        if (!answers.Add(from, false)) return;
-        _isStored |= !Proposer.IsRefusal(reply) || reply is Reply.StaleEpoch;
-        if (!_isStored && answers.Answers == voters) batch.MarkRefused();
-    }
-}

@@ -11,7 +11,7 @@ namespace OrleansKv.Replication;
 
 /// <summary>Whether a replica can serve, and the status that it reports to clients and peers.</summary>
 internal sealed class ReplicaHealth(
-    ReplicaOptions options, IAcceptorStore disk, NodeMembership membership, ImmutableArray<PeerLink> links,
+    ReplicaOptions options, IAcceptorStore disk, Voters voters, ImmutableArray<PeerLink> links,
     ClusterContext cluster, CommitMonitor commits, BackgroundWork background, INodeEnvironment machine)
 {
     private volatile bool _isStopping;
@@ -20,7 +20,7 @@ internal sealed class ReplicaHealth(
 
     /// <summary>Whether this node has a vote, and so do enough reachable peers for a majority.</summary>
     public bool HasMajority =>
-        membership.HasVote && 1 + links.Count(link => link.IsVoting) >= Tally.Quorum(cluster.Voters);
+        voters.HasVote && 1 + links.Count(link => link.IsVoting) >= Tally.Quorum(cluster.Voters);
 
     public NodeSet Yielding
     {
@@ -36,7 +36,7 @@ internal sealed class ReplicaHealth(
 
     /// <summary>For the answer to a ping.</summary>
     public PeerStatus OwnStatus => new(
-        membership.HasVote, disk.LastChange, disk.Keys ?? disk.Count, background.DiskBytes, cluster.UnixNow,
+        voters.HasVote, disk.LastChange, disk.Keys ?? disk.Count, background.DiskBytes, cluster.UnixNow,
         disk.State.Epoch, IsFull: disk.Room != DiskRoom.Ample, IsYielding);
 
     /// <summary>For GET /_/cluster.</summary>
@@ -87,7 +87,7 @@ internal sealed class ReplicaHealth(
     private ClusterStatus Report(bool isReady, bool isStopping, TimeSpan? hangsFor)
     {
         var nodes = links.Select(Peer).Append(Self()).OrderBy(n => n.Node, StringComparer.Ordinal).ToArray();
-        var configuration = membership.Configuration;
+        var configuration = voters.Configuration;
         return new(
             options.Node.ToString(), "none", isReady,
             Problem(isReady, isStopping, hangsFor) ?? cluster.NoRoom?.Reason ?? background.Verifier.Alarm,
@@ -103,17 +103,17 @@ internal sealed class ReplicaHealth(
     private string? Problem(bool isReady, bool isStopping, TimeSpan? hangsFor)
     {
         var node = options.Node;
-        if (membership.NoVoteReason is { } reason) return $"{node} has no vote: {reason}";
-        if (membership.Filling is not null) return Filling;
+        if (voters.NoVoteReason is { } reason) return $"{node} has no vote: {reason}";
+        if (voters.Filling is not null) return Filling;
         if (isReady) return null;
         if (isStopping) return $"{node} is stopping";
         if (hangsFor is { } time)
             return $"the disk of {node} hangs: a commit has not completed for {time.TotalSeconds:0.0} s";
-        if (membership.Configuration is null)
+        if (voters.Configuration is null)
             return $"{node} has not met all of {options.Names} yet to form the cluster";
         if (1 + links.Count(link => link.IsReachable) < Tally.Quorum(options.Nodes.Count))
             return $"{node} does not reach a majority of {options.Names}";
-        return membership.HasVote
+        return voters.HasVote
             ? $"{node} reaches a majority of {options.Names}, but too few of them have a vote yet"
             : $"{node} is waiting for the other nodes to confirm that its disk is current";
     }
@@ -123,13 +123,13 @@ internal sealed class ReplicaHealth(
         + (background.Learner.Problem is { } problem ? $": {problem.TrimEnd('.')}" : "");
 
     private NodeStatus Self() => new(
-        options.Node.ToString(), "self", membership.HasVote, options.Nodes[options.Node].Http, 0, true,
+        options.Node.ToString(), "self", voters.HasVote, options.Nodes[options.Node].Http, 0, true,
         disk.Keys, disk.DiskBytes, 0, disk.Room != DiskRoom.Ample);
 
     private NodeStatus Peer(PeerLink link)
     {
-        var late = membership.Filling is null ? background.CatchUp.For(link.Node) : background.Learner.For(link.Node);
-        var votes = membership.VotingDisk(link.Node) is not null;
+        var late = voters.Filling is null ? background.CatchUp.For(link.Node) : background.Learner.For(link.Node);
+        var votes = voters.VotingDisk(link.Node) is not null;
         double? silent = link.SilentFor == long.MaxValue ? null : link.SilentFor / 1000.0;
         return new(
             link.Node.ToString(), State(link, votes), votes,
@@ -139,8 +139,8 @@ internal sealed class ReplicaHealth(
 
     private string State(PeerLink link, bool votes)
     {
-        if (membership.Configuration?.Joining?.Node == link.Node) return "joining";
-        if (membership.IsRefused(link.Node)) return "not a voter";
+        if (voters.Configuration?.Joining?.Node == link.Node) return "joining";
+        if (voters.IsRefused(link.Node)) return "not a voter";
         if (link.IsReachable) return votes ? "up" : "not a voter";
         return link.IsConnected ? "suspected" : "unreachable";
     }

@@ -21,7 +21,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
     private readonly ReplicaOptions _options;
-    private readonly NodeMembership _membership;
+    private readonly Voters _voters;
     private readonly IPeerServer _server;
     private readonly ImmutableArray<PeerLink> _links;
     private readonly CommitMonitor _commits;
@@ -44,26 +44,26 @@ public sealed class ReplicaHost : IAsyncDisposable
         Ids = new(options.Node, disk.Identity.Starts.Current.Id);
         _commits = new(options.Node, time, TimeSpan.FromMilliseconds(options.Timing.Suspicion), log);
         Replica = new(disk, fatal, machine.Thread) { Watch = _commits };
-        _membership = new(options, Replica, log, fatal, time, noVote);
+        _voters = new(options, Replica, log, fatal, time, noVote);
         var node = new LocalNode(
-            _membership, Replica, () => Store!, machine.Offload, () => _health!.OwnStatus, () => _background!.CopyPoint,
+            _voters, Replica, () => Store!, machine.Offload, () => _health!.OwnStatus, () => _background!.CopyPoint,
             news => _health!.UpdatePeer(news), new(options.Node, time, log), () => _background!.CatchUp.IsCaughtUp);
         _links = [.. options.Nodes.Where(n => n.Key != options.Node).OrderBy(n => n.Key)
             .Select(n => new PeerLink(
                 n.Key, n.Value.Peer, machine.Transport(n.Key, n.Value.Peer), node, options.Timing, time, log))];
         _server = machine.Server(node, logs);
         Cluster = new(
-            options.Node, [machine.Local(new LocalLink(options.Node, Replica, () => _membership.HasVote)), .. _links],
-            new NodeTerms(options.Node, disk, _membership), Ids, options.Timing, time, Seeds(seed),
-            () => _membership.HasVote)
+            options.Node, [machine.Local(new LocalLink(options.Node, Replica, () => _voters.HasVote)), .. _links],
+            new NodeTerms(options.Node, disk, _voters), Ids, options.Timing, time, Seeds(seed),
+            () => _voters.HasVote)
         {
             Level = () => disk.Level,
         };
         Store = new(Cluster, Replica, _links);
         SystemKeys = new(Cluster, Store.Quorum);
-        Watches = new(Replica, Store, Cluster, () => _membership.Voting, log);
-        _background = new(options, Replica, _membership, _links, Cluster, Store, Watches, _commits, log, _stop.Token);
-        _health = new(options, disk, _membership, _links, Cluster, _commits, _background, machine);
+        Watches = new(Replica, Store, Cluster, () => _voters.Voting, log);
+        _background = new(options, Replica, _voters, _links, Cluster, Store, Watches, _commits, log, _stop.Token);
+        _health = new(options, disk, _voters, _links, Cluster, _commits, _background, machine);
     }
 
     public OperationIdAllocator Ids { get; }
@@ -79,7 +79,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     public WatchHub Watches { get; }
 
     /// <summary>The cluster whose store this is (rule R34); null until it is formed.</summary>
-    public Guid? ClusterId => _membership.Configuration?.ClusterId;
+    public Guid? ClusterId => _voters.Configuration?.ClusterId;
 
     /// <summary>
     /// Whether this node serves reads and writes: it has a vote, and so do enough reachable nodes for a majority. While
@@ -93,12 +93,12 @@ public sealed class ReplicaHost : IAsyncDisposable
     public NodeSet Yielding => _health.Yielding;
 
     /// <summary>Why this disk has no vote; null while it has one, or has not met the others yet.</summary>
-    public string? NoVoteReason => _membership.NoVoteReason;
+    public string? NoVoteReason => _voters.NoVoteReason;
 
     /// <summary>The status as known to the replica, without the silo's.</summary>
     public ClusterStatus Status => _health.Status;
 
-    internal SeenDisks Seen => _membership.Seen;
+    internal SeenDisks Seen => _voters.Seen;
 
     /// <summary>Measures the node from now on. Without this call nothing is measured.</summary>
     /// <param name="view">The status that the node reports.</param>
@@ -122,7 +122,7 @@ public sealed class ReplicaHost : IAsyncDisposable
         await _server.StartAsync();
         foreach (var link in _links) link.Start();
         _running = _background.RunAsync(() => _health.HasMajority);
-        _membership.Start();
+        _voters.Start();
     }
 
     /// <summary>
@@ -133,15 +133,15 @@ public sealed class ReplicaHost : IAsyncDisposable
     /// <returns>Why not; null when it has started.</returns>
     public async Task<string?> ReplaceAsync(NodeId node, TimeSpan patience = default)
     {
-        if (_membership.Known is not { } known) return $"{_options.Node} belongs to no cluster yet.";
+        if (_voters.Known is not { } known) return $"{_options.Node} belongs to no cluster yet.";
         var coordinator = Reconfiguration.Coordinator(known, node);
-        if (coordinator == _options.Node) return await _membership.ReplaceAsync(node);
+        if (coordinator == _options.Node) return await _voters.ReplaceAsync(node);
         var link = _links.First(link => link.Node == coordinator);
         for (var since = Cluster.Time.GetTimestamp(); ; await Task.Delay(RetryPause, Cluster.Time))
         {
             var answer = await link.AskAsync(new PeerRequest.Reconfigure(node, Guid.Empty));
             // A new configuration closes the connections between the nodes, perhaps before the answer has arrived.
-            if (_membership.Known?.DiskOf(node) != known.DiskOf(node)) return null;
+            if (_voters.Known?.DiskOf(node) != known.DiskOf(node)) return null;
             if (answer is PeerReply.Reconfigured { Refusal: var refusal }) return refusal;
             if (Cluster.Time.GetElapsedTime(since) >= patience)
                 return $"{coordinator}, which decides about the replacement of {node}, does not answer.";
@@ -181,39 +181,16 @@ public sealed class ReplicaHost : IAsyncDisposable
         };
     }
 
-    private sealed class NodeTerms(NodeId node, IAcceptorStore disk, NodeMembership membership) : ITermSource
+    private sealed class NodeTerms(NodeId node, IAcceptorStore disk, Voters voters) : ITermSource
     {
-        private readonly TermAllocator _terms = new(node, () => membership.BallotBoot);
+        private readonly TermAllocator _terms = new(node, () => voters.BallotBoot);
 
         public long Epoch => disk.State.Epoch;
 
-        public long ConfigurationEpoch => membership.CountingEpoch;
+        public long ConfigurationEpoch => voters.CountingEpoch;
 
         public Ballot NewTerm() => _terms.NewTerm();
 
         public void Observe(Ballot ballot) => _terms.Observe(ballot);
     }
-}
-
-/// <summary>
-/// What a node uses of its machine besides disk and clock: threads and transports. The host of a node implements it
-/// with sockets and TLS; the simulation has another implementation, and runs everything else of a node unchanged.
-/// </summary>
-internal interface INodeEnvironment
-{
-    /// <summary>When the certificate of the node expires; null without TLS.</summary>
-    DateTimeOffset? CertificateExpires => null;
-
-    /// <summary>Creates the thread of the writer of a replica.</summary>
-    IWriterThread Thread(string name);
-
-    /// <summary>Runs the work on another thread.</summary>
-    void Offload(Action work);
-
-    /// <summary>The way to the node's own replica.</summary>
-    IReplicaLink Local(IReplicaLink link) => link;
-
-    IPeerTransport Transport(NodeId peer, string address);
-
-    IPeerServer Server(ILocalNode self, ILoggerFactory logs);
 }

@@ -150,26 +150,6 @@ public static class StoreExtensions
         row?.Entry is { IsTombstone: false } entry && entry.Epoch == epoch;
 }
 
-/// <summary>The identity of a disk.</summary>
-/// <param name="DiskId">Random, generated when the store is created.</param>
-/// <param name="Starts">
-/// Gets one more start, with a new random id and the change number that the store holds, whenever the store is
-/// opened: synced in one transaction, under an exclusive lock on the folder, before anything else is written.
-/// </param>
-public sealed record StoreIdentity(Guid DiskId, NodeId Node, StartHistory Starts)
-{
-    /// <summary>The number of this start.</summary>
-    public long Boot => Starts.Boot;
-
-    /// <summary>The identity of a new store.</summary>
-    public static StoreIdentity New(Guid diskId, NodeId node, Guid start) =>
-        new(diskId, node, StartHistory.First(start));
-
-    /// <summary>The identity after one more start.</summary>
-    /// <param name="recovered">The change number that the store holds.</param>
-    public StoreIdentity Next(Guid start, long recovered) => this with { Starts = Starts.Next(start, recovered) };
-}
-
 /// <summary>A key whose row was stored under a change number.</summary>
 /// <param name="Accepted">None when the register was only promised.</param>
 /// <param name="ExpiresAt">When the value expires; 0: never. Not transmitted between nodes: always 0 there.</param>
@@ -179,49 +159,3 @@ public readonly record struct ChangedKey(long Change, Key Key, Ballot Accepted, 
         change, key, register.Accepted,
         register.Entry is { IsTombstone: false, ExpiresAt: var expires } ? expires : 0);
 }
-
-/// <summary>
-/// The content of one commit. Every row gets the next change number, including erased rows, so numbers may skip. A
-/// batch that changes <see cref="State"/> or <see cref="Configuration"/> takes one number before its rows, so that
-/// every commit that a promise depends on raises <see cref="IAcceptorStore.LastChange"/>.
-/// </summary>
-public sealed class StoreBatch
-{
-    /// <summary>
-    /// The new registers; null erases the row (the new floor is then part of <see cref="State"/>).
-    /// </summary>
-    public Dictionary<Key, Register?> Rows { get; } = [];
-
-    /// <summary>Null: unchanged.</summary>
-    public ReplicaState? State { get; set; }
-
-    /// <summary>Null: unchanged.</summary>
-    public ClusterConfiguration? Configuration { get; set; }
-
-    /// <summary>The new feature level; 0: unchanged.</summary>
-    public int Level { get; set; }
-
-    public List<PeerProgress> Progress { get; } = [];
-
-    /// <summary>What is to be remembered of the disks of peers; replaces what the store has of these nodes.</summary>
-    public List<PeerStart> Peers { get; } = [];
-
-    /// <summary>Marks this disk as one that must never vote again, and says why. Null: unchanged.</summary>
-    public string? Loss { get; set; }
-
-    /// <summary>
-    /// All rows but these are erased (<see cref="Sweep"/>); they keep their change numbers. Such a batch has nothing
-    /// else. Null: no sweep.
-    /// </summary>
-    public IReadOnlyList<Key>? Survivors { get; init; }
-
-    public bool IsEmpty => Rows.Count == 0 && State is null && Configuration is null && Progress.Count == 0
-        && Peers.Count == 0 && Loss is null && Level == 0 && Survivors is null;
-
-    /// <summary>The change number before the first row of this batch.</summary>
-    /// <param name="last">The number assigned last before it.</param>
-    public long NumberBeforeRows(long last) => State is null && Configuration is null ? last : last + 1;
-}
-
-/// <summary>All changes of the peer's disk up to this change number have been examined.</summary>
-public readonly record struct PeerProgress(NodeId Peer, Guid PeerDisk, long Change);

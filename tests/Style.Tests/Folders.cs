@@ -121,7 +121,10 @@ public partial class Folders
 
     private sealed record Reference(string From, string To)
     {
-        public (string From, string To) Step => (Path.GetDirectoryName(From)!, Path.GetDirectoryName(To)!);
+        public (string From, string To) Step => (FolderOf(From), FolderOf(To));
+
+        /// <summary>What exists for older releases is part of the folder above it, set aside for the reader.</summary>
+        private static string FolderOf(string file) => Path.GetDirectoryName(file)!.Replace("/Compatibility", "");
 
         public override string ToString() =>
             $"{Path.GetFileNameWithoutExtension(From)} uses {Path.GetFileNameWithoutExtension(To)}";

@@ -128,6 +128,3 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
         if (_rest.Length != 0) throw new CodecException($"{_rest.Length} bytes are left over.");
     }
 }
-
-/// <summary>Bytes from a disk or a peer that are not in the format. The message is for the log.</summary>
-public sealed class CodecException(string message) : Exception(message);

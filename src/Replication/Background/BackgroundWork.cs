@@ -17,7 +17,7 @@ internal sealed class BackgroundWork
     private const int TickInterval = 1000;
 
     private readonly Replica _replica;
-    private readonly NodeMembership _membership;
+    private readonly Voters _voters;
     private readonly ClusterContext _cluster;
     private readonly WatchHub _watches;
     private readonly CommitMonitor _commits;
@@ -29,18 +29,18 @@ internal sealed class BackgroundWork
     private long _diskBytes;
 
     public BackgroundWork(
-        ReplicaOptions options, Replica replica, NodeMembership membership, ImmutableArray<PeerLink> links,
+        ReplicaOptions options, Replica replica, Voters voters, ImmutableArray<PeerLink> links,
         ClusterContext cluster, NodeStore store, WatchHub watches, CommitMonitor commits, ILogger log,
         CancellationToken stop)
     {
-        (_replica, _membership, _cluster) = (replica, membership, cluster);
+        (_replica, _voters, _cluster) = (replica, voters, cluster);
         (_watches, _commits, _stop) = (watches, commits, stop);
         Clocks = new(cluster.Self, cluster.StoreTime, log);
         var pace = new CatchUpPace(options.CatchUpRecords, cluster.Time);
-        CatchUp = new(links, replica, store.Quorum, cluster, membership, pace);
+        CatchUp = new(links, replica, store.Quorum, cluster, voters, pace);
         _sharePreparer = new(cluster, links, CatchUp);
-        Learner = new(links, replica, cluster, membership, pace);
-        _levels = new(links, replica, cluster, membership, log);
+        Learner = new(links, replica, cluster, voters, pace);
+        _levels = new(links, replica, cluster, voters, log);
         _expirer = new(replica, store, cluster, log);
         if (replica.Store is RocksStore rocks && options.ScrubBytes is > 0 and var rate)
             Scrubber = new(rocks, cluster, rate, log, replica.Fail);
@@ -85,10 +85,10 @@ internal sealed class BackgroundWork
 
     public async Task StoreSeenAsync()
     {
-        if (_membership.NoVoteReason is not null || !_membership.Seen.IsDirty) return;
+        if (_voters.NoVoteReason is not null || !_voters.Seen.IsDirty) return;
         try
         {
-            await _replica.AmendAsync(_membership.Seen.AddTo);
+            await _replica.AmendAsync(_voters.Seen.AddTo);
         }
         catch (IOException)
         {
@@ -101,9 +101,9 @@ internal sealed class BackgroundWork
     /// </summary>
     private async Task AwaitMajorityAsync(Func<bool> hasMajority)
     {
-        while (!_stop.IsCancellationRequested && !_membership.IsServing)
+        while (!_stop.IsCancellationRequested && !_voters.IsServing)
         {
-            if (hasMajority()) _membership.Serve();
+            if (hasMajority()) _voters.Serve();
             await _cluster.PauseAsync(_cluster.Timing.Ping, _stop);
         }
     }

@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Background;
 /// <summary>Runs the catch-up from every peer, as soon as the disk of the peer is known.</summary>
 internal sealed class CatchUpService(
     ImmutableArray<PeerLink> links, Replica replica, QuorumOperations store, ClusterContext cluster,
-    NodeMembership membership, CatchUpPace pace)
+    Voters voters, CatchUpPace pace)
 {
     private readonly PeerCatchUp?[] _peers = new PeerCatchUp?[links.Length];
 
@@ -45,11 +45,11 @@ internal sealed class CatchUpService(
         var link = links[index];
         while (!cancellation.IsCancellationRequested)
         {
-            if (membership.HasVote && membership.VotingDisk(link.Node) is { } disk)
+            if (voters.HasVote && voters.VotingDisk(link.Node) is { } disk)
             {
                 var peer = new PeerCatchUp(link, disk, () => link.Status, replica, store.RepairAsync, cluster, pace);
                 _peers[index] = peer;
-                await peer.RunAsync(() => membership.VotingDisk(link.Node) is not { } now || now == disk, cancellation);
+                await peer.RunAsync(() => voters.VotingDisk(link.Node) is not { } now || now == disk, cancellation);
             }
             await cluster.PauseAsync(cluster.Timing.Ping, cancellation);
         }

@@ -106,50 +106,6 @@ internal sealed class Eraser(
 }
 
 /// <summary>
-/// Erases the rows of older clear epochs, which can no longer be read, on this replica alone (rule R29). Walks over
-/// all rows once after each clear, and once after a start.
-/// </summary>
-internal sealed class ClearedRowEraser(IAcceptorStore store, ClusterContext cluster)
-{
-    private const int Page = 500;
-
-    private long _epoch = ReplicaState.Initial.Epoch;
-    private long _walked;
-    private long _done = ReplicaState.Initial.Epoch;
-
-    /// <summary>All rows of clear epochs before the current one are erased.</summary>
-    public bool IsDone => Volatile.Read(ref _done) == cluster.Terms.Epoch;
-
-    /// <summary>The last page had rows to erase.</summary>
-    public bool IsErasing { get; private set; }
-
-    /// <returns>True if there may be more.</returns>
-    public async Task<bool> WalkAsync()
-    {
-        var (epoch, rows) = (cluster.Terms.Epoch, store.Count);
-        IsErasing = false;
-        if (epoch != _epoch) (_epoch, _walked) = (epoch, 0);
-        if (IsDone) return false;
-        var page = store.Changes(_walked, Page);
-        var erased = await Task.WhenAll(page.Select(changed => EraseAsync(changed.Key, epoch)));
-        IsErasing = store.Count < rows;
-        if (erased.Contains(false)) return false; // the same page again after a pause
-        if (page.Count == Page)
-        {
-            _walked = page[^1].Change;
-            return true;
-        }
-        // Not earlier: a prepare stores the old entry again, under a newer change.
-        Volatile.Write(ref _done, epoch);
-        return false;
-    }
-
-    private async Task<bool> EraseAsync(Key key, long epoch) =>
-        store.Read(key) is not { Entry: { } entry } row || entry.Epoch >= ClearEpochs.Of(key, epoch)
-        || await cluster.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster) is Reply.Acceptance;
-}
-
-/// <summary>
 /// Samples the last change number over time, so that the age of a row is known without a timestamp in the row.
 /// </summary>
 /// <param name="grace">Milliseconds after which a row is old enough.</param>
@@ -177,29 +133,4 @@ internal sealed class AgeTracker(long grace)
         }
         return _aged;
     }
-}
-
-/// <summary>
-/// Erases a tombstone on all voters once every voter holds exactly it (rule R28). A majority is not enough: the last
-/// replica may hold an older value, which would come back.
-/// </summary>
-internal sealed class TombstoneEraser(ClusterContext cluster, QuorumOperations store)
-{
-    /// <summary>Whether this node is the voter responsible for the key, so that voters do not interfere.</summary>
-    public bool IsResponsible(Key key) =>
-        Rendezvous.Owner(key.Text, [.. cluster.Links.Select(link => link.Node)]) == cluster.Self;
-
-    public async Task EraseAsync(Key key, long epoch, Ballot accepted)
-    {
-        if (!cluster.Links.All(link => link.IsReachable)) return;
-        var answers = await AskAllAsync(new Request.Read(key, epoch, accepted));
-        if (!answers.All(answer => answer is Reply.ReadAnswer)) return;
-        if (answers.All(answer => ((Reply.ReadAnswer)answer).Accepted == accepted))
-            await AskAllAsync(new Request.Erase(key, epoch, accepted));
-        else
-            await store.RepairAsync(key); // so that all hold the same entry at the next walk
-    }
-
-    private Task<Reply[]> AskAllAsync(Request request) =>
-        Task.WhenAll(cluster.Links.Select(link => link.AskAsync(request, cluster)));
 }

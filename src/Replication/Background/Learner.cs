@@ -13,7 +13,7 @@ namespace OrleansKv.Replication.Background;
 /// time: it continues at the last position that was stored.
 /// </summary>
 internal sealed class Learner(
-    ImmutableArray<PeerLink> links, Replica replica, ClusterContext cluster, NodeMembership membership,
+    ImmutableArray<PeerLink> links, Replica replica, ClusterContext cluster, Voters voters,
     CatchUpPace pace)
 {
     private readonly Dictionary<(NodeId, Guid), PeerCatchUp> _copies = [];
@@ -32,7 +32,7 @@ internal sealed class Learner(
     {
         get
         {
-            if (membership.Filling is not { } filling) return null;
+            if (voters.Filling is not { } filling) return null;
             var records = replica.Store.Count;
             var (copied, left) = (records - Volatile.Read(ref _before), filling.Voters.Max(Remaining));
             var seconds = cluster.Time.GetElapsedTime(Volatile.Read(ref _began)).TotalSeconds;
@@ -50,7 +50,7 @@ internal sealed class Learner(
     {
         while (!cancellation.IsCancellationRequested)
         {
-            if (membership.Filling is { } filling)
+            if (voters.Filling is { } filling)
             {
                 if (_began == 0)
                 {

@@ -15,7 +15,7 @@ namespace OrleansKv.Replication.Background;
 /// raises that of the replica that stores it.
 /// </summary>
 internal sealed class LevelRaiser(
-    ImmutableArray<PeerLink> links, Replica replica, ClusterContext cluster, NodeMembership membership, ILogger log)
+    ImmutableArray<PeerLink> links, Replica replica, ClusterContext cluster, Voters voters, ILogger log)
 {
     /// <summary>In milliseconds.</summary>
     private const int Pause = 1000;
@@ -33,7 +33,7 @@ internal sealed class LevelRaiser(
     /// A voter that is down may come back with an older program, and a disk that is being filled gets its vote later:
     /// both are waited for.
     /// </summary>
-    private int Next => membership.Voting is { Joining: null }
+    private int Next => voters.Voting is { Joining: null }
         ? links.Select(link => link.IsVoting ? link.Level : 0).Append(FeatureLevel.Latest).Min()
         : 0;
 

@@ -46,34 +46,3 @@ public interface IVoterClock
     /// <summary>The clock of the node; null if it is the clock of this process.</summary>
     ClockReading? Clock => null;
 }
-
-/// <summary>
-/// What is known of a clock that cannot be read here: bounds of the time that it shows, in Unix milliseconds.
-/// </summary>
-/// <param name="Earliest">The clock is past this time; 0 if nothing is known of it.</param>
-/// <param name="Latest">The clock is not past this time; MaxValue if nothing is known of it.</param>
-public readonly record struct ClockReading(long Earliest, long Latest)
-{
-    /// <summary>Nothing is known of the clock.</summary>
-    public static readonly ClockReading Unknown = new(0, long.MaxValue);
-
-    /// <summary>Whether there is an upper bound; without one, no time to live can be counted from it.</summary>
-    public bool IsKnown => Latest != long.MaxValue;
-
-    /// <summary>The middle between the bounds; the own time if nothing is known.</summary>
-    public long MidpointOr(long own) => IsKnown ? Earliest + ((Latest - Earliest) / 2) : own;
-
-    /// <summary>
-    /// The time that decides about expiry (rule R46): a majority of the clocks is past its lower bound, and a majority
-    /// is not past its upper one. So no single clock moves it.
-    /// </summary>
-    /// <param name="clocks">One for each voter. They are sorted in place.</param>
-    public static ClockReading Median(Span<ClockReading> clocks)
-    {
-        var quorum = Tally.Quorum(clocks.Length);
-        clocks.Sort((a, b) => b.Earliest.CompareTo(a.Earliest));
-        var earliest = clocks[quorum - 1].Earliest;
-        clocks.Sort((a, b) => a.Latest.CompareTo(b.Latest));
-        return new(earliest, clocks[quorum - 1].Latest);
-    }
-}

@@ -103,11 +103,3 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     private async Task<WriteResult> ExpireAsync(Key key, Entry overdue, long deadline) =>
         (await proposer.ProposeAsync(key, cluster.WithSentBy(Expiry(cluster, overdue)), deadline)).Result;
 }
-
-/// <summary>Proposes for one key, or for any.</summary>
-public interface IProposer
-{
-    /// <summary>Applies a change, or with null reads with proof.</summary>
-    /// <param name="deadline">On <see cref="ClusterContext.Now"/>; it ends by then.</param>
-    Task<Proposed> ProposeAsync(Key key, Change? change, long deadline);
-}

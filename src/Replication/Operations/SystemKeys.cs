@@ -1,7 +1,7 @@
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// What the store keeps in itself, such as its membership: keys that no clear touches (rule R50) and that no client
+/// What the store keeps in itself, such as the table of silos: keys that no clear touches (rule R50) and that no client
 /// sees (rule R51). For the node's own use: it reads from the replicas and proposes from here, never through grains,
 /// so it works before the silo is up.
 /// </summary>

@@ -17,7 +17,7 @@ internal sealed class Life : ITermSource
         _world = world;
         Node = node;
         Replica = new(world, this);
-        Membership = new(world, this);
+        Voters = new(world, this);
         _terms = new(node.Id, () => node.Disk.Boot);
     }
 
@@ -26,7 +26,7 @@ internal sealed class Life : ITermSource
     /// <summary>Few, so that they are forgotten now and then.</summary>
     public ParkedTerms Parked { get; } = new(capacity: 4);
     public Replica Replica { get; }
-    public Membership Membership { get; }
+    public SimulatedVoters Voters { get; }
 
     /// <summary>Operations that have no result yet.</summary>
     public int Pending => _proposers.Sum(p => p.Pending);
@@ -78,11 +78,11 @@ internal sealed class Life : ITermSource
     /// <summary>Asks one replica, over the wire format; the answer may come twice or never.</summary>
     public void Call(NodeId to, Request request, Action<Reply> answer)
     {
-        var identity = Membership.Spoken;
+        var identity = Voters.Spoken;
         var bytes = Encode(to => RequestCodec.Write(to, request));
         var left = identity is { } mine && _world.Network.Send(Node.Id, to, there =>
         {
-            if (there.Membership.Takes(mine))
+            if (there.Voters.Takes(mine))
                 there.Replica.Handle(DecodeRequest(bytes), reply => Reply(to, reply, answer));
             else Reply(to, new Reply.Unreachable("It has no vote."), answer);
         });

@@ -38,7 +38,7 @@ internal sealed class ProposerHost
 
     public void Submit(Change? change, long deadline, Action<WriteResult, Entry?> done)
     {
-        if (!_life.Membership.HasVote) // its boot number, so its terms, may be an earlier life's
+        if (!_life.Voters.HasVote) // its boot number, so its terms, may be an earlier life's
         {
             done(new WriteResult.NotApplied("This node has no vote."), null);
             return;

@@ -67,7 +67,7 @@ internal sealed class SeedRun : ISimulation
         if (_world.Configuration is null) AwaitFounding();
         foreach (var node in _world.Living.OrderBy(_ => _world.Dice.Random.Next()).ToList()) Settle(node);
         _world.Run(HealTime, () => _world.Living.All(n => n.Life is null || n.Life.Pending == 0));
-        _world.Run(HealTime, () => Serving.All(n => n.Life!.Membership.HasVote));
+        _world.Run(HealTime, () => Serving.All(n => n.Life!.Voters.HasVote));
         foreach (var node in _world.Living)
             if (node.Life is { Pending: > 0 })
                 throw new Violation(null, $"{node} has operations that never end");
@@ -101,7 +101,7 @@ internal sealed class SeedRun : ISimulation
         foreach (var node in _world.Living)
             if (node.Life is null)
                 node.Start();
-        _world.Run(HealTime, () => Serving.All(n => n.Life!.Membership.HasVote));
+        _world.Run(HealTime, () => Serving.All(n => n.Life!.Voters.HasVote));
         for (var pass = 0; pass < 3; pass++)
         {
             Serve();

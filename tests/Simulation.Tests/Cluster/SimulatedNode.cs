@@ -35,7 +35,7 @@ internal sealed class SimulatedNode
     {
         Disk.Start();
         Life = new(_world, this);
-        Life.Membership.Start();
+        Life.Voters.Start();
         new Upkeep(_world, Life).Start();
         _world.Note(null, $"{this} starts, boot {Disk.Boot}");
     }

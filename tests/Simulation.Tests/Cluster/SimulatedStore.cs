@@ -23,7 +23,7 @@ internal sealed class SimulatedStore(World world, Life life)
 
     public void Clear(long deadline, Action<WriteResult> done)
     {
-        if (life.Membership.HasVote) new ClearRun(world, life, deadline, done).Ask();
+        if (life.Voters.HasVote) new ClearRun(world, life, deadline, done).Ask();
         else done(new WriteResult.NotApplied("This node has no vote."));
     }
 
@@ -71,7 +71,7 @@ internal sealed class SimulatedStore(World world, Life life)
         var owner = world.OwnerOf(key);
         var second = world.Dice.Chance(world.Plan.Duplicate);
         // A node without a vote is suspected: its peers open no stream to it.
-        if (owner.Life is not { Membership.HasVote: true } || world.Dice.Chance(world.Plan.Fallback))
+        if (owner.Life is not { Voters.HasVote: true } || world.Dice.Chance(world.Plan.Fallback))
             life.NewProposer(key).Submit(change, deadline, done);
         else if (owner == life.Node || world.Dice.Chance(world.Plan.Duplicate))
             life.Activation(key, second ? 1 : 0).Submit(change, deadline, done);

@@ -36,7 +36,7 @@ internal static class DiskMutants
             typeof(StartHistory), "Contradicts", "if (seen.Boot > Boot)",
             "if (seen.Boot > Boot) return null; if (seen.Boot < 0)")),
         new("a peer that knows better does not say so, and counts", 200,
-            new Edit(typeof(NodeMembership), "HelloTo", "Hello with { Seen = Seen.Of(peer) }", "Hello"),
+            new Edit(typeof(Voters), "HelloTo", "Hello with { Seen = Seen.Of(peer) }", "Hello"),
             new Edit(typeof(SeenDisks), "Contradiction", "? starts.Contradicts(seen) : null;", "? null : null;")),
     ];
 
@@ -51,7 +51,7 @@ internal static class DiskMutants
             "if (!await Copy(voter, link).TryCopyAsync(before.Epoch, cancellation)) return unreachable;",
             "_ = Copy(voter, link);")),
         new("a disk that is being filled votes", 500, new Edit(
-            typeof(NodeMembership), "HasVote", "HasVote => Mine is not null", "HasVote => _configuration is not null")),
+            typeof(Voters), "HasVote", "HasVote => Mine is not null", "HasVote => _configuration is not null")),
         new("the revisions of erased rows are not copied", 1000, new Edit(
             typeof(Learner), "FillAsync", "copied.Max(point => point.Revision)", "0")),
         new("every node decides about a replacement", 1000, new Edit(
@@ -62,11 +62,11 @@ internal static class DiskMutants
                 "Join(NodeId from, ClusterConfiguration other) => other.HasMember(self, diskId)",
                 "Join(NodeId from, ClusterConfiguration other) => other.Find(self) is not null"),
             new Edit(
-                typeof(NodeMembership), "IsMine",
+                typeof(Voters), "IsMine",
                 "voter.Node == _options.Node && voter.DiskId == _replica.Store.Identity.DiskId",
                 "voter.Node == _options.Node"),
             new Edit(
-                typeof(NodeMembership), "IsMember", "?.HasMember(theirs.Node, theirs.DiskId) == true",
+                typeof(Voters), "IsMember", "?.HasMember(theirs.Node, theirs.DiskId) == true",
                 "?.Find(theirs.Node) is not null")),
     ];
 

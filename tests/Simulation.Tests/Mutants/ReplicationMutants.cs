@@ -58,7 +58,7 @@ internal static class ReplicationMutants
                 "Join(NodeId from, ClusterConfiguration other) => other.HasMember(self, diskId)",
                 "Join(NodeId from, ClusterConfiguration other) => from != self"),
             new Edit(
-                typeof(NodeMembership), "IsMine",
+                typeof(Voters), "IsMine",
                 "voter.Node == _options.Node && voter.DiskId == _replica.Store.Identity.DiskId",
                 "voter.Node == _options.Node")),
         new("a lookup takes another request for this one", 500, new Edit(

@@ -33,7 +33,7 @@ internal static class ShellMutants
         new("one node's view forms a cluster", 1000, new Edit(
             typeof(Formation), "Form", "&& _empty.Values.All(hello => hello.Forming == all.ClusterId)", "")),
         new("a node announces two clusters at the same time", 5000, new Edit(
-            typeof(Membership), "Hello", "_hasNoVote || _isAdopting ?", "_hasNoVote ?")),
+            typeof(SimulatedVoters), "Hello", "_hasNoVote || _isAdopting ?", "_hasNoVote ?")),
         new("a newer epoch is answered but not stored", 2000, new Edit(
             typeof(Replica), "Apply", "batch.State = step.State;",
             """

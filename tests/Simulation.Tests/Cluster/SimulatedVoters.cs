@@ -8,7 +8,7 @@ namespace OrleansKv.Simulation;
 /// One process's place in the cluster: the product's <see cref="Formation"/> decides, over hellos that are
 /// lost, late and out of order like everything else.
 /// </summary>
-internal sealed class Membership
+internal sealed class SimulatedVoters
 {
     private const long GreetEvery = 60;
     private readonly World _world;
@@ -20,7 +20,7 @@ internal sealed class Membership
     private bool _hasNoVote;
     private bool _isAdopting;
 
-    public Membership(World world, Life life)
+    public SimulatedVoters(World world, Life life)
     {
         (_world, _life) = (world, life);
         _formation = new(life.Node.Id, life.Node.Disk.Id, world.Names);
@@ -72,7 +72,7 @@ internal sealed class Membership
         var (bytes, number) = (Hello.Encode(), ++_told);
         _world.Network.Send(_life.Node.Id, peer, there =>
         {
-            if (_life.Node.Life == _life) there.Membership.Meet(_life, number, bytes, wantsAnswer);
+            if (_life.Node.Life == _life) there.Voters.Meet(_life, number, bytes, wantsAnswer);
         });
     }
 

@@ -8,9 +8,9 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>
-/// The membership of this node in the cluster: its configuration, its vote, and the disks of its peers.
+/// Who votes, as this node knows it: the configuration, its own vote, and the disks of its peers.
 /// </summary>
-internal sealed class NodeMembership
+internal sealed class Voters
 {
     private readonly ReplicaOptions _options;
     private readonly Replica _replica;
@@ -41,7 +41,7 @@ internal sealed class NodeMembership
     private bool _adopting;
 
     /// <param name="noVote">Why this store must not vote in any case; null if it may.</param>
-    public NodeMembership(
+    public Voters(
         ReplicaOptions options, Replica replica, ILogger log, Action<Exception> fatal, TimeProvider time,
         string? noVote = null)
     {

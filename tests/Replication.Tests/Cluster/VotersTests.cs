@@ -11,7 +11,7 @@ using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Replication.Cluster;
 
-public sealed class NodeMembershipTests : IDisposable
+public sealed class VotersTests : IDisposable
 {
     private static readonly NodeId A = NodeId.Parse("A");
     private static readonly NodeId B = NodeId.Parse("B");
@@ -22,7 +22,7 @@ public sealed class NodeMembershipTests : IDisposable
     private readonly FakeTimeProvider _time = new();
     private readonly Replica _replica;
 
-    public NodeMembershipTests() => _replica = new(_disk, _fatal.Enqueue);
+    public VotersTests() => _replica = new(_disk, _fatal.Enqueue);
 
     public void Dispose() => _replica.Dispose();
 
@@ -129,9 +129,9 @@ public sealed class NodeMembershipTests : IDisposable
     [Fact]
     public void A_node_without_a_vote_answers_nothing_but_pings()
     {
-        var membership = Make("it is only in memory");
+        var voters = Make("it is only in memory");
         var node = new LocalNode(
-            membership, _replica, () => throw new InvalidOperationException("It has no vote."),
+            voters, _replica, () => throw new InvalidOperationException("It has no vote."),
             work => work(), () => new(false, 1, 2, 3, 4, 5, false), () => new(1, 0, true), _ => { },
             new(A, _time, NullLogger.Instance), () => true);
         Assert.IsType<PeerReply.Pong>(Ask(PeerRequest.Ping.Instance));
@@ -277,7 +277,7 @@ public sealed class NodeMembershipTests : IDisposable
     }
 
     /// <summary>A node that belongs to a cluster of A and B and has met B.</summary>
-    private NodeMembership Joined(out ClusterConfiguration ours)
+    private Voters Joined(out ClusterConfiguration ours)
     {
         ours = Configuration(_disk.Identity.DiskId);
         _disk.Commit(new() { Configuration = ours });
@@ -286,7 +286,7 @@ public sealed class NodeMembershipTests : IDisposable
         return node;
     }
 
-    private static void Meet(NodeMembership node, Hello theirs) => _ = node.MeetAsync(theirs, isAnswer: true);
+    private static void Meet(Voters node, Hello theirs) => _ = node.MeetAsync(theirs, isAnswer: true);
 
     private static Hello Empty() => new(B, DiskOfB, "A,B", false, null);
 
@@ -296,7 +296,7 @@ public sealed class NodeMembershipTests : IDisposable
     private static ClusterConfiguration Configuration(Guid diskOfA) =>
         new(Guid.NewGuid(), 1, [new(A, diskOfA), new(B, DiskOfB)]);
 
-    private NodeMembership Make(string? noVote = null, Replica? replica = null, string names = "A,B")
+    private Voters Make(string? noVote = null, Replica? replica = null, string names = "A,B")
     {
         var nodes = names.Split(',').ToDictionary(NodeId.Parse, name => ($"{name}:1", $"{name}:2"));
         var options = new ReplicaOptions(A, nodes, new());

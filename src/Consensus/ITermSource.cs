@@ -1,0 +1,20 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>
+/// What the proposers of one process share: the allocator of terms, the clear epoch of the replica, and the
+/// configuration.
+/// </summary>
+public interface ITermSource
+{
+    /// <summary>Allocates a new term, above every observed ballot.</summary>
+    Ballot NewTerm();
+
+    /// <summary>Raises all later terms above this ballot.</summary>
+    void Observe(Ballot ballot);
+
+    /// <summary>The clear epoch of the replica of this process.</summary>
+    long Epoch { get; }
+
+    /// <summary>The configuration epoch of the replica of this process; 0 while it has none.</summary>
+    long ConfigurationEpoch { get; }
+}

@@ -1,0 +1,25 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>The durable state of one key on one replica.</summary>
+/// <param name="Promised">Lower ballots are rejected. Never decreases.</param>
+/// <param name="Accepted">The ballot of the entry; never above promised. None: the register is only promised.</param>
+public sealed record Register(Ballot Promised, Ballot Accepted, Entry? Entry)
+{
+    private static readonly Value Unread = new(ReadOnlyMemory<byte>.Empty, Value.Binary);
+
+    /// <summary>Whether the entry was accepted under this ballot and clear epoch.</summary>
+    public bool Holds(Ballot accepted, long epoch) => Accepted == accepted && Entry?.Epoch == epoch;
+
+    /// <summary>
+    /// Whether it has a value, and nothing was promised since. Then the acceptor's answer to the next accept of the
+    /// same term depends on nothing else in it (rule R67).
+    /// </summary>
+    public bool IsOverwritable => Promised == Accepted && Entry is { IsTombstone: false };
+
+    /// <summary>Whether it only stands in for an overwritable register. It must never be stored or shown.</summary>
+    public bool IsStandIn => ReferenceEquals(Entry?.Value, Unread);
+
+    /// <summary>Stands in for an overwritable register that was accepted under this ballot and clear epoch.</summary>
+    public static Register StandIn(Ballot accepted, long epoch) =>
+        new(accepted, accepted, new(epoch, 0, Unread, 0, 0, []));
+}

@@ -1,0 +1,22 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>A replica's durable state besides its registers.</summary>
+/// <param name="Epoch">The clear epoch; never decreases.</param>
+public readonly record struct ReplicaState(long Epoch, Floor Floor)
+{
+    private readonly SharePromises? _shares;
+
+    public SharePromises Shares
+    {
+        get => _shares ?? SharePromises.None;
+        init => _shares = value.Terms.IsEmpty ? null : value;
+    }
+
+    public static readonly ReplicaState Initial = new(1, default);
+}
+
+/// <summary>
+/// The highest ballot and revision of all erased rows: an absent key counts as promised at the ballot, so that
+/// erasing forgets no promise and no revision (rules R2 and R27). A clear may raise the revision further (rule R42).
+/// </summary>
+public readonly record struct Floor(Ballot Ballot, long Revision);

@@ -1,0 +1,45 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>The answer of an acceptor. It is sent only after the state it describes is on disk (rule R5).</summary>
+public abstract record Reply
+{
+    private Reply()
+    {
+    }
+
+    /// <param name="Accepted">None when the register is absent, only promised, or of an older epoch.</param>
+    /// <param name="Revision">
+    /// The highest revision this replica knows for the key: its entry's or its floor's.
+    /// </param>
+    public sealed record Promise(Ballot Accepted, Entry? Entry, long Revision) : Reply;
+
+    public sealed record Acceptance : Reply
+    {
+        public static readonly Acceptance Instance = new();
+    }
+
+    public sealed record Confirmed : Reply
+    {
+        public static readonly Confirmed Instance = new();
+    }
+
+    /// <summary>A higher ballot is promised.</summary>
+    public sealed record Rejected(Ballot Promised) : Reply;
+
+    /// <summary>The clear epoch of the request is older than the replica's.</summary>
+    /// <param name="Epoch">The clear epoch of the replica.</param>
+    public sealed record StaleEpoch(long Epoch) : Reply;
+
+    /// <param name="Accepted">None when absent, only promised, or of an older epoch.</param>
+    /// <param name="Entry">Null when there is none, or when the reader already has it.</param>
+    public sealed record ReadAnswer(Ballot Accepted, Entry? Entry) : Reply;
+
+    public sealed record CurrentEpoch(long Epoch) : Reply;
+
+    /// <summary>No reply will arrive.</summary>
+    public sealed record Unreachable(string Reason) : Reply
+    {
+        /// <summary>False: the request definitely did not reach the acceptor. It is not encoded.</summary>
+        public bool WasSent { get; init; } = true;
+    }
+}

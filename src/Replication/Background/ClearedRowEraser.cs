@@ -1,0 +1,51 @@
+using Microsoft.Extensions.Logging;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Background;
+
+/// <summary>
+/// Erases the rows of older clear epochs, which can no longer be read, on this replica alone (rule R29). Walks over
+/// all rows once after each clear, and once after a start.
+/// </summary>
+internal sealed class ClearedRowEraser(IAcceptorStore store, ClusterContext cluster)
+{
+    private const int Page = 500;
+
+    private long _epoch = ReplicaState.Initial.Epoch;
+    private long _walked;
+    private long _done = ReplicaState.Initial.Epoch;
+
+    /// <summary>All rows of clear epochs before the current one are erased.</summary>
+    public bool IsDone => Volatile.Read(ref _done) == cluster.Terms.Epoch;
+
+    /// <summary>The last page had rows to erase.</summary>
+    public bool IsErasing { get; private set; }
+
+    /// <returns>True if there may be more.</returns>
+    public async Task<bool> WalkAsync()
+    {
+        var (epoch, rows) = (cluster.Terms.Epoch, store.Count);
+        IsErasing = false;
+        if (epoch != _epoch) (_epoch, _walked) = (epoch, 0);
+        if (IsDone) return false;
+        var page = store.Changes(_walked, Page);
+        var erased = await Task.WhenAll(page.Select(changed => EraseAsync(changed.Key, epoch)));
+        IsErasing = store.Count < rows;
+        if (erased.Contains(false)) return false; // the same page again after a pause
+        if (page.Count == Page)
+        {
+            _walked = page[^1].Change;
+            return true;
+        }
+        // Not earlier: a prepare stores the old entry again, under a newer change.
+        Volatile.Write(ref _done, epoch);
+        return false;
+    }
+
+    private async Task<bool> EraseAsync(Key key, long epoch) =>
+        store.Read(key) is not { Entry: { } entry } row || entry.Epoch >= ClearEpochs.Of(key, epoch)
+        || await cluster.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster) is Reply.Acceptance;
+}

@@ -1,0 +1,32 @@
+using Microsoft.Extensions.Logging;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Background;
+
+/// <summary>
+/// Erases a tombstone on all voters once every voter holds exactly it (rule R28). A majority is not enough: the last
+/// replica may hold an older value, which would come back.
+/// </summary>
+internal sealed class TombstoneEraser(ClusterContext cluster, QuorumOperations store)
+{
+    /// <summary>Whether this node is the voter responsible for the key, so that voters do not interfere.</summary>
+    public bool IsResponsible(Key key) =>
+        Rendezvous.Owner(key.Text, [.. cluster.Links.Select(link => link.Node)]) == cluster.Self;
+
+    public async Task EraseAsync(Key key, long epoch, Ballot accepted)
+    {
+        if (!cluster.Links.All(link => link.IsReachable)) return;
+        var answers = await AskAllAsync(new Request.Read(key, epoch, accepted));
+        if (!answers.All(answer => answer is Reply.ReadAnswer)) return;
+        if (answers.All(answer => ((Reply.ReadAnswer)answer).Accepted == accepted))
+            await AskAllAsync(new Request.Erase(key, epoch, accepted));
+        else
+            await store.RepairAsync(key); // so that all hold the same entry at the next walk
+    }
+
+    private Task<Reply[]> AskAllAsync(Request request) =>
+        Task.WhenAll(cluster.Links.Select(link => link.AskAsync(request, cluster)));
+}

@@ -1,0 +1,33 @@
+using System.Diagnostics.Metrics;
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Diagnostics;
+
+/// <summary>Counts the round trips of this node to the replicas.</summary>
+public sealed class RoundCounts
+{
+    private const string Kind = "orleanskv.round";
+
+    private static readonly KeyValuePair<string, object?>[] Kinds =
+        [new(Kind, "read"), new(Kind, "prepare"), new(Kind, "accept"), new(Kind, "confirm")];
+
+    private readonly long[] _counts = new long[Kinds.Length];
+
+    internal void Count(Request request)
+    {
+        var kind = request switch
+        {
+            Request.Prepare => 1,
+            Request.Accept => 2,
+            Request.Confirm => 3,
+            _ => 0,
+        };
+        Interlocked.Increment(ref _counts[kind]);
+    }
+
+    internal IEnumerable<Measurement<long>> Read()
+    {
+        for (var kind = 0; kind < Kinds.Length; kind++)
+            yield return new(Volatile.Read(ref _counts[kind]), Kinds[kind]);
+    }
+}

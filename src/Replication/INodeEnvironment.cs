@@ -1,0 +1,36 @@
+using System.Collections.Immutable;
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.Logging;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Watching;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication;
+
+/// <summary>
+/// What a node uses of its machine besides disk and clock: threads and transports. The host of a node implements it
+/// with sockets and TLS; the simulation has another implementation, and runs everything else of a node unchanged.
+/// </summary>
+internal interface INodeEnvironment
+{
+    /// <summary>When the certificate of the node expires; null without TLS.</summary>
+    DateTimeOffset? CertificateExpires => null;
+
+    /// <summary>Creates the thread of the writer of a replica.</summary>
+    IWriterThread Thread(string name);
+
+    /// <summary>Runs the work on another thread.</summary>
+    void Offload(Action work);
+
+    /// <summary>The way to the node's own replica.</summary>
+    IReplicaLink Local(IReplicaLink link) => link;
+
+    IPeerTransport Transport(NodeId peer, string address);
+
+    IPeerServer Server(ILocalNode self, ILoggerFactory logs);
+}

@@ -1,0 +1,11 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Proposes for one key, or for any.</summary>
+public interface IProposer
+{
+    /// <summary>Applies a change, or with null reads with proof.</summary>
+    /// <param name="deadline">On <see cref="ClusterContext.Now"/>; it ends by then.</param>
+    Task<Proposed> ProposeAsync(Key key, Change? change, long deadline);
+}

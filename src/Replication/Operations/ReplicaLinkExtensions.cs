@@ -1,0 +1,39 @@
+using System.Collections.Immutable;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Single requests to one replica, for background work.</summary>
+internal static class ReplicaLinkExtensions
+{
+    private static readonly PeerReply TooLate = new PeerReply.Unreachable("The replica did not answer in time.");
+
+    /// <returns>The reply; Unreachable when none arrives within the timeout of a round.</returns>
+    public static async Task<Reply> AskAsync(this IReplicaLink link, Request request, ClusterContext cluster) =>
+        Content(await link.AskAsync(cluster.Ask(request), cluster));
+
+    /// <inheritdoc cref="AskAsync(IReplicaLink, Request, ClusterContext)"/>
+    public static async Task<PeerReply> AskAsync(this IReplicaLink link, PeerRequest request, ClusterContext cluster)
+    {
+        var done = new TaskCompletionSource<PeerReply>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var limit = cluster.Time.CreateTimer(
+            _ => done.TrySetResult(TooLate), null, TimeSpan.FromMilliseconds(cluster.Timing.Round),
+            Timeout.InfiniteTimeSpan);
+        link.Send(request, reply => done.TrySetResult(reply));
+        return await done.Task;
+    }
+
+    /// <returns>The reply, whenever it arrives; Unreachable when none will.</returns>
+    public static async Task<PeerReply> AskAsync(this IReplicaLink link, PeerRequest request)
+    {
+        var done = new TaskCompletionSource<PeerReply>(TaskCreationOptions.RunContinuationsAsynchronously);
+        link.Send(request, reply => done.TrySetResult(reply));
+        return await done.Task;
+    }
+
+    private static Reply Content(PeerReply reply) =>
+        (reply as PeerReply.Protocol)?.Reply ?? new Reply.Unreachable("The replica is not reachable.");
+}

@@ -1,0 +1,12 @@
+using System.IO.Pipelines;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Replication.Peers;
+
+/// <summary>The server that peers connect to.</summary>
+internal interface IPeerServer : IAsyncDisposable
+{
+    /// <summary>Fails if the port is in use, or the address does not belong to this machine.</summary>
+    Task StartAsync();
+}

@@ -1,0 +1,39 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Peers;
+
+/// <summary>The link to one replica: that of this process, or that of a peer.</summary>
+public interface IReplicaLink : IVoterClock
+{
+    /// <summary>Whether it is reachable, and its answers count for a majority.</summary>
+    bool IsVoting => IsReachable;
+
+    /// <summary>
+    /// Whether the replica stores values; false while its disk is nearly full, as far as this node knows.
+    /// </summary>
+    bool HasRoom => true;
+
+    /// <summary>Whether the program of the node answers the requests for ranges of keys (rule R63).</summary>
+    bool TakesRanges => true;
+
+    /// <summary>
+    /// Sends a request and calls back exactly once: with the reply, or with Unreachable when no reply will arrive.
+    /// Never blocks. The callback may run before this method returns, on any thread, and must not block.
+    /// </summary>
+    void Send(PeerRequest request, Action<PeerReply> reply);
+
+    /// <summary>The same for a request of the protocol. Only a link to a peer makes a message of it.</summary>
+    internal void Send(ProtocolCall call, Action<Reply> reply) =>
+        Send(call.ToMessage(), answer => reply(answer.ToReply()));
+}
+
+/// <summary>A request of the protocol with what accompanies it to a replica.</summary>
+/// <param name="ConfigurationEpoch">A replica in another one refuses (rule R45).</param>
+internal readonly record struct ProtocolCall(Request Request, long ConfigurationEpoch, TraceParent? Trace = null)
+{
+    public PeerRequest ToMessage() =>
+        new PeerRequest.Protocol(Request) { ConfigurationEpoch = ConfigurationEpoch, Trace = Trace };
+}

@@ -1,0 +1,85 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Peers;
+
+/// <summary>The reply to a <see cref="PeerRequest"/>.</summary>
+public abstract record PeerReply
+{
+    private PeerReply()
+    {
+    }
+
+    /// <summary>As the answer to a request of the protocol.</summary>
+    public Reply ToReply() => this switch
+    {
+        Protocol m => m.Reply,
+        Unreachable lost => new Reply.Unreachable(lost.Reason) { WasSent = lost.WasSent },
+        _ => new Reply.Unreachable($"{GetType().Name} is not an answer of the protocol."),
+    };
+
+    public sealed record Protocol(Reply Reply) : PeerReply;
+
+    public sealed record Pong(PeerStatus Status) : PeerReply;
+
+    public sealed record Changes(IReadOnlyList<ChangedKey> Keys) : PeerReply;
+
+    public sealed record Scan(IReadOnlyList<Key> Keys) : PeerReply;
+
+    /// <param name="Epoch">The clear epoch of the replica after the scan.</param>
+    /// <param name="End">The bound that the scan has reached; null: the end of the span.</param>
+    public sealed record Rows(long Epoch, IReadOnlyList<ScannedKey> Keys, string? End) : PeerReply;
+
+    /// <param name="Epoch">The clear epoch of the replica; entries of older ones are left out.</param>
+    /// <param name="Held">In the order of the keys of the request.</param>
+    public sealed record Ballots(long Epoch, IReadOnlyList<HeldBallot> Held) : PeerReply;
+
+    /// <param name="Key">Null: none was found.</param>
+    public sealed record Next(Key? Key) : PeerReply;
+
+    /// <param name="Epoch">The clear epoch of the replica.</param>
+    public sealed record Digest(long Epoch, RangeDigest Range) : PeerReply;
+
+    /// <param name="Epoch">The clear epoch of the replica; entries of older ones are left out.</param>
+    /// <param name="Examined">
+    /// For each other voter the change number up to which this replica had examined its changes, before it read the
+    /// copies.
+    /// </param>
+    /// <param name="Held">In the order of the keys of the request.</param>
+    public sealed record Copies(
+        long Epoch, IReadOnlyDictionary<NodeId, long> Examined, IReadOnlyList<StoredCopy> Held) : PeerReply;
+
+    /// <summary>The state of a replica besides its rows.</summary>
+    /// <param name="Epoch">Its clear epoch.</param>
+    /// <param name="Revision">The revision of its floor.</param>
+    /// <param name="IsTidy">
+    /// It has no row of an older clear epoch: the revisions of all such rows are in the floor.
+    /// </param>
+    public sealed record CopyPoint(long Epoch, long Revision, bool IsTidy) : PeerReply;
+
+    /// <param name="Refusal">Why the configuration was not changed; null when it was.</param>
+    public sealed record Reconfigured(string? Refusal) : PeerReply;
+
+    /// <summary>The result of a forwarded change.</summary>
+    public sealed record Written(WriteResult Result) : PeerReply;
+
+    /// <summary>The result of a forwarded read.</summary>
+    public sealed record Shown(ReadResult Result) : PeerReply;
+
+    /// <summary>No reply will arrive.</summary>
+    public sealed record Unreachable(string Reason) : PeerReply
+    {
+        /// <summary>
+        /// False: the request definitely did not reach the replica. Only the link itself knows that: it is not encoded.
+        /// </summary>
+        public bool WasSent { get; init; } = true;
+    }
+}
+
+/// <param name="HasValue">At the replica that was scanned; it may not be chosen.</param>
+public readonly record struct ScannedKey(Key Key, bool HasValue);
+
+/// <param name="Accepted">None if the replica has no entry.</param>
+public readonly record struct HeldBallot(Ballot Accepted, bool HasValue);

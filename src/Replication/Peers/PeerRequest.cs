@@ -1,0 +1,78 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Peers;
+
+/// <summary>A request of one node to another.</summary>
+public abstract record PeerRequest
+{
+    private PeerRequest()
+    {
+    }
+
+    /// <summary>
+    /// The configuration epoch in which the sender counts the answer; a replica in another one refuses (rule R45). Not
+    /// part of a message on the wire, since its frame has it.
+    /// </summary>
+    public long ConfigurationEpoch { get; init; }
+
+    /// <summary>Null unless the request belongs to a sampled trace.</summary>
+    internal TraceParent? Trace { get; init; }
+
+    public sealed record Protocol(Request Request) : PeerRequest;
+
+    public sealed record Ping : PeerRequest
+    {
+        public static readonly Ping Instance = new();
+    }
+
+    /// <summary>Says that the status of the sender has changed, before the receiver pings again.</summary>
+    public sealed record News(NodeId Node, PeerStatus Status) : PeerRequest;
+
+    /// <summary>Asks for the rows stored after a change number.</summary>
+    public sealed record Changes(long Since, int Limit) : PeerRequest;
+
+    /// <summary>Asks for the keys of all rows of the replica, in byte order.</summary>
+    public sealed record Scan(string Prefix, string? After, int Limit) : PeerRequest;
+
+    /// <summary>Asks for the rows that may have a value (rule R63).</summary>
+    /// <param name="Values">The answer ends after so many that have one.</param>
+    public sealed record Rows(KeySelection Keys, int Values) : PeerRequest;
+
+    /// <summary>Asks for the accepted ballots of these keys (rule R20).</summary>
+    public sealed record Ballots(IReadOnlyList<Key> Keys) : PeerRequest;
+
+    /// <summary>Asks for a key that no other worker of a queue is taking.</summary>
+    public sealed record Next(KeySelection Keys) : PeerRequest;
+
+    /// <summary>Asks for a hash of the values in a range of keys, as they are on the disk (rule R53).</summary>
+    public sealed record Digest(string? After, string? UpTo) : PeerRequest;
+
+    /// <summary>Asks for what is on the disk for these keys (rule R53).</summary>
+    public sealed record Copies(IReadOnlyList<Key> Keys) : PeerRequest;
+
+    /// <summary>Asks how far a disk that is filled from this replica must be filled (rule R43).</summary>
+    public sealed record AskCopyPoint : PeerRequest
+    {
+        public static readonly AskCopyPoint Instance = new();
+    }
+
+    /// <summary>Asks the coordinator to start the replacement of a disk, or to end it (rule R43).</summary>
+    /// <param name="Disk">The new disk, which is filled and asks for its vote; empty: start to replace it.</param>
+    public sealed record Reconfigure(NodeId Node, Guid Disk) : PeerRequest;
+
+    /// <summary>Forwards an operation to the owner of its key.</summary>
+    /// <param name="Change">Null: a linearizable read.</param>
+    /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
+    public sealed record Forward(Key Key, Change? Change, long Deadline) : PeerRequest;
+}
+
+/// <summary>The keys of a listing, and their order.</summary>
+/// <param name="ShowsSystem">System keys are included (rule R51).</param>
+public readonly record struct KeySelection(KeySpan Span, bool Descending, bool ShowsSystem)
+{
+    public static KeySelection Of(ListQuery query) => new(
+        KeySpan.Of(query), query.Descending, Key.IsOfSystem(query.Prefix));
+}

@@ -1,0 +1,18 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Peers;
+
+/// <summary>The status of a node, in every pong.</summary>
+/// <param name="HasVote">The node is a voter, so its answers count for a majority.</param>
+/// <param name="UnixTime">The clock of the node when it replies, in Unix milliseconds.</param>
+/// <param name="Epoch">
+/// The clear epoch of the node, so that a peer that missed a clear learns of it (rule R33).
+/// </param>
+/// <param name="IsFull">The node refuses values because its disk is nearly full.</param>
+/// <param name="IsYielding">The node is stopping or its disk hangs: others are to own its keys.</param>
+public readonly record struct PeerStatus(
+    bool HasVote, long LastChange, long Keys, long DiskBytes, long UnixTime, long Epoch, bool IsFull,
+    bool IsYielding = false);

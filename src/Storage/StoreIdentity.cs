@@ -1,0 +1,23 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Storage;
+
+/// <summary>The identity of a disk.</summary>
+/// <param name="DiskId">Random, generated when the store is created.</param>
+/// <param name="Starts">
+/// Gets one more start, with a new random id and the change number that the store holds, whenever the store is
+/// opened: synced in one transaction, under an exclusive lock on the folder, before anything else is written.
+/// </param>
+public sealed record StoreIdentity(Guid DiskId, NodeId Node, StartHistory Starts)
+{
+    /// <summary>The number of this start.</summary>
+    public long Boot => Starts.Boot;
+
+    /// <summary>The identity of a new store.</summary>
+    public static StoreIdentity New(Guid diskId, NodeId node, Guid start) =>
+        new(diskId, node, StartHistory.First(start));
+
+    /// <summary>The identity after one more start.</summary>
+    /// <param name="recovered">The change number that the store holds.</param>
+    public StoreIdentity Next(Guid start, long recovered) => this with { Starts = Starts.Next(start, recovered) };
+}
