@@ -20,7 +20,7 @@ public partial class LogMessages
     public void No_two_messages_have_the_same_event_id() => Offenders.None(
         All.GroupBy(message => message.Id).Where(same => same.Count() > 1).Select(same => string.Join(", ", same)));
 
-    /// <summary>Those of the client and the providers are for the programs that use them.</summary>
+    /// <summary>Those of the client, its integrations and the providers are for the programs that use them.</summary>
     [Fact]
     public void Troubleshooting_explains_every_warning_and_error_of_a_node()
     {
@@ -30,6 +30,7 @@ public partial class LogMessages
             .SelectMany(row => row.Groups[1].Value.Split(", "), (row, id) => (Id: int.Parse(id), row.Groups[2].Value))
             .ToLookup(row => row.Id, row => row.Value);
         var node = All.Where(message => !message.File.Contains("Client", StringComparison.Ordinal))
+            .Where(message => message.File != Path.Combine("src", "AspNetCore", "Log.cs"))
             .Where(message => message.File != Path.Combine("src", "Orleans", "Log.cs")).ToArray();
         Offenders.None(node.Where(message => message.IsWarning && !lines.Contains(message.Id)));
         Offenders.None(node.Where(message => lines[message.Id].Any(line => !message.IsIn(line))));
