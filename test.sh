@@ -23,10 +23,11 @@ fail() { echo "$*" >&2; exit 1; }
 
 folder_of() { if [[ -d bench/$1 ]]; then echo "bench/$1"; else echo "tests/$1"; fi; }
 
-projects=(Core.Tests Simulation.Tests Consensus.Tests Storage.Tests Replication.Tests Api.Tests Redis.Tests
-  Hosting.Tests Client.Tests Cli.Tests Style.Tests Load.Tests Faults.Tests Process.Tests Cluster.Tests Orleans.Tests)
+projects=(Core.Tests Simulation.Tests Consensus.Tests Storage.Tests Replication.Tests Engine.Tests Api.Tests
+  Redis.Tests Hosting.Tests Client.Tests Cli.Tests Style.Tests Load.Tests Faults.Tests Process.Tests Cluster.Tests
+  Orleans.Tests)
 # The product runs in the process of the test; the simulation would take hours with every line counted.
-covered=(Core.Tests Consensus.Tests Storage.Tests Replication.Tests Api.Tests Redis.Tests Hosting.Tests
+covered=(Core.Tests Consensus.Tests Storage.Tests Replication.Tests Engine.Tests Api.Tests Redis.Tests Hosting.Tests
   Client.Tests Cli.Tests Cluster.Tests Orleans.Tests)
 limit=2700 filter='' attacks='' coverage='' in_turn=''
 while (($#)); do
@@ -193,7 +194,7 @@ rm -f "$logs"/*.count
 nodes=(Faults.Tests Process.Tests)
 simulated=(Cluster.Tests Simulation.Tests)
 rest=(Core.Tests Consensus.Tests Api.Tests Redis.Tests Style.Tests Storage.Tests Replication.Tests Hosting.Tests
-  Load.Tests Client.Tests Cli.Tests Orleans.Tests)
+  Engine.Tests Load.Tests Client.Tests Cli.Tests Orleans.Tests)
 # These do not depend on real time and leave the processor to the others.
 patient=' Simulation.Tests Core.Tests Consensus.Tests Style.Tests '
 lane() {

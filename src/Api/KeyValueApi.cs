@@ -3,8 +3,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Options;
 using OrleansKv.Api.Backups;
 using OrleansKv.Api.Batches;
 using OrleansKv.Api.Console;
@@ -20,41 +18,29 @@ namespace OrleansKv.Api;
 public static class KeyValueApi
 {
     /// <summary>
-    /// Adds the services of the endpoints. The host registers <see cref="IKeyValueStore"/>, <see
-    /// cref="IWatchable"/>, <see cref="IClusterView"/>, <see cref="IClusterControl"/> and <see
-    /// cref="OperationIdAllocator"/>; they are resolved at the first request, when its services have started.
+    /// Adds the services of the endpoints. The host registers <see cref="StoreEngine"/>, <see cref="IClusterView"/> and
+    /// <see cref="IClusterControl"/>.
     /// </summary>
-    /// <remarks>
-    /// With a registered <see cref="ISystemStore"/>, which has the tokens, requests need a token or a certificate of
-    /// the cluster.
-    /// </remarks>
     /// <param name="hosts">Null: localhost and IP addresses only.</param>
-    /// <exception cref="ArgumentException">A limit is out of its range.</exception>
-    public static IServiceCollection AddKeyValueApi(
-        this IServiceCollection services, ApiOptions limits, AllowedHosts? hosts = null)
+    public static IServiceCollection AddKeyValueApi(this IServiceCollection services, AllowedHosts? hosts = null)
     {
-        if (limits.Problem() is { } problem) throw new ArgumentException(problem, nameof(limits));
-        services.AddSingleton(Options.Create(limits));
-        services.AddOptions<KestrelServerOptions>().Configure<IOptions<ApiOptions>>(ServerLimits.Apply);
+        services.AddSingleton(provider => provider.GetRequiredService<StoreEngine>().Options);
+        services.AddSingleton(provider => provider.GetRequiredService<StoreEngine>().Time);
+        services.AddOptions<KestrelServerOptions>().Configure<LimitOptions>(ServerLimits.Apply);
         services.AddOptions<SocketTransportOptions>().Configure(
             sockets => sockets.MaxReadBufferSize = ServerLimits.UnreadBytes);
-#pragma warning disable RS0030 // the default: a host that has another registers it first
-        services.TryAddSingleton(TimeProvider.System);
-#pragma warning restore RS0030
         services.AddSingleton(hosts ?? new([], []));
         services.AddSingleton<Router>();
+        services.AddSingleton<Routes>();
         services.AddSingleton<Gate>();
         services.AddSingleton<TokenEndpoint>();
         services.AddSingleton<KeyEndpoint>();
         services.AddSingleton<ReadEndpoint>();
-        services.AddSingleton<Admission>();
-        services.AddSingleton<KeyNames>();
         services.AddSingleton<WriteEndpoint>();
         services.AddSingleton<ListEndpoint>();
         services.AddSingleton<TakeEndpoint>();
         services.AddSingleton<BatchEndpoint>();
         services.AddSingleton<BackupEndpoint>();
-        services.AddSingleton<ApplicationEndpoint>();
         services.AddSingleton<DocsEndpoint>();
         services.AddSingleton<WatchMemory>();
         services.AddSingleton<StatusRelay>();
@@ -71,15 +57,15 @@ public static class KeyValueApi
     /// </summary>
     public static void MapKeyValueApi(this WebApplication app)
     {
-        app.Use(next => context =>
-            context.GetEndpoint() is null ? ErrorBoundary.RunAsync(context, app.Services) : next(context));
+        var router = app.Services.GetRequiredService<Router>();
+        app.Use(next => context => context.GetEndpoint() is null ? router.AnswerAsync(context) : next(context));
     }
 
     /// <summary>For a node whose store is not open yet: it is alive, and answers everything else with a 503.</summary>
     /// <param name="reason">For anyone: the tokens are in the store.</param>
     public static void MapNotReady(this IApplicationBuilder app, Func<string> reason) => app.Run(async context =>
     {
-        if (context.Request is { Path.Value: "/_/health/live", Method: "GET" or "HEAD" })
+        if (context.Request is { Path.Value: "/" + NodeEndpoint.Live, Method: "GET" or "HEAD" })
             await NodeEndpoint.HealthyAsync(context, "live");
         else await ResultMap.NotReady(reason()).WriteAsync(context);
     });
@@ -96,9 +82,9 @@ internal static class ServerLimits
 
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
-    public static void Apply(KestrelServerOptions kestrel, IOptions<ApiOptions> options)
+    public static void Apply(KestrelServerOptions kestrel, LimitOptions given)
     {
-        var (limits, given) = (kestrel.Limits, options.Value);
+        var limits = kestrel.Limits;
         kestrel.AddServerHeader = false;
         limits.MaxRequestHeadersTotalSize = given.MaxHeaderBytes;
         // A key of 1 KiB is 3 KiB percent-encoded; the request line needs no separate limit.

@@ -3,13 +3,14 @@ using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using OrleansKv.Api.Keys;
-using OrleansKv.Api.Security;
 
 namespace OrleansKv.Api;
 
 /// <summary>What the node reports about itself: the greeting, the cluster, its health.</summary>
 internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
 {
+    public const string Live = "_/health/live";
+
     /// <summary>What each replica reads, in MiB per second.</summary>
     private const int DefaultVerification = 32;
     private const int FastestVerification = 1024;
@@ -39,25 +40,26 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
 
         """);
 
-    public async ValueTask<Problem?> GreetAsync(HttpContext context)
+    public static async ValueTask<Problem?> GreetAsync(ApiRequest request)
     {
+        var context = request.Context;
         context.Response.ContentType = "text/plain; charset=utf-8";
         context.Response.ContentLength = Greeting.Length;
         if (context.Request.Method == "GET") await SlowClients.SendAsync(context, Greeting);
         return null;
     }
 
-    public async ValueTask<Problem?> ClusterAsync(HttpContext context)
+    public async ValueTask<Problem?> ClusterAsync(ApiRequest request)
     {
         var body = JsonBody.Rent();
-        var status = StatusFor(context.Features.Get<Grant>());
+        var status = StatusFor(request.Caller.Grant);
         JsonSerializer.Serialize(body.Writer, status, StatusJson.Default.ClusterStatus);
-        await body.SendAsync(context);
+        await body.SendAsync(request.Context);
         return null;
     }
 
     /// <summary>The status names keys that differed between replicas: only those that the caller may read.</summary>
-    private ClusterStatus StatusFor(Grant? caller)
+    private ClusterStatus StatusFor(Grant caller)
     {
         var status = view.Status;
         return caller is { Prefixes.Count: > 0 } && status.Verification is { Found.Count: > 0 } last
@@ -68,8 +70,9 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
             : status;
     }
 
-    public async ValueTask<Problem?> ReplaceAsync(HttpContext context, QueryText query)
+    public async ValueTask<Problem?> ReplaceAsync(ApiRequest request)
     {
+        var (context, query) = (request.Context, request.Query);
         const string Bodiless = "The node goes in the query string, as in ?replace=C: send no body.";
         var named = query.Find("replace");
         if (named.Problem is { } problem) return problem;
@@ -81,8 +84,9 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
         return null;
     }
 
-    public async ValueTask<Problem?> VerifyAsync(HttpContext context, QueryText query)
+    public async ValueTask<Problem?> VerifyAsync(ApiRequest request)
     {
+        var (context, query) = (request.Context, request.Query);
         const string Bodiless = "The rate goes in the query string, as in ?rate=32: send no body.";
         var asked = query.Find("rate");
         if (asked.Problem is { } problem) return problem;
@@ -102,12 +106,12 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
                 && rate is >= 1 and <= FastestVerification);
     }
 
-    public ValueTask<Problem?> LiveAsync(HttpContext context) => HealthyAsync(context, "live");
+    public static ValueTask<Problem?> LiveAsync(ApiRequest request) => HealthyAsync(request.Context, "live");
 
-    public ValueTask<Problem?> ReadyAsync(HttpContext context) =>
+    public ValueTask<Problem?> ReadyAsync(ApiRequest request) =>
         !view.IsReady && view.Status is { Ready: false, Problem: var reason }
             ? new(ResultMap.NotReady(reason))
-            : HealthyAsync(context, "ready");
+            : HealthyAsync(request.Context, "ready");
 
     public static async ValueTask<Problem?> HealthyAsync(HttpContext context, string status)
     {
@@ -116,51 +120,6 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
         body.Writer.WriteString("status"u8, status);
         body.Writer.WriteEndObject();
         await body.SendAsync(context);
-        return null;
-    }
-}
-
-/// <summary>What an operator may ask of the cluster, through any node.</summary>
-public interface IClusterControl
-{
-    /// <summary>Starts to replace the disk of a node by the empty one that it was started with.</summary>
-    /// <returns>Why not, for the operator; null when it has started, or had started before.</returns>
-    Task<string?> ReplaceDiskAsync(NodeId node);
-
-    /// <summary>
-    /// Begins to compare all replicas, which each read at most so many bytes per second. The status of this node shows
-    /// the progress and the result.
-    /// </summary>
-    /// <returns>Why not, for the operator; null when a comparison is in progress.</returns>
-    string? Verify(long bytesPerSecond);
-}
-
-/// <summary>The metrics of the node. The host registers it, unless they are turned off.</summary>
-public interface IMetricsText
-{
-    /// <summary>
-    /// Answers with all current values, in the text format of Prometheus. One answer at a time is written.
-    /// </summary>
-    Task WriteAsync(HttpContext context);
-}
-
-internal sealed class MetricsEndpoint(IMetricsText? metrics = null)
-{
-    public async ValueTask<Problem?> AnswerAsync(HttpContext context)
-    {
-        if (metrics is null) return Problems.NoMetrics();
-        // A client that does not read must not hold up the next one.
-        var (text, body) = (new MemoryStream(), context.Response.Body);
-        context.Response.Body = text;
-        try
-        {
-            await metrics.WriteAsync(context);
-        }
-        finally
-        {
-            context.Response.Body = body;
-        }
-        await SlowClients.SendAsync(context, text.GetBuffer().AsMemory(0, (int)text.Length));
         return null;
     }
 }

@@ -1,113 +1,94 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using OrleansKv.Api.Backups;
-using OrleansKv.Api.Batches;
-using OrleansKv.Api.Console;
-using OrleansKv.Api.Docs;
-using OrleansKv.Api.Keys;
-using OrleansKv.Api.Listing;
+using Microsoft.Extensions.Logging;
 using OrleansKv.Api.Security;
-using OrleansKv.Api.Watching;
 
 namespace OrleansKv.Api;
 
-/// <summary>Dispatches requests by method and raw target.</summary>
-internal sealed class Router(
-    KeyEndpoint keys, ListEndpoint listing, WatchEndpoint watch, NodeEndpoint node, WriteEndpoint writes,
-    BatchEndpoint batches, BackupEndpoint backups, DocsEndpoint docs, ConsoleEndpoint console, Admission admission,
-    AllowedHosts hosts, Gate gate, TokenEndpoint tokens, MetricsEndpoint metrics, TakeEndpoint takes,
-    ApplicationEndpoint applications)
+/// <summary>
+/// Takes a request to the handler of its route, if it may ask and the node has room, and turns every failure into an
+/// answer that a client can read.
+/// </summary>
+internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, StoreEngine engine, ILoggerFactory logs)
 {
-    private const string ReadOnly = "GET, HEAD";
-    private const string Clear = "clear";
+    private static readonly DoorRules Rules = new() { HasNodeLimits = true };
 
-    /// <returns>Null if the request was answered.</returns>
-    public ValueTask<Problem?> AnswerAsync(HttpContext context)
+    private readonly ILogger _log = logs.CreateLogger("OrleansKv.Api");
+
+    public async Task AnswerAsync(HttpContext context)
     {
-        var request = context.Request;
-        var host = request.Headers.Host.ToString();
-        if (!hosts.Contains(host)) return new(Problems.WrongHost(new HostString(host).Host));
-        if (IsChange(request.Method) && CrossSite.ProblemOf(request.Headers, hosts) is { } foreign) return new(foreign);
-        var raw = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
-        if (!RequestTarget.TryParse(raw, out var target))
-            return new(Problems.BadRequest("The request target must be a path such as /my-key."));
-        switch (PercentCoding.TryDecode(target.Path, Limits.KeyBytes, plusIsSpace: false, out var name))
+        try
         {
-            case Decoding.TooLong:
-                return new(Problems.NotAKey(KeyError.TooLong));
-            case not Decoding.Done:
-                return new(Problems.BadRequest("The path is not percent-encoded UTF-8."));
+            var admitted = await AdmitAsync(context);
+            var problem = admitted.Problem;
+            if (admitted.Value is { } request)
+                using (request.Caller.Reservation)
+                    problem = await request.Route.Handler(request);
+            if (problem is not null) await problem.WriteAsync(context);
+            // Without a body, nothing else shows a client that a node answered, and not a proxy.
+            else if (!context.Response.HasStarted) context.Response.Headers["Served-By"] = "OrleansKv";
         }
-        if (!Applications.Contain(name)) return AdmitAsync(context, null, name, target.Query);
-        return Applications.TrySplit(name, out var application, out var rest)
-            ? AdmitAsync(context, application, rest, target.Query)
-            : new(Problems.NoApplication(name));
+        catch (Exception error)
+        {
+            await FailAsync(context, error);
+        }
     }
 
-    /// <summary>The one step between a request and its endpoint: who may ask, and whether the node has room.</summary>
-    /// <param name="application">Whose keys the request names; null: those of clients.</param>
-    private async ValueTask<Problem?> AdmitAsync(HttpContext context, string? application, string name, QueryText query)
+    private async ValueTask<Parsed<ApiRequest>> AdmitAsync(HttpContext context)
     {
-        if (await gate.RefuseAsync(context, name, query, application) is { } refusal) return refusal;
-        var isAlwaysAdmitted = application is null ? IsAlwaysAdmitted(name) : name == "_/watch";
-        var admitted = isAlwaysAdmitted ? default : admission.Enter(context);
-        if (admitted.Problem is { } problem) return problem;
-        using (admitted.Value)
-            return await (application is null
-                ? AnswerAsync(context, name, query)
-                : applications.AnswerAsync(context, application, name, query));
+        var target = TargetOf(context);
+        if (target.Problem is { } noTarget) return noTarget;
+        var (application, path, query) = target.Value;
+        var route = routes.Find(context.Request.Method, path, query, application is not null);
+        if (!route.IsMonitoring) engine.Admission.CountServed();
+        var grant = await gate.AdmitAsync(context, route, path, query, application);
+        if (grant.Problem is { } refusal) return refusal;
+        var room = route.IsAlwaysAdmitted ? default : engine.Admission.Enter(context);
+        if (room.Problem is { } noRoom) return noRoom;
+        var caller = new Caller(grant.Value!, Rules) { Application = application, Reservation = room.Value };
+        return new ApiRequest(context, route, path, query, caller);
     }
 
     /// <summary>
-    /// Requests about the node itself are admitted even when it is overloaded. Watches are counted separately.
+    /// From the raw target. The application is in the path, which a node of an older version refuses; it would ignore a
+    /// header or a query parameter, and use the ordinary keys.
     /// </summary>
-    private static bool IsAlwaysAdmitted(string name) =>
-        name is "_/health/live" or "_/health/ready" or "_/cluster" or "_/verify" or "_/watch" or "_/docs"
-            or "_/openapi.json" or "_/tokens" or "_/metrics" or ""
-            || ConsoleEndpoint.HasFile(name);
-
-    private ValueTask<Problem?> AnswerAsync(HttpContext context, string name, QueryText query)
+    private Parsed<(string? Application, string Path, QueryText Query)> TargetOf(HttpContext context)
     {
-        var method = context.Request.Method;
-        var isRead = method is "GET" or "HEAD";
-        return name switch
+        var request = context.Request;
+        var host = request.Headers.Host.ToString();
+        if (!hosts.Contains(host)) return Problems.WrongHost(new HostString(host).Host);
+        if (request.Method is "PUT" or "DELETE" or "POST" && CrossSite.ProblemOf(request.Headers, hosts) is { } foreign)
+            return foreign;
+        var raw = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
+        if (!RequestTarget.TryParse(raw, out var target))
+            return Problems.BadRequest("The request target must be a path such as /my-key.");
+        switch (PercentCoding.TryDecode(target.Path, Limits.KeyBytes, plusIsSpace: false, out var path))
         {
-            Clear when method == "POST" && !query.Has(WriteEndpoint.Op) =>
-                writes.ClearAsync(context, query),
-            "_/batch" when method == "POST" => batches.AnswerAsync(context),
-            "_/batch" => new(Problems.NotAllowed(method, "POST")),
-            "_/take" => method == "POST" ? takes.AnswerAsync(context, query) : new(Problems.NotAllowed(method, "POST")),
-            "_/backup" when isRead => backups.PageAsync(context, query),
-            "_/restore" when method == "POST" => backups.RestoreAsync(context),
-            "_/restore" => new(Problems.NotAllowed(method, "POST")),
-            "_/apps" => isRead ? applications.ListAsync(context) : NotRead(method),
-            "_/key" => keys.AnswerNamedAsync(context, query),
-            "" when isRead => node.GreetAsync(context),
-            "_/keys" when isRead => listing.AnswerAsync(context, query),
-            "_/watch" when isRead => watch.AnswerAsync(context, query),
-            "_/cluster" when isRead => node.ClusterAsync(context),
-            "_/cluster" when method == "POST" => node.ReplaceAsync(context, query),
-            "_/cluster" => new(Problems.NotAllowed(method, "GET, HEAD, POST")),
-            "_/metrics" => isRead ? metrics.AnswerAsync(context) : NotRead(method),
-            "_/tokens" => tokens.AnswerAsync(context, query),
-            "_/verify" when method == "POST" => node.VerifyAsync(context, query),
-            "_/verify" => new(Problems.NotAllowed(method, "POST")),
-            "_/health/live" when isRead => node.LiveAsync(context),
-            "_/health/ready" when isRead => node.ReadyAsync(context),
-            "_/openapi.json" when isRead => docs.DocumentAsync(context),
-            "_/docs" when isRead => docs.PageAsync(context),
-            "_/openapi.json" or "_/docs" => NotRead(method),
-            _ when ConsoleEndpoint.Has(name) =>
-                isRead ? console.AnswerAsync(context, name) : NotRead(method),
-            "_/keys" or "_/backup" or "_/watch" => NotRead(method),
-            "_/health/live" or "_/health/ready" => NotRead(method),
-            "" when method is not ("PUT" or "DELETE") => NotRead(method),
-            ['_', '/', ..] => keys.AnswerReservedAsync(context, name, query),
-            _ => keys.AnswerAsync(context, name, query),
-        };
+            case Decoding.TooLong:
+                return Problems.Of(new Refusal.NotAKey("", KeyError.TooLong));
+            case not Decoding.Done:
+                return Problems.BadRequest("The path is not percent-encoded UTF-8.");
+        }
+        return Applications.TrySplit(path, out var application, out var rest) || !Applications.Contain(path)
+            ? (application, rest, target.Query)
+            : Problems.NoApplication(path);
     }
 
-    private static bool IsChange(string method) => method is "PUT" or "DELETE" or "POST";
-
-    private static ValueTask<Problem?> NotRead(string method) => new(Problems.NotAllowed(method, ReadOnly));
+    private ValueTask FailAsync(HttpContext context, Exception error)
+    {
+        var isGone = error is ClientGoneException || context.RequestAborted.IsCancellationRequested;
+        if (!isGone && error is not BadHttpRequestException)
+            Log.RequestFailed(_log, error, context.Request.Method, context.TraceIdentifier);
+        // Half an answer cannot be taken back: the connection is cut, so that it is not taken for a whole.
+        if (isGone || context.Response.HasStarted)
+        {
+            context.Abort();
+            return default;
+        }
+        context.Response.Clear();
+        return error is BadHttpRequestException broken
+            ? Problems.Broken(broken).WriteAsync(context)
+            : Problems.Internal(context.TraceIdentifier).WriteAsync(context);
+    }
 }

@@ -14,9 +14,6 @@ internal sealed class GrainKeyValueClient : IChangeClient
     /// <summary>Keys in a page with values: with the longest values, a message of 32 MiB.</summary>
     private const int KeysWithValues = 32;
 
-    /// <summary>Concurrent operations of a batch.</summary>
-    private const int Parallel = 32;
-
     private static readonly string[] Cluster = ["the cluster"];
 
     private readonly OrleansKvOptions _options;
@@ -68,34 +65,9 @@ internal sealed class GrainKeyValueClient : IChangeClient
     {
         var prepared = Array.ConvertAll(PreparedOperation.Of(operations), operation => operation.Identified());
         OptionChecks.CheckDeadline(deadline, nameof(deadline));
-        var (start, within) = (_time.GetTimestamp(), deadline ?? _options.Retry.Deadline);
-        // Timers fire a few milliseconds early. What began in that rest would end as unknown, not as not applied.
-        var least = TimeSpan.FromMilliseconds(Math.Min(10, within.TotalMilliseconds / 2));
-        var results = new BatchResult[prepared.Length];
-        using var slots = new SemaphoreSlim(Parallel);
-        await Task.WhenAll(Enumerable.Range(0, results.Length)
-            .GroupBy(i => prepared[i].Key).Select(RunInOrderAsync)).ConfigureAwait(false);
-        return results;
-
-        // The operations on one key, one after the other.
-        async Task RunInOrderAsync(IEnumerable<int> ofKey)
-        {
-            foreach (var i in ofKey)
-            {
-                await slots.WaitAsync(cancellationToken).ConfigureAwait(false);
-                try
-                {
-                    var left = within - _time.GetElapsedTime(start);
-                    results[i] = left > least
-                        ? await RunAsync(prepared[i], left, cancellationToken).ConfigureAwait(false)
-                        : NotBegun(prepared[i]);
-                }
-                finally
-                {
-                    slots.Release();
-                }
-            }
-        }
+        return await ClientBatch.RunAsync(
+            this, prepared, deadline ?? _options.Retry.Deadline, _time, ChangeAsync, cancellationToken)
+            .ConfigureAwait(false);
     }
 
     public IAsyncEnumerable<KeyEntry> ListAsync(
@@ -131,30 +103,6 @@ internal sealed class GrainKeyValueClient : IChangeClient
             (p, c) => age.TryAsync(since => _store.ChangeAsync(
                 operation.Key.Text, since is { } passed ? sent.Repeated(passed) : sent, p, c)),
             cancellationToken).ConfigureAwait(false));
-    }
-
-    private static BatchResult NotBegun(PreparedOperation operation)
-    {
-        const string why = "The deadline of the batch had passed before this operation began.";
-        return operation.Change is null
-            ? new BatchResult.Read(new ReadResult.Unavailable(why))
-            : new BatchResult.Written(new WriteResult.NotApplied(why));
-    }
-
-    private async Task<BatchResult> RunAsync(PreparedOperation operation, TimeSpan deadline, CancellationToken stop)
-    {
-        try
-        {
-            return operation.Change is null
-                ? new BatchResult.Read(
-                    await TryGetAsync(operation.Key.Text, new() { Deadline = deadline }, stop).ConfigureAwait(false))
-                : new BatchResult.Written(
-                    await ChangeAsync(operation with { Deadline = deadline }, stop).ConfigureAwait(false));
-        }
-        catch (RequestRefusedException e)
-        {
-            return new BatchResult.Refused(e);
-        }
     }
 
     private async Task<RetryResult<TReply>> RunAsync<TReply>(

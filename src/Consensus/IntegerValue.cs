@@ -14,6 +14,7 @@ public static class IntegerValue
         var text = value.Bytes.Span;
         number = 0;
         if (text.Length is 0 or > LongestText) return false;
+        if (text.SequenceEqual("-0"u8) && !ValueJson.IsJson(value.ContentType)) return false; // only JSON spells 0 so
         var digits = text[0] == '-' ? text[1..] : text;
         var isPlain = digits is [>= (byte)'1' and <= (byte)'9', ..] or [(byte)'0'];
         return isPlain && Utf8Parser.TryParse(text, out number, out var read) && read == text.Length;

@@ -22,13 +22,6 @@ public interface IKeyValueStore
 
     /// <summary>One page of keys in byte order, each read linearizably, or what the query's mode asks for.</summary>
     ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken);
-
-    /// <summary>
-    /// A number that no revision issued before the call exceeds, including those of deleted and cleared keys and of
-    /// applications.
-    /// </summary>
-    /// <returns>Null if it cannot be determined at present.</returns>
-    ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken) => new((long?)null);
 }
 
 /// <summary>What a read may show.</summary>

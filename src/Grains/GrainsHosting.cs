@@ -5,6 +5,7 @@ using Orleans.Hosting;
 using Orleans.Runtime;
 using Orleans.Runtime.GrainDirectory;
 using Orleans.Runtime.Hosting;
+using OrleansKv.Engine;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Clocks;
@@ -32,7 +33,7 @@ public static class GrainsHosting
     /// <param name="view">The status that the node reports, through every interface.</param>
     /// <param name="store">Tells the silos of this store from those of others.</param>
     public static ISiloBuilder AddOrleansKvGrains(
-        this ISiloBuilder silo, ReplicaHost host, IClusterView view, IStoreSilos store)
+        this ISiloBuilder silo, ReplicaHost host, StoreEngine engine, IClusterView view, IStoreSilos store)
     {
         silo.Configure<SiloMessagingOptions>(o => o.MaxForwardCount = MaxForwards);
         silo.Configure<GrainDirectoryOptions>(o => o.CacheSize = CachedLocations);
@@ -40,6 +41,7 @@ public static class GrainsHosting
             TimeProviderNames.ActivationManagement,
             (services, _) => new MonotonicTime(services.GetRequiredService<TimeProvider>()));
         silo.Services.AddSingleton(host);
+        silo.Services.AddSingleton(engine);
         silo.Services.AddSingleton(view);
         silo.Services.AddSingleton(services =>
             new ActiveNodes(

@@ -1,9 +1,8 @@
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Runtime;
+using OrleansKv.Engine;
 using OrleansKv.Grains.Placement;
-using OrleansKv.Replication;
-using OrleansKv.Replication.Operations;
 
 namespace OrleansKv.Grains;
 
@@ -13,44 +12,44 @@ namespace OrleansKv.Grains;
 [StatelessWorker(1), Reentrant]
 [GrainDirectory(ComputedDirectory.Name)]
 [GrainType(TypeName)]
-internal sealed class StoreGrain(ReplicaHost host, WatchPages watches, IClusterView view) : Grain, IStoreGrain
+internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, IClusterView view) : Grain, IStoreGrain
 {
     public static readonly GrainType Type = GrainType.Create(TypeName);
+
+    /// <summary>A client of a gateway may do everything. With TLS it has a certificate of the cluster.</summary>
+    internal static readonly Caller Client = new(Grant.Everything("an Orleans client"), DoorRules.Default);
 
     private const string TypeName = "store";
 
     public async Task<KeyRead> GetAsync(string key, CancellationToken cancellationToken)
     {
-        var valid = Key.Existing(key);
-        return KeyRead.From(await host.Store.GetAsync(valid, Consistency.Linearizable, cancellationToken));
+        var read = await engine.GetAsync(Client, KeyOf(key, true), Consistency.Linearizable, cancellationToken);
+        return KeyRead.From(read.OrThrow(nameof(key)));
     }
 
-    public async Task<KeyWrite> ChangeAsync(
-        string key, KeyChange change, CancellationToken cancellationToken)
+    public async Task<KeyWrite> ChangeAsync(string key, KeyChange change, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(change);
-        var checkedChange = change.ToChange();
-        var valid = checkedChange.IsDelete ? Key.Existing(key) : Key.From(key, nameof(key));
+        var valid = change.ToChange();
+        var (named, caller) = (KeyOf(key, valid.IsDelete), Client with { Deadline = new(change.Deadline) });
         cancellationToken.ThrowIfCancellationRequested();
-        return KeyWrite.From(host.Cluster.DeadlineBy(change.Deadline) is { } deadline
-            ? await host.Store.ChangeAsync(valid, checkedChange, deadline, cancellationToken)
-            : NodeStore.TooLate);
+        return KeyWrite.From((await engine.ChangeAsync(caller, named, valid, cancellationToken)).OrThrow(nameof(key)));
     }
 
     public async Task<KeyWrite> ClearAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        return KeyWrite.From(await host.Store.ClearAsync(0, cancellationToken));
+        return KeyWrite.From((await engine.ClearAsync(Client, 0, cancellationToken)).OrThrow());
     }
 
     public async Task<KeyWrite> BeginClearAsync(CancellationToken cancellationToken) =>
-        KeyWrite.From(await host.Store.BeginClearAsync(cancellationToken));
+        KeyWrite.From((await engine.BeginClearAsync(Client, cancellationToken)).OrThrow());
 
     public async Task<KeyWrite> ClearEpochAsync(long epoch, CancellationToken cancellationToken)
     {
         if (epoch < 0) throw new ArgumentException("An epoch is not negative.", nameof(epoch));
         cancellationToken.ThrowIfCancellationRequested();
-        return KeyWrite.From(await host.Store.ClearEpochAsync(epoch, cancellationToken));
+        return KeyWrite.From((await engine.ClearEpochAsync(Client, epoch, cancellationToken)).OrThrow());
     }
 
     public Task<WatchPage> WatchAsync(KeyWatch watch, CancellationToken cancellationToken)
@@ -67,9 +66,15 @@ internal sealed class StoreGrain(ReplicaHost host, WatchPages watches, IClusterV
     public async Task<KeyPage> ListRangeAsync(ListQuery query, bool withValues, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(query);
-        return KeyPage.From(await host.Store.ListAsync(query.Checked(), cancellationToken), withValues);
+        return KeyPage.From((await engine.ListAsync(Client, query.Checked(), cancellationToken)).OrThrow(), withValues);
     }
 
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken) =>
         Task.FromResult(view.Status);
+
+    private Key KeyOf(string key, bool mustExist)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        return engine.KeyOf(Client, key, mustExist).OrThrow(nameof(key));
+    }
 }

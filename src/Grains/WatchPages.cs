@@ -1,4 +1,4 @@
-using OrleansKv.Replication;
+using OrleansKv.Engine;
 using OrleansKv.Replication.Watching;
 
 namespace OrleansKv.Grains;
@@ -7,7 +7,7 @@ namespace OrleansKv.Grains;
 /// Serves a watch page by page. No state is kept between two pages: everything is in the token, so a client may
 /// request the next page from any node, and a client that stops leaves nothing behind.
 /// </summary>
-internal sealed class WatchPages(ReplicaHost host)
+internal sealed class WatchPages(StoreEngine engine)
 {
     private const int MaxEvents = 128;
     private const int MaxBytes = 1024 * 1024;
@@ -21,13 +21,13 @@ internal sealed class WatchPages(ReplicaHost host)
     /// <exception cref="OperationCanceledException">The client no longer waits for the page.</exception>
     public async Task<WatchPage> NextAsync(KeyWatch ask, CancellationToken cancellationToken)
     {
-        var opening = await host.Watches.WatchAsync(ask.ToQuery(Heartbeat), cancellationToken);
-        return opening switch
+        var opening = await engine.WatchAsync(StoreGrain.Client, ask.ToQuery(Heartbeat), cancellationToken);
+        return opening.OrThrow() switch
         {
             WatchOpening.Opened opened => await ReadAsync(opened.Events, ask.WithValues, cancellationToken),
             WatchOpening.Gone gone => new() { Gone = gone.Reason },
             WatchOpening.Unavailable not => new() { Unavailable = not.Reason },
-            _ => throw new InvalidOperationException($"{opening.GetType().Name} cannot be sent."),
+            _ => throw new InvalidOperationException($"{opening.Value.GetType().Name} cannot be sent."),
         };
     }
 
@@ -35,7 +35,7 @@ internal sealed class WatchPages(ReplicaHost host)
         IAsyncEnumerable<WatchEvent> events, bool withValues, CancellationToken cancellationToken)
     {
         var (page, bytes) = (new List<KeyEvent>(), 0);
-        using var patience = new CancellationTokenSource(MaxWait, host.Cluster.Time);
+        using var patience = new CancellationTokenSource(MaxWait, engine.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, patience.Token);
         var all = events.GetAsyncEnumerator(limit.Token);
         var next = Task.FromResult(true);

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OrleansKv.Engine;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
@@ -24,6 +25,11 @@ public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
 #pragma warning disable RS0030 // the simulation gives a seed
         new(options.Replica, disk, logs, time, fatal, noVote, Random.Shared.Next(), new NodeEnvironment(options));
 #pragma warning restore RS0030
+
+    /// <param name="hasTokens">Clients need a token or a certificate of the cluster.</param>
+    public static StoreEngine NewEngine(ReplicaHost replica, LimitOptions limits, bool hasTokens = false) => new(
+        replica.Store, replica.Watches, replica.Ids, limits, replica.Cluster.StoreTime,
+        hasTokens ? replica.SystemKeys : null);
 
     IWriterThread INodeEnvironment.Thread(string name) => new WriterThread(name);
 

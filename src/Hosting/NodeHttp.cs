@@ -5,18 +5,17 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Api;
-using OrleansKv.Api.Security;
+using OrleansKv.Engine;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Hosting;
 
-/// <summary>The server for the clients of a node: its port, its limits, TLS, and the API over the replica.</summary>
-internal sealed class NodeHttp
+/// <summary>The server for the clients of a node: its port, its limits, TLS, and the API over the engine.</summary>
+internal sealed class NodeHttp : IAsyncDisposable
 {
     /// <summary>How long requests in progress may take when the node stops; an operation takes at most 2.5 s.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
@@ -28,23 +27,22 @@ internal sealed class NodeHttp
     private readonly ConnectionLimit _open;
     private readonly Connections _connections;
     private readonly TimeProvider _time;
-    private readonly int _watchers;
     private WebApplication? _app;
+    private bool _isServing;
 
-    /// <summary>Called before the disk is opened, so that a node that cannot listen does not modify the disk.</summary>
-    /// <exception cref="StartException">The address is in use, or does not belong to this machine.</exception>
     public NodeHttp(
-        NodeOptions options, ApiOptions limits, AllowedHosts hosts, ILoggerFactory logs, ILogger log, TimeProvider time)
+        NodeOptions options, ReplicaHost replica, StoreEngine engine, AllowedHosts hosts, ILoggerFactory logs,
+        ILogger log)
     {
-        (_options, _time, _connections) = (options, time, new(time));
-        var clients = OpenFiles.Current.Clients;
+        (_options, _time, _connections) = (options, engine.Time, new(engine.Time));
+        var (limits, clients) = (engine.Options, OpenFiles.Current.Clients);
         if (clients < limits.MaxConnections)
             Log.FewFiles(log, options.Node, OpenFiles.Current.Limit, clients, limits.MaxConnections);
-        (_open, _watchers) =
-            (ConnectionLimit.Within(limits.MaxConnections, clients), Math.Min(limits.MaxWatchers, clients / 2));
-        Builder.Services.AddSingleton(logs);
-        Builder.Services.AddSingleton<IHostLifetime, NullLifetime>();
-        Builder.Services.AddKeyValueApi(limits, hosts);
+        _open = ConnectionLimit.Within(limits.MaxConnections, clients);
+        replica.Watches.MaxWatchers = Math.Min(limits.MaxWatchers, clients / 2);
+        Builder.Services.AddSingleton(logs).AddSingleton<IHostLifetime, NullLifetime>();
+        Builder.Services.AddSingleton(engine).AddKeyValueApi(hosts);
+        if (options.Certificates is not null) Builder.Services.AddSingleton(options.Certificates);
         Builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.ConfigureEndpointDefaults(listen =>
@@ -55,44 +53,21 @@ internal sealed class NodeHttp
             options.Self.HttpListener.Listen(kestrel);
         });
         LimitedListeners.UseInKestrel(Builder.Services, _open);
-        options.Self.HttpListener.EnsureFree();
     }
 
     /// <summary>For what a host adds before <see cref="Build"/>.</summary>
     public WebApplicationBuilder Builder { get; } = WebApplication.CreateEmptyBuilder(new());
 
-    public RequestCount Requests { get; } = new();
+    /// <summary>Valid after <see cref="Build"/>.</summary>
+    public IServiceProvider Services => _app!.Services;
 
-    /// <summary>Runs in the background, so it logs its own failures.</summary>
-    public static async Task CreateFirstTokenAsync(
-        string token, ISystemStore store, ILogger log, TimeProvider time, CancellationToken stop)
+    public void Build(ReplicaView view)
     {
-        try
-        {
-            if (await FirstToken.CreateAsync(store, token, time, stop)) Log.FirstTokenCreated(log, FirstToken.Name);
-        }
-        catch (Exception e)
-        {
-            Log.FirstTokenFailed(log, e, FirstToken.Name, e.Message);
-        }
-    }
-
-    /// <returns>The server, which the caller disposes before the replica.</returns>
-    public WebApplication Build(ReplicaHost host, ReplicaView view)
-    {
-        host.Watches.MaxWatchers = _watchers;
-        var services = Builder.Services;
-        services.AddSingleton<IKeyValueStore>(host.Store).AddSingleton<IWatchable>(host.Watches).AddSingleton(host.Ids);
-        services.AddSingleton<IClusterView>(view).AddSingleton<IClusterControl>(view);
-        services.AddSingleton<TimeProvider>(host.Cluster.StoreTime);
-        if (_options.Certificates is { } certificates) // then tokens are checked
-            services.AddSingleton(certificates).AddSingleton<ISystemStore>(new SystemStore(host.SystemKeys));
+        Builder.Services.AddSingleton<IClusterView>(view).AddSingleton<IClusterControl>(view);
         _app = Builder.Build();
         _app.Use(_open.Before);
-        _app.Use(Requests.Before);
         _app.Use(_connections.Before);
         _app.MapKeyValueApi();
-        return _app;
     }
 
     /// <exception cref="StartException">It cannot listen.</exception>
@@ -101,6 +76,7 @@ internal sealed class NodeHttp
         try
         {
             await _app!.StartAsync(stop);
+            _isServing = true;
         }
         catch (Exception e) when (e is IOException or SocketException)
         {
@@ -111,19 +87,16 @@ internal sealed class NodeHttp
     /// <summary>First the clients leave, while the node still serves.</summary>
     public async Task StopAsync()
     {
+        if (!_isServing) return;
+        _isServing = false;
         await _connections.DrainAsync(DrainTimeout);
         using var limit = new CancellationTokenSource(RequestTimeout, _time);
         await _app!.StopAsync(limit.Token);
     }
-}
 
-/// <summary>The system keys of the replicas, for the tokens of the API.</summary>
-internal sealed class SystemStore(SystemKeys keys) : ISystemStore
-{
-    public Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken) =>
-        keys.GetAsync(name, cancellationToken);
-
-    public Task<WriteResult> CompareAndSetAsync(
-        string name, Value value, long? revision, CancellationToken cancellationToken) =>
-        keys.CompareAndSetAsync(name, value, revision, cancellationToken);
+    public async ValueTask DisposeAsync()
+    {
+        await StopAsync();
+        if (_app is not null) await _app.DisposeAsync();
+    }
 }

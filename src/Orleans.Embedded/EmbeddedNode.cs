@@ -1,16 +1,14 @@
 using System.Diagnostics.Metrics;
 using System.Net;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using OrleansKv.Api;
 using OrleansKv.Client;
 using OrleansKv.Consensus;
+using OrleansKv.Engine;
 using OrleansKv.Hosting;
-using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
@@ -43,21 +41,21 @@ internal sealed class EmbeddedNode(
     private readonly OrleansKvEmbeddedOptions _options = given.Value;
     private readonly ILogger _log = logs.CreateLogger<EmbeddedNode>();
     private readonly Lock _gate = new();
-    private readonly CancellationTokenSource _stop = new();
     private IKeyValueClient? _client;
-    private ReplicaHost? _host;
-    private NodeHttp? _http;
-    private WebApplication? _server;
-    private CertificateMonitor? _certificates;
+    private HostedNode? _node;
     private Exception? _failure;
     private ITimer? _majorityWatch;
     private volatile bool _isStranded;
     private int _disposed;
 
     /// <summary>False before the start, and for a silo that uses the replicas of others.</summary>
-    public bool HasReplica => _host is not null;
+    public bool HasReplica => _node is not null;
 
-    public ReplicaHost Host => _host ?? throw new InvalidOperationException(
+    public ReplicaHost Host => Node.Replica;
+
+    public StoreEngine Engine => Node.Engine;
+
+    private HostedNode Node => _node ?? throw new InvalidOperationException(
         "The replica of this silo has not started: it starts with the host.");
 
     /// <summary>The silo is stopping, and no majority or no time is left: a request would only delay it.</summary>
@@ -157,43 +155,36 @@ internal sealed class EmbeddedNode(
 
     private async Task CloseAsync()
     {
-        await _stop.CancelAsync();
-        _certificates?.Dispose();
-        if (_server is not null)
-        {
-            if (_server.Lifetime.ApplicationStarted.IsCancellationRequested) await _http!.StopAsync();
-            await _server.DisposeAsync();
-        }
-        if (_host is not null) await _host.DisposeAsync();
+        if (_node is not null) await _node.DisposeAsync();
         (_client as IDisposable)?.Dispose();
-        _stop.Dispose();
     }
 
     private async Task OpenAsync(NodeOptions options, CancellationToken cancellation)
     {
-        var (peer, inner) = (options.Self.PeerListener, new InnerLogs(logs));
-        var hosts = new AllowedHosts(options.Nodes.Values.Select(node => node.Peer), []);
-        if (_options.HttpPort is not null) _http = new(options, new(), hosts, inner, _log, time);
-        peer.EnsureFree();
-        var (disk, noVote) = await NodeDisk.OpenAsync(options);
-        if (noVote is not null)
+        var setup = new NodeSetup(options, new InnerLogs(logs), _log, time, Fail)
         {
+            Hosts = _options.HttpPort is null ? null : new(options.Nodes.Values.Select(node => node.Peer), []),
+            FirstToken = _options.Token,
+        };
+        _node = await HostedNode.OpenAsync(setup, async () =>
+        {
+            var (disk, noVote) = await NodeDisk.OpenAsync(options);
+            if (noVote is null) return (disk, null);
             // The store is one in memory. As a replacement it would never be filled, and the real disk would be void.
             disk.Dispose();
             throw new StartException($"{noVote}.");
-        }
-        _host = NodeEnvironment.NewReplica(options, disk, inner, time, Fail);
+        });
+        var peer = options.Self.PeerListener;
         Log.Starting(_log, options.Node, peer.Text, Path.GetFullPath(options.DataFolder));
-        if (options.Certificates is { } own) _certificates = new(options.Node, own, _log, time);
-        else if (!IPAddress.IsLoopback(peer.EndPoint.Address)) Log.WithoutTls(_log, options.Node, peer.Text);
-        var view = new ReplicaView(_host, _http?.Requests ?? new(), time);
-        if (meters is not null) _host.AddMetrics(meters, view);
-        _server = _http?.Build(_host, view);
-        await _host.StartAsync();
-        if (_http is null) return;
-        await _http.StartAsync(cancellation);
-        if (_options.Token is { } token)
-            _ = NodeHttp.CreateFirstTokenAsync(token, new SystemStore(_host.SystemKeys), _log, time, _stop.Token);
+        if (options.Certificates is null && !IPAddress.IsLoopback(peer.EndPoint.Address))
+            Log.WithoutTls(_log, options.Node, peer.Text);
+        var view = new ReplicaView(Host, Engine);
+        await _node.StartAsync(view, Measure, cancellation);
+
+        void Measure()
+        {
+            if (meters is not null) Host.AddMetrics(meters, view);
+        }
     }
 
     /// <param name="ask">Says what is missing; null: nothing.</param>

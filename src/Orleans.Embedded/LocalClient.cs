@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using OrleansKv.Client;
 using OrleansKv.Client.Retrying;
+using OrleansKv.Engine;
 
 namespace OrleansKv.Embedded;
 
@@ -12,30 +13,28 @@ namespace OrleansKv.Embedded;
 internal sealed class LocalClient(EmbeddedNode node, string application, TimeProvider time, Random random)
     : IChangeClient
 {
-    /// <summary>Concurrent operations of a batch.</summary>
-    private const int Concurrent = 32;
-
     private const string Stranded = "The silo is stopping, and the store is unavailable.";
 
+    private static readonly RetryPolicy Policy = new();
     private static readonly string[] LocalTarget = ["the replica of this silo"];
     private static readonly TimeSpan WatchPause = TimeSpan.FromMilliseconds(200);
 
-    private readonly RetryLoop<string> _loop = new(new(), time, random) { Transport = "embedded" };
-    private ApplicationStore? _store;
+    private readonly RetryLoop<string> _loop = new(Policy, time, random) { Transport = "embedded" };
+
+    private readonly Caller _caller =
+        new(Grant.Everything("the application"), DoorRules.Default) { Application = application };
 
     public JsonSerializerOptions Json => JsonSerializerOptions.Web;
-
-    private ApplicationStore Store => _store ??= new(application, node.Host.Store, node.Host.Watches);
 
     public async Task<ReadResult> TryGetAsync(
         string key, ReadOptions? options = null, CancellationToken cancellationToken = default)
     {
-        var (valid, given) = (Key.From(key, nameof(key)), options.Checked());
+        var (valid, given) = (KeyOf(key, nameof(key)), options.Checked());
         var ended = await RunAsync<ReadResult>(
             new("get", Repetition.Read, given.Deadline),
             async stop => node.IsStranded
                 ? new Attempt<ReadResult>.Answered(new ReadResult.Unavailable(Stranded), true)
-                : await Store.GetAsync(valid, given.Consistency, stop) switch
+                : (await node.Engine.GetAsync(_caller, valid, given.Consistency, stop)).OrThrow() switch
                 {
                     ReadResult.Unavailable(var reason) => Busy<ReadResult>(reason),
                     var read => new Attempt<ReadResult>.Answered(read, true),
@@ -58,14 +57,9 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
     {
         var prepared = PreparedOperation.Of(operations);
         OptionChecks.CheckDeadline(deadline, nameof(deadline));
-        var results = new BatchResult[prepared.Length];
-        var limit = new ParallelOptions { MaxDegreeOfParallelism = Concurrent, CancellationToken = cancellationToken };
-        await Parallel.ForEachAsync(
-            prepared.Index().GroupBy(operation => operation.Item.Key), limit, async (ofKey, stop) =>
-            {
-                foreach (var (i, operation) in ofKey) results[i] = await RunAsync(operation, deadline, stop);
-            }).ConfigureAwait(false);
-        return results;
+        foreach (var operation in prepared) KeyOf(operation.Key.Text, nameof(operations));
+        return await ClientBatch.RunAsync(
+            this, prepared, deadline ?? Policy.Deadline, time, ChangeAsync, cancellationToken).ConfigureAwait(false);
     }
 
     public IAsyncEnumerable<KeyEntry> ListAsync(
@@ -79,7 +73,7 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
         var valid = query.Checked();
         var ended = await RunAsync<ListResult>(
             new("list", Repetition.Read),
-            async stop => await Store.ListAsync(valid, stop) switch
+            async stop => (await node.Engine.ListAsync(_caller, valid, stop)).OrThrow() switch
             {
                 { Error: { } reason } when node.IsStranded => throw new StoreUnavailableException(reason),
                 { Error: { } reason } => Busy<ListResult>(reason),
@@ -103,9 +97,15 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
 
     private static Attempt<T> Busy<T>(string reason) => new Attempt<T>.Busy(reason, null);
 
+    private Key KeyOf(string name, string paramName)
+    {
+        ArgumentNullException.ThrowIfNull(name, paramName);
+        return node.Engine.KeyOf(_caller, name, mustExist: false).OrThrow(paramName);
+    }
+
     private async Task<WriteResult> ChangeAsync(PreparedOperation operation, CancellationToken cancellationToken)
     {
-        var key = operation.Key.IsLegacy ? Key.From(operation.Key.Text, "key") : operation.Key; // throws if legacy
+        var key = KeyOf(operation.Key.Text, "key");
         var (change, age) = (operation.Identified(node.Host.Ids).Change!, new RepeatAge(time));
         var ended = await RunAsync<WriteResult>(
             new(change.Operation.CallName, Operation.OfChange(change.Condition), operation.Deadline),
@@ -119,7 +119,7 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
     {
         if (node.IsStranded) return new Attempt<WriteResult>.Answered(new WriteResult.NotApplied(Stranded), false);
         if (age is { } since) change = change with { Age = Math.Max(1, (long)Math.Ceiling(since.TotalMilliseconds)) };
-        return await Store.ChangeAsync(key, change, stop) switch
+        return (await node.Engine.ChangeAsync(_caller, key, change, stop)).OrThrow() switch
         {
             WriteResult.NotApplied(var reason) => Busy<WriteResult>(reason),
             WriteResult.Unknown { IsForgotten: false, Reason: var reason } => new Attempt<WriteResult>.Lost(reason),
@@ -127,18 +127,13 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
         };
     }
 
-    private async Task<BatchResult> RunAsync(PreparedOperation operation, TimeSpan? deadline, CancellationToken stop) =>
-        operation.Change is null
-            ? new BatchResult.Read(await TryGetAsync(operation.Key.Text, new() { Deadline = deadline }, stop))
-            : new BatchResult.Written(await ChangeAsync(operation with { Deadline = deadline }, stop));
-
     /// <summary>Ends with the node: there is no other one to resume at.</summary>
     private async IAsyncEnumerable<StoreEvent> EventsAsync(
         string prefix, WatchOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         for (var query = new WatchQuery(prefix, options.ResumeAfter, options.Snapshot); ;)
         {
-            switch (await Store.WatchAsync(query, cancellationToken).ConfigureAwait(false))
+            switch ((await node.Engine.WatchAsync(_caller, query, cancellationToken).ConfigureAwait(false)).OrThrow())
             {
                 case WatchOpening.Opened(var events):
                     await foreach (var e in events.WithCancellation(cancellationToken).ConfigureAwait(false))

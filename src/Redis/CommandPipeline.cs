@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using OrleansKv.Api.Budgets;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Wire;
 
@@ -61,7 +60,7 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
     /// <summary>
     /// Some clients send a whole pipeline before they read, so replies may pile up to the size of a batch's answer.
     /// </summary>
-    private bool HasMemory => Volatile.Read(ref _bytes) is var bytes && (bytes < ApiLimits.SentAtATime
+    private bool HasMemory => Volatile.Read(ref _bytes) is var bytes && (bytes < EngineLimits.SentAtATime
         || (bytes < node.Limits.MaxBatchAnswerBytes && !node.Admission.IsScarce(isListing: false)));
 
     /// <summary>Waits for room for many commands, so that they share commits and packets.</summary>
@@ -86,10 +85,10 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
     }
 
     /// <exception cref="CommandException">The node has no room, even after a while.</exception>
-    public ValueTask AdmitAsync(long bytes)
+    public async ValueTask AdmitAsync(long bytes)
     {
         EndBatch();
-        return node.Keys.WaitForRoomAsync(() => TryAdmit(bytes));
+        if (!await node.Admission.WaitForRoomAsync(() => TryAdmit(bytes))) throw CommandException.Overloaded;
     }
 
     /// <param name="bytes">What the request has taken from the memory of the node.</param>
@@ -123,7 +122,7 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
     /// <summary>Sends a notification, when the client has accepted enough of the earlier ones.</summary>
     public async Task PushAsync(RespReply message, bool isResp3, CancellationToken unwanted)
     {
-        await WaitAsync(() => _bytes < ApiLimits.SentAtATime).WaitAsync(unwanted);
+        await WaitAsync(() => _bytes < EngineLimits.SentAtATime).WaitAsync(unwanted);
         Enqueue(new(this) { Reply = message, IsResp3 = isResp3, Unwanted = unwanted });
         _replies.Writer.TryWrite(null);
     }
@@ -186,7 +185,7 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
     {
         if (earlier is not null) await Task.WhenAll(earlier);
         var reply = await call.RunAsync();
-        if (slot.BecameDue is { } due && reply.IsError(CommandException.TryAgain))
+        if (slot.BecameDue is { } due && reply.ErrorKind == ErrorKind.TryAgain)
         {
             // Nothing was changed, and later commands on its keys still wait.
             await due.Task;
@@ -203,7 +202,7 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
                     _lastOfKey.Remove(key);
             _bytes += growth;
             _isSubscribed = call.Session.Subscriptions.Count > 0;
-            _window = reply.Size > ApiLimits.SentAtATime
+            _window = reply.Size > EngineLimits.SentAtATime
                 ? RedisLimits.LargeWindow
                 : Math.Min(_window + 1, RedisLimits.Window);
             if (--_running == 0) node.Admission.Leave(0);

@@ -1,8 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
-using OrleansKv.Api.Budgets;
-using OrleansKv.Api.Http;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Wire;
 
@@ -39,9 +37,9 @@ internal sealed class ReplySender(ConnectionContext connection, CommandPipeline 
 
     private async ValueTask WriteAsync(RespReply reply, bool isResp3)
     {
-        if (_unflushed >= ApiLimits.SentAtATime) await FlushAsync();
+        if (_unflushed >= EngineLimits.SentAtATime) await FlushAsync();
         if (_isBroken) return;
-        if (reply.Size <= ApiLimits.SentAtATime)
+        if (reply.Size <= EngineLimits.SentAtATime)
         {
             RespWriter.Write(_output, reply, isResp3);
             _unflushed += reply.Size;
@@ -50,7 +48,7 @@ internal sealed class ReplySender(ConnectionContext connection, CommandPipeline 
         RespWriter.WriteHead(_output, reply, isResp3);
         for (var rest = reply.Bytes; !rest.IsEmpty && !_isBroken;)
         {
-            var part = rest[..Math.Min(rest.Length, ApiLimits.SentAtATime)];
+            var part = rest[..Math.Min(rest.Length, EngineLimits.SentAtATime)];
             _output.Write(part.Span);
             rest = rest[part.Length..];
             await FlushAsync();
@@ -79,7 +77,7 @@ internal sealed class ReplySender(ConnectionContext connection, CommandPipeline 
 
     private async Task<FlushResult> InTimeAsync(Task<FlushResult> flush)
     {
-        var maxWait = SlowClients.TimeoutOf(node.Limits, node.Admission.IsScarce(isListing: false));
+        var maxWait = node.Admission.SendTimeout(node.Admission.IsScarce(isListing: false));
         try
         {
             return await flush.WaitAsync(maxWait, node.Time);

@@ -2,7 +2,6 @@ using System.IO.Pipelines;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
-using OrleansKv.Api.Budgets;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Wire;
 
@@ -93,9 +92,9 @@ internal sealed class RespConnection : IDisposable
     /// <summary>A client that stops in the middle of a request holds memory: each part has a deadline.</summary>
     private async ValueTask<System.IO.Pipelines.ReadResult> ReadRestAsync(PipeReader input)
     {
-        if (_part is not { Bytes: < ApiLimits.SentAtATime }) _part = (_node.Time.GetTimestamp(), 0);
-        var isScarce = _taken > ApiLimits.SentAtATime && _node.Admission.IsScarce(isListing: false);
-        var left = TimeSpan.FromSeconds(isScarce ? ApiLimits.ScarceSeconds : _node.Limits.HeaderSeconds)
+        if (_part is not { Bytes: < EngineLimits.SentAtATime }) _part = (_node.Time.GetTimestamp(), 0);
+        var isScarce = _taken > EngineLimits.SentAtATime && _node.Admission.IsScarce(isListing: false);
+        var left = TimeSpan.FromSeconds(isScarce ? EngineLimits.ScarceSeconds : _node.Limits.HeaderSeconds)
             - _node.Time.GetElapsedTime(_part.Value.Since);
         using var late = new CancellationTokenSource(left.Ticks > 0 ? left : default, _node.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, _end.Token);
@@ -131,9 +130,8 @@ internal sealed class RespConnection : IDisposable
             if (request.Refusal is { } refusal) throw refusal;
             call = new(_node, _session, CommandTable.Find(request.Arguments), request.Arguments);
             // Whether or not they are admitted: the client has sent what follows them already.
-            if (call.Command.Name is "multi" or "exec" or "discard")
-                _session.IsInTransaction = call.Command.Name == "multi";
-            call.Check(call.Command.Role == Api.Security.Role.None ? null : await _session.GrantAsync());
+            _session.IsInTransaction = call.Command.OpensTransaction ?? _session.IsInTransaction;
+            call.Check(call.Command.Role == Role.None ? null : await _session.CallerAsync());
             if (call.Command.RunsAlone) await _pipeline.WaitForAllAsync();
             var missing = request.Size - _taken;
             if (!_pipeline.TryAdmit(missing)) await _pipeline.AdmitAsync(missing);

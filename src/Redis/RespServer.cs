@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Redis.Commands;
-using OrleansKv.Redis.Keys;
 using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis;
@@ -12,14 +11,9 @@ namespace OrleansKv.Redis;
 /// <summary>The store over the protocol of Redis. The contract for clients is docs/redis.md.</summary>
 public static class RespServer
 {
-    /// <summary>Adds its services. It needs those of HTTP too, whose tokens and budgets it shares.</summary>
-    public static IServiceCollection AddRedis(this IServiceCollection services, RedisHosting hosting) => services
-        .AddSingleton(hosting)
-        .AddSingleton<Keyspace>()
-        .AddSingleton<KeyEditor>()
-        .AddSingleton<ScanCursors>()
-        .AddSingleton<LockScripts>()
-        .AddSingleton<RedisNode>();
+    /// <summary>The host registers <see cref="StoreEngine"/> and <see cref="IClusterView"/>.</summary>
+    public static IServiceCollection AddRedis(this IServiceCollection services, RedisHosting hosting) =>
+        services.AddSingleton(hosting).AddSingleton<RedisNode>();
 
     /// <summary>Makes a listener speak RESP instead of HTTP. TLS and the limit of connections come before it.</summary>
     public static void UseRedis(this ListenOptions listen) => listen.Run(async connection =>

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using OrleansKv.Api;
+using OrleansKv.Engine;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Silo.Membership;
@@ -16,7 +16,7 @@ internal sealed class ConfigurationCheck(Machine machine, TextWriter output, Tex
 
     private const string Json = "--json";
 
-    private readonly OptionTable _table = new(new ApiOptions());
+    private readonly OptionTable _table = new(new LimitOptions());
 
     /// <param name="arguments">Those of a node, and --json.</param>
     /// <returns>The exit code.</returns>

@@ -5,8 +5,8 @@ using System.Text.Json.Serialization;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Api;
+using OrleansKv.Engine;
 using OrleansKv.Hosting;
-using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Silo.Recovery;
@@ -32,7 +32,7 @@ internal static class NodeProgram
             return new ConfigurationCheck(machine, Console.Out, Console.Error).Run(options);
         try
         {
-            var given = Settings.Read(new OptionTable(new ApiOptions()), arguments, machine);
+            var given = Settings.Read(new OptionTable(new LimitOptions()), arguments, machine);
             await RunAsync(NodeArguments.Of(given, machine), stop);
             return 0;
         }
@@ -78,7 +78,13 @@ internal static class NodeProgram
         try
         {
             await using var signal = stop.Register(() => since = StopRequested(log, options));
-            await ServeAsync(new(options, silo, limits, hosts, logs, log, file.Format, file.Tls?.FirstToken), stop);
+            var setup = new NodeSetup(options, logs, log, TimeProvider.System, e => End(options.Node, e, file.Format))
+            {
+                Limits = limits,
+                Hosts = hosts,
+                FirstToken = file.Tls?.FirstToken,
+            };
+            await ServeAsync(setup, silo, stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -87,39 +93,29 @@ internal static class NodeProgram
         Log.Stopped(log, options.Node, TimeProvider.System.GetElapsedTime(since).TotalSeconds);
     }
 
-    private static async Task ServeAsync(NodeSetup setup, CancellationToken stop)
+    private static async Task ServeAsync(NodeSetup setup, SiloSettings? silo, CancellationToken stop)
     {
-        var (options, silo, limits, hosts, logs, log, format, firstToken) = setup;
-        var http = new NodeHttp(options, limits, hosts, logs, log, TimeProvider.System);
-        options.Self.PeerListener.EnsureFree();
-        RedisPort.EnsureFree(options.Self);
-        silo?.EnsurePortsFree();
-        stop.ThrowIfCancellationRequested();
-        var (disk, noVote) = await ConversionNotice.OpenDiskAsync(options, log, stop);
-        Action<Exception> fatal = e => End(options.Node, e, format);
-        await using var host = NodeEnvironment.NewReplica(options, disk, logs, TimeProvider.System, fatal, noVote);
-        await using var runner = new SiloRunner(host, options, silo, logs, TimeProvider.System, fatal);
-        RedisPort.Add(http, options.Self, host);
-        var view = new NodeView(host, runner, http.Requests, TimeProvider.System);
-        using var telemetry = NodeTelemetry.Start(http.Builder.Services, disk.Identity, Version);
-        await using var app = http.Build(host, view);
-        telemetry?.Measure(host, view, app.Services);
-        using var certificateWatch = options.Certificates is { } own
-            ? new CertificateMonitor(options.Node, own, log, TimeProvider.System)
-            : null;
-        stop.ThrowIfCancellationRequested();
-        await host.StartAsync();
-        await http.StartAsync(stop);
+        var (options, logs, log, time, fatal) = setup;
+        await using var node = await HostedNode.OpenAsync(setup, () =>
+        {
+            RedisPort.EnsureFree(options.Self);
+            silo?.EnsurePortsFree();
+            stop.ThrowIfCancellationRequested();
+            return ConversionNotice.OpenDiskAsync(options, log, stop);
+        });
+        var (replica, http) = (node.Replica, node.Http!);
+        await using var runner = new SiloRunner(replica, options, silo, logs, time, fatal);
+        RedisPort.Add(http, options.Self, replica);
+        var view = new NodeView(replica, runner, node.Engine);
+        using var telemetry = NodeTelemetry.Start(http.Builder.Services, node.Disk, Version);
+        await node.StartAsync(view, () => telemetry?.Measure(replica, view, http.Services), stop);
         RedisPort.Announce(options, log);
-        runner.Start(view);
-        if (firstToken is not null)
-            _ = NodeHttp.CreateFirstTokenAsync(
-                firstToken, new SystemStore(host.SystemKeys), log, TimeProvider.System, stop);
+        runner.Start(node.Engine, view);
         var readiness = new ReadinessLog(
             options.Node, () => view.IsReady, () => view.Status.Problem, log,
             new(new SystemdNotifier(), options.Node, log));
-        await readiness.RunAsync(TimeProvider.System, stop); // until the node is asked to stop
-        await host.PrepareToStopAsync(); // the other nodes take over its keys, while it still serves
+        await readiness.RunAsync(time, stop); // until the node is asked to stop
+        await replica.PrepareToStopAsync(); // the other nodes take over its keys, while it still serves
         await http.StopAsync();
     }
 
@@ -160,10 +156,6 @@ internal static class NodeProgram
             // The disk may be full; the exit code reports the failure as well.
         }
     }
-
-    private sealed record NodeSetup(
-        NodeOptions Options, SiloSettings? Silo, ApiOptions Limits, AllowedHosts Hosts, ILoggerFactory Logs,
-        ILogger Log, LogFormat Format, string? FirstToken);
 }
 
 /// <summary>The "limits" of the cluster file.</summary>
@@ -177,12 +169,12 @@ internal static class ApiLimitsFile
     };
 
     /// <exception cref="StartException">A limit is unknown, not an integer, or out of its range.</exception>
-    public static ApiOptions Read(JsonElement? limits)
+    public static LimitOptions Read(JsonElement? limits)
     {
         if (limits is null) return new();
         try
         {
-            var options = limits.Value.Deserialize<ApiOptions>(Format)
+            var options = limits.Value.Deserialize<LimitOptions>(Format)
                 ?? throw new StartException("\"limits\" in the cluster file is null: use an object, or leave it out");
             return options.Problem() is { } problem ? throw new StartException(problem) : options;
         }

@@ -29,7 +29,7 @@ internal static class RedisPort
         http.Builder.WebHost.ConfigureKestrel(kestrel => self.RedisListener?.Listen(kestrel, RespServer.UseRedis));
         http.Builder.Services.AddRedis(new(
             () => host.Cluster.Clock is { IsKnown: true } clock ? clock.Latest : host.Cluster.UnixNow,
-            ConnectionLimit.ActivityOf, http.Requests.Add));
+            ConnectionLimit.ActivityOf));
     }
 
     public static void Announce(NodeOptions options, ILogger log)

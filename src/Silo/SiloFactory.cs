@@ -6,6 +6,7 @@ using Orleans;
 using Orleans.Configuration;
 using Orleans.Hosting;
 using Orleans.Runtime;
+using OrleansKv.Engine;
 using OrleansKv.Grains;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Hosting.Network;
@@ -30,8 +31,8 @@ internal static class SiloFactory
 
     /// <param name="address">Where other silos reach this one.</param>
     public static async Task<IHost> BuildAsync(
-        SiloSettings options, IPEndPoint address, ReplicaHost replica, IStoreSilos store, IClusterView view,
-        ILoggerFactory logs, IFatalErrorHandler death)
+        SiloSettings options, IPEndPoint address, ReplicaHost replica, StoreEngine engine, IStoreSilos store,
+        IClusterView view, ILoggerFactory logs, IFatalErrorHandler death)
     {
         var membership = options.Membership;
         await MembershipSchema.EnsureAsync(membership);
@@ -52,7 +53,7 @@ internal static class SiloFactory
             else
                 silo.UseAdoNetClustering(o =>
                     (o.Invariant, o.ConnectionString) = (membership.Invariant, membership.ConnectionString));
-            silo.AddOrleansKvGrains(replica, view, store);
+            silo.AddOrleansKvGrains(replica, engine, view, store);
         });
         return builder.Build();
     }

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Orleans;
 using Orleans.Runtime;
 using OrleansKv.Consensus;
+using OrleansKv.Engine;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Hosting;
 using OrleansKv.Hosting.Options;
@@ -56,12 +57,12 @@ internal sealed class SiloRunner(
 
     /// <summary>Starts the silo in the background, and retries failures until disposed.</summary>
     /// <param name="view">The status of this node, as reported by the silo's grains.</param>
-    public void Start(IClusterView view)
+    public void Start(StoreEngine engine, IClusterView view)
     {
         if (options is null)
             Log.NoSilo(_log, node.Node);
         else
-            _running = RunAsync(options, view);
+            _running = RunAsync(options, engine, view);
     }
 
     public async ValueTask DisposeAsync()
@@ -71,7 +72,7 @@ internal sealed class SiloRunner(
         _stop.Dispose();
     }
 
-    private async Task RunAsync(SiloSettings silo, IClusterView view)
+    private async Task RunAsync(SiloSettings silo, StoreEngine engine, IClusterView view)
     {
         if (!await TryMembershipAsync(silo.Membership)) return;
         while (!host.IsReady && !_stop.IsCancellationRequested) await WaitAsync(Pause);
@@ -79,7 +80,7 @@ internal sealed class SiloRunner(
         {
             try
             {
-                await RunSiloAsync(silo, view);
+                await RunSiloAsync(silo, engine, view);
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
@@ -131,13 +132,14 @@ internal sealed class SiloRunner(
     };
 
     /// <returns>When this node stops, or its silo was declared dead or has lost its table.</returns>
-    private async Task RunSiloAsync(SiloSettings silo, IClusterView view)
+    private async Task RunSiloAsync(SiloSettings silo, StoreEngine engine, IClusterView view)
     {
         var dead = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         var address = await silo.ResolveAsync(_stop.Token);
         var store = new StoreSilos(node, time);
         await using var orleans = new SiloHost(
-            await SiloFactory.BuildAsync(silo, address, host, store, view, logs, new SiloFatalErrorHandler(dead)),
+            await SiloFactory.BuildAsync(
+                silo, address, host, engine, store, view, logs, new SiloFatalErrorHandler(dead)),
             node.Node, () => IsAlone, _log, time, _stop.Token);
         Log.SiloStarting(_log, node.Node);
         var table = orleans.Services.GetRequiredService<IMembershipTable>();
@@ -229,8 +231,7 @@ internal sealed class SiloFatalErrorHandler(TaskCompletionSource<string> dead) :
 }
 
 /// <summary>A node with the state of its silo. While the silo is not up, the node proposes changes itself.</summary>
-internal sealed class NodeView(ReplicaHost host, SiloRunner runner, RequestCount requests, TimeProvider time)
-    : ReplicaView(host, requests, time)
+internal sealed class NodeView(ReplicaHost host, SiloRunner runner, StoreEngine engine) : ReplicaView(host, engine)
 {
     public override ClusterStatus Status
     {

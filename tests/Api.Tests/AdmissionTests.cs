@@ -1,4 +1,3 @@
-using OrleansKv.Api.Budgets;
 using OrleansKv.Api.Tests.Support;
 
 namespace OrleansKv.Api.Tests;
@@ -55,9 +54,9 @@ public sealed class AdmissionTests
         await using var node = await StartAsync(_store, _ => { });
         var resumed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _store.Resumed = resumed.Task;
-        for (var i = 0; i <= ApiLimits.ParallelLists; i++) _store.Pages.Enqueue(new([], null));
-        var first = Enumerable.Range(0, ApiLimits.ParallelLists).Select(_ => ListAsync()).ToList();
-        await Poll.UntilAsync("all have begun", () => _store.Begun == ApiLimits.ParallelLists);
+        for (var i = 0; i <= EngineLimits.ParallelLists; i++) _store.Pages.Enqueue(new([], null));
+        var first = Enumerable.Range(0, EngineLimits.ParallelLists).Select(_ => ListAsync()).ToList();
+        await Poll.UntilAsync("all have begun", () => _store.Begun == EngineLimits.ParallelLists);
         (await ListAsync()).IsProblem(503, "overloaded");
         resumed.SetResult();
         Assert.All(await Task.WhenAll(first), answer => answer.Is(200));
@@ -132,7 +131,7 @@ public sealed class AdmissionTests
             """{"operations":[7,7]}""", null, "application/json"))).IsProblem(413, "batch-too-long");
     }
 
-    private Task<Node> StartAsync(IKeyValueStore store, Action<ApiOptions> configure) =>
+    private Task<Node> StartAsync(IKeyValueStore store, Action<LimitOptions> configure) =>
         Node.StartAsync(store, new FixedView(), _clock, configure);
 
     private static Task<Answer> PutAsync(Node node, string target, string text) =>

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using OrleansKv.Api.Security;
 using OrleansKv.Api.Tests.Support;
 
 namespace OrleansKv.Api.Tests;

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Net;
 using Microsoft.AspNetCore.Http;
-using OrleansKv.Api.Security;
 using OrleansKv.Api.Tests.Support;
 using OrleansKv.Backups;
 

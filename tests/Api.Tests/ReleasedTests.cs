@@ -16,7 +16,7 @@ public sealed partial class ReleasedTests : ApiTest
     [Fact]
     public void A_node_keeps_its_options() => Released.IsKept(
         "options",
-        from option in new OptionTable(new ApiOptions()).All
+        from option in new OptionTable(new LimitOptions()).All
         from spelling in option.Words.Select(word => $"{option.Name} = {word}")
             .Concat([option.Name, option.Variable, option.Flag ?? option.Name])
         select spelling);

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.Api.Budgets;
 using OrleansKv.Api.Tests.Support;
 
 namespace OrleansKv.Api.Tests;
@@ -11,7 +10,7 @@ public sealed class SlowClientTests : ApiTest
     /// <summary>Eight of them do not fit into the buffers of a connection.</summary>
     private static readonly byte[] Longest = [.. Enumerable.Repeat((byte)0xff, Limits.ValueBytes)];
 
-    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(ApiLimits.ScarceSeconds);
+    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(EngineLimits.ScarceSeconds);
 
     [Fact]
     public async Task A_client_that_does_not_read_the_answer_to_a_batch_does_not_hold_up_changes()
@@ -20,7 +19,7 @@ public sealed class SlowClientTests : ApiTest
         for (var i = 0; i < Values; i++) (await PutAsync($"/k{i}", Bytes(Longest))).Is(201);
         var gets = Enumerable.Range(0, Values).Select(i => $$"""{"op":"get","key":"k{{i}}"}""");
         // The node admits a second change beside one with this length only after the first has ended.
-        var body = $$"""{"operations":[{{string.Join(',', gets)}}]}""".PadRight(new ApiOptions().MaxBatchBytes);
+        var body = $$"""{"operations":[{{string.Join(',', gets)}}]}""".PadRight(new LimitOptions().MaxBatchBytes);
         using var slow = await SlowClient.ReadAsync(
             Node, "POST /_/batch HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
             + $"Content-Length: {body.Length}\r\n\r\n{body}");

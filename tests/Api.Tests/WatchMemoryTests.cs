@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Options;
 using OrleansKv.Api.Tests.Support;
 using OrleansKv.Api.Watching;
 
@@ -14,7 +13,7 @@ public sealed class WatchMemoryTests
     private int _cutOff;
 
     public WatchMemoryTests() =>
-        _memory = new(Options.Create(new ApiOptions { MaxWatchBytes = 6 * MiB }), _time); // two values
+        _memory = new(new() { MaxWatchBytes = 6 * MiB }, _time); // two values
 
     [Fact]
     public async Task A_watcher_waits_until_another_has_sent_its_value()

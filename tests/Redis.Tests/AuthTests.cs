@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.Api.Security;
 using OrleansKv.Redis.Commands;
 
 namespace OrleansKv.Redis.Tests;
@@ -79,7 +78,7 @@ public sealed class AuthTests : RespTest
         Watch.Tell(new(WatchKind.Ready, "t"));
         await client.AskAsync("AUTH reader");
         await subscriber.AskAsync("AUTH reader", "SUBSCRIBE __keyspace@0__:k");
-        await _system.CompareAndSetAsync(TokenTable.Name, TokenTable.Empty.ToValue()!, 1, default);
+        await _system.CompareAndSetAsync(TokenTable.Name, new TokenTable([]).ToValue()!, 1, default);
         _time.Advance(TokenCache.MaxAge + TimeSpan.FromSeconds(1));
         Watch.Tell(new(WatchKind.Put, "t", Key.From("k")));
         Assert.StartsWith("-NOAUTH", await client.AskAsync("GET k"));

@@ -32,6 +32,31 @@ public sealed partial class CommandTests : RespTest
     public async Task Replies_are_those_of_Redis(string part) => await RunAsync(
         await ConnectAsync(await StartAsync(time: new FakeTimeProvider(), watch: new QuietWatch())), part);
 
+    /// <summary>The store refuses every change that is no compare-and-set, so each command runs its handler.</summary>
+    [Theory]
+    [MemberData(nameof(Names))]
+    public async Task A_handler_does_to_a_draft_what_its_shortcut_does_to_the_store(string part)
+    {
+        var time = new FakeTimeProvider();
+        var store = new HookedStore(new MemoryStore(time))
+        {
+            Change = (_, change, apply) => change.Condition.Kind is ConditionKind.Always or ConditionKind.Exists
+                ? Task.FromResult<WriteResult>(new WriteResult.WrongType(""))
+                : apply(),
+        };
+        await RunAsync(await ConnectAsync(await StartAsync(store, time, watch: new QuietWatch())), part);
+    }
+
+    [Fact]
+    public async Task A_hash_that_outgrows_a_value_only_as_base64_says_so()
+    {
+        var client = await ConnectAsync();
+        await client.SendAsync(RespClient.Frame("HSET", "h", "photo", new('\xff', 790_000)));
+        Assert.Matches(
+            "^-ERR The hash would be stored as 1053355 bytes of JSON, in which binary data takes a third more",
+            await client.ReadAsync());
+    }
+
     [ProgramFact("redis-server")]
     public async Task A_real_server_gives_the_recorded_replies_and_the_same_to_random_commands()
     {

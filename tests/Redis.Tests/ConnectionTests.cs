@@ -107,7 +107,7 @@ public sealed class ConnectionTests : RespTest
             RespClient.Frame("SET", "k", Large + "x") + RespClient.Frame("MSET", "a", Large, "b", Large)
             + RespClient.Frame("SET", "k", Large) + RespClient.Frame("RPUSH", "l", Large));
         Assert.Matches(
-            @"^-ERR string exceeds.* \| -ERR the request is larger.* \| \+OK \| -ERR string exceeds",
+            @"^-ERR string exceeds.* \| -ERR the request is larger.* \| \+OK \| -ERR The list would",
             await client.ReadAsync(4));
         Assert.Matches(@"^-ERR the reply would be larger.* \| :1$", await client.AskAsync("MGET k k k", "DBSIZE"));
         Assert.True($"${Large.Length} {Large}" == await client.AskAsync("GET k"));

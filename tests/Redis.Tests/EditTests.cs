@@ -86,7 +86,7 @@ public sealed class EditTests : RespTest
             var client = await ConnectAsync(nodes[i % 2]);
             return (await client.AskAsync([.. Enumerable.Repeat(command, 30)])).Split(" | ");
         }));
-        Assert.All(replies[..2].SelectMany(all => all), reply => Assert.StartsWith("-ERR string exceeds", reply));
+        Assert.All(replies[..2].SelectMany(all => all), reply => Assert.StartsWith("-ERR The list would", reply));
         Assert.Equal(
             Enumerable.Range(1, 300),
             replies[2..].SelectMany(all => all).Select(reply => int.Parse(reply[1..])).Order());

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.RegularExpressions;
 using OrleansKv.Api.Http;
-using OrleansKv.Redis.Keys;
+using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Tests;

@@ -5,8 +5,6 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.Api.Budgets;
-using OrleansKv.Api.Security;
 using OrleansKv.Redis;
 
 namespace OrleansKv.Redis.Tests;
@@ -14,7 +12,7 @@ namespace OrleansKv.Redis.Tests;
 /// <summary>Both doors of a node in a real server, on free ports of the loopback.</summary>
 public sealed record RespNode(WebApplication App, string Address, Uri Http, NodeLog Log)
 {
-    internal Admission Admission => App.Services.GetRequiredService<Admission>();
+    internal Admission Admission => App.Services.GetRequiredService<StoreEngine>().Admission;
 }
 
 /// <summary>Tests of the Redis port. At the end of each, every node must have all of its memory back.</summary>
@@ -25,7 +23,7 @@ public abstract class RespTest : IAsyncLifetime
 
     protected ScriptedWatch Watch { get; } = new();
 
-    protected ApiOptions Limits { get; } = new();
+    protected LimitOptions Limits { get; } = new();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -66,12 +64,11 @@ public abstract class RespTest : IAsyncLifetime
             kestrel.Listen(IPAddress.Loopback, 0);
         });
         builder.Logging.AddProvider(log);
-        builder.Services.AddSingleton(store ?? new MemoryStore(time)).AddSingleton(time).AddSingleton(watch ?? Watch)
+        var engine = TestEngine.Over(store ?? new MemoryStore(time), time, Limits, watch ?? Watch, system);
+        builder.Services.AddEngine(engine)
             .AddSingleton<IClusterView>(new FixedView()).AddSingleton<IClusterControl>(new ScriptedControl())
-            .AddSingleton(new OperationIdAllocator(NodeId.Parse("A"), Guid.NewGuid()))
-            .AddKeyValueApi(Limits)
-            .AddRedis(new(() => time.GetUtcNow().ToUnixTimeMilliseconds(), _ => _ => { }, () => { }));
-        if (system is not null) builder.Services.AddSingleton(system);
+            .AddKeyValueApi()
+            .AddRedis(new(() => time.GetUtcNow().ToUnixTimeMilliseconds(), _ => _ => { }));
         var app = builder.Build();
         app.MapKeyValueApi();
         await app.StartAsync();

@@ -12,8 +12,9 @@ public partial class Layers
         ["Consensus"] = ["Core"],
         ["Storage"] = ["Common", "Consensus"],
         ["Replication"] = ["Consensus", "Storage"],
-        ["Api"] = ["Core", "Common"],
-        ["Redis"] = ["Core", "Api"],
+        ["Engine"] = ["Common", "Consensus"],
+        ["Api"] = ["Engine"],
+        ["Redis"] = ["Engine"],
         ["Client"] = ["Core"],
         ["Client.Http"] = ["Client"],
         ["Client.Abstractions"] = ["Client"],
@@ -28,16 +29,16 @@ public partial class Layers
         ["Orleans.Embedded"] =
         [
             "Core", "Common", "Client", "Orleans", "Orleans.Membership", "Consensus", "Storage", "Replication", "Api",
-            "Hosting",
+            "Engine", "Hosting",
         ],
-        ["Grains"] = ["Core", "Replication", "Grains.Abstractions"],
+        ["Grains"] = ["Engine", "Replication", "Grains.Abstractions"],
         ["Silo"] =
             ["Core", "Replication", "Api", "Hosting", "Redis", "Grains.Abstractions", "Grains", "Orleans.Membership"],
         ["Tool"] = ["Cli", "Silo"],
     };
 
     private static readonly string[] WithoutOrleans =
-        ["Core", "Common", "Consensus", "Storage", "Replication", "Api", "Hosting", "Redis", "Client", "Cli"];
+        ["Core", "Common", "Consensus", "Storage", "Replication", "Engine", "Api", "Hosting", "Redis", "Client", "Cli"];
 
     [Fact]
     public void References_point_downwards_only() => Offenders.None(
@@ -64,6 +65,12 @@ public partial class Layers
     [Fact]
     public void The_replica_opens_no_socket() => Offenders.None(
         from file in Sources.Under("src/Replication").Concat(Sources.Under("src/Storage"))
+        from Match word in Network().Matches(Code(file))
+        select $"{file}: {word.Value}");
+
+    [Fact]
+    public void The_engine_knows_no_door() => Offenders.None(
+        from file in Sources.Under("src/Engine")
         from Match word in Network().Matches(Code(file))
         select $"{file}: {word.Value}");
 

@@ -14,7 +14,7 @@ public class Unused
     /// <summary>Members that only tests use, and why they need them.</summary>
     private static readonly Dictionary<string, string> Exceptions = new()
     {
-        ["OrleansKv.Api.Budgets.WorkLimit.Limit"] = "shows that the limit of the work in progress recovers",
+        ["OrleansKv.Engine.WorkLimit.Limit"] = "shows that the limit of the work in progress recovers",
         ["OrleansKv.Replication.Background.ExpiryQueue.Count"] = "shows that the queue stays within its bound",
         ["OrleansKv.Replication.Operations.ProposerPool.Count"] = "shows that idle proposers are removed",
         ["OrleansKv.Replication.ReplicaHost.Seen"] = "shows the simulation which disks a node has seen",

@@ -1,6 +1,5 @@
 using System.Buffers;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Options;
 using OrleansKv.Api.Listing;
 using OrleansKv.Backups;
 
@@ -10,26 +9,22 @@ namespace OrleansKv.Api.Backups;
 /// GET /_/backup and POST /_/restore: entries as records, so that keys, bytes, media types and expiries arrive
 /// exactly as they are stored.
 /// </summary>
-internal sealed class BackupEndpoint(IKeyValueStore store, TimeProvider clock, IOptions<ApiOptions> options)
+internal sealed class BackupEndpoint(StoreEngine engine)
 {
-    private const string NoFloor =
-        "The highest revision is not known yet: this node reaches no majority, is catching up, or the replicas are "
-        + "still reading their keys after a start or a clear.";
-
     /// <summary>A page of a listing with values, as records; or the revision floor.</summary>
-    public async ValueTask<Problem?> PageAsync(HttpContext context, QueryText query)
+    public async ValueTask<Problem?> PageAsync(ApiRequest request)
     {
-        var floor = query.Flag("floor");
+        var floor = request.Query.Flag("floor");
         if (floor.Problem is { } noFlag) return noFlag;
-        if (floor.Value) return await FloorAsync(context);
-        var request = ListRequest.Parse(query);
-        if (request.Problem is { } problem) return problem;
-        if (request.Value!.Query.Mode != ListMode.Keys)
+        if (floor.Value) return await FloorAsync(request);
+        var parsed = ListRequest.Parse(request.Query);
+        if (parsed.Problem is { } problem) return problem;
+        if (parsed.Value!.Query.Mode != ListMode.Keys)
             return Problems.BadRequest("A backup takes neither 'count' nor 'next': use GET /_/keys.");
-        var wanted = request.Value with { WithValues = true };
-        var collected = await ListEndpoint.CollectAsync(context, store, wanted, isRaw: true);
-        if (collected.Problem is { } notCollected) return notCollected;
-        await SendAsync(context, Records(collected.Value!));
+        var page = await engine.ListValuesAsync(
+            request.Caller, parsed.Value.Query, value => value.Bytes.Length, request.Aborted);
+        if (ListEndpoint.ProblemOf(page) is { } noPage) return noPage;
+        await SendAsync(request.Context, Records(page.Value));
         return null;
     }
 
@@ -37,37 +32,40 @@ internal sealed class BackupEndpoint(IKeyValueStore store, TimeProvider clock, I
     /// Creates every entry whose key does not exist. A problem of one is the answer for all: the same request can be
     /// sent again, and what was created by then is recognized by the Idempotency-Key.
     /// </summary>
-    public async ValueTask<Problem?> RestoreAsync(HttpContext context)
+    public async ValueTask<Problem?> RestoreAsync(ApiRequest request)
     {
-        var header = context.Request.Headers[Idempotency.Header];
+        var header = request.Headers[IdempotencyHeaders.Header];
         if (header is not [{ } id] || !IdempotencyKeys.IsValid(id))
             return Problems.BadRequest("A restore needs one Idempotency-Key, the same for all parts of a file.");
-        var limit = options.Value.MaxBatchBytes;
-        var body = await RequestBody.ReadAsync(context, limit, () => Problems.BatchTooLong(limit));
+        var limit = engine.Options.MaxBatchBytes;
+        var body = await RequestBody.ReadAsync(request.Context, limit, () => Problems.BatchTooLong(limit));
         if (body.Problem is { } noBody) return noBody;
         Parsed<List<BackupItem.Entry>> entries;
         using (body.Value) entries = EntriesOf(body.Value!.Bytes);
         if (entries.Problem is { } damaged) return damaged;
         if (entries.Value!.Any(entry => entry.Key.IsOfApplication))
             return Problems.BadRequest("Send an application's keys to /_/apps/{name}/_/restore, without the prefix.");
-        if (store is ApplicationStore && entries.Value!.Any(entry => entry.Key.IsLegacy))
-            return Problems.BadRequest(KeyError.Reserved.Message());
-        if (store is ApplicationStore && !entries.Value!.All(entry => Applications.Fits(entry.Key)))
-            return Problems.KeyTooLong(Applications.KeyBytes);
-        var run = new RestoreRun(store, clock, id);
-        if (await run.RunAsync(entries.Value!, context.RequestAborted) is { } problem) return problem;
-        await run.SendAsync(context);
+        var run = await new RestoreRun(engine, request.Caller, new(id)).RunAsync(entries.Value!, request.Aborted);
+        if (run.Refusal is { } refusal)
+            return refusal is Refusal.NotAKey ? Problems.BadRequest(refusal.Message) : Problems.Of(refusal);
+        if (run.Value.Failure is { } failure) return ResultMap.ProblemOf(failure);
+        var answer = JsonBody.Rent();
+        answer.Writer.WriteStartObject();
+        answer.Writer.WriteNumber("restored"u8, run.Value.Created);
+        answer.Writer.WriteNumber("existing"u8, run.Value.Existing);
+        answer.Writer.WriteNumber("expired"u8, run.Value.Expired);
+        answer.Writer.WriteEndObject();
+        await answer.SendAsync(request.Context);
         return null;
     }
 
-    private async ValueTask<Problem?> FloorAsync(HttpContext context)
+    private async ValueTask<Problem?> FloorAsync(ApiRequest request)
     {
-        if (!RequestBudget.TryList(context)) return Problems.Overloaded();
-        if (await store.HighestRevisionAsync(context.RequestAborted) is not { } revision)
-            return ResultMap.Unavailable(NoFloor);
+        var highest = await engine.HighestRevisionAsync(request.Caller, request.Aborted);
+        if (highest.Refusal is { } refusal) return Problems.Of(refusal);
         var record = new ArrayBufferWriter<byte>();
-        BackupCodec.Write(record, new BackupItem.Floor(revision));
-        await SendAsync(context, record);
+        BackupCodec.Write(record, new BackupItem.Floor(highest.Value));
+        await SendAsync(request.Context, record);
         return null;
     }
 
@@ -110,7 +108,7 @@ internal sealed class BackupEndpoint(IKeyValueStore store, TimeProvider clock, I
         }
         BackupItem end = page.Cursor is { } cursor
             ? new BackupItem.More(Cursor.Of(cursor))
-            : new BackupItem.End(totals, clock.GetUtcNow().ToUnixTimeMilliseconds());
+            : new BackupItem.End(totals, engine.Time.GetUtcNow().ToUnixTimeMilliseconds());
         BackupCodec.Write(records, end);
         return records;
     }

@@ -6,33 +6,55 @@ namespace OrleansKv.Api.Batches;
 /// <summary>The results of a batch as JSON, in the order of the operations.</summary>
 internal static class BatchAnswer
 {
-    public static ValueTask SendAsync(HttpContext context, BatchItemResult[] results)
+    /// <param name="results">Of the items that are valid.</param>
+    public static ValueTask SendAsync(HttpContext context, Parsed<BatchItem>[] items, OperationResult[] results)
     {
         context.Response.Headers.CacheControl = "no-cache";
         var body = JsonBody.Rent();
         var json = body.Writer;
         json.WriteStartObject();
         json.WriteStartArray("results"u8);
-        foreach (var result in results) Write(json, result);
+        var next = 0;
+        foreach (var item in items)
+        {
+            json.WriteStartObject();
+            if (item.Problem is { } invalid) WriteProblem(json, invalid, null);
+            else Write(json, item.Value!, results[next++]);
+            json.WriteEndObject();
+        }
         json.WriteEndArray();
         json.WriteEndObject();
         return body.SendAsync(context);
     }
 
-    private static void Write(Utf8JsonWriter json, BatchItemResult result)
+    /// <summary>With the status that the operation would have had as a request of its own.</summary>
+    private static void Write(Utf8JsonWriter json, BatchItem item, OperationResult result)
     {
-        json.WriteStartObject();
-        json.WriteNumber("status"u8, StatusOf(result));
-        if (result.Problem is { } problem) WriteProblem(json, problem, result.Operation?.Key);
-        else if (result.Found is { } found) WriteFound(json, result.Operation!.Key, found);
-        else ResultJson.Write(json, result.Operation!.Key, result.Operation.Change!.Operation, result.Committed!);
-        json.WriteEndObject();
+        var (key, change) = item.Operation;
+        switch (result)
+        {
+            case { Refusal: { } refusal }:
+                WriteProblem(json, Problems.Of(refusal), key);
+                break;
+            case { Read: ReadResult.Found found }:
+                json.WriteNumber("status"u8, StatusCodes.Status200OK);
+                WriteFound(json, key, found);
+                break;
+            case { Read: ReadResult.Absent }:
+                WriteProblem(json, Problems.NoSuchKey(key), key);
+                break;
+            case { Read: ReadResult.Unavailable(var reason) }:
+                WriteProblem(json, ResultMap.Unavailable(reason), key);
+                break;
+            case { Written: WriteResult.Committed committed }:
+                json.WriteNumber("status"u8, ResultMap.StatusOf(change!.Operation, committed));
+                ResultJson.Write(json, key, change.Operation, committed);
+                break;
+            default:
+                WriteProblem(json, ResultMap.ProblemOf(result.Written!, key, change!, item.Given)!, key);
+                break;
+        }
     }
-
-    /// <summary>The answer that the operation would have had as a request of its own.</summary>
-    private static int StatusOf(BatchItemResult result) => result.Problem?.Status ?? (result.Committed is { } committed
-        ? ResultMap.StatusOf(result.Operation!.Change!.Operation, committed)
-        : StatusCodes.Status200OK);
 
     private static void WriteFound(Utf8JsonWriter json, Key key, ReadResult.Found found)
     {
@@ -44,6 +66,7 @@ internal static class BatchAnswer
 
     private static void WriteProblem(Utf8JsonWriter json, Problem problem, Key? key)
     {
+        json.WriteNumber("status"u8, problem.Status);
         if (key is { } named) json.WriteString("key"u8, named.Text);
         json.WriteString("type"u8, problem.Type);
         json.WriteString("title"u8, problem.Title);

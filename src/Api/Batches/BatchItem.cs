@@ -1,11 +1,8 @@
-using OrleansKv.Api.Keys;
-
 namespace OrleansKv.Api.Batches;
 
 /// <summary>One operation of a batch.</summary>
-/// <param name="Change">Null for a read.</param>
 /// <param name="Given">The condition as it was sent.</param>
-internal sealed record BatchItem(Key Key, Change? Change, Condition Given = default)
+internal sealed record BatchItem(KeyOperation Operation, Condition Given = default)
 {
     private const string Get = "get";
 
@@ -15,8 +12,8 @@ internal sealed record BatchItem(Key Key, Change? Change, Condition Given = defa
     private static readonly Dictionary<string, string[]> Allowed =
         new(OperationTable.All.ToDictionary(row => row.Name, MembersOf)) { [Get] = ["op", "key"] };
 
-    public static Parsed<BatchItem> Parse(
-        ReadOnlySpan<byte> json, KeyNames names, OperationIdAllocator ids, int maxValueBytes)
+    /// <param name="age">That of the batch, which is that of each change with an idempotency key.</param>
+    public static Parsed<BatchItem> Parse(ReadOnlySpan<byte> json, StoreEngine engine, Caller caller, TimeSpan age)
     {
         var parsed = Members.Parse(json);
         if (parsed.Problem is { } noObject) return noObject;
@@ -31,18 +28,18 @@ internal sealed record BatchItem(Key Key, Change? Change, Condition Given = defa
                 $"\"{Quoted.Short(unknown)}\" is not allowed in a '{op.Value}' operation: "
                 + $"use {string.Join(", ", known)}.");
         var operation = OperationTable.Find(op.Value);
-        var key = KeyOf(members, names, mustExist: operation is null or { Deletes: true });
+        var key = KeyOf(members, engine, caller, mustExist: operation is null or { Deletes: true });
         if (key.Problem is { } noKey) return noKey;
-        if (operation is null) return new BatchItem(key.Value, null);
+        if (operation is null) return new BatchItem(new KeyOperation(key.Value, null));
         var given = BatchMembers.ConditionOf(members);
         if (given.Problem is { } noCondition) return noCondition;
-        var change = ChangeOf(operation, members, given.Value, maxValueBytes);
+        var change = ChangeOf(operation, members, given.Value, engine.MaxValueBytes(caller));
         if (change.Problem is { } noChange) return noChange;
         var retry = members.Text("idempotencyKey");
         if (retry.Problem is { } noText) return noText;
-        var id = retry.Value is { } text ? Idempotency.IdOf(key.Value, text) : (OperationId?)null;
+        var id = IdempotencyHeaders.Of(retry.Value, age);
         if (id.Problem is { } noId) return noId;
-        return new BatchItem(key.Value, Idempotency.Identify(change.Value!, id.Value, ids, maxValueBytes), given.Value);
+        return new BatchItem(new(key.Value, id.Value?.Identify(key.Value, change.Value!) ?? change.Value), given.Value);
     }
 
     private static string[] MembersOf(OperationInfo operation)
@@ -55,13 +52,13 @@ internal sealed record BatchItem(Key Key, Change? Change, Condition Given = defa
         return ["op", "key", .. value, .. by, .. ttl, .. expiry, "ifMatch", .. absent, "idempotencyKey"];
     }
 
-    private static Parsed<Key> KeyOf(Members members, KeyNames names, bool mustExist)
+    private static Parsed<Key> KeyOf(Members members, StoreEngine engine, Caller caller, bool mustExist)
     {
         var name = members.Text("key");
         if (name.Problem is { } problem) return problem;
-        return name.Value is null
-            ? Problems.BadRequest("The operation has no \"key\".")
-            : names.Parse(name.Value, mustExist);
+        if (name.Value is null) return Problems.BadRequest("The operation has no \"key\".");
+        var key = engine.KeyOf(caller, name.Value, mustExist);
+        return key.Refusal is { } refusal ? Problems.Of(refusal) : key.Value;
     }
 
     /// <param name="members">Only those that the operation may have.</param>
@@ -74,7 +71,7 @@ internal sealed record BatchItem(Key Key, Change? Change, Condition Given = defa
         if (operation.Has(Takes.Value) && members.Raw("value") is null)
             return Problems.BadRequest($"{Named()} needs a \"value\".");
         var value = BatchMembers.ValueOf(members, maxValueBytes);
-        var (expiry, by) = (BatchMembers.ExpiryOf(members, ttl.Value), members.Integer("by"));
+        var (expiry, by) = (Ttl.ExpiryOf(members.Text("expiresAt"), ttl.Value), members.Integer("by"));
         if ((value.Problem ?? expiry.Problem ?? by.Problem) is { } problem) return problem;
         return operation.NewChange(given, value.Value, by.Value ?? 1, ttl.Value ?? 0, expiry.Value);
 

@@ -21,31 +21,25 @@ internal sealed class ConsoleEndpoint(StatusRelay relay)
 
     private static readonly Dictionary<string, PageFile> Files = PageFile.LoadAll();
 
-    public static bool Has(string name) => name == Page || name.StartsWith(Folder, StringComparison.Ordinal);
+    /// <summary>Of the page and its files.</summary>
+    public static IEnumerable<string> Paths => [Page, Folder, .. Files.Keys.Select(name => Folder + name)];
 
-    /// <summary>The files are served by an overloaded node too: the page shows that it is.</summary>
-    public static bool HasFile(string name) => Find(name) is not null;
-
-    /// <summary>The page itself asks for a token, and a browser must get there first.</summary>
-    public static bool IsPublic(string name) => name == Folder || HasFile(name);
-
-    public ValueTask<Problem?> AnswerAsync(HttpContext context, string name)
-    {
-        if (Find(name) is { } file) return SendAsync(context, file);
-        if (name.StartsWith(Nodes, StringComparison.Ordinal)) return relay.AnswerAsync(context, name[Nodes.Length..]);
-        if (name != Folder) return new(Problems.Reserved(name));
-        context.Response.Redirect("/" + Page, permanent: false, preserveMethod: true);
-        return default;
-    }
-
-    private static PageFile? Find(string name) => name == Page
-        ? Files["index.html"]
-        : name.StartsWith(Folder, StringComparison.Ordinal) ? Files.GetValueOrDefault(name[Folder.Length..]) : null;
+    /// <summary>Any other path below the page.</summary>
+    public ValueTask<Problem?> RelayAsync(ApiRequest request) =>
+        request.Path.StartsWith(Nodes, StringComparison.Ordinal)
+            ? relay.AnswerAsync(request.Context, request.Path[Nodes.Length..])
+            : new(Problems.Reserved(request.Path));
 
     /// <summary>A browser asks each time whether a file has changed: a node may be upgraded at any time.</summary>
-    private static async ValueTask<Problem?> SendAsync(HttpContext context, PageFile file)
+    public static async ValueTask<Problem?> SendAsync(ApiRequest request)
     {
-        var response = context.Response;
+        var (context, response) = (request.Context, request.Context.Response);
+        if (request.Path == Folder)
+        {
+            response.Redirect("/" + Page, permanent: false, preserveMethod: true);
+            return null;
+        }
+        var file = Files[request.Path == Page ? "index.html" : request.Path[Folder.Length..]];
         response.Headers.ETag = file.Tag.ToString();
         response.Headers.CacheControl = "no-cache";
         response.Headers.ContentSecurityPolicy = Policy;

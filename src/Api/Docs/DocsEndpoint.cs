@@ -13,14 +13,14 @@ internal sealed class DocsEndpoint
 
     private readonly Lazy<byte[]> _page = new(() => DocsPage.Of(Document));
 
-    public ValueTask<Problem?> DocumentAsync(HttpContext context) =>
-        SendAsync(context, "application/json", Document);
+    public static ValueTask<Problem?> DocumentAsync(ApiRequest request) =>
+        SendAsync(request.Context, "application/json", Document);
 
     /// <summary>The page loads nothing, and its policy does not allow it to.</summary>
-    public ValueTask<Problem?> PageAsync(HttpContext context)
+    public ValueTask<Problem?> PageAsync(ApiRequest request)
     {
-        context.Response.Headers.ContentSecurityPolicy = "default-src 'none'; style-src 'unsafe-inline'";
-        return SendAsync(context, "text/html; charset=utf-8", _page.Value);
+        request.Context.Response.Headers.ContentSecurityPolicy = "default-src 'none'; style-src 'unsafe-inline'";
+        return SendAsync(request.Context, "text/html; charset=utf-8", _page.Value);
     }
 
     private static async ValueTask<Problem?> SendAsync(HttpContext context, string mediaType, byte[] body)

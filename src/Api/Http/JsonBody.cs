@@ -46,10 +46,10 @@ internal sealed class JsonBody
     /// <summary>
     /// What the value takes in an answer, to be reserved: as JSON, a control character takes six bytes.
     /// </summary>
-    public static long BytesOf(Value value, bool isRaw = false)
+    public static long BytesOf(Value value)
     {
         var bytes = value.Bytes.Span;
-        if (isRaw || !bytes.ContainsAny(Escaped) || !Utf8.IsValid(bytes)) return bytes.Length;
+        if (!bytes.ContainsAny(Escaped) || !Utf8.IsValid(bytes)) return bytes.Length;
         var escaped = 0L;
         foreach (var one in bytes)
             if (Escaped.Contains(one))

@@ -12,7 +12,34 @@ internal static class Preconditions
     /// <summary>
     /// The condition of a change. A condition that cannot be honored exactly is rejected rather than ignored.
     /// </summary>
-    public static Parsed<Condition> OfChange(IHeaderDictionary headers)
+    public static Parsed<Condition> OfChange(IHeaderDictionary headers, QueryText query)
+    {
+        var (sent, match, noneMatch) = (OfHeaders(headers), query.Find("ifMatch"), query.Find("ifNoneMatch"));
+        if ((sent.Problem ?? match.Problem ?? noneMatch.Problem) is { } problem) return problem;
+        var asked = OfMembers(match.Value, noneMatch.Value);
+        if (asked.Problem is not null || sent.Value == Condition.Always) return asked;
+        return asked.Value == Condition.Always || asked.Value == sent.Value
+            ? sent
+            : Problems.BadRequest("The headers have one condition and the query another: send only one.");
+    }
+
+    /// <summary>As a query and the operations of a batch spell it; null: that one is absent.</summary>
+    public static Parsed<Condition> OfMembers(string? ifMatch, string? ifNoneMatch)
+    {
+        if (ifMatch is not null && ifNoneMatch is not null)
+            return Problems.BadRequest("Give \"ifMatch\" or \"ifNoneMatch\", not both.");
+        if (ifNoneMatch is not null)
+            return ifNoneMatch == Any ? Condition.Absent : Problems.BadRequest("\"ifNoneMatch\" must be \"*\".");
+        if (ifMatch is null or Any) return ifMatch is null ? Condition.Always : Condition.Exists;
+        // It may have the quotes of an ETag.
+        if (Condition.FromTag(ifMatch is ['"', .. var tag, '"'] ? tag : ifMatch) is { } tagged) return tagged;
+        return EntityTag.TryParse($"\"{ifMatch.Trim('"')}\"", out var revision)
+            ? Condition.At(revision)
+            : Problems.BadRequest(
+                "\"ifMatch\" must be \"*\" or a revision as a number, such as 7" + Condition.TagForms);
+    }
+
+    private static Parsed<Condition> OfHeaders(IHeaderDictionary headers)
     {
         var (match, noneMatch) = (headers.IfMatch, headers.IfNoneMatch);
         if (match.Count == 0 && noneMatch.Count == 0) return Condition.Always;
@@ -34,7 +61,7 @@ internal static class Preconditions
     /// Whether there is a header that applies to the change of one key: a condition or an Idempotency-Key.
     /// </summary>
     public static bool AreForOneKey(IHeaderDictionary headers) =>
-        headers.IfMatch.Count + headers.IfNoneMatch.Count + headers[Idempotency.Header].Count != 0;
+        headers.IfMatch.Count + headers.IfNoneMatch.Count + headers[IdempotencyHeaders.Header].Count != 0;
 
     /// <summary>Whether If-Match allows this revision; weak tags never match.</summary>
     public static bool IsWanted(StringValues ifMatch, long revision) =>

@@ -7,6 +7,38 @@ namespace OrleansKv.Api.Http;
 /// </summary>
 internal static class Problems
 {
+    public static Problem Of(Refusal refusal)
+    {
+        return refusal switch
+        {
+            Refusal.WrongToken => As(401, "wrong-token", "The token is not valid") with
+            {
+                Challenge = Bearer + ", error=\"invalid_token\"",
+            },
+            Refusal.Forbidden => As(403, "forbidden", "The token does not allow this") with
+            {
+                Challenge = Bearer + ", error=\"insufficient_scope\"",
+            },
+            Refusal.NoTokens => As(409, "no-tokens", "This cluster does not use tokens"),
+            Refusal.TokenExists => As(409, "token-exists", "The token already exists"),
+            Refusal.TooManyTokens => As(409, "too-many-tokens", "There are too many tokens"),
+            Refusal.NoSuchToken => As(404, "no-such-token", "There is no such token"),
+            Refusal.NotAKey(var name, KeyError.Reserved) => Reserved(name),
+            Refusal.KeyTooLong or Refusal.NotAKey(_, KeyError.TooLong) =>
+                As(413, "key-too-long", "The key is too long"),
+            Refusal.ValueTooLong => As(413, "value-too-long", "The value is too long"),
+            Refusal.AnswerTooLong => As(413, "answer-too-long", "The batch's answer is too long"),
+            Refusal.TokensUnknown => As(503, "unavailable", "The token cannot be checked"),
+            Refusal.Unavailable => As(503, "unavailable", "No majority of the nodes answered"),
+            Refusal.Overloaded => As(503, "overloaded", "The node is overloaded"),
+            Refusal.NotBegun => As(503, "not-applied", "The operation was not started"),
+            _ => BadRequest(refusal.Message),
+        };
+
+        Problem As(int status, string name, string title) =>
+            new(status, name, title, refusal.Message) { IsTransient = status == 503 };
+    }
+
     public static Problem BadRequest(string detail) =>
         new(StatusCodes.Status400BadRequest, "bad-request", "The request is not valid", detail);
 
@@ -26,36 +58,6 @@ internal static class Problems
         StatusCodes.Status401Unauthorized, "no-token", "The request has no token",
         "Send a token: Authorization: Bearer <token>. 'kv token create' creates one.")
     { Challenge = Bearer };
-
-    public static Problem WrongToken() => new(
-        StatusCodes.Status401Unauthorized, "wrong-token", "The token is not valid",
-        "The token does not exist, or was revoked; the request was not carried out.")
-    { Challenge = Bearer + ", error=\"invalid_token\"" };
-
-    public static Problem Forbidden(string needed, string allowed) => new(
-        StatusCodes.Status403Forbidden, "forbidden", "The token does not allow this",
-        $"This needs {needed}; this token allows: {allowed}. Nothing was carried out.")
-    { Challenge = Bearer + ", error=\"insufficient_scope\"" };
-
-    public static Problem TokensUnknown() => new(
-        StatusCodes.Status503ServiceUnavailable, "unavailable", "The token cannot be checked",
-        "No majority of the nodes answers; the request was not carried out.")
-    { IsTransient = true };
-
-    public static Problem NoTokens() => new(
-        StatusCodes.Status409Conflict, "no-tokens", "This cluster does not use tokens",
-        "Its cluster file has no \"tls\", and tokens are sent over TLS only. Everything is allowed.");
-
-    public static Problem TokenExists(string name) => new(
-        StatusCodes.Status409Conflict, "token-exists", "The token already exists",
-        $"There is a token '{name}', or one with the same secret: revoke it first, or choose another name.");
-
-    public static Problem TooManyTokens(int limit) => new(
-        StatusCodes.Status409Conflict, "too-many-tokens", "There are too many tokens",
-        $"A cluster has at most {limit:N0} tokens, and 1 MiB of them: revoke some.");
-
-    public static Problem NoSuchToken(string name) => new(
-        StatusCodes.Status404NotFound, "no-such-token", "There is no such token", $"No token is named '{name}'.");
 
     /// <param name="page">The origin of a page that might be this cluster's behind a proxy.</param>
     public static Problem CrossSite(string? page = null) => new(
@@ -94,34 +96,21 @@ internal static class Problems
         $"{method} is not supported for this target: use {allow}.{CaseHint(method)}")
     { Allow = allow };
 
-    public static Problem NotAKey(KeyError error) => error == KeyError.TooLong
-        ? new(StatusCodes.Status413PayloadTooLarge, "key-too-long", "The key is too long", error.Message())
-        : BadRequest(error.Message());
-
     public static Problem NotAPrefix(KeyError error) => BadRequest(
         error == KeyError.Reserved ? error.Message() : "The prefix is longer than any key.");
-
-    public static Problem KeyTooLong(int limit) => new(
-        StatusCodes.Status413PayloadTooLarge, "key-too-long", "The key is too long",
-        $"A key may have at most {limit:N0} bytes of UTF-8.");
 
     public static Problem TooManyRequests() => new(
         StatusCodes.Status429TooManyRequests, "too-many-requests", "Too many requests from this address",
         "The request was not carried out.")
     { IsTransient = true };
 
-    public static Problem Overloaded() => new(
-        StatusCodes.Status503ServiceUnavailable, "overloaded", "The node is overloaded",
-        "The node is at its memory or request limit; the request was not carried out.")
-    { IsTransient = true };
+    public static Problem Overloaded() => Of(new Refusal.Overloaded());
 
     public static Problem ParameterTooLong(string name) => new(
         StatusCodes.Status413PayloadTooLarge, "parameter-too-long", "The query is too long",
         $"The query parameter '{name}' is longer than any valid value.");
 
-    public static Problem ValueTooLong(int limit) => new(
-        StatusCodes.Status413PayloadTooLarge, "value-too-long", "The value is too long",
-        $"A value may have at most {limit:N0} bytes; nothing was stored.");
+    public static Problem ValueTooLong(int limit) => Of(new Refusal.ValueTooLong(limit));
 
     public static Problem BatchTooLong(int limit) => new(
         StatusCodes.Status413PayloadTooLarge, "batch-too-long", "The batch is too long",
@@ -130,10 +119,6 @@ internal static class Problems
     public static Problem TooManyOperations(int limit) => new(
         StatusCodes.Status413PayloadTooLarge, "batch-too-long", "The batch is too long",
         $"A batch may have at most {limit:N0} operations; none of it was carried out.");
-
-    public static Problem AnswerTooLong() => new(
-        StatusCodes.Status413PayloadTooLarge, "answer-too-long", "The batch's answer is too long",
-        "The preceding values fill the response: read this key separately, or in another batch.");
 
     public static Problem UnsupportedType(string detail) => new(
         StatusCodes.Status415UnsupportedMediaType, "unsupported-type", "The body is not supported", detail);

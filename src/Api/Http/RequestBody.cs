@@ -79,7 +79,7 @@ internal sealed class RequestBody : IDisposable
         try
         {
             if (!RequestBudget.IsScarce(context)) return await reader.ReadAsync();
-            var reading = reader.ReadAtLeastAsync(Math.Min(enough, ApiLimits.SentAtATime)).AsTask();
+            var reading = reader.ReadAtLeastAsync(Math.Min(enough, EngineLimits.SentAtATime)).AsTask();
             if (!await SlowClients.IsInTimeAsync(context, reading)) reader.CancelPendingRead();
             return await reading;
         }

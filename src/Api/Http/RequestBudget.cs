@@ -33,32 +33,8 @@ internal static class RequestBudget
     /// <summary>Called when the result is known: the place in the limit of changes is free again.</summary>
     public static void EndWork(HttpContext context) => context.Features.Get<Reservation>()?.Place?.Dispose();
 
-    /// <summary>Reads pages with the values of many keys: only a few requests may do so at a time.</summary>
-    public static bool TryList(HttpContext context) =>
-        context.Features.Get<Reservation>() is not { } reservation || reservation.TryList();
-
     /// <summary>Whether others may soon be refused because of what the request holds.</summary>
     public static bool IsScarce(HttpContext context) => context.Features.Get<Reservation>()?.IsScarce == true;
-
-    /// <inheritdoc cref="Admission.ChangeAsync"/>
-    public static ValueTask<WriteResult> ChangeAsync(
-        HttpContext context, IKeyValueStore store, Key key, Change change, CancellationToken cancellation) =>
-        context.Features.Get<Reservation>() is { } reservation
-            ? reservation.Admission.ChangeAsync(store, key, change, cancellation)
-            : store.ChangeAsync(key, change, cancellation);
-
-    /// <summary>
-    /// A value that a change returns may exist nowhere else, so its answer is never refused: the change is refused
-    /// instead, while memory is scarce.
-    /// </summary>
-    public static bool HasRoomForResult(HttpContext context, Change change) =>
-        change.Operation.Returns != Returns.Value || !IsScarce(context);
-
-    /// <inheritdoc cref="HasRoomForResult"/>
-    public static void CountResult(HttpContext context, WriteResult.Committed committed)
-    {
-        if (committed.Value is { } value) context.Features.Get<Reservation>()?.Take(JsonBody.BytesOf(value));
-    }
 
     public static bool HasBody(HttpContext context) =>
         context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true };

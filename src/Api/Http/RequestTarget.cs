@@ -36,12 +36,14 @@ internal readonly record struct RequestTarget(string Raw, int PathStart, int Pat
 /// <summary>The query of a request, decoded on demand.</summary>
 internal readonly struct QueryText(ReadOnlyMemory<char> text)
 {
+    public QueryStringEnumerable Pairs => new(text);
+
     /// <returns>Null if the parameter is absent; empty if it has no value.</returns>
     public Parsed<string?> Find(string name)
     {
         if (text.IsEmpty) return (string?)null;
         ReadOnlyMemory<char>? found = null;
-        foreach (var pair in new QueryStringEnumerable(text))
+        foreach (var pair in Pairs)
         {
             if (!pair.DecodeName().Span.SequenceEqual(name)) continue;
             if (found is not null)
@@ -54,7 +56,7 @@ internal readonly struct QueryText(ReadOnlyMemory<char> text)
     /// <summary>Whether there is no parameter, or none with another name.</summary>
     public bool HasOnly(params ReadOnlySpan<string> names)
     {
-        foreach (var pair in new QueryStringEnumerable(text))
+        foreach (var pair in Pairs)
             if (!names.Contains(pair.DecodeName().ToString())) return false;
         return true;
     }

@@ -18,6 +18,14 @@ internal static class ResultMap
         };
     }
 
+    /// <summary>Answers a change whose success has no body.</summary>
+    public static Problem? Answer(HttpContext context, Result<WriteResult> written, int status)
+    {
+        var problem = written.Refusal is { } refusal ? Problems.Of(refusal) : ProblemOf(written.Value);
+        if (problem is null) context.Response.StatusCode = status;
+        return problem;
+    }
+
     /// <param name="given">The condition as sent. If only the implied "key exists" fails, that is a 404.</param>
     public static Problem? ProblemOf(WriteResult result, Key key, Change change, Condition given) =>
         result is WriteResult.ConditionFailed && change.Condition != given
@@ -37,12 +45,7 @@ internal static class ResultMap
         : committed.Created ? StatusCodes.Status201Created
         : StatusCodes.Status200OK;
 
-    public static Problem Unavailable(string reason) =>
-        Transient("unavailable", "No majority of the nodes answered", reason);
-
-    /// <summary>An operation of a batch that ran out of time before it started.</summary>
-    public static Problem NotBegun() => Transient(
-        "not-applied", "The operation was not started", "The batch took too long; send this operation again.");
+    public static Problem Unavailable(string reason) => Problems.Of(new Refusal.Unavailable(reason));
 
     public static Problem CannotWatch(string reason) =>
         Transient("unavailable", "The node cannot accept a watch now", reason);

@@ -1,7 +1,6 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
 
 namespace OrleansKv.Api.Http;
 
@@ -16,8 +15,8 @@ internal static class SlowClients
     {
         RequestBudget.EndWork(context); // a change whose client is slow to read the answer must not hold up others
         var to = context.Response.BodyWriter;
-        for (; answer.Length > ApiLimits.SentAtATime; answer = answer[ApiLimits.SentAtATime..])
-            await AcceptedAsync(context, to.WriteAsync(answer[..ApiLimits.SentAtATime]));
+        for (; answer.Length > EngineLimits.SentAtATime; answer = answer[EngineLimits.SentAtATime..])
+            await AcceptedAsync(context, to.WriteAsync(answer[..EngineLimits.SentAtATime]));
         await AcceptedAsync(context, to.WriteAsync(answer));
     }
 
@@ -30,12 +29,10 @@ internal static class SlowClients
     /// <returns>False if it is too slow.</returns>
     public static async Task<bool> IsInTimeAsync(HttpContext context, Task transfer)
     {
-        var services = context.RequestServices;
-        var limits = services.GetRequiredService<IOptions<ApiOptions>>().Value;
-        var maxWait = TimeoutOf(limits, RequestBudget.IsScarce(context));
+        var engine = context.RequestServices.GetRequiredService<StoreEngine>();
         try
         {
-            await transfer.WaitAsync(maxWait, services.GetRequiredService<TimeProvider>());
+            await transfer.WaitAsync(engine.Admission.SendTimeout(RequestBudget.IsScarce(context)), engine.Time);
             return true;
         }
         catch (TimeoutException)
@@ -43,12 +40,6 @@ internal static class SlowClients
             return false;
         }
     }
-
-    /// <summary>How long a client may take for the next part.</summary>
-    public static TimeSpan TimeoutOf(ApiOptions limits, bool isScarce) => TimeSpan.FromSeconds(isScarce
-        ? ApiLimits.ScarceSeconds
-        : Math.Clamp(
-            ApiLimits.SentAtATime / limits.MinBytesPerSecond, ApiLimits.MinSendSeconds, ApiLimits.MaxSendSeconds));
 
     private static async ValueTask AcceptedAsync(HttpContext context, ValueTask<FlushResult> sending)
     {

@@ -31,6 +31,20 @@ internal static class Ttl
         return ttl.Problem is { } outside ? outside : ttl.Value;
     }
 
+    /// <summary>From "expiresAt" in a query or a batch, spelled as in answers.</summary>
+    /// <returns>Unix milliseconds; 0 if it is absent.</returns>
+    public static Parsed<long> ExpiryOf(Parsed<string?> expiresAt, long? ttl)
+    {
+        if (expiresAt.Problem is { } problem) return problem;
+        if (expiresAt.Value is not { } text) return 0;
+        if (ttl is not null) return Problems.BadRequest("Give \"ttl\" or \"expiresAt\", not both.");
+        return DateTime.TryParseExact(
+            text, ["yyyy-MM-ddTHH:mm:ssZ", "yyyy-MM-ddTHH:mm:ss.FFFFFFFZ"], CultureInfo.InvariantCulture,
+            DateTimeStyles.AdjustToUniversal | DateTimeStyles.AssumeUniversal, out var at) && at > DateTime.UnixEpoch
+            ? new DateTimeOffset(at).ToUnixTimeMilliseconds()
+            : Problems.BadRequest("\"expiresAt\" must be a time in UTC, such as \"2030-01-31T12:00:00Z\".");
+    }
+
     public static Parsed<long> OfSeconds(double seconds) =>
         seconds > 0 && seconds <= ApiLimits.TtlSeconds
             ? (long)Math.Ceiling(seconds * 1000)

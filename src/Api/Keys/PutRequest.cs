@@ -23,11 +23,11 @@ internal static class PutRequest
         var read = await RequestBody.ReadAsync(context, limit, () => Problems.ValueTooLong(maxValueBytes));
         if (read.Problem is { } noBody) return noBody;
         using var body = read.Value!;
-        if (!isEnvelope) return new PutBody(new(body.Bytes.ToArray(), type.Value!), ttl.Value ?? 0);
+        if (!isEnvelope) return new PutBody(new(body.Bytes.ToArray(), type.Value!), ttl.Value);
         if (JsonCharset.ProblemOf(request.ContentType, body.Bytes) is { } notUtf8) return notUtf8;
         var put = Envelope.Parse(JsonText.WithoutMark(body.Bytes), maxValueBytes);
         if (put.Problem is not null || ttl.Value is not { } outside) return put;
-        return put.Value!.Ttl == 0 ? put.Value with { Ttl = outside } : Ttl.GivenTwice;
+        return put.Value.Ttl is null or 0 ? put.Value with { Ttl = outside } : Ttl.GivenTwice;
     }
 
     /// <summary>
@@ -44,8 +44,8 @@ internal static class PutRequest
     }
 }
 
-/// <param name="Ttl">Milliseconds; 0 never expires.</param>
-internal sealed record PutBody(Value Value, long Ttl);
+/// <param name="Ttl">Milliseconds; 0 never expires; null: not given.</param>
+internal readonly record struct PutBody(Value? Value, long? Ttl);
 
 /// <summary>The JSON body of a PUT: {"value": any JSON}, and optionally "ttl": seconds or null.</summary>
 internal static class Envelope
@@ -93,7 +93,7 @@ internal static class Envelope
         if (value is not { } range) return Problems.BadRequest("The JSON body has no \"value\". " + Shape);
         var bytes = body[range];
         if (bytes.Length > maxValueBytes) return Problems.ValueTooLong(maxValueBytes);
-        return new PutBody(new(bytes.ToArray(), Value.Json), ttl?.Value ?? 0);
+        return new PutBody(new(bytes.ToArray(), Value.Json), ttl?.Value);
     }
 
     private static Parsed<long> ReadTtl(ref Utf8JsonReader reader)

@@ -6,30 +6,32 @@ using Microsoft.Net.Http.Headers;
 namespace OrleansKv.Api.Keys;
 
 /// <summary>GET and HEAD of a key.</summary>
-internal sealed class ReadEndpoint(IKeyValueStore store)
+internal sealed class ReadEndpoint(StoreEngine engine)
 {
     private const string Confirmed = "Confirmed";
     private const string ExpiresAt = "Expires-At";
 
-    public async ValueTask<Problem?> AnswerAsync(HttpContext context, Key key, QueryText query)
+    public async ValueTask<Problem?> AnswerAsync(ApiRequest request, Key key)
     {
-        var consistency = ConsistencyOf(query);
+        var consistency = ConsistencyOf(request.Query);
         if (consistency.Problem is { } unknown) return unknown;
-        var raw = query.Flag("raw");
+        var raw = request.Query.Flag("raw");
         if (raw.Problem is { } broken) return broken;
         var isLocal = consistency.Value == Consistency.Local;
-        if (isLocal && context.Request.Headers.IfMatch.Count != 0)
+        if (isLocal && request.Headers.IfMatch.Count != 0)
             return Problems.BadRequest("If-Match is not supported with consistency=local: a local read has no ETag.");
 
-        var result = await store.GetAsync(key, consistency.Value, context.RequestAborted);
+        var read = await engine.GetAsync(request.Caller, key, consistency.Value, request.Aborted);
+        if (read.Refusal is { } refusal) return Problems.Of(refusal);
+        var (context, result) = (request.Context, read.Value);
         // A cache that guesses a lifetime for an answer would break linearizability. With the ETag it can revalidate
         // stored bytes.
         context.Response.Headers.CacheControl = "no-cache";
         if (isLocal) context.Response.Headers[Confirmed] = "false";
         switch (result)
         {
-            case ReadResult.Found found
-                when !RequestBudget.TryTake(context, JsonBody.BytesOf(found.Value, IsRaw(context, found, raw.Value))):
+            case ReadResult.Found { Value: var value } found when !RequestBudget.TryTake(
+                context, IsRaw(context, found, raw.Value) ? value.Bytes.Length : JsonBody.BytesOf(value)):
                 return Problems.Overloaded();
             case ReadResult.Found { Confirmed: true } found
                 when !Preconditions.IsWanted(context.Request.Headers.IfMatch, found.Revision):

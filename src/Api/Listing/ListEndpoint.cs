@@ -3,53 +3,43 @@ using Microsoft.AspNetCore.Http;
 
 namespace OrleansKv.Api.Listing;
 
-/// <summary>GET /_/keys.</summary>
-internal sealed class ListEndpoint(IKeyValueStore store)
+/// <summary>GET /_/keys and GET /_/apps.</summary>
+internal sealed class ListEndpoint(StoreEngine engine)
 {
-    public async ValueTask<Problem?> AnswerAsync(HttpContext context, QueryText query)
+    public async ValueTask<Problem?> AnswerAsync(ApiRequest request)
     {
-        var request = ListRequest.Parse(query);
-        if (request.Problem is { } problem) return problem;
-        var collected = await CollectAsync(context, store, request.Value!);
-        if (collected.Problem is { } notCollected) return notCollected;
-        var page = collected.Value!;
-        context.Response.Headers.CacheControl = "no-cache";
-        await SendAsync(context, page, request.Value!);
+        var parsed = ListRequest.Parse(request.Query);
+        if (parsed.Problem is { } problem) return problem;
+        var (query, withValues) = parsed.Value!;
+        var page = await (withValues
+            ? engine.ListValuesAsync(request.Caller, query, JsonBody.BytesOf, request.Aborted)
+            : engine.ListAsync(request.Caller, query, request.Aborted));
+        if (ProblemOf(page) is { } noPage) return noPage;
+        request.Context.Response.Headers.CacheControl = "no-cache";
+        await SendAsync(request.Context, page.Value, parsed.Value);
         return null;
     }
 
-    /// <summary>
-    /// With values, reads the page in small steps, and ends it early when it is large or the store stops answering:
-    /// the cursor says where to continue.
-    /// </summary>
-    public static async ValueTask<Parsed<ListResult>> CollectAsync(
-        HttpContext context, IKeyValueStore store, ListRequest request, bool isRaw = false)
+    public async ValueTask<Problem?> ApplicationsAsync(ApiRequest request)
     {
-        var query = request.Query;
-        // One key takes what a read takes, so all workers of a queue may ask at the same time.
-        if (query.Limit > 1 && !RequestBudget.TryList(context)) return Problems.Overloaded();
-        var keys = new List<ListedKey>();
-        var (after, bytes) = (query.After, 0L);
-        while (true)
-        {
-            var step = query.Limit - keys.Count;
-            if (request.WithValues) step = Math.Min(step, ApiLimits.ValuesStep);
-            var part = await store.ListAsync(query with { After = after, Limit = step }, context.RequestAborted);
-            if (part.Error is not null && keys.Count > 0) return new ListResult(keys, after);
-            if (part.Error is { } error) return ResultMap.Unavailable(error);
-            if (!request.WithValues) return part;
-            if (!RequestBudget.TryTake(context, part.Keys.Sum(listed => JsonBody.BytesOf(listed.Entry.Value, isRaw))))
-                return Problems.Overloaded();
-            keys.AddRange(part.Keys);
-            bytes += BytesOf(part.Keys);
-            after = part.Cursor;
-            if (after is null || keys.Count >= query.Limit || bytes >= Limits.PageBytes)
-                return new ListResult(keys, after);
-        }
+        var names = await engine.ApplicationsAsync(request.Caller, request.Aborted);
+        if (names.Refusal is { } refusal) return Problems.Of(refusal);
+        request.Context.Response.Headers.CacheControl = "no-cache";
+        var body = JsonBody.Rent();
+        body.Writer.WriteStartObject();
+        body.Writer.WriteStartArray("applications"u8);
+        foreach (var name in names.Value) body.Writer.WriteStringValue(name);
+        body.Writer.WriteEndArray();
+        body.Writer.WriteEndObject();
+        await body.SendAsync(request.Context);
+        return null;
     }
 
-    private static long BytesOf(IReadOnlyList<ListedKey> keys) =>
-        keys.Sum(listed => (long)listed.Entry.Value.Bytes.Length);
+    /// <returns>Null if there is a page.</returns>
+    public static Problem? ProblemOf(Result<ListResult> page) =>
+        page.Refusal is { } refusal ? Problems.Of(refusal)
+        : page.Value.Error is { } error ? ResultMap.Unavailable(error)
+        : null;
 
     private static ValueTask SendAsync(HttpContext context, ListResult page, ListRequest request)
     {

@@ -1,97 +1,81 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
-using OrleansKv.Api.Console;
-using OrleansKv.Api.Keys;
 
 namespace OrleansKv.Api.Security;
 
 /// <summary>
-/// Decides whether a request may be carried out: by the certificate of the cluster that its connection has, or by its
-/// token. Without a system store, as in a cluster without TLS, everything is allowed.
+/// Finds the grant of a request, by the certificate of its connection or by its token. A request that the engine would
+/// forbid is refused here already, before it takes room or its body is read.
 /// </summary>
-internal sealed class Gate(TimeProvider time, ILoggerFactory logs, ISystemStore? tokens = null)
+internal sealed class Gate(StoreEngine engine, ILoggerFactory logs)
 {
     private const string Scheme = "Bearer ";
 
-    /// <summary>How often the token of an open watch is checked.</summary>
-    private static readonly TimeSpan RecheckInterval = TokenCache.RefreshAge;
-
-    /// <summary>A restore sends thousands of requests.</summary>
-    private static readonly TimeSpan RestorePause = TimeSpan.FromMinutes(1);
-
-    private static readonly Grant Anonymous = new("an anonymous client", Role.Admin, []);
+    private static readonly TimeSpan RunPause = TimeSpan.FromMinutes(1);
+    private static readonly Grant Public = new("anyone", Role.None, []);
 
     private readonly ILogger _log = logs.CreateLogger("OrleansKv.Audit");
-    private long _restoreAudited;
+    private long _runAudited;
 
-    /// <summary>Null: everything is allowed.</summary>
-    public TokenCache? Tokens { get; } = tokens is null ? null : new(tokens, time);
-
-    /// <returns>Why the request is refused; null if it may be carried out.</returns>
-    /// <param name="application">The one whose path the name follows; null: none.</param>
-    public async ValueTask<Problem?> RefuseAsync(
-        HttpContext context, string name, QueryText query, string? application = null)
+    /// <param name="application">The one whose path precedes <paramref name="path"/>; null: none.</param>
+    public async ValueTask<Parsed<Grant>> AdmitAsync(
+        HttpContext context, Route route, string path, QueryText query, string? application)
     {
-        var need = EndpointNeeds.Of(context.Request.Method, name, query);
-        if (need.Problem is null) need = need.Value with { Application = application };
-        if (Tokens is null)
+        if (route.Role == Role.None) return Public;
+        if (WithoutToken(context) is not { } grant)
         {
-            if (need is { Problem: null, Value.Role: Role.Admin }) Audit(context, name, Anonymous);
-            return null;
+            var keys = KeysOf(route, path, query);
+            if (keys.Problem is { } unclear) return unclear;
+            if (context.Request.Headers.Authorization.Count == 0) return Problems.NoToken();
+            var found = SecretOf(context) is { } secret
+                ? await engine.Access.FindAsync(secret)
+                : new Refusal.WrongToken();
+            if (found.Refusal is { } unknown) return Problems.Of(unknown);
+            grant = found.Value.ToGrant();
+            var need = new Need(route.Role, keys.Value, application);
+            if (!grant.Allows(need)) return Problems.Of(new Refusal.Forbidden(need, grant));
         }
-        if (need.Problem is { } unclear) return unclear;
-        if (need.Value.Role == Role.None) return null;
-        var grant = await GrantOfAsync(context, Tokens);
-        if (grant.Problem is { } refusal) return refusal;
-        if (!grant.Value!.Allows(need.Value)) return Problems.Forbidden($"{need.Value}", $"{grant.Value}");
-        context.Features.Set(grant.Value);
-        if (application is not null) context.Features.Set(new Within(application));
-        if (need.Value.Role == Role.Admin) Audit(context, name, grant.Value);
-        if (name == "_/watch") KeepChecking(context, Tokens, need.Value);
-        return null;
-    }
-
-    /// <summary>For an operation of a batch that has been admitted.</summary>
-    public Problem? Refuse(HttpContext context, Need need)
-    {
-        if (Tokens is null) return null;
-        var grant = context.Features.GetRequiredFeature<Grant>();
-        need = need with { Application = context.Features.Get<Within>()?.Application };
-        return grant.Allows(need) ? null : Problems.Forbidden($"{need}", $"{grant}");
-    }
-
-    private static async ValueTask<Parsed<Grant>> GrantOfAsync(HttpContext context, TokenCache tokens)
-    {
-        if (context.Features.Get<CertificateOwner>() is { } owner) return new Grant($"{owner}", Role.Admin, []);
-        if (context.Request.Headers.Authorization.Count == 0) return Problems.NoToken();
-        if (SecretOf(context) is not { } secret) return Problems.WrongToken();
-        var found = await tokens.FindAsync(secret);
-        if (found.Problem is { } unknown) return unknown;
-        return found.Value is { } token
-            ? token.ToGrant()
-            : Problems.WrongToken();
+        if (route.Role == Role.Admin) Audit(context, route, grant);
+        return grant;
     }
 
     /// <summary>
     /// A watch may last for months, and ends when its token is revoked, even if it was created again with fewer rights.
     /// </summary>
-    private void KeepChecking(HttpContext context, TokenCache tokens, Need need)
+    /// <returns>Is canceled when the token no longer allows reading these keys.</returns>
+    public CancellationToken KeepChecking(ApiRequest request, string prefix)
     {
-        if (context.Features.Get<CertificateOwner>() is not null || SecretOf(context) is not { } secret) return;
-        var revocation = new Revocation();
-        context.Features.Set(revocation);
-        var timer = time.CreateTimer(_ => _ = CheckAsync(), null, RecheckInterval, RecheckInterval);
-        context.Response.RegisterForDisposeAsync(timer);
+        var context = request.Context;
+        if (WithoutToken(context) is not null || SecretOf(context) is not { } secret) return CancellationToken.None;
+        var need = new Need(Role.Read, prefix, request.Caller.Application);
+        // It needs no disposal: it has no timer, and linked sources unlink themselves.
+        var revoked = new CancellationTokenSource();
+        context.Response.RegisterForDisposeAsync(engine.Time.CreateTimer(
+            _ => _ = CheckAsync(), null, AccessControl.RecheckInterval, AccessControl.RecheckInterval));
+        return revoked.Token;
 
         // The context must not be used here: it may be another request's by then.
         async Task CheckAsync()
         {
-            var found = await tokens.FindAsync(secret);
-            if (found.Problem is null && found.Value?.ToGrant().Allows(need) != true)
-                await revocation.Source.CancelAsync();
+            var found = await engine.Access.FindAsync(secret);
+            if (found.Refusal is Refusal.WrongToken || (found.Refusal is null && !found.Value.ToGrant().Allows(need)))
+                await revoked.CancelAsync();
         }
     }
+
+    /// <returns>A problem if the query does not say which keys are meant: the handler would refuse it too.</returns>
+    private static Parsed<string?> KeysOf(Route route, string path, QueryText query) => route.Keys switch
+    {
+        KeysIn.Nothing => (string?)null,
+        KeysIn.Path => path,
+        KeysIn.All => "",
+        var place => query.Find(place == KeysIn.NameParameter ? "name" : "prefix") switch
+        {
+            { Problem: null, Value: null } => "",
+            var given => given,
+        },
+    };
 
     private static string? SecretOf(HttpContext context) =>
         context.Request.Headers.Authorization is [{ } text]
@@ -99,72 +83,22 @@ internal sealed class Gate(TimeProvider time, ILoggerFactory logs, ISystemStore?
             ? text[Scheme.Length..].Trim()
             : null;
 
+    private Grant? WithoutToken(HttpContext context) =>
+        engine.Access.WithoutToken(context.Features.Get<CertificateOwner>()?.ToString());
+
     /// <summary>Logs who changes the cluster itself, before it is done. The target is logged as it was sent.</summary>
-    private void Audit(HttpContext context, string name, Grant grant)
+    private void Audit(HttpContext context, Route route, Grant grant)
     {
         var method = context.Request.Method;
-        if (method is "GET" or "HEAD" || (name == "_/restore" && !IsNewRestore())) return;
+        if (method is "GET" or "HEAD" || (route.ComesInRuns && !IsNewRun())) return;
         var target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
-        Log.Requested(_log, grant.Caller, context.Connection.RemoteIpAddress, method, target);
+        Log.Requested(_log, grant.Holder, context.Connection.RemoteIpAddress, method, target);
     }
 
-    private bool IsNewRestore()
+    private bool IsNewRun()
     {
-        var (now, last) = (time.GetTimestamp(), Interlocked.Read(ref _restoreAudited));
-        if (last != 0 && time.GetElapsedTime(last, now) < RestorePause) return false;
-        return Interlocked.CompareExchange(ref _restoreAudited, now, last) == last;
+        var (now, last) = (engine.Time.GetTimestamp(), Interlocked.Read(ref _runAudited));
+        if (last != 0 && engine.Time.GetElapsedTime(last, now) < RunPause) return false;
+        return Interlocked.CompareExchange(ref _runAudited, now, last) == last;
     }
-
-    /// <summary>Marks a request for the keys of an application.</summary>
-    private sealed record Within(string Application);
-}
-
-/// <summary>Ends a watch that its token no longer allows.</summary>
-internal sealed class Revocation
-{
-    /// <summary>It needs no disposal: it has no timer, and linked sources unlink themselves.</summary>
-    public CancellationTokenSource Source { get; } = new();
-
-    public static CancellationToken Of(HttpContext context) =>
-        context.Features.Get<Revocation>()?.Source.Token ?? CancellationToken.None;
-}
-
-/// <summary>What each endpoint needs. One that is not named here needs an admin.</summary>
-internal static class EndpointNeeds
-{
-    private const string Reserved = "_/";
-
-    /// <param name="name">The decoded path, as the router dispatches it.</param>
-    /// <returns>A problem if the query does not say which keys are meant: the endpoint would refuse it too.</returns>
-    public static Parsed<Need> Of(string method, string name, QueryText query)
-    {
-        var isRead = method is "GET" or "HEAD";
-        if (isRead && ConsoleEndpoint.Has(name))
-            return ConsoleEndpoint.IsPublic(name) ? Need.Nothing : new Need(Role.Read);
-        switch (name)
-        {
-            case "" or "_/health/live" or "_/health/ready" or "_/openapi.json" or "_/docs" when isRead:
-                return Need.Nothing;
-            case "clear" when method == "POST" && !query.Has(WriteEndpoint.Op):
-                return new Need(Role.Admin);
-            case "_/keys" or "_/backup" or "_/watch" when isRead:
-            case "_/take" when method == "POST":
-                var prefix = query.Find("prefix");
-                return prefix.Problem is { } noPrefix ? noPrefix : OfKey(isRead, prefix.Value ?? "");
-            case "_/apps" when isRead:
-                return new Need(Role.Read, "");
-            case "_/key":
-                var key = query.Find("name");
-                return key.Problem is { } noKey ? noKey : OfKey(isRead, key.Value ?? "");
-            case "_/cluster" or "_/metrics" when isRead:
-            case "_/batch" when method == "POST": // and each operation needs what it would need alone
-                return new Need(Role.Read);
-            default:
-                return name.StartsWith(Reserved, StringComparison.Ordinal)
-                    ? new Need(Role.Admin)
-                    : OfKey(isRead, name);
-        }
-    }
-
-    public static Need OfKey(bool isRead, string key) => new(isRead ? Role.Read : Role.Write, key);
 }

@@ -6,24 +6,25 @@ using OrleansKv.Api.Security;
 namespace OrleansKv.Api.Watching;
 
 /// <summary>GET /_/watch.</summary>
-internal sealed class WatchEndpoint(
-    IWatchable store, WatchMemory memory, TimeProvider clock, IHostApplicationLifetime life)
+internal sealed class WatchEndpoint(StoreEngine engine, Gate gate, WatchMemory memory, IHostApplicationLifetime life)
 {
-    public async ValueTask<Problem?> AnswerAsync(HttpContext context, QueryText query)
+    public async ValueTask<Problem?> AnswerAsync(ApiRequest request)
     {
-        var request = WatchRequest.Parse(context.Request, query);
-        if (request.Problem is { } problem) return problem;
-        var opening = await store.WatchAsync(request.Value!.Query, context.RequestAborted);
+        var (context, parsed) = (request.Context, WatchRequest.Parse(request.Context.Request, request.Query));
+        if (parsed.Problem is { } problem) return problem;
+        var opened = await engine.WatchAsync(request.Caller, parsed.Value!.Query, request.Aborted);
+        if (opened.Refusal is { } refusal) return Problems.Of(refusal);
+        var opening = opened.Value;
         if (opening is WatchOpening.Gone { Reason: var gone }) return Problems.Gone(gone);
         if (opening is WatchOpening.Unavailable { Reason: var not }) return ResultMap.CannotWatch(not);
         var events = ((WatchOpening.Opened)opening).Events;
         // A node that stops ends its answers, so that clients resume at another node immediately.
-        var revoked = Revocation.Of(context);
+        var revoked = gate.KeepChecking(request, parsed.Value.Query.Prefix);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(
             context.RequestAborted, life.ApplicationStopping, revoked);
         try
         {
-            await SendAsync(context, events, request.Value.WithValues, ended.Token);
+            await SendAsync(context, events, parsed.Value.WithValues, ended.Token);
         }
         catch (OperationCanceledException) when (
             life.ApplicationStopping.IsCancellationRequested || revoked.IsCancellationRequested)
@@ -60,7 +61,7 @@ internal sealed class WatchEndpoint(
                 if (!await ArrivesAsync(next, context, ended)) return;
                 var bytes = withValues ? all.Current.Value?.Bytes.Length ?? 0 : 0;
                 unsent += ApiLimits.EventOverhead + bytes;
-                if (bytes <= ApiLimits.SmallValue) stream.Write(response.BodyWriter, all.Current, withValues);
+                if (bytes <= EngineLimits.SmallValue) stream.Write(response.BodyWriter, all.Current, withValues);
                 else if (!await TrySendLargeAsync(context, stream, all.Current, ended)) return;
             }
         }
@@ -92,7 +93,7 @@ internal sealed class WatchEndpoint(
         {
             try
             {
-                return await next.WaitAsync(ApiLimits.WatchSilence, clock, ended);
+                return await next.WaitAsync(ApiLimits.WatchSilence, engine.Time, ended);
             }
             catch (TimeoutException)
             {

@@ -1,5 +1,3 @@
-using Microsoft.Extensions.Options;
-
 namespace OrleansKv.Api.Watching;
 
 /// <summary>
@@ -7,14 +5,14 @@ namespace OrleansKv.Api.Watching;
 /// it when its client has accepted the value. When there is none left, the watcher that has held its share longest is
 /// cut off if its client is slow; it can resume after its last event.
 /// </summary>
-internal sealed class WatchMemory(IOptions<ApiOptions> options, TimeProvider clock) : IDisposable
+internal sealed class WatchMemory(LimitOptions options, TimeProvider clock) : IDisposable
 {
     /// <summary>The value, its encoded event, and the same in the buffers of the connection.</summary>
     private const int Copies = 3;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(25);
 
-    private readonly long _most = options.Value.MaxWatchBytes;
+    private readonly long _most = options.MaxWatchBytes;
     private readonly Lock _gate = new();
 
     /// <summary>Held by the watcher whose turn it is: only one looks for a share again and again.</summary>

@@ -5,7 +5,7 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>All commands, and what to use instead of the others. A test compares it with docs/redis.md.</summary>
+/// <summary>All commands, and what to use instead of the others. docs/redis.md lists them.</summary>
 internal static class CommandTable
 {
     private const int LongestName = 32;

@@ -1,5 +1,4 @@
 using System.Text;
-using OrleansKv.Api.Security;
 using OrleansKv.Redis.Wire;
 using static OrleansKv.Redis.Wire.RespReply;
 
@@ -22,10 +21,9 @@ internal static class ConnectionCommands
         RedisCommand.Alone("hello", -1, Role.None, HelloAsync),
         RedisCommand.Alone("reset", 1, Role.None, ResetAsync) with { IsForSubscribers = true },
         RedisCommand.Alone("quit", -1, Role.None, Quit) with { IsForSubscribers = true },
-        RedisCommand.Plain("multi", 1, RefuseTransaction) with { RunsAlone = true },
-        RedisCommand.Plain("exec", 1, call => EndTransaction(call, Error(
-            $"EXECABORT Transaction discarded because of: {NoTransactions}"))) with { RunsAlone = true },
-        RedisCommand.Plain("discard", 1, call => EndTransaction(call, Ok)) with { RunsAlone = true },
+        RedisCommand.Plain("multi", 1, RefuseTransaction) with { RunsAlone = true, OpensTransaction = true },
+        EndOfTransaction("exec", Error($"EXECABORT Transaction discarded because of: {NoTransactions}")),
+        EndOfTransaction("discard", Ok),
         RedisCommand.Plain("unwatch", 1, _ => Ok),
     ];
 
@@ -98,8 +96,12 @@ internal static class ConnectionCommands
     private static RespReply RefuseTransaction(RedisCall call) =>
         throw CommandTable.NotSupported(call.Word(0), NoTransactions);
 
-    private static RespReply EndTransaction(RedisCall call, RespReply reply) =>
-        call.FollowsMulti ? reply : throw new CommandException($"ERR {call.Word(0)} without MULTI");
+    private static RedisCommand EndOfTransaction(string name, RespReply reply) =>
+        RedisCommand.Plain(name, 1, call => call.FollowsMulti ? reply : Error($"ERR {call.Word(0)} without MULTI")) with
+        {
+            RunsAlone = true,
+            OpensTransaction = false,
+        };
 
     private static RespReply Client(RedisCall call)
     {

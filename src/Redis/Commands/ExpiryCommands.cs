@@ -1,6 +1,5 @@
-using OrleansKv.Api.Security;
-using OrleansKv.Redis.Keys;
 using OrleansKv.Redis.Wire;
+using static OrleansKv.Redis.Commands.RedisCommand;
 
 namespace OrleansKv.Redis.Commands;
 
@@ -14,15 +13,15 @@ internal static class ExpiryCommands
 
     public static readonly RedisCommand[] All =
     [
-        new("expire", -3, Role.Write, call => ExpireAsync(call, inSeconds: true, isDuration: true)),
-        new("pexpire", -3, Role.Write, call => ExpireAsync(call, inSeconds: false, isDuration: true)),
-        new("expireat", -3, Role.Write, call => ExpireAsync(call, inSeconds: true, isDuration: false)),
-        new("pexpireat", -3, Role.Write, call => ExpireAsync(call, inSeconds: false, isDuration: false)),
-        new("persist", 2, Role.Write, call => call.EditAsync(key => ExpireIf(key, !key.Expiry.IsNever, default))),
-        new("ttl", 2, Role.Read, call => ShowAsync(call, inSeconds: true, isDuration: true)),
-        new("pttl", 2, Role.Read, call => ShowAsync(call, inSeconds: false, isDuration: true)),
-        new("expiretime", 2, Role.Read, call => ShowAsync(call, inSeconds: true, isDuration: false)),
-        new("pexpiretime", 2, Role.Read, call => ShowAsync(call, inSeconds: false, isDuration: false)),
+        Edit("expire", -3, call => Expire(call, inSeconds: true, isDuration: true)),
+        Edit("pexpire", -3, call => Expire(call, inSeconds: false, isDuration: true)),
+        Edit("expireat", -3, call => Expire(call, inSeconds: true, isDuration: false)),
+        Edit("pexpireat", -3, call => Expire(call, inSeconds: false, isDuration: false)),
+        Edit("persist", 2, (_, key) => ExpireIf(key, !key.Expiry.IsNever, default)),
+        View("ttl", 2, call => Show(call, inSeconds: true, isDuration: true)),
+        View("pttl", 2, call => Show(call, inSeconds: false, isDuration: true)),
+        View("expiretime", 2, call => Show(call, inSeconds: true, isDuration: false)),
+        View("pexpiretime", 2, call => Show(call, inSeconds: false, isDuration: false)),
     ];
 
     public static CommandException Invalid(RedisCall call) =>
@@ -45,19 +44,19 @@ internal static class ExpiryCommands
         return holds;
     }
 
-    private static async ValueTask<RespReply> ExpireAsync(RedisCall call, bool inSeconds, bool isDuration)
+    private static KeyStep Expire(RedisCall call, bool inSeconds, bool isDuration)
     {
         var options = OptionsOf(call);
         var expiry = ExpiryOf(call, call.Integer(2), inSeconds, isDuration);
-        if (options.Count == 0 && expiry != KeyExpiry.Past)
-            return await call.WriteAsync(call.Key, expiry.On(Change.Touch(call.Node.Keys.NextId(), 0)));
-        return await call.EditAsync(key => ExpireIf(key, key.Exists && options.All(option => option switch
+        var isPlain = options.Count == 0 && expiry != KeyExpiry.Past;
+        var touch = isPlain ? expiry.On(Change.Touch(call.Node.Engine.Ids.Next(), 0)) : null;
+        return new(key => ExpireIf(key, key.Exists && options.All(option => option switch
         {
             "NX" => key.Expiry.IsNever,
             "XX" => !key.Expiry.IsNever,
             "GT" => !key.Expiry.IsNever && expiry.At > key.Expiry.At,
             _ => key.Expiry.IsNever || expiry.At < key.Expiry.At,
-        }), expiry));
+        }), expiry), touch, KeyStep.IsCommitted);
     }
 
     private static HashSet<string> OptionsOf(RedisCall call)
@@ -74,8 +73,8 @@ internal static class ExpiryCommands
             : options;
     }
 
-    private static ValueTask<RespReply> ShowAsync(RedisCall call, bool inSeconds, bool isDuration) =>
-        call.ViewAsync(key =>
+    private static KeyStep Show(RedisCall call, bool inSeconds, bool isDuration) =>
+        new(key =>
         {
             if (key.Expiry.IsNever) return key.Exists ? -1 : -2;
             var time = Math.Max(key.Expiry.At - (isDuration ? call.Node.Hosting.Now() : 0), 0);

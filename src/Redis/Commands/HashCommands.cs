@@ -1,8 +1,7 @@
 using System.Globalization;
-using OrleansKv.Api.Security;
-using OrleansKv.Redis.Keys;
 using OrleansKv.Redis.Wire;
-using static OrleansKv.Redis.Keys.CollectionJson;
+using static OrleansKv.Engine.CollectionJson;
+using static OrleansKv.Redis.Commands.RedisCommand;
 
 namespace OrleansKv.Redis.Commands;
 
@@ -11,34 +10,33 @@ internal static class HashCommands
 {
     public static readonly RedisCommand[] All =
     [
-        new("hset", -4, Role.Write, call => SetAsync(call, added => added)),
-        new("hmset", -4, Role.Write, call => SetAsync(call, _ => RespReply.Ok)),
-        new("hsetnx", 4, Role.Write, call => call.EditAsync(key =>
-            Altered(key, key.Hash.TryAdd(Spell(call[2]), Spell(call[3])) ? 1 : 0))),
-        new("hdel", -3, Role.Write, call => call.EditAsync(key => Altered(key, Remove(key.Hash, call.From(2))))),
-        new("hincrby", 4, Role.Write, IncrementAsync),
-        new("hincrbyfloat", 4, Role.Write, AddFloatAsync),
-        new("hget", 3, Role.Read, call => call.ViewAsync(key => ReplyOf(Field(key, call[2])))),
-        new("hmget", -3, Role.Read, call => call.ViewAsync(key => RespReply.Array(
-            call.From(2).Select(field => call.Hold(ReplyOf(Field(key, field)), "ask for fewer fields"))))),
-        new("hgetall", 2, Role.Read, call => call.ViewAsync(key => RespReply.Of(RespType.Map, Pairs(key.Hash)))),
-        new("hkeys", 2, Role.Read, call => call.ViewAsync(key => RespReply.Array(key.Hash.Keys.Select(ReplyOf)))),
-        new("hvals", 2, Role.Read, call => call.ViewAsync(key => RespReply.Array(key.Hash.Values.Select(ReplyOf)))),
-        new("hlen", 2, Role.Read, call => call.ViewAsync(key => key.Hash.Count)),
-        new("hexists", 3, Role.Read, call => call.ViewAsync(key => Field(key, call[2]) is not null)),
-        new("hstrlen", 3, Role.Read, call => call.ViewAsync(key => BytesOf(Field(key, call[2]) ?? "").Length)),
-        new("hscan", -3, Role.Read, ScanAsync),
+        Edit("hset", -4, call => Set(call, added => added)),
+        Edit("hmset", -4, call => Set(call, _ => RespReply.Ok)),
+        Edit("hsetnx", 4, (call, key) => Altered(key, key.Hash.TryAdd(Spell(call[2]), Spell(call[3])) ? 1 : 0)),
+        Edit("hdel", -3, (call, key) => Altered(key, Remove(key.Hash, call.From(2)))),
+        Edit("hincrby", 4, Increment),
+        Edit("hincrbyfloat", 4, AddFloat),
+        View("hget", 3, (call, key) => RespReply.Spelled(Field(key, call[2]))),
+        View("hmget", -3, (call, key) => RespReply.Array(
+            call.From(2).Select(field => call.Hold(RespReply.Spelled(Field(key, field)), "ask for fewer fields")))),
+        View("hgetall", 2, (_, key) => RespReply.Of(RespType.Map, Pairs(key.Hash))),
+        View("hkeys", 2, (_, key) => RespReply.Array(key.Hash.Keys.Select(RespReply.Spelled))),
+        View("hvals", 2, (_, key) => RespReply.Array(key.Hash.Values.Select(RespReply.Spelled))),
+        View("hlen", 2, (_, key) => key.Hash.Count),
+        View("hexists", 3, (call, key) => Field(key, call[2]) is not null),
+        View("hstrlen", 3, (call, key) => BytesOf(Field(key, call[2]) ?? "").Length),
+        View("hscan", -3, Scan),
     ];
 
     private static string? Field(KeyDraft key, byte[] field) =>
         key.Hash.TryGetValue(Spell(field), out var value) ? value : null;
 
     private static IEnumerable<RespReply> Pairs(IEnumerable<KeyValuePair<string, string>> fields) =>
-        fields.SelectMany(field => new[] { ReplyOf(field.Key), ReplyOf(field.Value) });
+        fields.SelectMany(field => new[] { RespReply.Spelled(field.Key), RespReply.Spelled(field.Value) });
 
     private static int Altered(KeyDraft key, int fields)
     {
-        if (fields > 0) key.Altered(RedisType.Hash);
+        if (fields > 0) key.Altered(ValueKind.Hash);
         return fields;
     }
 
@@ -56,22 +54,22 @@ internal static class HashCommands
     private static void Set(KeyDraft key, byte[] field, string value)
     {
         key.Hash[Spell(field)] = value;
-        key.Altered(RedisType.Hash);
+        key.Altered(ValueKind.Hash);
     }
 
-    private static ValueTask<RespReply> SetAsync(RedisCall call, Func<int, RespReply> reply) => call.Count % 2 == 1
+    private static KeyStep Set(RedisCall call, Func<int, RespReply> reply) => call.Count % 2 == 1
         ? throw CommandException.Arity(call.Command.Name)
-        : call.EditAsync(key =>
+        : new(key =>
         {
             var before = key.Hash.Count;
             for (var i = 2; i < call.Count; i += 2) Set(key, call[i], Spell(call[i + 1]));
             return reply(key.Hash.Count - before);
         });
 
-    private static ValueTask<RespReply> IncrementAsync(RedisCall call)
+    private static KeyStep Increment(RedisCall call)
     {
         var by = call.Integer(3);
-        return call.EditAsync(key =>
+        return new(key =>
         {
             if (!RespParser.TryInteger(BytesOf(Field(key, call[2]) ?? "0"), out var number))
                 throw new CommandException("ERR hash value is not an integer");
@@ -82,10 +80,10 @@ internal static class HashCommands
         });
     }
 
-    private static ValueTask<RespReply> AddFloatAsync(RedisCall call) =>
+    private static KeyStep AddFloat(RedisCall call) =>
         double.IsInfinity(StringCommands.FloatOf(call[3]))
             ? throw new CommandException("ERR value is NaN or Infinity")
-            : call.EditAsync(key =>
+            : new(key =>
             {
                 var current = BytesOf(Field(key, call[2]) ?? "0");
                 StringCommands.FloatOf(current, "ERR hash value is not a float");
@@ -95,17 +93,17 @@ internal static class HashCommands
             });
 
     /// <summary>Everything comes in the first page, as from a small hash of Redis.</summary>
-    private static ValueTask<RespReply> ScanAsync(RedisCall call)
+    private static KeyStep Scan(RedisCall call)
     {
         ScanCommands.CursorOf(call, 2);
-        return call.ViewAsync(key =>
+        return new(key =>
         {
             if (key.Hash.Count == 0) return RespReply.Array(RespReply.Bulk("0"), RespReply.Array());
             var (pattern, _, _, hasValues) = ScanCommands.OptionsOf(call, 3);
             var fields = key.Hash.Where(field => pattern.Matches(BytesOf(field.Key)));
             return RespReply.Array(
                 RespReply.Bulk("0"),
-                RespReply.Array(hasValues ? Pairs(fields) : fields.Select(field => ReplyOf(field.Key))));
+                RespReply.Array(hasValues ? Pairs(fields) : fields.Select(field => RespReply.Spelled(field.Key))));
         });
     }
 }

@@ -1,8 +1,6 @@
 using System.Buffers;
 using System.Globalization;
 using System.Net;
-using OrleansKv.Api.Security;
-using OrleansKv.Redis.Keys;
 using OrleansKv.Redis.Wire;
 using static OrleansKv.Redis.Wire.RespReply;
 

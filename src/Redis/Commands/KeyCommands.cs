@@ -1,6 +1,5 @@
-using OrleansKv.Api.Security;
-using OrleansKv.Redis.Keys;
 using OrleansKv.Redis.Wire;
+using static OrleansKv.Redis.Commands.RedisCommand;
 
 namespace OrleansKv.Redis.Commands;
 
@@ -9,18 +8,16 @@ internal static class KeyCommands
 {
     public static readonly RedisCommand[] All =
     [
-        new("del", -2, Role.Write, DeleteAsync, KeyPlaces.All),
-        new("unlink", -2, Role.Write, DeleteAsync, KeyPlaces.All),
-        new("delex", -2, Role.Write, DeleteIfAsync),
-        new("delifeq", 3, Role.Write, call => call.EditAsync(key => DeleteIf(key, key.Has(call[2])))),
-        new("exists", -2, Role.Read, CountAsync, KeyPlaces.All),
-        new("touch", -2, Role.Read, CountAsync, KeyPlaces.All),
-        new("type", 2, Role.Read, call => call.ViewAsync(key => RespReply.Status(NameOf(key.Type)))),
-        RedisCommand.Alone("flushall", -1, Role.Admin, ClearAsync),
-        RedisCommand.Alone("flushdb", -1, Role.Admin, ClearAsync),
+        Each("del", -2, Role.Write, (call, _) => Delete(call), Total) with { OnlyDeletes = true },
+        Each("unlink", -2, Role.Write, (call, _) => Delete(call), Total) with { OnlyDeletes = true },
+        Edit("delex", -2, Delex),
+        Edit("delifeq", 3, (call, key) => DeleteIf(key, key.Has(call[2]))),
+        Each("exists", -2, Role.Read, (_, _) => new(key => key.Exists), Total),
+        Each("touch", -2, Role.Read, (_, _) => new(key => key.Exists), Total),
+        View("type", 2, (_, key) => RespReply.Status(key.Kind.Name())),
+        Alone("flushall", -1, Role.Admin, ClearAsync),
+        Alone("flushdb", -1, Role.Admin, ClearAsync),
     ];
-
-    public static string NameOf(RedisType type) => type.ToString().ToLowerInvariant();
 
     public static CommandException NoDigests(string option) =>
         CommandTable.NotSupported(option, "compare the value itself with IFEQ or IFNE");
@@ -31,25 +28,19 @@ internal static class KeyCommands
         return holds;
     }
 
-    /// <summary>The store would also delete a value that is overdue, and count it; a read lets that expire.</summary>
-    private static async ValueTask<RespReply> DeleteAsync(RedisCall call)
-    {
-        var keys = call.Node.Keys;
-        var deleted = await call.EachAsync([.. call.Keys.Distinct()], async (Key key) =>
-            await keys.ReadAsync(key) is not null && await call.WriteAsync(key, Change.Delete(keys.NextId())));
-        return deleted.Count(isDeleted => isDeleted);
-    }
+    private static KeyStep Delete(RedisCall call) =>
+        new(key => DeleteIf(key, key.Exists), Change.Delete(call.Node.Engine.Ids.Next()), KeyStep.IsCommitted);
 
-    private static ValueTask<RespReply> DeleteIfAsync(RedisCall call) => call.Count switch
+    private static KeyStep Delex(RedisCall call) => call.Count switch
     {
-        2 => DeleteAsync(call),
-        4 => call.EditAsync(key => DeleteIf(key, key.Exists && Holds(call, key))),
+        2 => Delete(call),
+        4 => new(key => DeleteIf(key, key.Exists && Holds(call, key))),
         _ => throw CommandException.Arity(call.Command.Name),
     };
 
     private static bool Holds(RedisCall call, KeyDraft key) => call.Word(2) switch
     {
-        _ when key.Type != RedisType.String =>
+        _ when key.Kind != ValueKind.String =>
             throw new CommandException("ERR Key should be of string type if conditions are specified"),
         "IFEQ" => key.Has(call[3]),
         "IFNE" => !key.Has(call[3]),
@@ -57,16 +48,14 @@ internal static class KeyCommands
         _ => throw new CommandException("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE"),
     };
 
-    private static async ValueTask<RespReply> CountAsync(RedisCall call) =>
-        (await call.EachAsync(call.Keys, async key => await call.Node.Keys.ReadAsync(key) is not null))
-        .Count(exists => exists);
+    private static RespReply Total(List<RespReply> replies) => replies.Sum(reply => reply.Number);
 
     private static async ValueTask<RespReply> ClearAsync(RedisCall call)
     {
         if (call.Count > 2 || (call.Count == 2 && call.Word(1) is not ("SYNC" or "ASYNC")))
             throw CommandException.Syntax;
         call.Audit();
-        await call.Node.Keys.ClearAsync();
+        CommandException.Checked(await call.Node.Engine.ClearAsync(call.Caller, 0, CancellationToken.None));
         return RespReply.Ok;
     }
 }

@@ -1,6 +1,4 @@
 using System.Text;
-using OrleansKv.Api.Security;
-using OrleansKv.Redis.Keys;
 using OrleansKv.Redis.Wire;
 using static OrleansKv.Redis.Wire.RespReply;
 
@@ -95,9 +93,9 @@ internal sealed class KeyspaceEvents
         var pattern = topic.IsPattern ? new GlobPattern(Encoding.UTF8.GetBytes(topic.Name)) : null;
         var prefix = KeysOf(pattern?.Prefix ?? topic.Name, topic.IsPattern)
             ?? throw CommandTable.NotSupported("a channel other than those of keyspace notifications", Instead);
-        call.Require(prefix);
-        if (prefix.Length > 0) call.Node.Keys.KeyOf(Encoding.UTF8.GetBytes(prefix));
-        var opening = await call.Node.Watches.WatchAsync(new(prefix), CancellationToken.None);
+        var engine = call.Node.Engine;
+        if (prefix.Length > 0) CommandException.Checked(engine.KeyOf(call.Caller, prefix, mustExist: false));
+        var opening = CommandException.Checked(await engine.WatchAsync(call.Caller, new(prefix), default));
         if (opening is not WatchOpening.Opened { Events: var events })
             throw CommandException.NotDone((opening as WatchOpening.Unavailable)?.Reason ?? "");
         var subscription = new Subscription(call.Session, topic, pattern, prefix);
@@ -151,7 +149,8 @@ internal sealed class KeyspaceEvents
         {
             await foreach (var e in events.WithCancellation(_end.Token))
             {
-                if (e.Kind == WatchKind.Resync || !(await session.GrantAsync()).Allows(new(Role.Read, prefix))) return;
+                if (e.Kind == WatchKind.Resync || (await session.CallerAsync()).Lacks(Role.Read, prefix) is not null)
+                    return;
                 ready.TrySetResult(true);
                 if (e.Key is not { Text: var key }) continue;
                 var name = e.Kind switch { WatchKind.Put => "set", WatchKind.Delete => "del", _ => "expired" };

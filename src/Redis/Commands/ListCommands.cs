@@ -1,7 +1,6 @@
-using OrleansKv.Api.Security;
-using OrleansKv.Redis.Keys;
 using OrleansKv.Redis.Wire;
-using static OrleansKv.Redis.Keys.CollectionJson;
+using static OrleansKv.Engine.CollectionJson;
+using static OrleansKv.Redis.Commands.RedisCommand;
 
 namespace OrleansKv.Redis.Commands;
 
@@ -12,20 +11,20 @@ internal static class ListCommands
 
     public static readonly RedisCommand[] All =
     [
-        new("lpush", -3, Role.Write, call => call.EditAsync(key => Push(call, key, atHead: true))),
-        new("rpush", -3, Role.Write, call => call.EditAsync(key => Push(call, key, atHead: false))),
-        new("lpushx", -3, Role.Write, call => call.EditAsync(key => key.Exists ? Push(call, key, atHead: true) : 0)),
-        new("rpushx", -3, Role.Write, call => call.EditAsync(key => key.Exists ? Push(call, key, atHead: false) : 0)),
-        new("lpop", -2, Role.Write, call => PopAsync(call, atHead: true)),
-        new("rpop", -2, Role.Write, call => PopAsync(call, atHead: false)),
-        new("lset", 4, Role.Write, call => call.EditAsync(key => Set(call, key))),
-        new("linsert", 5, Role.Write, InsertAsync),
-        new("lrem", 4, Role.Write, RemoveAsync),
-        new("ltrim", 4, Role.Write, TrimAsync),
-        new("llen", 2, Role.Read, call => call.ViewAsync(key => key.List.Count)),
-        new("lindex", 3, Role.Read, call => call.ViewAsync(key =>
-            ReplyOf(key.List.Count > 0 && IndexIn(key.List, call.Integer(2)) is { } index ? key.List[index] : null))),
-        new("lrange", 4, Role.Read, RangeAsync),
+        Edit("lpush", -3, (call, key) => Push(call, key, atHead: true)),
+        Edit("rpush", -3, (call, key) => Push(call, key, atHead: false)),
+        Edit("lpushx", -3, (call, key) => key.Exists ? Push(call, key, atHead: true) : 0),
+        Edit("rpushx", -3, (call, key) => key.Exists ? Push(call, key, atHead: false) : 0),
+        Edit("lpop", -2, call => Pop(call, atHead: true)),
+        Edit("rpop", -2, call => Pop(call, atHead: false)),
+        Edit("lset", 4, Set),
+        Edit("linsert", 5, Insert),
+        Edit("lrem", 4, Remove),
+        Edit("ltrim", 4, Trim),
+        View("llen", 2, (_, key) => key.List.Count),
+        View("lindex", 3, (call, key) => RespReply.Spelled(
+            key.List.Count > 0 && IndexIn(key.List, call.Integer(2)) is { } index ? key.List[index] : null)),
+        View("lrange", 4, Range),
     ];
 
     private static int? IndexIn(List<string> list, long index) =>
@@ -43,25 +42,26 @@ internal static class ListCommands
     {
         var elements = call.From(2).Select(Spell);
         key.List.InsertRange(atHead ? 0 : key.List.Count, (atHead ? elements.Reverse() : elements).ToArray());
-        key.Altered(RedisType.List);
+        key.Altered(ValueKind.List);
         return key.List.Count;
     }
 
-    private static ValueTask<RespReply> PopAsync(RedisCall call, bool atHead)
+    private static KeyStep Pop(RedisCall call, bool atHead)
     {
         if (call.Count > 3) throw CommandException.Arity(call.Command.Name);
         long? wanted = call.Count == 3 ? call.Integer(2, NotPositive) : null;
         if (wanted < 0) throw new CommandException(NotPositive);
-        return call.EditAsync(key =>
+        return new(key =>
         {
             var list = key.List;
             if (list.Count == 0) return wanted is null ? RespReply.Null : RespReply.NullArray;
             var count = (int)Math.Min(wanted ?? 1, list.Count);
             var popped = list.GetRange(atHead ? 0 : list.Count - count, count);
             if (!atHead) popped.Reverse();
-            var reply = call.Afford(wanted is null ? ReplyOf(popped[0]) : RespReply.Array(popped.Select(ReplyOf)));
+            var reply = call.Afford(
+                wanted is null ? RespReply.Spelled(popped[0]) : RespReply.Array(popped.Select(RespReply.Spelled)));
             list.RemoveRange(atHead ? 0 : list.Count - count, count);
-            if (count > 0) key.Altered(RedisType.List);
+            if (count > 0) key.Altered(ValueKind.List);
             return reply;
         });
     }
@@ -71,58 +71,58 @@ internal static class ListCommands
         if (key.List.Count == 0) throw CommandException.NoSuchKey;
         var index = IndexIn(key.List, call.Integer(2)) ?? throw new CommandException("ERR index out of range");
         key.List[index] = Spell(call[3]);
-        key.Altered(RedisType.List);
+        key.Altered(ValueKind.List);
         return RespReply.Ok;
     }
 
-    private static ValueTask<RespReply> InsertAsync(RedisCall call)
+    private static KeyStep Insert(RedisCall call)
     {
         var offset = call.Word(2) switch { "BEFORE" => 0, "AFTER" => 1, _ => throw CommandException.Syntax };
-        return call.EditAsync(key =>
+        return new(key =>
         {
             if (key.List.IndexOf(Spell(call[3])) is not (>= 0 and var pivot)) return key.Exists ? -1 : 0;
             key.List.Insert(pivot + offset, Spell(call[4]));
-            key.Altered(RedisType.List);
+            key.Altered(ValueKind.List);
             return key.List.Count;
         });
     }
 
-    private static ValueTask<RespReply> RemoveAsync(RedisCall call)
+    private static KeyStep Remove(RedisCall call)
     {
         var (count, element) = (call.Integer(2), Spell(call[3]));
         var most = count is 0 or long.MinValue ? long.MaxValue : Math.Abs(count);
-        return call.EditAsync(key =>
+        return new(key =>
         {
             var (list, seen) = (key.List, 0L);
             var skipped = count < 0 ? Math.Max(list.Count(other => other == element) - most, 0) : 0;
             var removed = list.RemoveAll(other => other == element && ++seen > skipped && seen - skipped <= most);
-            if (removed > 0) key.Altered(RedisType.List);
+            if (removed > 0) key.Altered(ValueKind.List);
             return removed;
         });
     }
 
-    private static ValueTask<RespReply> TrimAsync(RedisCall call)
+    private static KeyStep Trim(RedisCall call)
     {
         var (start, end) = (call.Integer(2), call.Integer(3));
-        return call.EditAsync(key =>
+        return new(key =>
         {
             var list = key.List;
             var (first, count) = RangeIn(list, start, end);
             if (count == list.Count) return RespReply.Ok;
             list.RemoveRange(first + count, list.Count - first - count);
             list.RemoveRange(0, first);
-            key.Altered(RedisType.List);
+            key.Altered(ValueKind.List);
             return RespReply.Ok;
         });
     }
 
-    private static ValueTask<RespReply> RangeAsync(RedisCall call)
+    private static KeyStep Range(RedisCall call)
     {
         var (start, end) = (call.Integer(2), call.Integer(3));
-        return call.ViewAsync(key =>
+        return new(key =>
         {
             var (first, count) = RangeIn(key.List, start, end);
-            return RespReply.Array(key.List.GetRange(first, count).Select(ReplyOf));
+            return RespReply.Array(key.List.GetRange(first, count).Select(RespReply.Spelled));
         });
     }
 }

@@ -1,9 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
-using OrleansKv.Api.Security;
-using OrleansKv.Redis.Keys;
 using OrleansKv.Redis.Wire;
+using static OrleansKv.Redis.Commands.RedisCommand;
 
 namespace OrleansKv.Redis.Commands;
 
@@ -26,10 +25,13 @@ internal sealed partial class LockScripts
 
     public static readonly RedisCommand[] All =
     [
-        new("eval", -3, Role.Write, call => RunAsync(call, call.Node.Scripts.Load(call[1]).Kind), KeyPlaces.Counted),
-        new("evalsha", -3, Role.Write, call => RunAsync(call, call.Node.Scripts.Find(call[1])
-            ?? throw new CommandException("NOSCRIPT No matching script. Please use EVAL.")), KeyPlaces.Counted),
-        RedisCommand.Plain("script", -2, Script) with { RunsAlone = true },
+        Edit("eval", -3, call => Run(call, call.Node.Scripts.Load(call[1]).Kind)) with { Keys = KeyPlaces.Counted },
+        Edit("evalsha", -3, call => Run(call, call.Node.Scripts.Find(call[1])
+            ?? throw new CommandException("NOSCRIPT No matching script. Please use EVAL."))) with
+        {
+            Keys = KeyPlaces.Counted,
+        },
+        Plain("script", -2, Script) with { RunsAlone = true },
     ];
 
     private readonly Lock _gate = new();
@@ -64,13 +66,13 @@ internal sealed partial class LockScripts
         }
     }
 
-    private static ValueTask<RespReply> RunAsync(RedisCall call, Kind kind)
+    private static KeyStep Run(RedisCall call, Kind kind)
     {
         var needed = kind switch { Kind.Release => 1, Kind.Prolong => 3, _ => 2 };
         var first = 3 + call.Keys.Length;
         if (call.Keys.Length == 0 || call.Count < first + needed)
             throw new CommandException($"ERR the script needs a key and {needed} of ARGV");
-        return call.EditAsync(key =>
+        return new(key =>
         {
             var isMine = key.Has(call[first]);
             if (kind == Kind.Release) return KeyCommands.DeleteIf(key, isMine);

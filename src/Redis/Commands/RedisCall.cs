@@ -1,7 +1,5 @@
 using System.Text;
-using OrleansKv.Api.Budgets;
-using OrleansKv.Api.Security;
-using OrleansKv.Redis.Keys;
+using System.Text.Unicode;
 using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
@@ -15,7 +13,7 @@ internal interface IReplyMemory
 /// <summary>One command of a client with its arguments; argument 0 is its name.</summary>
 internal sealed class RedisCall(RedisNode node, RedisSession session, RedisCommand command, byte[][] arguments)
 {
-    private Grant? _grant;
+    private Caller? _caller;
     private long _held;
 
     public RedisNode Node => node;
@@ -29,7 +27,8 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     /// <summary>Set by <see cref="Check"/>.</summary>
     public Key[] Keys { get; private set; } = [];
 
-    public Key Key => Keys[0];
+    /// <summary>Set by <see cref="Check"/>, unless the command needs no role.</summary>
+    public Caller Caller => _caller!;
 
     /// <summary>Whether a transaction was open when it arrived.</summary>
     public bool FollowsMulti { get; } = session.IsInTransaction;
@@ -54,17 +53,30 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
         ? number
         : throw (error is null ? CommandException.NotAnInteger : new(error));
 
-    public Value Value(int index) => node.Keys.ValueOf(arguments[index]);
+    public Value Value(int index)
+    {
+        CheckLength(arguments[index].Length);
+        return KeyDraft.StringOf(arguments[index]);
+    }
+
+    public void CheckLength(long bytes)
+    {
+        if (node.Engine.RefusalOfLength(Caller, bytes) is { } refusal) throw CommandException.Of(refusal);
+    }
+
+    /// <returns>The reply that the exception stands for; null if it is a bug.</returns>
+    public static RespReply? ErrorOf(Exception e) =>
+        (e is DraftException draft ? CommandException.Of(draft.Refusal) : e as CommandException)?.Reply;
 
     /// <summary>Decides whether the command may run, and finds its keys.</summary>
-    /// <param name="grant">Null if the command needs none.</param>
+    /// <param name="caller">Null if the command needs none.</param>
     /// <exception cref="CommandException">It may not.</exception>
-    public void Check(Grant? grant)
+    public void Check(Caller? caller)
     {
-        _grant = grant;
+        _caller = caller;
         if (!node.Admission.IsWithinRate(session.Address))
             throw CommandException.NotDone("There are too many requests from this address.");
-        if (grant?.Allows(new(command.Role)) == false)
+        if (caller?.Lacks(command.Role) is not null)
             throw new CommandException(
                 $"NOPERM User {session.User} has no permissions to run the '{command.Name}' command");
         if (session.OnlyListens && !command.IsForSubscribers)
@@ -77,40 +89,32 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
         var (first, count, step) = command.KeysIn(arguments);
         if (count == 0) return;
         Keys = new Key[count];
-        var mustExist = command.Role == Role.Read || command.Name is "del" or "unlink";
+        // All keys are checked before one is changed.
         for (var i = 0; i < count; i++)
-            Require((Keys[i] = node.Keys.KeyOf(arguments[first + (i * step)], mustExist)).Text);
-        node.Hosting.Requested();
+            Keys[i] = KeyOf(arguments[first + (i * step)], command.Role == Role.Read || command.OnlyDeletes);
+        node.Admission.CountServed();
     }
 
-    /// <param name="keys">A key, or the prefix of all keys that the command concerns.</param>
-    public void Require(string keys)
-    {
-        if (!_grant!.Allows(new(command.Role, keys)))
-            throw new CommandException("NOPERM No permissions to access a key");
-    }
-
-    public void Audit() => Log.Requested(node.Audit, _grant!.Caller, session.Address, command.Name);
+    public void Audit() => Log.Requested(node.Audit, Caller.Grant.Holder, session.Address, command.Name);
 
     /// <returns>The reply, which may be an error.</returns>
     public async ValueTask<RespReply> RunAsync()
     {
         try
         {
-            var reply = await command.Run(this);
+            var reply = await (command.Step is { } step ? StepRunner.RunAsync(this, step) : command.Run!(this));
             ReturnHeld();
             return command.Role == Role.Read ? Afford(reply) : reply;
         }
-        catch (CommandException e)
+        catch (Exception e) when (ErrorOf(e) is { } error)
         {
-            return e.Reply;
+            return error;
         }
         catch (Exception e)
         {
             Log.CommandFailed(node.Log, e, command.Name);
-            return RespReply.Error(
-                $"{CommandException.Unknown} The node failed unexpectedly, and its log says why; a change may or may"
-                + " not have taken effect.");
+            return CommandException.Unknown(
+                "The node failed unexpectedly, and its log says why; a change may or may not have taken effect.").Reply;
         }
         finally
         {
@@ -123,8 +127,9 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     /// while it can still fail without a trace: afterward its reply cannot be refused.
     /// </summary>
     /// <exception cref="CommandException">There is no room; the command may be run again.</exception>
-    public RespReply Afford(RespReply reply) =>
-        reply.Size <= ApiLimits.SmallValue || Slot!.TryReserve(reply.Size) ? reply : throw CommandException.Overloaded;
+    public RespReply Afford(RespReply reply) => reply.Size <= EngineLimits.SmallValue || Slot!.TryReserve(reply.Size)
+        ? reply
+        : throw CommandException.Overloaded;
 
     /// <summary>Accounts for a part of a reply that is collected over time.</summary>
     /// <param name="instead">What the client can do if the reply is too large.</param>
@@ -137,39 +142,11 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
                 $"ERR the reply would be larger than {node.Limits.MaxBatchAnswerBytes} bytes: {instead}");
     }
 
-    public async ValueTask<RespReply> ViewAsync(Func<KeyDraft, RespReply> view) =>
-        view(new(await node.Keys.ReadAsync(Key)));
-
-    /// <inheritdoc cref="KeyEditor.EditAsync"/>
-    public ValueTask<RespReply> EditAsync(Func<KeyDraft, RespReply> edit) => node.Editor.EditAsync(Key, edit);
-
-    /// <returns>False if the condition failed.</returns>
-    public async ValueTask<bool> WriteAsync(Key key, Change change) =>
-        await node.Editor.WriteAsync(key, change) is WriteResult.Committed;
-
-    /// <summary>
-    /// Runs one operation for each item, some side by side. After a failure no further ones are started, and all that
-    /// were started have ended when it returns.
-    /// </summary>
-    public async ValueTask<TResult[]> EachAsync<T, TResult>(T[] items, Func<T, ValueTask<TResult>> operation)
+    private Key KeyOf(byte[] name, bool mustExist)
     {
-        if (items is [var only]) return [await operation(only)];
-        var results = new List<TResult>(items.Length);
-        foreach (var chunk in items.Chunk(RedisLimits.ParallelKeys))
-        {
-            var started = Array.ConvertAll(chunk, item => operation(item).AsTask());
-            try
-            {
-                results.AddRange(await Task.WhenAll(started));
-            }
-            catch (CommandException e) when (command.Role > Role.Read && (results.Count > 0 || started.Any(MayBeDone)))
-            {
-                throw new CommandException(
-                    $"{CommandException.Unknown} Some of the keys may have been changed and others not. One failed"
-                    + $" with: {e.Message}");
-            }
-        }
-        return [.. results];
+        if (!Utf8.IsValid(name)) throw new CommandException($"ERR {KeyError.NotUnicode.Message()}");
+        var key = CommandException.Checked(node.Engine.KeyOf(Caller, Encoding.UTF8.GetString(name), mustExist));
+        return Caller.Lacks(command.Role, key.Text) is { } refusal ? throw CommandException.Of(refusal) : key;
     }
 
     private void ReturnHeld()
@@ -177,7 +154,4 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
         if (_held > 0) node.Admission.Return(_held);
         _held = 0;
     }
-
-    private static bool MayBeDone(Task change) => change.Exception?.InnerException is not CommandException failure
-        || failure.Message.StartsWith(CommandException.Unknown, StringComparison.Ordinal);
 }

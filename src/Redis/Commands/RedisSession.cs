@@ -1,6 +1,5 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
-using OrleansKv.Api.Security;
 using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
@@ -17,10 +16,10 @@ internal sealed class RedisSession(
     private static readonly TimeSpan Trust = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Null: the client needs a token.</summary>
-    private readonly Grant? _withoutToken =
-        node.Tokens is null ? new("an anonymous client", Role.Admin, [])
-        : connection.Features.Get<CertificateOwner>() is { } owner ? new($"{owner}", Role.Admin, [])
-        : null;
+    private readonly Caller? _withoutToken =
+        node.Engine.Access.WithoutToken(connection.Features.Get<CertificateOwner>()?.ToString()) is { } grant
+            ? new(grant, RedisNode.Rules)
+            : null;
 
     private volatile Login? _login;
     private bool _hasFailedChange;
@@ -59,8 +58,7 @@ internal sealed class RedisSession(
     /// <param name="command">Null if the request was dropped unread: it may have been a change.</param>
     public void NoteOutcome(RedisCommand? command, RespReply reply)
     {
-        if (command is null or { Role: > Role.Read } && (reply.IsError(CommandException.TryAgain)
-            || reply.IsError(CommandException.Unknown) || reply.IsError(CommandException.Full)))
+        if (command is null or { Role: > Role.Read } && reply.ErrorKind != ErrorKind.Final)
             Volatile.Write(ref _hasFailedChange, true);
     }
 
@@ -69,21 +67,21 @@ internal sealed class RedisSession(
 
     /// <summary>What the client may do now: its token may have been revoked since it authenticated.</summary>
     /// <exception cref="CommandException">It may do nothing, or that cannot be checked.</exception>
-    public async ValueTask<Grant> GrantAsync()
+    public async ValueTask<Caller> CallerAsync()
     {
         if (_login is not { } login)
             return _withoutToken ?? throw new CommandException("NOAUTH Authentication required.");
-        if (node.Time.GetElapsedTime(login.CheckedAt) < Trust) return login.Grant;
+        if (node.Time.GetElapsedTime(login.CheckedAt) < Trust) return login.Caller;
         var fresh = await LoginAsync(login.Secret)
             ?? throw new CommandException("NOAUTH The token has been revoked.");
         Interlocked.CompareExchange(ref _login, fresh, login);
-        return fresh.Grant;
+        return fresh.Caller;
     }
 
     /// <param name="user">"default", or the name of the token.</param>
     public async ValueTask AuthenticateAsync(string? user, string secret)
     {
-        if (node.Tokens is null)
+        if (!node.Engine.Access.HasTokens)
         {
             if (user is null)
                 throw new CommandException(
@@ -107,11 +105,11 @@ internal sealed class RedisSession(
 
     private async ValueTask<Login?> LoginAsync(string secret)
     {
-        var found = await node.Tokens!.FindAsync(secret);
-        if (found.Problem is not null)
-            throw CommandException.NotDone("No majority of the nodes answers, so the token cannot be checked.");
-        return found.Value is { } token ? new(secret, token, token.ToGrant(), node.Time.GetTimestamp()) : null;
+        var found = await node.Engine.Access.FindAsync(secret);
+        if (found.Refusal is Refusal.WrongToken) return null;
+        var token = CommandException.Checked(found);
+        return new(secret, token, new(token.ToGrant(), RedisNode.Rules), node.Time.GetTimestamp());
     }
 
-    private sealed record Login(string Secret, AccessToken Token, Grant Grant, long CheckedAt);
+    private sealed record Login(string Secret, AccessToken Token, Caller Caller, long CheckedAt);
 }

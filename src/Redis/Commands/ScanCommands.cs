@@ -1,6 +1,4 @@
 using System.Globalization;
-using OrleansKv.Api.Security;
-using OrleansKv.Redis.Keys;
 using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
@@ -46,7 +44,7 @@ internal static class ScanCommands
         var (pattern, count, type, _) = OptionsOf(call, 2);
         var page = await PageAsync(call, new(pattern.Prefix, cursors.After(cursor), count));
         var keys = page.Keys.Where(listed => pattern.Matches(listed.Key.Text)
-            && (type is null || type == KeyCommands.NameOf(CollectionJson.TypeOf(listed.Entry.Value)))).ToArray();
+            && (type is null || type == CollectionJson.KindOf(listed.Entry.Value).Name())).ToArray();
         return RespReply.Array(
             RespReply.Bulk(cursors.Next(cursor, page.Cursor).ToString(CultureInfo.InvariantCulture)),
             RespReply.Array(keys.Select(listed => RespReply.Bulk(listed.Key.Text))));
@@ -77,11 +75,14 @@ internal static class ScanCommands
         }
     }
 
-    private static ValueTask<ListResult> PageAsync(RedisCall call, ListQuery query)
+    private static async ValueTask<ListResult> PageAsync(RedisCall call, ListQuery query)
     {
-        call.Require(query.Prefix);
-        call.Node.Hosting.Requested();
+        call.Node.Admission.CountServed();
         var mayBeginKeys = query.Prefix.Length == 0 || Key.TryCreateExisting(query.Prefix, out _, out _);
-        return mayBeginKeys ? call.Node.Keys.ListAsync(query) : new(new ListResult([], null));
+        var page = CommandException.Checked(
+            mayBeginKeys ? await call.Node.Engine.ListAsync(call.Caller, query, CancellationToken.None)
+            : call.Caller.Lacks(Role.Read, query.Prefix) is { } refusal ? refusal
+            : new ListResult([], null));
+        return page.Error is { } error ? throw CommandException.NotDone(error) : page;
     }
 }

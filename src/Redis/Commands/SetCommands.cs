@@ -1,6 +1,5 @@
-using OrleansKv.Api.Security;
-using OrleansKv.Redis.Keys;
 using OrleansKv.Redis.Wire;
+using static OrleansKv.Redis.Commands.RedisCommand;
 
 namespace OrleansKv.Redis.Commands;
 
@@ -9,51 +8,51 @@ internal static class SetCommands
 {
     public static readonly RedisCommand[] All =
     [
-        new("set", -3, Role.Write, call => SetAsync(call, call.Value(2), Options.Of(call, 3))),
-        new("getset", 3, Role.Write, call => SetAsync(call, call.Value(2), new(Get: true))),
-        new("setex", 4, Role.Write, call => SetAsync(call, call.Value(3), new(Expiry: ExpiryOf(call, 2, "EX")))),
-        new("psetex", 4, Role.Write, call => SetAsync(call, call.Value(3), new(Expiry: ExpiryOf(call, 2, "PX")))),
-        new("setnx", 3, Role.Write, async call => await SetAsync(call, call.Value(2), new("NX")) == RespReply.Ok),
-        new("upd", 3, Role.Write, async call => await SetAsync(call, call.Value(2), new("XX")) == RespReply.Ok
-            ? RespReply.Ok
-            : throw CommandException.NoSuchKey),
-        new("mset", -3, Role.Write, SetManyAsync, KeyPlaces.Pairs),
-        new("getex", -2, Role.Write, GetAndExpireAsync),
+        Edit("set", -3, call => Set(call, call.Value(2), Options.Of(call, 3))),
+        Edit("getset", 3, call => Set(call, call.Value(2), new(Get: true))),
+        Edit("setex", 4, call => Set(call, call.Value(3), new(Expiry: ExpiryOf(call, 2, "EX")))),
+        Edit("psetex", 4, call => Set(call, call.Value(3), new(Expiry: ExpiryOf(call, 2, "PX")))),
+        Edit("setnx", 3, call => Set(call, call.Value(2), new("NX"), isSet => isSet)),
+        Edit("upd", 3, call => Set(call, call.Value(2), new("XX"), isSet =>
+            isSet ? RespReply.Ok : CommandException.NoSuchKey.Reply)),
+        Each("mset", -3, Role.Write, (call, i) => Set(call, call.Value(2 + (2 * i)), default), _ => RespReply.Ok) with
+        {
+            Keys = KeyPlaces.Pairs,
+        },
+        Edit("getex", -2, GetAndExpire),
     ];
 
-    private static async ValueTask<RespReply> SetAsync(RedisCall call, Value value, Options options)
+    /// <param name="replyOf">By whether the value was set; null: OK, or no value.</param>
+    private static KeyStep Set(RedisCall call, Value value, Options options, Func<bool, RespReply>? replyOf = null)
     {
+        replyOf ??= isSet => isSet ? RespReply.Ok : RespReply.Null;
+        var step = new KeyStep(key =>
+        {
+            var before = options.Get ? call.Afford(RespReply.Bulk(key.String)) : null;
+            var isSet = TrySet(key, value, options);
+            return before ?? replyOf(isSet);
+        });
         if (options.Get || options.KeepsExpiry || options.Comparison is not null || options.Expiry == KeyExpiry.Past)
-            return await call.EditAsync(key => Set(call, key, value, options));
-        // The store's own condition also holds for a value that is overdue; a read lets that expire.
-        if (options.If == "XX" && await call.Node.Keys.ReadAsync(call.Key) is null) return RespReply.Null;
+            return step;
         var condition = options.If switch { "NX" => Condition.Absent, "XX" => Condition.Exists, _ => default };
-        var change = options.Expiry.On(Change.Set(call.Node.Keys.NextId(), value, condition));
-        return await call.WriteAsync(call.Key, change) ? RespReply.Ok : RespReply.Null;
+        return step with
+        {
+            Shortcut = options.Expiry.On(Change.Set(call.Node.Engine.Ids.Next(), value, condition)),
+            Reply = result => replyOf(result is WriteResult.Committed),
+        };
     }
 
-    private static RespReply Set(RedisCall call, KeyDraft key, Value value, Options options)
+    private static bool TrySet(KeyDraft key, Value value, Options options)
     {
-        var before = options.Get ? call.Afford(RespReply.Bulk(key.String)) : null;
         var holds = (options.If is null || key.Exists == (options.If == "XX"))
             && (options.Comparison is null || key.Has(options.Operand!) == (options.Comparison == "IFEQ"));
-        if (!holds) return before ?? RespReply.Null;
+        if (!holds) return false;
         key.Set(value);
         if (!options.KeepsExpiry) key.Expire(options.Expiry);
-        return before ?? RespReply.Ok;
+        return true;
     }
 
-    private static async ValueTask<RespReply> SetManyAsync(RedisCall call)
-    {
-        // All values are checked before one is written, and the last value of a key counts.
-        var values = new Dictionary<Key, Value>();
-        for (var i = 0; i < call.Keys.Length; i++) values[call.Keys[i]] = call.Value(2 + (2 * i));
-        await call.EachAsync(
-            values.ToArray(), pair => call.WriteAsync(pair.Key, Change.Set(call.Node.Keys.NextId(), pair.Value)));
-        return RespReply.Ok;
-    }
-
-    private static ValueTask<RespReply> GetAndExpireAsync(RedisCall call)
+    private static KeyStep GetAndExpire(RedisCall call)
     {
         var (unit, at) = ((string?)null, 0);
         for (var i = 2; i < call.Count; i++)
@@ -63,7 +62,7 @@ internal static class SetCommands
             else if (word != "PERSIST") throw CommandException.Syntax;
             unit = OnlyOne(unit, word);
         }
-        return call.EditAsync(key =>
+        return new(key =>
         {
             var value = call.Afford(RespReply.Bulk(key.String));
             if (key.Exists && unit is not null) key.Expire(at == 0 ? default : ExpiryOf(call, at, unit));

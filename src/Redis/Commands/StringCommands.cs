@@ -1,8 +1,7 @@
 using System.Globalization;
 using System.Text;
-using OrleansKv.Api.Security;
-using OrleansKv.Redis.Keys;
 using OrleansKv.Redis.Wire;
+using static OrleansKv.Redis.Commands.RedisCommand;
 
 namespace OrleansKv.Redis.Commands;
 
@@ -14,25 +13,25 @@ internal static class StringCommands
 
     public static readonly RedisCommand[] All =
     [
-        new("get", 2, Role.Read, call => call.ViewAsync(key => RespReply.Bulk(key.String))),
-        new("mget", -2, Role.Read, GetManyAsync, KeyPlaces.All),
-        new("strlen", 2, Role.Read, call => call.ViewAsync(key => BytesOf(key).Length)),
-        new("getrange", 4, Role.Read, GetRangeAsync),
-        new("substr", 4, Role.Read, GetRangeAsync),
-        new("getdel", 2, Role.Write, call => call.EditAsync(key => GetAndDelete(call, key))),
-        new("append", 3, Role.Write, call => call.EditAsync(key => Splice(call, key, BytesOf(key).Length, call[2]))),
-        new("setrange", 4, Role.Write, SetRangeAsync),
-        new("incr", 2, Role.Write, call => IncrementAsync(call, 1)),
-        new("decr", 2, Role.Write, call => IncrementAsync(call, -1)),
-        new("incrby", 3, Role.Write, call => IncrementAsync(call, call.Integer(2))),
-        new("decrby", 3, Role.Write, call => IncrementAsync(call, call.Integer(2) is > long.MinValue and var by
+        View("get", 2, (_, key) => RespReply.Bulk(key.String)),
+        Each("mget", -2, Role.Read, GetOne, RespReply.Array),
+        View("strlen", 2, (_, key) => BytesOf(key).Length),
+        View("getrange", 4, GetRange),
+        View("substr", 4, GetRange),
+        Edit("getdel", 2, GetAndDelete),
+        Edit("append", 3, Append),
+        Edit("setrange", 4, SetRange),
+        Edit("incr", 2, call => Increment(call, 1)),
+        Edit("decr", 2, call => Increment(call, -1)),
+        Edit("incrby", 3, call => Increment(call, call.Integer(2))),
+        Edit("decrby", 3, call => Increment(call, call.Integer(2) is > long.MinValue and var by
             ? -by
             : throw new CommandException("ERR decrement would overflow"))),
-        new("incrbyfloat", 3, Role.Write, call => call.EditAsync(key =>
+        Edit("incrbyfloat", 3, (call, key) =>
         {
-            key.Set(call.Node.Keys.ValueOf(Sum(key.String?.Bytes.ToArray(), call[2])));
+            key.Set(KeyDraft.StringOf(Sum(key.String?.Bytes.ToArray(), call[2])));
             return RespReply.Bulk(key.String);
-        })),
+        }),
     ];
 
     /// <summary>Adds in decimal, to 17 places: like Redis, it gives 0.3 for 0.1 and 0.2.</summary>
@@ -58,13 +57,13 @@ internal static class StringCommands
 
     private static ReadOnlyMemory<byte> BytesOf(KeyDraft key) => key.String?.Bytes ?? default;
 
-    private static async ValueTask<RespReply> GetManyAsync(RedisCall call) =>
-        RespReply.Array(await call.EachAsync(call.Keys, async key =>
-        {
-            var value = (await call.Node.Keys.ReadAsync(key))?.Value;
-            var isString = CollectionJson.TypeOf(value) == RedisType.String;
-            return call.Hold(RespReply.Bulk(isString ? value : null), "ask for fewer keys");
-        }));
+    private static KeyStep GetOne(RedisCall call, int index) =>
+        new(key => call.Hold(RespReply.Bulk(key.Kind == ValueKind.String ? key.String : null), "ask for fewer keys"));
+
+    private static RespReply Append(RedisCall call, KeyDraft key) =>
+        key.Append(new(call[2], Value.Binary)) is WriteResult.Committed { Number: { } length }
+            ? length
+            : throw CommandException.TooLarge(call.Node.Limits.MaxValueBytes);
 
     private static RespReply GetAndDelete(RedisCall call, KeyDraft key)
     {
@@ -73,10 +72,10 @@ internal static class StringCommands
         return value;
     }
 
-    private static ValueTask<RespReply> GetRangeAsync(RedisCall call)
+    private static KeyStep GetRange(RedisCall call)
     {
         var (start, end) = (call.Integer(2), call.Integer(3));
-        return call.ViewAsync(key =>
+        return new(key =>
         {
             var bytes = BytesOf(key);
             var first = Math.Max(start < 0 ? bytes.Length + start : start, 0);
@@ -87,33 +86,33 @@ internal static class StringCommands
         });
     }
 
-    private static ValueTask<RespReply> SetRangeAsync(RedisCall call)
+    private static KeyStep SetRange(RedisCall call)
     {
         var offset = call.Integer(2);
         if (offset < 0) throw new CommandException("ERR offset is out of range");
-        return call.EditAsync(key => call[3].Length == 0 ? BytesOf(key).Length : Splice(call, key, offset, call[3]));
+        return new(key => call[3].Length == 0 ? BytesOf(key).Length : Splice(call, key, offset, call[3]));
     }
 
     /// <returns>The new length.</returns>
     private static RespReply Splice(RedisCall call, KeyDraft key, long offset, byte[] part)
     {
         var before = BytesOf(key);
-        call.Node.Keys.CheckLength(offset);
+        call.CheckLength(long.CreateSaturating((Int128)offset + part.Length));
         var after = new byte[Math.Max(before.Length, offset + part.Length)];
         before.CopyTo(after);
         part.CopyTo(after, offset);
-        key.Set(call.Node.Keys.ValueOf(after));
+        key.Set(KeyDraft.StringOf(after));
         return after.Length;
     }
 
     /// <summary>The store adds by itself, so increments never compete.</summary>
-    private static async ValueTask<RespReply> IncrementAsync(RedisCall call, long by)
+    private static KeyStep Increment(RedisCall call, long by) =>
+        new(key => SumOf(key.Increment(by)), Change.Increment(call.Node.Engine.Ids.Next(), by), SumOf);
+
+    private static RespReply SumOf(WriteResult result) => result switch
     {
-        var result = await call.Node.Editor.WriteAsync(call.Key, Change.Increment(call.Node.Keys.NextId(), by));
-        if (result is WriteResult.Committed { Number: { } sum }) return sum;
-        if (result is WriteResult.Overflow) throw CommandException.Overflow;
-        return await call.ViewAsync(key => throw (key.Type is RedisType.Hash or RedisType.List
-            ? CommandException.WrongType
-            : CommandException.NotAnInteger));
-    }
+        WriteResult.Committed { Number: { } sum } => sum,
+        WriteResult.Overflow => throw CommandException.Overflow,
+        _ => throw CommandException.NotAnInteger,
+    };
 }

@@ -1,6 +1,6 @@
 namespace OrleansKv.Redis.Wire;
 
-/// <summary>Bounds of the Redis port alone, each with its reason. The others are those of HTTP.</summary>
+/// <summary>Bounds of the Redis port alone, each with its reason. The others are those of the engine.</summary>
 internal static class RedisLimits
 {
     /// <summary>Commands of one connection that run side by side: enough to fill a commit.</summary>
@@ -14,9 +14,6 @@ internal static class RedisLimits
 
     /// <summary>Keys of one command that are read or changed side by side.</summary>
     public const int ParallelKeys = 32;
-
-    /// <summary>Commands on one key that share a read and a compare-and-set.</summary>
-    public const int EditsTogether = 256;
 
     /// <summary>Cursors of unfinished scans that a node remembers; a scan has two, each with a key.</summary>
     public const int Cursors = 16_384;
@@ -38,15 +35,6 @@ internal static class RedisLimits
 
     /// <summary>Silence after which TCP probes a client; the default of Redis.</summary>
     public const int ProbeSeconds = 300;
-
-    /// <summary>
-    /// How long a command waits for room in the budgets of the node. Redis clients do not expect to be refused, so a
-    /// burst is slowed down instead.
-    /// </summary>
-    public static readonly TimeSpan RoomTimeout = TimeSpan.FromSeconds(1);
-
-    /// <summary>After this time no further compare-and-set is tried: clients commonly give up after 5 s.</summary>
-    public static readonly TimeSpan EditTimeout = TimeSpan.FromSeconds(2.5);
 
     /// <summary>How long a watch may take to begin; later commands of its connection wait for it.</summary>
     public static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(5);

@@ -11,7 +11,7 @@ namespace OrleansKv.Replication.Operations;
 /// or on the node that owns the key. If that node is suspected, or no silo is up yet, this node proposes the change
 /// itself, in one more round trip. docs/architecture.md follows a PUT through the files.
 /// </summary>
-public sealed class NodeStore : IKeyValueStore
+public sealed class NodeStore : INodeStore
 {
     /// <summary>
     /// Milliseconds that this node waits for an owner beyond the deadline, because an answer is better than a timeout.
@@ -95,6 +95,12 @@ public sealed class NodeStore : IKeyValueStore
 
     public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
         ChangeAsync(key, change, _cluster.Deadline, cancellationToken);
+
+    public ValueTask<WriteResult> ChangeAsync(
+        Key key, Change change, UnixTime deadline, CancellationToken cancellationToken) =>
+        _cluster.DeadlineBy(deadline.Milliseconds) is { } end
+            ? ChangeAsync(key, change, end, cancellationToken)
+            : new(TooLate);
 
     /// <param name="deadline">On <see cref="ClusterContext.Now"/>.</param>
     public async ValueTask<WriteResult> ChangeAsync(

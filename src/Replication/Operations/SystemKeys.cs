@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Operations;
 /// Names are without the prefix of system keys. Every call ends within the timeout of an operation
 /// (<see cref="ReplicationTiming.Operation"/>); a canceled change may still take effect.
 /// </remarks>
-public sealed class SystemKeys
+public sealed class SystemKeys : ISystemStore
 {
     private readonly ClusterContext _cluster;
     private readonly QuorumOperations _store;
@@ -22,8 +22,8 @@ public sealed class SystemKeys
     }
 
     /// <returns>Found or Absent, both linearizable; Unavailable if no majority answered.</returns>
-    public Task<ReadResult> GetAsync(string name, CancellationToken cancellation) =>
-        _store.ReadAsync(KeyOf(name), _cluster.Deadline).WaitAsync(cancellation);
+    public Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken) =>
+        _store.ReadAsync(KeyOf(name), _cluster.Deadline).WaitAsync(cancellationToken);
 
     /// <summary>Writes if the key still has this revision.</summary>
     /// <param name="revision">Null: only if the key does not exist.</param>
@@ -31,30 +31,30 @@ public sealed class SystemKeys
     /// Only Committed means that it was written. After Unknown it may have been: read the key again.
     /// </returns>
     public Task<WriteResult> CompareAndSetAsync(
-        string name, Value value, long? revision, CancellationToken cancellation)
+        string name, Value value, long? revision, CancellationToken cancellationToken)
     {
         var condition = revision is { } known ? Condition.At(known) : Condition.Absent;
-        return ChangeAsync(name, Change.Set(_cluster.Ids.Next(), value, condition), cancellation);
+        return ChangeAsync(name, Change.Set(_cluster.Ids.Next(), value, condition), cancellationToken);
     }
 
     /// <summary>Writes, whatever the key holds.</summary>
-    public Task<WriteResult> SetAsync(string name, Value value, CancellationToken cancellation) =>
-        ChangeAsync(name, Change.Set(_cluster.Ids.Next(), value), cancellation);
+    public Task<WriteResult> SetAsync(string name, Value value, CancellationToken cancellationToken) =>
+        ChangeAsync(name, Change.Set(_cluster.Ids.Next(), value), cancellationToken);
 
     /// <param name="revision">Null: whatever the key holds.</param>
     /// <returns>ConditionFailed if the key has another revision, or does not exist.</returns>
-    public Task<WriteResult> DeleteAsync(string name, long? revision, CancellationToken cancellation) =>
-        ChangeAsync(name, Change.Delete(_cluster.Ids.Next(), revision), cancellation);
+    public Task<WriteResult> DeleteAsync(string name, long? revision, CancellationToken cancellationToken) =>
+        ChangeAsync(name, Change.Delete(_cluster.Ids.Next(), revision), cancellationToken);
 
     /// <summary>All keys whose names begin with the prefix, in byte order, each read linearizably.</summary>
     /// <returns>Null if no majority answered.</returns>
-    public async Task<IReadOnlyList<SystemEntry>?> ListAsync(string prefix, CancellationToken cancellation)
+    public async Task<IReadOnlyList<SystemEntry>?> ListAsync(string prefix, CancellationToken cancellationToken)
     {
         var found = new List<SystemEntry>();
         var query = new ListQuery(KeyOf(prefix).Text, null, Limits.PageKeys);
         while (true)
         {
-            var page = await _lister.RunAsync(query, cancellation);
+            var page = await _lister.RunAsync(query, cancellationToken);
             if (page.Error is not null) return null;
             found.AddRange(page.Keys.Select(SystemEntry.Of));
             if (page.Cursor is not { } cursor) return found;
@@ -62,8 +62,8 @@ public sealed class SystemKeys
         }
     }
 
-    private Task<WriteResult> ChangeAsync(string name, Change change, CancellationToken cancellation) =>
-        _store.ChangeAsync(KeyOf(name), change, _cluster.Deadline).WaitAsync(cancellation);
+    private Task<WriteResult> ChangeAsync(string name, Change change, CancellationToken cancellationToken) =>
+        _store.ChangeAsync(KeyOf(name), change, _cluster.Deadline).WaitAsync(cancellationToken);
 
     /// <exception cref="ArgumentException">The name is not valid, or in no range of system keys.</exception>
     private static Key KeyOf(string name) =>

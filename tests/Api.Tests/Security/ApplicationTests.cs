@@ -1,4 +1,3 @@
-using OrleansKv.Api.Security;
 using OrleansKv.Api.Tests.Support;
 
 namespace OrleansKv.Api.Tests.Security;

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.Api.Security;
 using OrleansKv.Api.Tests.Support;
 
 namespace OrleansKv.Api.Tests.Security;

@@ -1,4 +1,3 @@
-using OrleansKv.Api.Security;
 using OrleansKv.Api.Tests.Support;
 
 namespace OrleansKv.Api.Tests.Security;
@@ -44,7 +43,7 @@ public sealed class TokenTests : SecuredTest
     {
         await SendAsync("reader", "GET", "/k");
         var reads = Settings.Reads;
-        Time.Advance(TokenCache.RefreshAge);
+        Time.Advance(AccessControl.RecheckInterval);
         Assert.Equal(404, (await SendAsync("reader", "GET", "/k")).Status);
         Assert.Equal(reads, Settings.Reads);
         Settings.IsDown = true;

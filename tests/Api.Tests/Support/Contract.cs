@@ -124,7 +124,7 @@ public static class Contract
 
     private static JsonElement Load()
     {
-        using var stream = typeof(ApiOptions).Assembly.GetManifestResourceStream("openapi.json")!;
+        using var stream = typeof(KeyValueApi).Assembly.GetManifestResourceStream("openapi.json")!;
         return JsonDocument.Parse(stream).RootElement;
     }
 }

@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using OrleansKv.Api.Security;
 
 namespace OrleansKv.Api.Tests.Support;
 
@@ -27,21 +26,17 @@ public sealed class Node : IAsyncDisposable
     public Uri Address => new(_app.Urls.First());
 
     public static async Task<Node> StartAsync(
-        IKeyValueStore store, IClusterView view, TimeProvider clock, Action<ApiOptions>? configure = null,
+        IKeyValueStore store, IClusterView view, TimeProvider clock, Action<LimitOptions>? configure = null,
         IWatchable? watches = null, AllowedHosts? hosts = null, IClusterControl? control = null,
         ISystemStore? system = null, IMetricsText? metrics = null)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Services.AddSingleton(store).AddSingleton(view).AddSingleton(clock);
-        builder.Services.AddSingleton(new OperationIdAllocator(NodeId.Parse("A"), Guid.NewGuid()));
-        builder.Services.AddSingleton(control ?? new ScriptedControl());
-        builder.Services.AddSingleton(watches ?? new ScriptedWatch());
-        if (system is not null) builder.Services.AddSingleton(system);
-        if (metrics is not null) builder.Services.AddSingleton(metrics);
-        var limits = new ApiOptions();
+        var limits = new LimitOptions();
         configure?.Invoke(limits);
-        builder.Services.AddKeyValueApi(limits, hosts);
+        builder.Services.AddEngine(TestEngine.Over(store, clock, limits, watches, system)).AddKeyValueApi(hosts);
+        builder.Services.AddSingleton(view).AddSingleton(control ?? new ScriptedControl());
+        if (metrics is not null) builder.Services.AddSingleton(metrics);
         builder.Logging.ClearProviders();
         var app = builder.Build();
         var node = new Node(app);

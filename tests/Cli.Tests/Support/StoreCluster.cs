@@ -86,11 +86,8 @@ internal sealed class StoreCluster : IAsyncDisposable, IClusterView
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Services.AddSingleton<IKeyValueStore>(Store).AddSingleton<IClusterView>(this);
-        builder.Services.AddSingleton<IClusterControl>(new Control(this));
-        builder.Services.AddSingleton<IWatchable>(new ScriptedWatch());
-        builder.Services.AddSingleton(new OperationIdAllocator(NodeId.Parse("A"), Guid.NewGuid()));
-        builder.Services.AddKeyValueApi(new ApiOptions());
+        builder.Services.AddEngine(TestEngine.Over(Store, TimeProvider.System)).AddKeyValueApi();
+        builder.Services.AddSingleton<IClusterView>(this).AddSingleton<IClusterControl>(new Control(this));
         var server = builder.Build();
         server.Use(AnswerAsync);
         server.MapKeyValueApi();

@@ -29,12 +29,8 @@ internal sealed class KvNode : IAsyncDisposable
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Services.AddSingleton(store).AddSingleton(clock);
-        builder.Services.AddSingleton<IClusterView>(new FixedView());
-        builder.Services.AddSingleton<IClusterControl>(new NoControl());
-        builder.Services.AddSingleton<IWatchable>(new ScriptedWatch());
-        builder.Services.AddSingleton(new OperationIdAllocator(NodeId.Parse("A"), Guid.NewGuid()));
-        builder.Services.AddKeyValueApi(new());
+        builder.Services.AddEngine(TestEngine.Over(store, clock)).AddKeyValueApi();
+        builder.Services.AddSingleton<IClusterView>(new FixedView()).AddSingleton<IClusterControl>(new NoControl());
         builder.Logging.ClearProviders();
         var app = builder.Build();
         var node = new KvNode(app);

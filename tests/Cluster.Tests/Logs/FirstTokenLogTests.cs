@@ -1,4 +1,3 @@
-using OrleansKv.Api.Security;
 using OrleansKv.Hosting;
 
 namespace OrleansKv.Cluster.Tests.Logs;
@@ -24,7 +23,7 @@ public sealed class FirstTokenLogTests
     private static async Task<IReadOnlyCollection<string>> LogOfAsync(Func<WriteResult> write)
     {
         var log = new NotedLog();
-        await NodeHttp.CreateFirstTokenAsync(
+        await HostedNode.CreateFirstTokenAsync(
             Secret, new Store(write), log, TimeProvider.System, CancellationToken.None);
         return log.Lines;
     }

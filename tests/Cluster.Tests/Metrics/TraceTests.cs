@@ -62,9 +62,8 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Services.AddSingleton<IStartupFilter, HttpSpans>();
-        builder.Services.AddSingleton<IKeyValueStore>(node.Store).AddSingleton<IClusterView>(node);
-        builder.Services.AddSingleton<IWatchable>(node.Host.Watches).AddSingleton(node.Host.Ids);
-        builder.Services.AddSingleton<IClusterControl>(new NoControl()).AddKeyValueApi(new());
+        builder.Services.AddSingleton(node.Engine).AddSingleton<IClusterView>(node);
+        builder.Services.AddSingleton<IClusterControl>(new NoControl()).AddKeyValueApi();
         var api = builder.Build();
         api.MapKeyValueApi();
         await api.StartAsync();

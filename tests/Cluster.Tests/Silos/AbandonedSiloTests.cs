@@ -131,7 +131,8 @@ public sealed class AbandonedSiloTests : IDisposable
             TimeProvider.System, Fail,
             state == SiloState.Down ? TimeSpan.FromSeconds(3) : Poll.Patience))
         {
-            runner.Start(new NodeView(host, runner, new(), TimeProvider.System));
+            var engine = NodeEnvironment.NewEngine(host, new());
+            runner.Start(engine, new NodeView(host, runner, engine));
             await Poll.UntilAsync($"the silo is {state}", () => runner.State == state);
             if (then is not null) await then(runner);
         }

@@ -57,13 +57,13 @@ public sealed class RefusalTests(SiloCluster cluster) : SiloTest(cluster)
     {
         var node = Cluster.Nodes[0].Host;
         await Poll.UntilAsync("the level is raised", () => node.Cluster.Level() >= 2);
-        var shop = new ApplicationStore("shop", node.Store, node.Watches);
         foreach (var owner in Cluster.Nodes)
         {
             var key = Enumerable.Range(0, 1000).Select(i => Key.From($"{i}"))
                 .First(plain => Cluster.Owner($"_/apps/shop/{plain}") == owner);
             var change = Change.Set(node.Ids.Next(), Value.FromText("v"));
-            Assert.IsType<WriteResult.Committed>(await shop.ChangeAsync(key, change, default));
+            Assert.IsType<WriteResult.Committed>(
+                await node.Store.ChangeAsync(Applications.Stored("shop", key), change, default));
             var grain = Cluster.Client.GetGrain<IKeyGrain>($"_/apps/shop/{key}");
             await Assert.ThrowsAsync<ArgumentException>(() => grain.GetAsync());
             await Assert.ThrowsAsync<ArgumentException>(() => grain.SetAsync("value"));

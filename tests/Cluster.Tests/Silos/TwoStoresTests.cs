@@ -141,7 +141,7 @@ public sealed class TwoStoresTests : IAsyncLifetime
                 var options = new NodeOptions(node.Id, "", _addresses, new());
                 var settings = SiloSettings.Of(options, membership);
                 var silo = await SiloFactory.BuildAsync(
-                    settings, await settings.ResolveAsync(CancellationToken.None), node.Host,
+                    settings, await settings.ResolveAsync(CancellationToken.None), node.Host, node.Engine,
                     new StoreSilos(options, TimeProvider.System), node, NullLoggerFactory.Instance,
                     new SiloFatalErrorHandler(new()));
                 await silo.StartAsync();

@@ -140,7 +140,7 @@ public sealed class SiloCluster : IAsyncLifetime
         silo.Services.PostConfigure<SiloOptions>(o => o.SiloName = node.Id.ToString());
         silo.Configure<ClusterMembershipOptions>(SiloFactory.DetectFailures);
         silo.Services.AddSingleton<TimeProvider>(node.Clock);
-        silo.AddOrleansKvGrains(node.Host, node, EverySilo.Instance);
+        silo.AddOrleansKvGrains(node.Host, node.Engine, node, EverySilo.Instance);
         silo.Services.AddSingleton(new ActiveKeys(MostActive, Limits.IdleProposerBytes));
         silo.Services.AddSingleton<PartialView>();
         silo.Services.AddSingleton(services =>

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.TestingHost;
+using OrleansKv.Engine;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Hosting;
 using OrleansKv.Hosting.Options;
@@ -17,6 +18,7 @@ public sealed class SiloNode(NodeId id, IReadOnlyDictionary<NodeId, NodeAddress>
 {
     private RocksStore? _disk;
     private ReplicaHost? _host;
+    private StoreEngine? _engine;
 
     public NodeId Id => id;
 
@@ -33,7 +35,9 @@ public sealed class SiloNode(NodeId id, IReadOnlyDictionary<NodeId, NodeAddress>
 
     public ReplicaHost Host => _host ?? throw new InvalidOperationException($"{id} is down.");
 
-    /// <summary>The store as this node's API would use it.</summary>
+    public StoreEngine Engine => _engine ?? throw new InvalidOperationException($"{id} has not started.");
+
+    /// <summary>The store as this node's engine would use it.</summary>
     public IKeyValueStore Store => Host.Store;
 
     public ClusterStatus Status => Host.Status with { Silo = Silo is null ? "down" : "up" };
@@ -58,6 +62,7 @@ public sealed class SiloNode(NodeId id, IReadOnlyDictionary<NodeId, NodeAddress>
         _disk = RocksStore.Open(folder, id);
         var options = new NodeOptions(id, folder, nodes, new());
         _host = NodeEnvironment.NewReplica(options, _disk, NullLoggerFactory.Instance, Steady, OnFatal);
+        _engine = NodeEnvironment.NewEngine(_host, new());
         await _host.StartAsync();
     }
 

@@ -83,9 +83,8 @@ public sealed class StoreCluster : IAsyncLifetime
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Logging.ClearProviders();
-        builder.Services.AddSingleton<IKeyValueStore>(host.Store).AddSingleton<IWatchable>(host.Watches)
-            .AddSingleton<IClusterView>(new View(host)).AddSingleton<IClusterControl>(new View(host))
-            .AddSingleton(host.Ids).AddKeyValueApi(new());
+        builder.Services.AddSingleton(NodeEnvironment.NewEngine(host, new())).AddKeyValueApi()
+            .AddSingleton<IClusterView>(new View(host)).AddSingleton<IClusterControl>(new View(host));
         var app = builder.Build();
         app.Use(next => context =>
         {

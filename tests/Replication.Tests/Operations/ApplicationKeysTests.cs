@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Engine;
 using OrleansKv.Replication.Hosts;
 using OrleansKv.Replication.Support;
 using OrleansKv.Replication.Watching;
@@ -32,12 +33,14 @@ public sealed class ApplicationKeysTests : IAsyncLifetime
         Assert.Equal(["Ready", "_/apps/shop/a=v", "_/apps/shop/c=v"], own.Delivered);
         Assert.Equal(["Ready", "clear 2", "last=v"], ordinary.Delivered);
 
-        var opened = Assert.IsType<WatchOpening.Opened>(await Of("shop", "C").WatchAsync(new("", null, true), default));
+        var (host, shop) = (_cluster["C"], new Caller(Grant.Everything("a test"), new()) { Application = "shop" });
+        using var engine = new StoreEngine(host.Store, host.Watches, host.Ids, new(), TimeProvider.System);
+        var opened = (WatchOpening.Opened)(await engine.WatchAsync(shop, new("", null, true), default)).Value;
         var snapshot = opened.Events.TakeWhile(e => e.Kind != WatchKind.Synced).Where(e => e.Kind == WatchKind.Put);
         Assert.Equal(["a", "c"], await snapshot.Select(e => e.Key!.Value.Text).ToListAsync().AsTask().Soon());
-        var page = await Of("shop", "C").ListAsync(new("", null, 1), default);
+        var page = (await engine.ListAsync(shop, new("", null, 1), default)).Value;
         Assert.Equal(("a", "a"), (page.Keys[0].Key.Text, page.Cursor));
-        Assert.Equal(["bank", "shop"], await ApplicationStore.NamesAsync(_cluster["B"].Store, default));
+        Assert.Equal(["bank", "shop"], (await engine.ApplicationsAsync(shop, default)).Value);
     }
 
     [Fact]
@@ -45,8 +48,8 @@ public sealed class ApplicationKeysTests : IAsyncLifetime
     {
         await using var alone = new TestCluster("A", "B", "C");
         await alone.StartAsync("A");
-        var result = await Of(alone["A"], "shop").ChangeAsync(
-            Key.From("k"), Change.Set(alone["A"].Ids.Next(), Bench.Text("v")), default);
+        var result = await alone["A"].Store.ChangeAsync(
+            KeyOf("shop", "k"), Change.Set(alone["A"].Ids.Next(), Bench.Text("v")), default);
         Assert.Contains("feature level 2", Assert.IsType<WriteResult.NotApplied>(result).Reason);
     }
 
@@ -56,20 +59,19 @@ public sealed class ApplicationKeysTests : IAsyncLifetime
         await RaisedAsync();
         await SetAsync("shop", "k");
         foreach (var disk in _cluster.Disks.Values) disk.Room = DiskRoom.Full;
-        var (key, ids) = (Key.From("k"), _cluster["A"].Ids);
+        var (key, ids) = (KeyOf("shop", "k"), _cluster["A"].Ids);
         Assert.IsNotType<WriteResult.Committed>(
-            await Of("shop", "A").ChangeAsync(key, Change.Set(ids.Next(), Bench.Text("w")), default));
+            await _cluster["A"].Store.ChangeAsync(key, Change.Set(ids.Next(), Bench.Text("w")), default));
         Assert.IsType<WriteResult.Committed>(
-            await Of("shop", "A").ChangeAsync(key, Change.Delete(ids.Next()), default));
+            await _cluster["A"].Store.ChangeAsync(key, Change.Delete(ids.Next()), default));
     }
 
-    private static ApplicationStore Of(ReplicaHost host, string name) => new(name, host.Store, host.Watches);
-
-    private ApplicationStore Of(string name, string at) => Of(_cluster[at], name);
+    private static Key KeyOf(string application, string key) => Applications.Stored(application, Key.From(key));
 
     private Task RaisedAsync() => Poll.UntilAsync(
         "the level is raised", () => _cluster.Disks.Values.All(disk => disk.Level >= FeatureLevel.Applications));
 
-    private async Task SetAsync(string name, string key) => Assert.IsType<WriteResult.Committed>(await Of(name, "A")
-        .ChangeAsync(Key.From(key), Change.Set(_cluster["A"].Ids.Next(), Bench.Text("v")), default).AsTask().Soon());
+    private async Task SetAsync(string name, string key) => Assert.IsType<WriteResult.Committed>(
+        await _cluster["A"].Store.ChangeAsync(
+            KeyOf(name, key), Change.Set(_cluster["A"].Ids.Next(), Bench.Text("v")), default).AsTask().Soon());
 }

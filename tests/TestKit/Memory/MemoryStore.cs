@@ -18,6 +18,14 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
         }
     }
 
+    public long HighestRevision
+    {
+        get
+        {
+            lock (_lock) return _entries.Values.Select(entry => entry.Revision).Append(_floor).Max();
+        }
+    }
+
     public ValueTask<ReadResult> GetAsync(
         Key key, Consistency consistency, CancellationToken cancellationToken)
     {
@@ -60,11 +68,6 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
             if (keys.Count <= query.Limit) return new(new ListResult(keys, null));
             return new(new ListResult(keys[..query.Limit], keys[query.Limit - 1].Key.Text));
         }
-    }
-
-    public ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken)
-    {
-        lock (_lock) return new(_entries.Values.Select(entry => entry.Revision).Append(_floor).Max());
     }
 
     private ReadResult.Found? Read(Key key, Consistency consistency) =>

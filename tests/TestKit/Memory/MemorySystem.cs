@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using OrleansKv.Api.Security;
+using OrleansKv.Engine;
 
 namespace OrleansKv.TestKit.Memory;
 
@@ -52,7 +52,7 @@ public sealed class MemorySystem : ISystemStore
         lock (_gate)
         {
             var old = _values.GetValueOrDefault(TokenTable.Name);
-            var all = (old is null ? [] : TokenTable.Of(old.Value).Tokens)
+            var all = (old is null ? [] : TokenTable.Of(old).Tokens)
                 .Concat(tokens.Select(t => new AccessToken(t.Name, HashOf(t.Name), t.Role, t.Prefixes, default)));
             _values[TokenTable.Name] = new(new TokenTable([.. all]).ToValue()!, (old?.Revision ?? 0) + 1, null, true);
         }

@@ -1,0 +1,60 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Primitives;
+
+namespace OrleansKv.Api.Http;
+
+/// <summary>The headers by which a client's retry is recognized.</summary>
+internal static class IdempotencyHeaders
+{
+    public const string Header = "Idempotency-Key";
+    public const string AgeHeader = "Idempotency-Age";
+    public const string ReceivedHeader = "Idempotency-Received";
+
+    /// <returns>Null if neither a header nor the query has an idempotency key.</returns>
+    public static Parsed<Idempotency?> Of(IHeaderDictionary headers, QueryText query)
+    {
+        var (parameter, age, received) =
+            (query.Find("idempotencyKey"), AgeOf(headers[AgeHeader]), ReceivedOf(headers[ReceivedHeader]));
+        if ((parameter.Problem ?? age.Problem ?? received.Problem) is { } problem) return problem;
+        var header = headers[Header];
+        if (header.Count > 1 || (header is [var sent] && parameter.Value is { } other && other != sent))
+            return Malformed();
+        return Of(parameter.Value ?? (string?)header, age.Value, received.Value);
+    }
+
+    /// <param name="text">Null: there is none.</param>
+    public static Parsed<Idempotency?> Of(string? text, TimeSpan age = default, UnixTime received = default) =>
+        text is null ? (Idempotency?)null
+        : IdempotencyKeys.IsValid(text) ? new Idempotency(text, age, received)
+        : Malformed();
+
+    /// <summary>
+    /// How long ago the first attempt of a repeat was sent. With it, a repeat is not applied a second time although the
+    /// key has forgotten its id (rule R60 of docs/protocol.md).
+    /// </summary>
+    /// <returns>Zero without the header.</returns>
+    public static Parsed<TimeSpan> AgeOf(StringValues header) => header switch
+    {
+        [] => TimeSpan.Zero,
+        [{ } text] when double.TryParse(
+            text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
+            && seconds <= ApiLimits.TtlSeconds =>
+            TimeSpan.FromMilliseconds(Math.Max(1, (long)Math.Ceiling(seconds * 1000))),
+        _ => Problems.BadRequest(
+            $"The {AgeHeader} must be the seconds since the request was first sent, such as 2.5, given once."),
+    };
+
+    /// <summary>When a node received the first attempt, as its answer said: more exact than the age.</summary>
+    /// <returns>By the clocks of the store; none without the header.</returns>
+    private static Parsed<UnixTime> ReceivedOf(StringValues header) => header switch
+    {
+        [] => UnixTime.None,
+        [{ } text] when long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var time)
+            && time <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds() => new UnixTime(time),
+        _ => Problems.BadRequest($"The {ReceivedHeader} must be that of the answer to the first attempt, given once."),
+    };
+
+    private static Problem Malformed() => Problems.BadRequest(
+        $"The {Header} must be 1 to {IdempotencyKeys.MaxLength} printable ASCII characters, given once.");
+}

@@ -1,0 +1,65 @@
+namespace OrleansKv.Api.Http;
+
+/// <summary>
+/// Unknown query parameters are ignored, except those by which a client means to guard its change: without them it
+/// would overwrite what it wants to keep, or leave a key that never expires.
+/// </summary>
+internal static class Safeguards
+{
+    /// <summary>The conditions of Consul and of etcd's version 2, and what does the same here.</summary>
+    private static readonly (string Name, string Instead)[] Foreign =
+    [
+        ("cas", "?ifMatch=<revision>, or ?ifNoneMatch=* to create the key"),
+        ("prevIndex", "?ifMatch=<revision>"),
+        ("prevExist", "?ifMatch=* if the key must exist, or ?ifNoneMatch=* if it must not"),
+        ("prevValue", "?ifMatch=value:<text>"),
+        ("acquire", "?ifNoneMatch=*&ttl=<seconds> to take a lock"),
+        ("release", "DELETE with ?ifMatch=<revision> to release a lock"),
+    ];
+
+    /// <summary>The parameters of this store, and what an operation must take for them to matter.</summary>
+    private static readonly (string Name, Takes Argument)[] Own =
+    [
+        ("ifMatch", Takes.Nothing), ("ifNoneMatch", Takes.Nothing), ("idempotencyKey", Takes.Nothing),
+        ("ttl", Takes.Ttl), ("expiresAt", Takes.Ttl), ("by", Takes.By),
+    ];
+
+    /// <param name="operation">Null for a batch, whose operations have all of these as members.</param>
+    /// <returns>Null if no parameter would be dropped.</returns>
+    public static Problem? ProblemOf(QueryText query, OperationInfo? operation)
+    {
+        foreach (var pair in query.Pairs)
+            if (Advice(pair.DecodeName().Span, operation) is { } advice)
+                return Problems.BadRequest(
+                    $"The query parameter '{Quoted.Short(pair.DecodeName().ToString())}' would be ignored, so nothing "
+                    + $"was changed: {advice}.");
+        return null;
+    }
+
+    private static string? Advice(ReadOnlySpan<char> given, OperationInfo? operation)
+    {
+        foreach (var (name, instead) in Foreign)
+            if (IsLike(given, name))
+                return operation is null ? "give each operation its own \"ifMatch\"" : $"use {instead}";
+        foreach (var (name, argument) in Own)
+        {
+            if (!IsLike(given, name)) continue;
+            if (operation is null) return $"give each operation its own \"{name}\"";
+            if (argument != Takes.Nothing && !operation.Has(argument)) return null;
+            if (name == "expiresAt" && !operation.Has(Takes.ExpiresAt)) return "use ?ttl=<seconds>";
+            return given.SequenceEqual(name) ? null : $"write '{name}'";
+        }
+        return null;
+    }
+
+    /// <summary>In any case, and with hyphens or underscores.</summary>
+    private static bool IsLike(ReadOnlySpan<char> given, string name)
+    {
+        var matched = 0;
+        foreach (var c in given)
+            if (c is not ('-' or '_')
+                && (matched == name.Length || char.ToLowerInvariant(c) != char.ToLowerInvariant(name[matched++])))
+                return false;
+        return matched == name.Length;
+    }
+}

@@ -1,0 +1,16 @@
+namespace OrleansKv.Api;
+
+/// <summary>What an operator may ask of the cluster, through any node.</summary>
+public interface IClusterControl
+{
+    /// <summary>Starts to replace the disk of a node by the empty one that it was started with.</summary>
+    /// <returns>Why not, for the operator; null when it has started, or had started before.</returns>
+    Task<string?> ReplaceDiskAsync(NodeId node);
+
+    /// <summary>
+    /// Begins to compare all replicas, which each read at most so many bytes per second. The status of this node shows
+    /// the progress and the result.
+    /// </summary>
+    /// <returns>Why not, for the operator; null when a comparison is in progress.</returns>
+    string? Verify(long bytesPerSecond);
+}

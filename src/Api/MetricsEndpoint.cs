@@ -1,0 +1,24 @@
+namespace OrleansKv.Api;
+
+/// <summary>GET /_/metrics.</summary>
+internal sealed class MetricsEndpoint(IMetricsText? metrics = null)
+{
+    public async ValueTask<Problem?> AnswerAsync(ApiRequest request)
+    {
+        var context = request.Context;
+        if (metrics is null) return Problems.NoMetrics();
+        // A client that does not read must not hold up the next one.
+        var (text, body) = (new MemoryStream(), context.Response.Body);
+        context.Response.Body = text;
+        try
+        {
+            await metrics.WriteAsync(context);
+        }
+        finally
+        {
+            context.Response.Body = body;
+        }
+        await SlowClients.SendAsync(context, text.GetBuffer().AsMemory(0, (int)text.Length));
+        return null;
+    }
+}

@@ -1,0 +1,107 @@
+using OrleansKv.Api.Backups;
+using OrleansKv.Api.Batches;
+using OrleansKv.Api.Console;
+using OrleansKv.Api.Docs;
+using OrleansKv.Api.Keys;
+using OrleansKv.Api.Listing;
+using OrleansKv.Api.Security;
+using OrleansKv.Api.Watching;
+
+namespace OrleansKv.Api;
+
+/// <summary>Every route, with the role that it needs, how it is admitted, and its handler.</summary>
+internal sealed class Routes
+{
+    private const string Get = "GET, HEAD", Post = "POST", Any = "*";
+    private const string Clear = "clear";
+
+    private readonly Dictionary<string, Route[]> _byPath;
+
+    /// <summary>The rows of the paths that end with "*", the longest path first.</summary>
+    private readonly Route[][] _byPrefix;
+
+    public Routes(
+        KeyEndpoint keys, ListEndpoint listing, WatchEndpoint watch, NodeEndpoint node, WriteEndpoint writes,
+        BatchEndpoint batches, BackupEndpoint backups, DocsEndpoint docs, ConsoleEndpoint console,
+        TokenEndpoint tokens, MetricsEndpoint metrics, TakeEndpoint takes)
+    {
+        Route[] ofKeys =
+        [
+            new(Get, "*", Role.Read, keys.AnswerAsync, KeysIn.Path),
+            new(Any, "*", Role.Write, keys.AnswerAsync, KeysIn.Path),
+            new(Get, "_/key", Role.Read, keys.AnswerNamedAsync, KeysIn.NameParameter),
+            new(Any, "_/key", Role.Write, keys.AnswerNamedAsync, KeysIn.NameParameter),
+            new(Any, "_/*", Role.Admin, keys.AnswerReservedAsync),
+            new(Post, Clear, Role.Admin, writes.ClearAsync),
+            new(Post, "_/batch", Role.Read, batches.AnswerAsync), // each operation needs what it would need alone
+            new(Get, "_/keys", Role.Read, listing.AnswerAsync, KeysIn.PrefixParameter),
+            new(Post, "_/take", Role.Write, takes.AnswerAsync, KeysIn.PrefixParameter),
+            new(Get, "_/watch", Role.Read, watch.AnswerAsync, KeysIn.PrefixParameter) { IsAlwaysAdmitted = true },
+            new(Get, "_/backup", Role.Read, backups.PageAsync, KeysIn.PrefixParameter),
+            new(Post, "_/restore", Role.Admin, backups.RestoreAsync) { ComesInRuns = true },
+        ];
+        Route[] ofNode =
+        [
+            new(Get, "", Role.None, NodeEndpoint.GreetAsync),
+            new(Get, "_/docs", Role.None, docs.PageAsync),
+            new(Get, "_/openapi.json", Role.None, DocsEndpoint.DocumentAsync),
+            new(Get, "_/tokens", Role.Admin, tokens.ListAsync),
+            new(Post, "_/tokens", Role.Admin, tokens.CreateAsync),
+            new("DELETE", "_/tokens", Role.Admin, tokens.RevokeAsync),
+            new(Post, "_/verify", Role.Admin, node.VerifyAsync),
+        ];
+        Route[] monitoring =
+        [
+            new(Get, NodeEndpoint.Live, Role.None, NodeEndpoint.LiveAsync),
+            new(Get, "_/health/ready", Role.None, node.ReadyAsync),
+            new(Get, "_/metrics", Role.Read, metrics.AnswerAsync),
+            new(Get, "_/cluster", Role.Read, node.ClusterAsync),
+            new(Post, "_/cluster", Role.Admin, node.ReplaceAsync),
+            // The page itself asks for a token, and a browser must get there first.
+            .. ConsoleEndpoint.Paths.Select(path => new Route(Get, path, Role.None, ConsoleEndpoint.SendAsync)),
+        ];
+        Route[] all =
+        [
+            .. ofKeys.Select(row => row with { IsForApplications = true }),
+            .. ofNode.Select(row => row with { IsAlwaysAdmitted = true }),
+            .. monitoring.Select(row => row with { IsAlwaysAdmitted = true, IsMonitoring = true }),
+            new(Get, "_/apps", Role.Read, listing.ApplicationsAsync, KeysIn.All),
+            new(Get, "_/ui/*", Role.Read, console.RelayAsync) { IsMonitoring = true },
+        ];
+        var paths = all.GroupBy(row => row.Path, (_, rows) => rows.ToArray())
+            .ToLookup(rows => rows[0].Path is [.., '*']);
+        _byPath = paths[false].ToDictionary(rows => rows[0].Path);
+        _byPrefix = [.. paths[true].OrderByDescending(rows => rows[0].Path.Length)];
+    }
+
+    /// <param name="isOfApplication">The path follows that of an application.</param>
+    public Route Find(string method, string path, QueryText query, bool isOfApplication)
+    {
+        // Two paths outside of "_/" have a route for some requests, and are the name of a key in the others.
+        var isKey = path == Clear
+            ? method != Post || query.Has(WriteEndpoint.Op)
+            : path.Length == 0 && method is "PUT" or "DELETE";
+        if (!isKey && _byPath.TryGetValue(path, out var named) && (named[0].IsForApplications || !isOfApplication))
+            return Choose(named, method);
+        foreach (var rows in _byPrefix)
+            if (path.AsSpan().StartsWith(rows[0].Path.AsSpan()[..^1])
+                && (rows[0].IsForApplications || !isOfApplication))
+                return Choose(rows, method);
+        throw new InvalidOperationException("The route of keys takes every path.");
+    }
+
+    private static Route Choose(Route[] rows, string method)
+    {
+        foreach (var row in rows)
+            if (row.Takes(method))
+                return row;
+        return NotAllowed(rows, method);
+    }
+
+    private static Route NotAllowed(Route[] rows, string method) => rows[0] with
+    {
+        Role = rows[0].Path.Length == 0 ? Role.Write : Role.Admin,
+        Keys = KeysIn.Nothing,
+        Handler = _ => new(Problems.NotAllowed(method, string.Join(", ", rows.Select(row => row.Methods)))),
+    };
+}

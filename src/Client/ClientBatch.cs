@@ -1,0 +1,39 @@
+namespace OrleansKv.Client;
+
+/// <summary>A batch for the transports that have no request for it: each operation is a call of its own.</summary>
+internal static class ClientBatch
+{
+    private const string TooLate = "The deadline of the batch had passed before this operation began.";
+
+    /// <param name="within">The deadline of the whole batch.</param>
+    /// <param name="change">Gets an operation whose deadline is what is left of that.</param>
+    public static async Task<IReadOnlyList<BatchResult>> RunAsync(
+        IKeyValueClient client, PreparedOperation[] operations, TimeSpan within, TimeProvider time,
+        Func<PreparedOperation, CancellationToken, Task<WriteResult>> change, CancellationToken cancellationToken)
+    {
+        return await BatchSchedule.RunAsync(
+            operations, operation => operation.Key, within, time, RunOneAsync, NotBegun, cancellationToken)
+            .ConfigureAwait(false);
+
+        async ValueTask<BatchResult> RunOneAsync(PreparedOperation operation, TimeSpan left, CancellationToken stop)
+        {
+            try
+            {
+                return operation.Change is null
+                    ? new BatchResult.Read(
+                        await client.TryGetAsync(operation.Key.Text, new() { Deadline = left }, stop)
+                            .ConfigureAwait(false))
+                    : new BatchResult.Written(
+                        await change(operation with { Deadline = left }, stop).ConfigureAwait(false));
+            }
+            catch (RequestRefusedException e)
+            {
+                return new BatchResult.Refused(e);
+            }
+        }
+    }
+
+    private static BatchResult NotBegun(PreparedOperation operation) => operation.Change is null
+        ? new BatchResult.Read(new ReadResult.Unavailable(TooLate))
+        : new BatchResult.Written(new WriteResult.NotApplied(TooLate));
+}

@@ -1,0 +1,141 @@
+using System.Net;
+using System.Threading.RateLimiting;
+
+namespace OrleansKv.Engine;
+
+/// <summary>
+/// Admits requests while there is room, and otherwise refuses them immediately: a queue in memory would only add to
+/// the load. A refused request was not carried out.
+/// </summary>
+public sealed class Admission : IDisposable
+{
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(2);
+
+    private readonly LimitOptions _limits;
+    private readonly TimeProvider _clock;
+    private readonly PartitionedRateLimiter<IPAddress>? _rates;
+    private readonly WorkLimit _changes;
+    private long _bytes;
+    private long _served;
+    private int _requests;
+    private int _lists;
+
+    public Admission(LimitOptions limits, TimeProvider clock)
+    {
+        (_limits, _clock, _changes) = (limits, clock, new(clock));
+        if (_limits.MaxRequestsPerSecond > 0)
+            _rates = PartitionedRateLimiter.Create<IPAddress, IPAddress>(address =>
+                RateLimitPartition.GetTokenBucketLimiter(address, _ => Bucket(_limits.MaxRequestsPerSecond)));
+    }
+
+    /// <summary>What requests in progress hold.</summary>
+    public long Bytes => Interlocked.Read(ref _bytes);
+
+    /// <summary>The requests of clients so far, admitted or not, without those that only monitor the node.</summary>
+    public long Served => Interlocked.Read(ref _served);
+
+    public void CountServed() => Interlocked.Increment(ref _served);
+
+    /// <param name="changeBytes">The length that the body of a change claims to have; null for a read.</param>
+    /// <returns>To be disposed when the request ends; null if there is no room.</returns>
+    public Reservation? TryEnter(long? changeBytes)
+    {
+        if (!TryRequest()) return null;
+        if (changeBytes is not { } length) return new(this, null);
+        // A length over the limit is refused later, with another answer.
+        if (_changes.TryEnter(Math.Min(length, _limits.MaxBatchBytes)) is { } place) return new(this, place);
+        Interlocked.Decrement(ref _requests);
+        return null;
+    }
+
+    public void Dispose() => _rates?.Dispose();
+
+    /// <summary>Takes the slot of a request; <see cref="Leave"/> frees it.</summary>
+    public bool TryRequest()
+    {
+        if (Interlocked.Increment(ref _requests) <= _limits.MaxRequests) return true;
+        Interlocked.Decrement(ref _requests);
+        return false;
+    }
+
+    /// <summary>For a change whose value has arrived; null if there is no room, even after a while.</summary>
+    internal ValueTask<WorkLimit.Place?> PlaceAsync(long valueBytes) =>
+        _changes.TryEnter(valueBytes, hasArrived: true) is { } place ? new(place) : WaitForPlaceAsync(valueBytes);
+
+    /// <summary>For bytes that are held already and cannot be refused.</summary>
+    public void Take(long bytes) => Interlocked.Add(ref _bytes, bytes);
+
+    public void Return(long bytes) => Interlocked.Add(ref _bytes, -bytes);
+
+    public bool TryTake(long bytes)
+    {
+        if (Interlocked.Add(ref _bytes, bytes) <= _limits.MaxRequestBytes) return true;
+        Interlocked.Add(ref _bytes, -bytes);
+        return false;
+    }
+
+    internal bool TryList()
+    {
+        if (Interlocked.Increment(ref _lists) <= EngineLimits.ParallelLists) return true;
+        Interlocked.Decrement(ref _lists);
+        return false;
+    }
+
+    internal void EndList() => Interlocked.Decrement(ref _lists);
+
+    /// <summary>Whether more than half of the bytes, or for a listing of the listings, is in use.</summary>
+    public bool IsScarce(bool isListing) =>
+        Bytes > _limits.MaxRequestBytes / 2
+        || (isListing && Volatile.Read(ref _lists) > EngineLimits.ParallelLists / 2);
+
+    /// <summary>How long a client may take to accept the next <see cref="EngineLimits.SentAtATime"/>.</summary>
+    public TimeSpan SendTimeout(bool isScarce) => TimeSpan.FromSeconds(isScarce
+        ? EngineLimits.ScarceSeconds
+        : Math.Clamp(
+            EngineLimits.SentAtATime / _limits.MinBytesPerSecond, EngineLimits.MinSendSeconds,
+            EngineLimits.MaxSendSeconds));
+
+    /// <summary>Tries with growing pauses, for <see cref="EngineLimits.RoomTimeout"/>.</summary>
+    /// <returns>False if there is still no room.</returns>
+    public async ValueTask<bool> WaitForRoomAsync(Func<bool> tryTake)
+    {
+        var since = _clock.GetTimestamp();
+        while (!tryTake())
+        {
+            var waited = _clock.GetElapsedTime(since);
+            if (waited >= EngineLimits.RoomTimeout) return false;
+            await Task.Delay(FirstPause + (waited / 4), _clock);
+        }
+        return true;
+    }
+
+    /// <inheritdoc cref="WorkLimit.Measured"/>
+    internal void Measured(long started, long valueBytes) => _changes.Measured(started, valueBytes);
+
+    public void Leave(long bytes)
+    {
+        Interlocked.Add(ref _bytes, -bytes);
+        Interlocked.Decrement(ref _requests);
+    }
+
+    public bool IsWithinRate(IPAddress? client)
+    {
+        using var lease = _rates?.AttemptAcquire(client ?? IPAddress.None);
+        return lease?.IsAcquired ?? true;
+    }
+
+    private async ValueTask<WorkLimit.Place?> WaitForPlaceAsync(long valueBytes)
+    {
+        WorkLimit.Place? place = null;
+        await WaitForRoomAsync(() => (place = _changes.TryEnter(valueBytes, hasArrived: true)) is not null);
+        return place;
+    }
+
+    private static TokenBucketRateLimiterOptions Bucket(int perSecond) => new()
+    {
+        TokenLimit = perSecond,
+        TokensPerPeriod = perSecond,
+        ReplenishmentPeriod = TimeSpan.FromSeconds(1),
+        QueueLimit = 0,
+    };
+}

@@ -1,0 +1,50 @@
+namespace OrleansKv.Engine;
+
+/// <summary>Bounds that are the same at every door and are no option, each with its reason.</summary>
+public static class EngineLimits
+{
+    /// <summary>
+    /// Keys requested from the store in one step of a listing with values: bounds what a step holds.
+    /// </summary>
+    public const int ValuesStep = 16;
+
+    /// <summary>
+    /// Listings at a time; the next is refused. Each holds <see cref="Limits.PageBytes"/> of values and a few more.
+    /// </summary>
+    public const int ParallelLists = 16;
+
+    /// <summary>Bytes of an answer that are sent at a time.</summary>
+    public const int SentAtATime = 64 * 1024;
+
+    /// <summary>Smaller answers and events, in bytes, need no reservation.</summary>
+    public const int SmallValue = 16 * 1024;
+
+    /// <summary>
+    /// The least and the most time, in seconds, that a client may take to accept <see cref="SentAtATime"/>, whatever
+    /// the slowest rate: one that does not read is cut off within a minute.
+    /// </summary>
+    public const int MinSendSeconds = 5;
+
+    /// <inheritdoc cref="MinSendSeconds"/>
+    public const int MaxSendSeconds = 20;
+
+    /// <summary>
+    /// The same for a client that holds what others need, because more than half of it is in use. It also has no longer
+    /// to send as much of a request. So slow clients never hold more than half.
+    /// </summary>
+    public const int ScarceSeconds = 1;
+
+    /// <summary>Edits of one key that share a read and a compare-and-set.</summary>
+    public const int EditsTogether = 256;
+
+    /// <summary>
+    /// After this time a batch or a restore starts no more operations: each may take as long as a single call.
+    /// </summary>
+    public static readonly TimeSpan BatchTime = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long a call waits for room in the budgets, if its door waits at all.</summary>
+    public static readonly TimeSpan RoomTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>After this time no further compare-and-set is tried: clients commonly give up after 5 s.</summary>
+    public static readonly TimeSpan EditTimeout = TimeSpan.FromSeconds(2.5);
+}

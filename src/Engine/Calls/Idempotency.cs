@@ -1,0 +1,17 @@
+namespace OrleansKv.Engine;
+
+/// <summary>What a client sends so that its repeats of a change are applied once (rule R60).</summary>
+/// <param name="Text">Its idempotency key, which <see cref="IdempotencyKeys.IsValid"/> accepts.</param>
+/// <param name="Age">Of a repeat: how long ago the first attempt was sent; zero: not said.</param>
+/// <param name="Received">Of a repeat: when a node received that attempt; none: not said.</param>
+public readonly record struct Idempotency(string Text, TimeSpan Age = default, UnixTime Received = default)
+{
+    /// <summary>The change with the id that every attempt has, at every node.</summary>
+    public Change Identify(Key key, Change change) => change with
+    {
+        Id = IdempotencyKeys.ToOperationId(key, Text),
+        Fingerprint = change.HashOfRequest(),
+        RepeatAge = Age,
+        FirstSentAfter = Age == TimeSpan.Zero ? UnixTime.None : Received,
+    };
+}

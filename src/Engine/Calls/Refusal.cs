@@ -1,0 +1,57 @@
+namespace OrleansKv.Engine;
+
+/// <summary>
+/// Why the engine did not carry out a call; nothing was changed. Each door prints these in one place. How a change
+/// ended that did reach the store is a <see cref="WriteResult"/>.
+/// </summary>
+/// <param name="Message">For people, in words that fit every door.</param>
+public abstract record Refusal(string Message)
+{
+    public sealed record WrongToken()
+        : Refusal("The token does not exist, or was revoked; the request was not carried out.");
+
+    public sealed record TokensUnknown()
+        : Refusal("No majority of the nodes answers; the request was not carried out.");
+
+    public sealed record Forbidden(Need Need, Grant Grant)
+        : Refusal($"This needs {Need}; this token allows: {Grant}. Nothing was carried out.");
+
+    public sealed record NoTokens()
+        : Refusal("The cluster has no \"tls\", and tokens are sent over TLS only. Everything is allowed.");
+
+    public sealed record TokenExists(string Name) : Refusal(
+        $"There is a token '{Name}', or one with the same secret: revoke it first, or choose another name.");
+
+    public sealed record TooManyTokens(int Limit)
+        : Refusal($"A cluster has at most {Limit:N0} tokens, and 1 MiB of them: revoke some.");
+
+    public sealed record NoSuchToken(string Name) : Refusal($"No token is named '{Name}'.");
+
+    public sealed record NotAKey(string Name, KeyError Error) : Refusal(Error.Message());
+
+    public sealed record KeyTooLong(int Limit) : Refusal($"A key may have at most {Limit:N0} bytes of UTF-8.");
+
+    public sealed record ValueTooLong(int Limit)
+        : Refusal($"A value may have at most {Limit:N0} bytes; nothing was stored.");
+
+    public sealed record CollectionTooLong(ValueKind Kind, int Bytes, int Limit) : Refusal(
+        $"The {Kind.Name()} would be stored as {Bytes} bytes of JSON, in which binary data takes a third more, and a "
+        + $"value may have at most {Limit}: split it among several keys.");
+
+    /// <summary>The key holds a value of another <see cref="ValueKind"/>.</summary>
+    public sealed record WrongKind() : Refusal("The key holds another kind of value.");
+
+    /// <summary>A mistake that no door treats in a way of its own.</summary>
+    public sealed record Invalid(string Message) : Refusal(Message);
+
+    public sealed record Overloaded()
+        : Refusal("The node is at its memory or request limit; the request was not carried out.");
+
+    public sealed record AnswerTooLong()
+        : Refusal("The preceding values fill the response: read this key separately, or in another batch.");
+
+    public sealed record NotBegun() : Refusal("The batch took too long; send this operation again.");
+
+    /// <summary>No majority answered a read that the call needs.</summary>
+    public sealed record Unavailable(string Message) : Refusal(Message);
+}

@@ -1,0 +1,21 @@
+namespace OrleansKv.Engine;
+
+/// <summary>What a call of the engine returns, or why it was not carried out.</summary>
+public readonly struct Result<T>
+{
+    private Result(T? value, Refusal? refusal) => (Value, Refusal) = (value!, refusal);
+
+    /// <summary>Valid only if there is no refusal.</summary>
+    public T Value { get; }
+
+    public Refusal? Refusal { get; }
+
+    public static implicit operator Result<T>(T value) => new(value, null);
+
+    public static implicit operator Result<T>(Refusal refusal) => new(default, refusal);
+
+    /// <summary>For the doors that are calls in .NET, where every refusal is a mistake of the program.</summary>
+    /// <exception cref="ArgumentException">The call was refused.</exception>
+    public T OrThrow(string? paramName = null) =>
+        Refusal is null ? Value : throw new ArgumentException(Refusal.Message, paramName);
+}

@@ -1,0 +1,100 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Unicode;
+
+namespace OrleansKv.Engine;
+
+/// <summary>
+/// How hashes and lists are stored: a JSON object or array of strings, under a media type of its own. Text stands for
+/// itself; anything else is "base64:" and its bytes. The format is a promise: docs/redis.md.
+/// </summary>
+public static class CollectionJson
+{
+    public const string HashType = "application/vnd.orleanskv.hash+json";
+    public const string ListType = "application/vnd.orleanskv.list+json";
+
+    private const string Base64 = "base64:";
+
+    /// <summary>JSON needs six bytes for each of them.</summary>
+    private static readonly SearchValues<byte> Controls = SearchValues.Create(
+        [.. Enumerable.Range(0, 32).Select(i => (byte)i).Except("\t\n\r"u8.ToArray())]);
+
+    private static readonly JsonWriterOptions Readable =
+        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    public static ValueKind KindOf(Value? value) => value?.ContentType switch
+    {
+        null => ValueKind.None,
+        HashType => ValueKind.Hash,
+        ListType => ValueKind.List,
+        _ => ValueKind.String,
+    };
+
+    /// <summary>Equal bytes have equal spellings, and different bytes different ones.</summary>
+    public static string Spell(byte[] bytes) =>
+        Utf8.IsValid(bytes) && !bytes.AsSpan().ContainsAny(Controls) && !bytes.AsSpan().StartsWith("base64:"u8)
+            ? Encoding.UTF8.GetString(bytes)
+            : Base64 + Convert.ToBase64String(bytes);
+
+    public static byte[] BytesOf(string spelled) => spelled.StartsWith(Base64, StringComparison.Ordinal)
+        ? Convert.FromBase64String(spelled[Base64.Length..])
+        : Encoding.UTF8.GetBytes(spelled);
+
+    public static OrderedDictionary<string, string> ReadHash(Value value)
+    {
+        var strings = Read(value, JsonTokenType.StartObject);
+        var hash = new OrderedDictionary<string, string>(strings.Count / 2);
+        for (var i = 0; i < strings.Count; i += 2) hash[strings[i]] = strings[i + 1];
+        return hash;
+    }
+
+    public static List<string> ReadList(Value value) => Read(value, JsonTokenType.StartArray);
+
+    public static byte[] Write(OrderedDictionary<string, string> hash) => Write(json =>
+    {
+        json.WriteStartObject();
+        foreach (var (field, value) in hash) json.WriteString(field, value);
+        json.WriteEndObject();
+    });
+
+    public static byte[] Write(List<string> list) => Write(json =>
+    {
+        json.WriteStartArray();
+        foreach (var element in list) json.WriteStringValue(element);
+        json.WriteEndArray();
+    });
+
+    private static byte[] Write(Action<Utf8JsonWriter> write)
+    {
+        var bytes = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(bytes, Readable)) write(json);
+        return bytes.WrittenSpan.ToArray();
+    }
+
+    /// <summary>Any door can store anything under the two media types.</summary>
+    private static List<string> Read(Value value, JsonTokenType start)
+    {
+        try
+        {
+            var json = new Utf8JsonReader(value.Bytes.Span);
+            if (!json.Read() || json.TokenType != start) throw new JsonException();
+            var strings = new List<string>();
+            while (json.Read() && json.CurrentDepth > 0)
+                strings.Add(Respell(json.GetString() ?? throw new JsonException()));
+            return json.Read() ? throw new JsonException() : strings;
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException)
+        {
+            var expected = start == JsonTokenType.StartObject ? "object" : "array";
+            throw new DraftException(new Refusal.Invalid(
+                $"the value has the type {value.ContentType} but is not a JSON {expected} of strings: delete it"));
+        }
+    }
+
+    private static string Respell(string text) =>
+        text.StartsWith(Base64, StringComparison.Ordinal) || text.AsSpan().ContainsAnyInRange('\0', '\x1f')
+            ? Spell(BytesOf(text))
+            : text;
+}

@@ -1,0 +1,138 @@
+using System.Text.Unicode;
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Engine;
+
+/// <summary>When a key expires; the default is never.</summary>
+/// <param name="At">Unix milliseconds.</param>
+/// <param name="Ttl">
+/// Milliseconds, if the client gave a duration. The store then counts it by the clocks of a majority (rule R47), and
+/// <paramref name="At"/> is an estimate.
+/// </param>
+public readonly record struct KeyExpiry(long At, long Ttl = 0)
+{
+    /// <summary>The time has come already: the key is deleted.</summary>
+    public static readonly KeyExpiry Past = new(-1);
+
+    public bool IsNever => At == 0;
+
+    public Change On(Change change) =>
+        change with { Expiry = new(Ttl == 0 ? At : 0), TimeToLive = TimeSpan.FromMilliseconds(Ttl) };
+}
+
+/// <summary>Ends an edit of a draft before it has altered it.</summary>
+public sealed class DraftException(Refusal refusal) : Exception(refusal.Message)
+{
+    public Refusal Refusal => refusal;
+}
+
+/// <summary>
+/// A key as it was read, and what edits have made of it since. An edit that fails must do so before it alters the
+/// draft, because the next edit continues with it.
+/// </summary>
+/// <remarks>Members throw a <see cref="DraftException"/> for another kind of value, and for one too long.</remarks>
+public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found? found)
+{
+    private Value? _value = found?.Value;
+    private OrderedDictionary<string, string>? _hash;
+    private List<string>? _list;
+    private bool _isRewritten;
+
+    public ValueKind Kind { get; private set; } = CollectionJson.KindOf(found?.Value);
+
+    public bool Exists => Kind != ValueKind.None;
+
+    public KeyExpiry Expiry { get; private set; } = new(found?.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
+
+    /// <summary>Null if there is no such key.</summary>
+    public Value? String => Is(ValueKind.String) ? _value : null;
+
+    /// <summary>As <see cref="CollectionJson"/> spells them. Call <see cref="Altered"/> after a change.</summary>
+    public OrderedDictionary<string, string> Hash =>
+        _hash ??= Is(ValueKind.Hash) ? CollectionJson.ReadHash(_value!) : [];
+
+    /// <inheritdoc cref="Hash"/>
+    public List<string> List => _list ??= Is(ValueKind.List) ? CollectionJson.ReadList(_value!) : [];
+
+    /// <summary>How often it was altered.</summary>
+    internal int Edits { get; private set; }
+
+    /// <summary>Text if the bytes are UTF-8, so that the doors with media types show it as such.</summary>
+    public static Value StringOf(ReadOnlyMemory<byte> bytes) =>
+        new(bytes, Utf8.IsValid(bytes.Span) ? Value.PlainText : Value.Binary);
+
+    /// <summary>Whether it is a string of these bytes.</summary>
+    public bool Has(byte[] bytes) => String?.Bytes.Span.SequenceEqual(bytes) == true;
+
+    /// <summary>Makes it a string, and keeps the expiry.</summary>
+    public void Set(Value value)
+    {
+        if (engine.RefusalOfLength(caller, value.Bytes.Length) is { } refusal) throw new DraftException(refusal);
+        Replace(ValueKind.String, value, null, null);
+    }
+
+    public void Delete()
+    {
+        Replace(ValueKind.None, null, null, null);
+        Expiry = default;
+    }
+
+    /// <returns>What the same change would return from the store, without a revision.</returns>
+    public WriteResult Increment(long by) =>
+        Compute(OperationTable.Increment.NewChange(by: by), String, value => value);
+
+    /// <inheritdoc cref="Increment"/>
+    public WriteResult Append(Value end)
+    {
+        var asBytes = caller.Rules.IgnoresMediaTypes;
+        var append = OperationTable.Append.NewChange(value: Seen(end)) with { By = engine.MaxValueBytes(caller) };
+        return Compute(append, Seen(String), joined => asBytes ? StringOf(joined.Bytes) : joined);
+
+        Value? Seen(Value? value) => asBytes && value is not null ? new(value.Bytes, Value.Binary) : value;
+    }
+
+    /// <summary>Notes a change of the hash or the list. An empty one does not exist.</summary>
+    public void Altered(ValueKind kind)
+    {
+        if (kind == ValueKind.Hash && Hash.Count > 0) Replace(kind, null, _hash, null);
+        else if (kind == ValueKind.List && List.Count > 0) Replace(kind, null, null, _list);
+        else Delete();
+    }
+
+    public void Expire(KeyExpiry expiry)
+    {
+        if (expiry == KeyExpiry.Past) Delete();
+        else if (expiry != Expiry) (Expiry, Edits) = (expiry, Edits + 1);
+    }
+
+    /// <returns>The compare-and-set that stores the draft; null if there is nothing to store.</returns>
+    internal Result<Change?> ToChange()
+    {
+        if (Edits == 0) return (Change?)null;
+        if (!Exists) return found is null ? null : Change.Delete(engine.Ids.Next(), found.Revision);
+        if (!_isRewritten) return Expiry.On(Change.Touch(engine.Ids.Next(), 0, found!.Revision));
+        var (bytes, type) = _value is not null ? (_value.Bytes, _value.ContentType)
+            : Kind == ValueKind.Hash ? (CollectionJson.Write(Hash), CollectionJson.HashType)
+            : ((ReadOnlyMemory<byte>)CollectionJson.Write(List), CollectionJson.ListType);
+        if (engine.MaxValueBytes(caller) is var limit && bytes.Length > limit)
+            return new Refusal.CollectionTooLong(Kind, bytes.Length, limit);
+        var unchanged = found is null ? Condition.Absent : Condition.At(found.Revision);
+        return Expiry.On(Change.Set(engine.Ids.Next(), new(bytes, type), unchanged));
+    }
+
+    /// <summary>By the rule that a proposer has for the change.</summary>
+    private WriteResult Compute(Change change, Value? current, Func<Value, Value> stored)
+    {
+        var update = ChangeRules.Apply(change, Entry.Unwritten(0, 0) with { Value = current });
+        if (update.Refusal is { } refusal) return refusal;
+        Replace(ValueKind.String, stored(update.Value!), null, null);
+        return new WriteResult.Committed(0, current is null, update.Number);
+    }
+
+    /// <returns>False if there is no such key.</returns>
+    private bool Is(ValueKind kind) =>
+        Exists && (Kind == kind ? true : throw new DraftException(new Refusal.WrongKind()));
+
+    private void Replace(ValueKind kind, Value? value, OrderedDictionary<string, string>? hash, List<string>? list) =>
+        (Kind, _value, _hash, _list, _isRewritten, Edits) = (kind, value, hash, list, true, Edits + 1);
+}

@@ -1,0 +1,56 @@
+namespace OrleansKv.Engine;
+
+/// <summary>
+/// One batch, in the order of <see cref="BatchSchedule"/>. Each operation ends as it would alone, unless the answer has
+/// no room left for its value.
+/// </summary>
+/// <param name="bytesOf">The memory that a value takes in the door's answer.</param>
+public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long> bytesOf)
+{
+    private readonly int _maxAnswerBytes = engine.Options.MaxBatchAnswerBytes;
+    private long _answerBytes;
+
+    private bool IsFull => Interlocked.Read(ref _answerBytes) >= _maxAnswerBytes;
+
+    public Task<OperationResult[]> RunAsync(IReadOnlyList<KeyOperation> operations, CancellationToken cancellation) =>
+        BatchSchedule.RunAsync(
+            operations, operation => operation.Key, EngineLimits.BatchTime, engine.Time,
+            (operation, _, stop) => operation.Change is { } change
+                ? ChangeAsync(operation.Key, change, stop)
+                : ReadAsync(operation.Key, stop),
+            _ => new OperationResult(new Refusal.NotBegun()), cancellation);
+
+    private async ValueTask<OperationResult> ReadAsync(Key key, CancellationToken cancellation)
+    {
+        if (IsFull) return new(new Refusal.AnswerTooLong());
+        var read = await engine.GetAsync(caller, key, Consistency.Linearizable, cancellation);
+        return new(read.Value is ReadResult.Found found ? NoRoom(found.Value) : read.Refusal, Read: read.Value);
+    }
+
+    /// <summary>The first value always fits, so that a batch of one read always succeeds.</summary>
+    private Refusal? NoRoom(Value value)
+    {
+        var length = value.Bytes.Length;
+        if (Interlocked.Add(ref _answerBytes, length) > Math.Max(length, _maxAnswerBytes))
+            return new Refusal.AnswerTooLong();
+        return caller.TryTake(bytesOf(value)) ? null : new Refusal.Overloaded();
+    }
+
+    private async ValueTask<OperationResult> ChangeAsync(Key key, Change change, CancellationToken cancellation)
+    {
+        if (change.Operation.Returns == Returns.Value && IsFull) return new(new Refusal.AnswerTooLong());
+        var written = await engine.ChangeAsync(caller, key, change, cancellation);
+        if (written.Value is WriteResult.Committed { Value: { } value })
+        {
+            Interlocked.Add(ref _answerBytes, value.Bytes.Length);
+            caller.Reservation?.Take(bytesOf(value));
+        }
+        return new(written.Refusal, Written: written.Value);
+    }
+}
+
+/// <param name="Change">Null for a read.</param>
+public readonly record struct KeyOperation(Key Key, Change? Change);
+
+/// <summary>How one operation of a batch ended: with a refusal, or else with the result of its kind.</summary>
+public readonly record struct OperationResult(Refusal? Refusal, ReadResult? Read = null, WriteResult? Written = null);

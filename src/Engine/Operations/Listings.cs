@@ -1,0 +1,105 @@
+namespace OrleansKv.Engine;
+
+/// <summary>Calls that stand on listings.</summary>
+/// <remarks>Where a door passes <c>bytesOf</c>, that is the memory which a value takes in its answer.</remarks>
+public static class Listings
+{
+    /// <summary>Each round of a take was lost to another worker, so the queue moves on.</summary>
+    private const int TakeRounds = 100;
+
+    private const string NoFloor =
+        "The highest revision is not known yet: this node reaches no majority, is catching up, or the replicas are "
+        + "still reading their keys after a start or a clear.";
+
+    /// <summary>
+    /// A page whose values will be sent. It is read in small steps, and ends early when it is large or the store stops
+    /// answering: the cursor says where to continue.
+    /// </summary>
+    public static async ValueTask<Result<ListResult>> ListValuesAsync(
+        this StoreEngine engine, Caller caller, ListQuery query, Func<Value, long> bytesOf,
+        CancellationToken cancellation)
+    {
+        var keys = new List<ListedKey>();
+        var (after, bytes) = (query.After, 0L);
+        while (true)
+        {
+            var step = Math.Min(query.Limit - keys.Count, EngineLimits.ValuesStep);
+            var listed = await engine.ListAsync(caller, query with { After = after, Limit = step }, cancellation);
+            if (listed is not { Refusal: null, Value: { Error: null } part })
+                return keys.Count > 0 ? new ListResult(keys, after) : listed;
+            if (!caller.TryTake(part.Keys.Sum(found => bytesOf(found.Entry.Value)))) return new Refusal.Overloaded();
+            keys.AddRange(part.Keys);
+            bytes += part.Keys.Sum(found => (long)found.Entry.Value.Bytes.Length);
+            after = part.Cursor;
+            if (after is null || keys.Count >= query.Limit || bytes >= Limits.PageBytes)
+                return new ListResult(keys, after);
+        }
+    }
+
+    /// <summary>Deletes the first key of a range that no other worker is after.</summary>
+    /// <returns>Null if the range is empty.</returns>
+    public static async ValueTask<Result<Taken?>> TakeAsync(
+        this StoreEngine engine, Caller caller, ListQuery range, Func<Value, long> bytesOf,
+        CancellationToken cancellation)
+    {
+        if (caller.Lacks(Role.Write, range.Prefix) is { } forbidden) return forbidden;
+        var next = range with { Limit = 1, Mode = ListMode.Next };
+        for (var round = 0; round < TakeRounds; round++)
+        {
+            var listed = await engine.ListValuesAsync(caller, next, bytesOf, cancellation);
+            if (listed.Refusal is { } noPage) return noPage;
+            if (listed.Value.Error is { } error) return new Taken(new WriteResult.NotApplied(error), null);
+            if (listed.Value.Keys is not [var first, ..]) return (Taken?)null;
+            var deleted = await DeleteAsync(engine, caller, first, cancellation);
+            if (deleted.Refusal is { } refusal) return refusal;
+            if (deleted.Value is not WriteResult.ConditionFailed) return new Taken(deleted.Value, first);
+        }
+        return new Refusal.Overloaded();
+    }
+
+    /// <summary>The applications that have keys: one short listing for each.</summary>
+    public static async ValueTask<Result<List<string>>> ApplicationsAsync(
+        this StoreEngine engine, Caller caller, CancellationToken cancellation)
+    {
+        if (caller.Lacks(Role.Read, "") is { } refusal) return refusal;
+        var names = new List<string>();
+        string? after = null;
+        do
+        {
+            var page = await engine.Store.ListAsync(new(Applications.Prefix, after, 1), cancellation);
+            if (page.Error is not null) return new Refusal.Unavailable("No majority of the replicas answered in time.");
+            after = page.Cursor;
+            if (page.Keys is not [var first] || Applications.NameOf(first.Key) is not { } found) continue;
+            names.Add(found);
+            after = $"{Applications.Prefix}{found}0"; // '0' follows '/'
+        }
+        while (after is not null);
+        return names;
+    }
+
+    /// <inheritdoc cref="INodeStore.HighestRevisionAsync" path="/summary"/>
+    public static async ValueTask<Result<long>> HighestRevisionAsync(
+        this StoreEngine engine, Caller caller, CancellationToken cancellation)
+    {
+        if (caller.Lacks(Role.Read) is { } refusal) return refusal;
+        if (caller.Reservation?.TryList() == false) return new Refusal.Overloaded();
+        return await engine.Store.HighestRevisionAsync(cancellation) is { } revision
+            ? revision
+            : new Refusal.Unavailable(NoFloor);
+    }
+
+    /// <summary>An unknown outcome is settled by a repeat with the same id, if that is recognized or applied.</summary>
+    private static async ValueTask<Result<WriteResult>> DeleteAsync(
+        StoreEngine engine, Caller caller, ListedKey listed, CancellationToken cancellation)
+    {
+        var delete = Change.Delete(engine.Ids.Next(), listed.Entry.Revision);
+        var first = await engine.ChangeAsync(caller, listed.Key, delete, cancellation);
+        if (first.Value is not WriteResult.Unknown) return first;
+        var again = await engine.ChangeAsync(caller, listed.Key, delete, cancellation);
+        return again.Value is WriteResult.Committed ? again : first;
+    }
+}
+
+/// <summary>How a take ended that did not find its range empty.</summary>
+/// <param name="Entry">What was deleted, or may have been; null if no entry could be read.</param>
+public sealed record Taken(WriteResult Outcome, ListedKey? Entry);

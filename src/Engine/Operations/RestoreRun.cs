@@ -1,0 +1,65 @@
+using OrleansKv.Backups;
+
+namespace OrleansKv.Engine;
+
+/// <summary>
+/// Creates the entries of one part of a backup whose keys do not exist, and counts what became of them. The same part
+/// can be sent again: what was created by then is recognized.
+/// </summary>
+/// <param name="idempotency">The same for all entries: ids are scoped to their keys.</param>
+public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency idempotency)
+{
+    private WriteResult? _failure;
+
+    /// <summary>A backup holds what any door has stored, so the node's own limits do not apply.</summary>
+    public async Task<Result<Restored>> RunAsync(
+        IReadOnlyList<BackupItem.Entry> entries, CancellationToken cancellation)
+    {
+        if (caller.Lacks(Role.Admin) is { } forbidden) return forbidden;
+        var unlimited = caller with { Rules = DoorRules.Default };
+        foreach (var entry in entries)
+            if (engine.RefusalOf(unlimited, entry.Key, mustExist: true) is { } refusal)
+                return refusal;
+        var fates = await BatchSchedule.RunAsync(
+            entries, entry => entry.Key, EngineLimits.BatchTime, engine.Time,
+            (entry, _, stop) => RestoreAsync(entry, stop),
+            _ => Fail(new WriteResult.Unknown("The request took too long.")), cancellation);
+        return new Restored(Count(Fate.Created), Count(Fate.Existing), Count(Fate.Expired), _failure);
+
+        int Count(Fate wanted) => fates.Count(fate => fate == wanted);
+    }
+
+    private async ValueTask<Fate> RestoreAsync(BackupItem.Entry entry, CancellationToken cancellation)
+    {
+        if (Volatile.Read(ref _failure) is not null) return Fate.Failed;
+        if (entry.ExpiresAt != 0 && entry.ExpiresAt <= engine.Time.GetUtcNow().ToUnixTimeMilliseconds())
+            return Fate.Expired;
+        var create = idempotency.Identify(
+            entry.Key, Change.Set(default, entry.Value, Condition.Absent, entry.ExpiresAt));
+        return await engine.Store.ChangeAsync(StoreEngine.Stored(caller, entry.Key), create, cancellation) switch
+        {
+            WriteResult.Committed => Fate.Created,
+            WriteResult.ConditionFailed or WriteResult.IdempotencyMismatch => Fate.Existing,
+            // For the part as a whole it is no more than unknown: other entries may have been created.
+            WriteResult.NotApplied(var reason) => Fail(new WriteResult.Unknown(reason)),
+            var other => Fail(other),
+        };
+    }
+
+    private Fate Fail(WriteResult result)
+    {
+        Interlocked.CompareExchange(ref _failure, result, null);
+        return Fate.Failed;
+    }
+
+    private enum Fate
+    {
+        Created,
+        Existing,
+        Expired,
+        Failed,
+    }
+}
+
+/// <param name="Failure">The first; null if every entry was created, was there already or has expired.</param>
+public sealed record Restored(int Created, int Existing, int Expired, WriteResult? Failure);

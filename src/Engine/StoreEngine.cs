@@ -1,0 +1,167 @@
+using System.Text;
+
+namespace OrleansKv.Engine;
+
+/// <summary>
+/// The store of one node as every door calls it. It decides who may, which keys a caller can name, and whether the node
+/// has room; a door only parses and prints. Calls on many keys are built on these, in Operations and Drafts.
+/// </summary>
+/// <remarks>A canceled change may have taken effect.</remarks>
+/// <param name="time">The time of day is that of the store (rule R46).</param>
+/// <param name="system">Has the tokens; null, as in a cluster without TLS: everything is allowed.</param>
+public sealed class StoreEngine(
+    INodeStore store, IWatchable watches, OperationIdAllocator ids, LimitOptions options, TimeProvider time,
+    ISystemStore? system = null) : IDisposable
+{
+    private static readonly Refusal Overloaded = new Refusal.Overloaded();
+
+    /// <summary>A node can lower the limits of the format, and not raise them.</summary>
+    public LimitOptions Options { get; } =
+        options.Problem() is { } problem ? throw new ArgumentException(problem, nameof(options)) : options;
+
+    public TimeProvider Time => time;
+
+    public OperationIdAllocator Ids => ids;
+
+    public Admission Admission { get; } = new(options, time);
+
+    public AccessControl Access { get; } = new(system, time);
+
+    /// <summary>For the operations of this project that name stored keys themselves.</summary>
+    internal INodeStore Store => store;
+
+    /// <summary>The key of this name, if the caller can have one. Its grant is checked when the key is used.</summary>
+    /// <param name="mustExist">The call reads or deletes: it may name a legacy key.</param>
+    public Result<Key> KeyOf(Caller caller, string name, bool mustExist)
+    {
+        if (!Key.TryCreateExisting(name, out var key, out var error)) return new Refusal.NotAKey(name, error);
+        return RefusalOf(caller, key, mustExist) is { } refusal ? refusal : key;
+    }
+
+    public int MaxValueBytes(Caller caller) => caller.Rules.HasNodeLimits ? Options.MaxValueBytes : Limits.ValueBytes;
+
+    /// <returns>Null if the caller may store so many bytes as one value.</returns>
+    public Refusal? RefusalOfLength(Caller caller, long bytes) =>
+        MaxValueBytes(caller) is var limit && bytes > limit ? new Refusal.ValueTooLong(limit) : null;
+
+    public async ValueTask<Result<ReadResult>> GetAsync(
+        Caller caller, Key key, Consistency consistency, CancellationToken cancellation) =>
+        (caller.Lacks(Role.Read, key.Text) ?? RefusalOf(caller, key, mustExist: true)) is { } refusal
+            ? refusal
+            : await store.GetAsync(Stored(caller, key), consistency, cancellation);
+
+    /// <param name="change">Without an id it gets a new one.</param>
+    public ValueTask<Result<WriteResult>> ChangeAsync(
+        Caller caller, Key key, Change change, CancellationToken cancellation)
+    {
+        if (RefusalOf(caller, key, change) is { } refusal) return new(refusal);
+        if (change.Id == default) change = change with { Id = ids.Next() };
+        if (caller.Rules.HasNodeLimits && change.Operation.Grows) change = change with { By = Options.MaxValueBytes };
+        return caller.Rules.HidesOverdue && change is { Kind: ChangeKind.Write, Condition.Kind: ConditionKind.Exists }
+            ? ExpireAndApplyAsync(caller, key, change, cancellation)
+            : ApplyAsync(caller, key, change, cancellation);
+    }
+
+    /// <inheritdoc cref="IKeyValueStore.ClearAsync"/>
+    public async ValueTask<Result<WriteResult>> ClearAsync(
+        Caller caller, long revisionFloor, CancellationToken cancellation) =>
+        RefusalOfClear(caller) is { } refusal ? refusal : await store.ClearAsync(revisionFloor, cancellation);
+
+    /// <inheritdoc cref="INodeStore.BeginClearAsync"/>
+    public async ValueTask<Result<WriteResult>> BeginClearAsync(Caller caller, CancellationToken cancellation) =>
+        RefusalOfClear(caller) is { } refusal ? refusal : await store.BeginClearAsync(cancellation);
+
+    /// <inheritdoc cref="INodeStore.ClearEpochAsync"/>
+    public async ValueTask<Result<WriteResult>> ClearEpochAsync(
+        Caller caller, long epoch, CancellationToken cancellation) =>
+        RefusalOfClear(caller) is { } refusal ? refusal : await store.ClearEpochAsync(epoch, cancellation);
+
+    /// <summary>One page, as the store returns it.</summary>
+    public async ValueTask<Result<ListResult>> ListAsync(Caller caller, ListQuery query, CancellationToken cancellation)
+    {
+        if (caller.Lacks(Role.Read, query.Prefix) is { } refusal) return refusal;
+        // One key takes what a read takes, so all workers of a queue may ask at the same time.
+        if (query.Limit > 1 && caller.Reservation?.TryList() == false) return Overloaded;
+        if (caller.Rules.WaitsForRoom && !await Admission.WaitForRoomAsync(Admission.TryList)) return Overloaded;
+        try
+        {
+            if (caller.Application is null) return await store.ListAsync(query, cancellation);
+            var range = new ApplicationRange(caller.Application);
+            return range.Plain(await store.ListAsync(range.Stored(query), cancellation));
+        }
+        finally
+        {
+            if (caller.Rules.WaitsForRoom) Admission.EndList();
+        }
+    }
+
+    /// <summary>The grant is checked once: a door that keeps a watch open asks <see cref="Access"/> again.</summary>
+    public async ValueTask<Result<WatchOpening>> WatchAsync(
+        Caller caller, WatchQuery query, CancellationToken cancellation)
+    {
+        if (caller.Lacks(Role.Read, query.Prefix) is { } refusal) return refusal;
+        if (caller.Application is null) return await watches.WatchAsync(query, cancellation);
+        var opening = await watches.WatchAsync(new ApplicationRange(caller.Application).Stored(query), cancellation);
+        return opening is WatchOpening.Opened(var events)
+            ? new WatchOpening.Opened(ApplicationRange.Plain(events, CancellationToken.None))
+            : opening;
+    }
+
+    public void Dispose() => Admission.Dispose();
+
+    internal static Key Stored(Caller caller, Key key) =>
+        caller.Application is { } name ? Applications.Stored(name, key) : key;
+
+    private static Refusal? RefusalOfClear(Caller caller) =>
+        caller.Lacks(Role.Admin) ?? (caller.Application is null ? null : new Refusal.Invalid(Applications.NoClear));
+
+    /// <summary>No caller names a system key (rule R51), and an application never had legacy keys.</summary>
+    internal Refusal? RefusalOf(Caller caller, Key key, bool mustExist)
+    {
+        if (key.IsSystem || (key.IsLegacy && !(mustExist && caller.Application is null)))
+            return new Refusal.NotAKey(key.Text, KeyError.Reserved);
+        var limit = caller.Rules.HasNodeLimits && !key.IsLegacy ? Options.MaxKeyBytes : Limits.KeyBytes;
+        if (caller.Application is not null) limit = Math.Min(limit, Applications.KeyBytes);
+        return limit < Limits.KeyBytes && Encoding.UTF8.GetByteCount(key.Text) > limit
+            ? new Refusal.KeyTooLong(limit)
+            : null;
+    }
+
+    /// <remarks>
+    /// A value that a change returns may exist nowhere else, so its answer is never refused: the change is refused
+    /// instead, while memory is scarce.
+    /// </remarks>
+    private Refusal? RefusalOf(Caller caller, Key key, Change change) =>
+        caller.Lacks(Role.Write, key.Text)
+        ?? RefusalOf(caller, key, mustExist: change.IsDelete)
+        ?? RefusalOfLength(caller, change.Value?.Bytes.Length ?? 0)
+        ?? (change.Operation.Returns == Returns.Value && caller.Reservation?.IsScarce == true ? Overloaded : null);
+
+    /// <summary>The store's condition holds for a value that is overdue; a read lets that value expire.</summary>
+    private async ValueTask<Result<WriteResult>> ExpireAndApplyAsync(
+        Caller caller, Key key, Change change, CancellationToken cancellation) =>
+        await store.GetAsync(Stored(caller, key), Consistency.Linearizable, cancellation) switch
+        {
+            ReadResult.Absent => new WriteResult.ConditionFailed(null),
+            ReadResult.Unavailable(var reason) => new WriteResult.NotApplied(reason),
+            _ => await ApplyAsync(caller, key, change, cancellation),
+        };
+
+    /// <summary>Measures how long the change takes, if it counts in the budgets: their limit depends on that.</summary>
+    private async ValueTask<Result<WriteResult>> ApplyAsync(
+        Caller caller, Key key, Change change, CancellationToken cancellation)
+    {
+        var bytes = change.Value?.Bytes.Length ?? 0;
+        using var place = caller.Rules.WaitsForRoom ? await Admission.PlaceAsync(bytes) : null;
+        if (caller.Rules.WaitsForRoom && place is null) return Overloaded;
+        var started = time.GetTimestamp();
+        try
+        {
+            return await store.ChangeAsync(Stored(caller, key), change, caller.Deadline, cancellation);
+        }
+        finally
+        {
+            if (place is not null || caller.Reservation is not null) Admission.Measured(started, bytes);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+namespace OrleansKv.Engine;
+
+/// <summary>Turns what a client presents into a grant, and keeps the tokens of the cluster.</summary>
+/// <param name="store">Null: everything is allowed.</param>
+public sealed class AccessControl(ISystemStore? store, TimeProvider time)
+{
+    /// <summary>How often a door has to ask again for a request that stays open.</summary>
+    public static readonly TimeSpan RecheckInterval = TokenCache.RefreshAge;
+
+    /// <summary>Others may change the table at the same time.</summary>
+    private const int Attempts = 10;
+
+    private static readonly Grant Anonymous = Grant.Everything("an anonymous client");
+
+    private readonly TokenCache? _cache = store is null ? null : new(store, time);
+
+    public bool HasTokens => store is not null;
+
+    /// <param name="certificate">The owner of the connection's certificate, if it has one of the cluster.</param>
+    /// <returns>Null if the client needs a token.</returns>
+    public Grant? WithoutToken(string? certificate) =>
+        !HasTokens ? Anonymous : certificate is null ? null : Grant.Everything(certificate);
+
+    public ValueTask<Result<AccessToken>> FindAsync(string secret) =>
+        _cache?.FindAsync(secret) ?? new(new Refusal.WrongToken());
+
+    public async ValueTask<Result<TokenTable>> ListAsync(Caller caller, CancellationToken cancellation)
+    {
+        var read = await ReadAsync(caller, cancellation);
+        return read.Refusal is { } refusal ? refusal : read.Value.Table;
+    }
+
+    public ValueTask<Result<WriteResult>> CreateAsync(Caller caller, TokenDraft draft, CancellationToken cancellation)
+    {
+        if (draft.Problem() is { } problem) return new(new Refusal.Invalid(problem));
+        var token = draft.ToToken(time.GetUtcNow());
+        return ChangeAsync(caller, With, cancellation);
+
+        Result<TokenTable> With(TokenTable table) => table.Tokens switch
+        {
+            var all when all.Any(token.IsSameAs) => table, // the answer to the first attempt was lost
+            var all when all.Any(t => t.Name == token.Name || t.Hash == token.Hash) =>
+                new Refusal.TokenExists(token.Name),
+            var all => new TokenTable([.. all, token]),
+        };
+    }
+
+    public ValueTask<Result<WriteResult>> RevokeAsync(Caller caller, string name, CancellationToken cancellation) =>
+        ChangeAsync(
+            caller,
+            table => table.Tokens.Any(token => token.Name == name)
+                ? new TokenTable([.. table.Tokens.Where(token => token.Name != name)])
+                : new Refusal.NoSuchToken(name),
+            cancellation);
+
+    private async ValueTask<Result<(TokenTable Table, long? Revision)>> ReadAsync(
+        Caller caller, CancellationToken cancellation)
+    {
+        if (caller.Lacks(Role.Admin) is { } refusal) return refusal;
+        if (store is null) return new Refusal.NoTokens();
+        var read = await store.GetAsync(TokenTable.Name, cancellation);
+        if (read is ReadResult.Unavailable(var reason)) return new Refusal.Unavailable(reason);
+        return (TokenTable.Of(read), (read as ReadResult.Found)?.Revision);
+    }
+
+    private async ValueTask<Result<WriteResult>> ChangeAsync(
+        Caller caller, Func<TokenTable, Result<TokenTable>> change, CancellationToken cancellation)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            var read = await ReadAsync(caller, cancellation);
+            if (read.Refusal is { } noTable) return noTable;
+            var changed = change(read.Value.Table);
+            if (changed.Refusal is { } refusal) return refusal;
+            if (changed.Value.ToValue() is not { } value) return new Refusal.TooManyTokens(TokenTable.MaxTokens);
+            var result = await store!.CompareAndSetAsync(
+                TokenTable.Name, value, read.Value.Revision, CancellationToken.None);
+            _cache!.Forget();
+            if (result is not WriteResult.ConditionFailed || attempt == Attempts) return result;
+        }
+    }
+}

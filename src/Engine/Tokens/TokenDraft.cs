@@ -1,0 +1,45 @@
+using System.Buffers;
+using System.Text.Json.Serialization;
+
+namespace OrleansKv.Engine;
+
+/// <summary>
+/// What creates a token. In JSON, a member that it does not know is refused: without its prefixes, which may just be
+/// misspelled, a token would be valid for all keys.
+/// </summary>
+/// <param name="Hash">SHA-256 of the token, in hexadecimal digits.</param>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+public sealed record TokenDraft(
+    string? Name = null, string? Hash = null, Role Role = Role.None, IReadOnlyList<string>? Prefixes = null,
+    string? Application = null)
+{
+    private const int MaxPrefixes = 100;
+    private static readonly SearchValues<char> Digits = SearchValues.Create("0123456789abcdef");
+
+    /// <returns>What is wrong with it; null if it describes a token.</returns>
+    internal string? Problem() => this switch
+    {
+        _ when !CertificateOwner.IsLabel(Name) => "The name of a token has 1 to 63 letters, digits and hyphens.",
+        _ when Hash is not { Length: 64 } || Hash.AsSpan().ContainsAnyExcept(Digits) =>
+            "The hash of a token is its SHA-256 in 64 hexadecimal digits, in lower case.",
+        _ when !Enum.IsDefined(Role) || Role == Role.None => "The role of a token is read, write or admin.",
+        { Prefixes: { Count: > 0 }, Role: Role.Admin } => "An admin token cannot be limited to prefixes.",
+        { Application: not null, Role: Role.Admin } => "An admin token cannot be limited to an application.",
+        { Application: { } name } when !Applications.IsName(name) => Applications.NameRule,
+        { Prefixes.Count: > MaxPrefixes } => $"A token has at most {MaxPrefixes} prefixes.",
+        { Prefixes: { } prefixes } when !prefixes.All(prefix => Key.TryCreate(prefix, out _, out _)) =>
+            "Each prefix must be the beginning of a key.",
+        _ => null,
+    };
+
+    /// <summary>
+    /// An application is stored as a prefix: a node of an older version would ignore a member of its own, and take
+    /// the token for one without limits.
+    /// </summary>
+    internal AccessToken ToToken(DateTimeOffset now) => new(
+        Name!, Hash!, Role,
+        Application is { } name
+            ? [.. (Prefixes ?? []).DefaultIfEmpty("").Select(prefix => Applications.PrefixOf(name) + prefix)]
+            : Prefixes ?? [],
+        now);
+}

@@ -1,0 +1,59 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace OrleansKv.Engine;
+
+/// <summary>One token. The secret itself is not stored.</summary>
+/// <param name="Hash">SHA-256 of the token, in hexadecimal digits: 256 random bits need no slower hash.</param>
+/// <param name="Prefixes">What the keys begin with; empty: all keys.</param>
+public sealed record AccessToken(
+    string Name, string Hash, Role Role, IReadOnlyList<string> Prefixes, DateTimeOffset Created)
+{
+    /// <summary>Whether the other one differs at most in the time at which it was created.</summary>
+    public bool IsSameAs(AccessToken other) =>
+        (Name, Hash, Role) == (other.Name, other.Hash, other.Role) && Prefixes.SequenceEqual(other.Prefixes);
+
+    public Grant ToGrant() => new($"token {Name}", Role, Prefixes);
+}
+
+/// <summary>All tokens of the cluster: the value of one system key, so that one read checks every token.</summary>
+public sealed record TokenTable(IReadOnlyList<AccessToken> Tokens)
+{
+    /// <summary>Every node keeps the whole table in memory.</summary>
+    public const int MaxTokens = 1000;
+
+    /// <summary>The name of the system key.</summary>
+    public const string Name = "tokens";
+
+    private readonly Dictionary<string, AccessToken> _byHash = Tokens.ToDictionary(token => token.Hash);
+
+    /// <returns>The token with this secret; null if there is none.</returns>
+    public AccessToken? Find(string secret) => _byHash.GetValueOrDefault(HashOf(secret));
+
+    public static string HashOf(string secret)
+    {
+        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
+        SHA256.HashData(Encoding.UTF8.GetBytes(secret), hash);
+        return Convert.ToHexStringLower(hash);
+    }
+
+    /// <returns>Null if it has too many tokens, or is longer than a value may be.</returns>
+    public Value? ToValue()
+    {
+        var json = JsonSerializer.SerializeToUtf8Bytes(this, TokenJson.Default.TokenTable);
+        return Tokens.Count <= MaxTokens && json.Length <= Limits.ValueBytes ? new(json, Value.Json) : null;
+    }
+
+    /// <param name="read">Of the system key; found or absent.</param>
+    public static TokenTable Of(ReadResult read) => read is ReadResult.Found { Value.Bytes: var json }
+        ? JsonSerializer.Deserialize(json.Span, TokenJson.Default.TokenTable)!
+        : new([]);
+}
+
+[JsonSourceGenerationOptions(
+    JsonSerializerDefaults.Web, UseStringEnumConverter = true, AllowDuplicateProperties = false)]
+[JsonSerializable(typeof(TokenTable))]
+[JsonSerializable(typeof(TokenDraft))]
+public sealed partial class TokenJson : JsonSerializerContext;

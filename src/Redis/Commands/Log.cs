@@ -1,0 +1,14 @@
+using System.Net;
+using Microsoft.Extensions.Logging;
+
+namespace OrleansKv.Redis.Commands;
+
+/// <summary>All log messages of this project, with event ids from 280 to 289.</summary>
+internal static partial class Log
+{
+    [LoggerMessage(280, LogLevel.Information, "Requested by {Caller} at {Address}: {Command} on the Redis port")]
+    public static partial void Requested(ILogger log, string caller, IPAddress? address, string command);
+
+    [LoggerMessage(281, LogLevel.Error, "Redis command {Command} failed because of an unexpected error")]
+    public static partial void CommandFailed(ILogger log, Exception error, string command);
+}

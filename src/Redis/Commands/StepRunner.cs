@@ -1,0 +1,77 @@
+using OrleansKv.Redis.Wire;
+using static OrleansKv.Redis.Wire.CommandException;
+
+namespace OrleansKv.Redis.Commands;
+
+/// <summary>Runs the steps of a command on keys through the engine, each key by itself.</summary>
+internal static class StepRunner
+{
+    public static ValueTask<RespReply> RunAsync(RedisCall call, Func<RedisCall, int, KeyStep> stepOf) =>
+        call.Command.Combine is { } combine ? RunEachAsync(call, stepOf, combine) : RunAsync(call, 0, stepOf(call, 0));
+
+    private static ValueTask<RespReply> RunAsync(RedisCall call, int index, KeyStep step) =>
+        call.Command.Role == Role.Read
+            ? ViewAsync(call, call.Keys[index], step)
+            : EditAsync(call, call.Keys[index], step);
+
+    private static async ValueTask<RespReply> ViewAsync(RedisCall call, Key key, KeyStep step)
+    {
+        var engine = call.Node.Engine;
+        var found = Checked(await engine.GetAsync(call.Caller, key, Consistency.Linearizable, CancellationToken.None));
+        return step.OnDraft(new(engine, call.Caller, found));
+    }
+
+    private static async ValueTask<RespReply> EditAsync(RedisCall call, Key key, KeyStep step) =>
+        step.Shortcut is { } change && Checked(await call.Node.Editor.WriteAsync(call.Caller, key, change))
+            is (WriteResult.Committed or WriteResult.ConditionFailed) and var decided
+            ? step.Reply!(decided)
+            : await EditDraftAsync(call, key, step.OnDraft);
+
+    private static async ValueTask<RespReply> EditDraftAsync(RedisCall call, Key key, Func<KeyDraft, RespReply> handler)
+    {
+        var reply = RespReply.Null; // of the last attempt; it is true only once that is committed
+        Checked(await call.Node.Editor.EditAsync(call.Caller, key, draft =>
+        {
+            try
+            {
+                reply = handler(draft);
+            }
+            catch (Exception e) when (RedisCall.ErrorOf(e) is { } error)
+            {
+                reply = error;
+            }
+        }));
+        return reply;
+    }
+
+    /// <summary>
+    /// Some keys side by side. After a failure no further ones are started, and all that were started have ended when
+    /// it returns.
+    /// </summary>
+    private static async ValueTask<RespReply> RunEachAsync(
+        RedisCall call, Func<RedisCall, int, KeyStep> stepOf, Func<List<RespReply>, RespReply> combine)
+    {
+        // All arguments are checked before a key is changed, and of several steps for one key the last counts.
+        var steps = call.Keys.Select((_, index) => (Index: index, Step: stepOf(call, index))).ToArray();
+        if (call.Command.Role > Role.Read && steps.Length > 1)
+            steps = [.. steps.GroupBy(one => call.Keys[one.Index], (_, same) => same.Last())];
+        var writesMany = call.Command.Role > Role.Read && steps.Length > 1;
+        var replies = new List<RespReply>(steps.Length);
+        foreach (var chunk in steps.Chunk(RedisLimits.ParallelKeys))
+        {
+            var started = Array.ConvertAll(chunk, one => RunAsync(call, one.Index, one.Step).AsTask());
+            try
+            {
+                replies.AddRange(await Task.WhenAll(started));
+            }
+            catch (CommandException e) when (writesMany && (replies.Count > 0 || started.Any(MayBeDone)))
+            {
+                throw Unknown($"Some of the keys may have been changed and others not. One failed with: {e.Message}");
+            }
+        }
+        return combine(replies);
+    }
+
+    private static bool MayBeDone(Task change) =>
+        change.Exception?.InnerException is not CommandException { Kind: not ErrorKind.Unknown };
+}

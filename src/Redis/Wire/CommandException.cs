@@ -1,0 +1,78 @@
+namespace OrleansKv.Redis.Wire;
+
+/// <summary>What an error means for the command, and so whether it may be sent again.</summary>
+internal enum ErrorKind : byte
+{
+    /// <summary>The reply is no error, or the command is wrong as it is. Nothing was changed.</summary>
+    Final,
+
+    /// <summary>Nothing was changed, and the same command may succeed soon.</summary>
+    TryAgain,
+
+    /// <summary>The change may or may not have taken effect.</summary>
+    Unknown,
+
+    /// <summary>The disks are full; nothing was changed.</summary>
+    Full,
+}
+
+/// <summary>Ends a command with an error reply. It is the one place that prints the results of the engine.</summary>
+/// <param name="message">The reply, beginning with its code.</param>
+internal sealed class CommandException(string message, ErrorKind kind = ErrorKind.Final) : Exception(message)
+{
+    public ErrorKind Kind => kind;
+
+    public RespReply Reply => RespReply.Error(Message, kind);
+
+    public static CommandException Syntax => new("ERR syntax error");
+
+    public static CommandException NotAnInteger => new("ERR value is not an integer or out of range");
+
+    public static CommandException Overflow => new("ERR increment or decrement would overflow");
+
+    public static CommandException NoSuchKey => new("ERR no such key");
+
+    public static CommandException Overloaded => NotDone("The node is at its memory or request limit.");
+
+    public static CommandException NotDone(string reason) =>
+        new($"TRYAGAIN The command was not carried out. {reason}", ErrorKind.TryAgain);
+
+    public static CommandException Unknown(string what) => new($"UNKNOWN {what}", ErrorKind.Unknown);
+
+    public static CommandException Arity(string command) =>
+        new($"ERR wrong number of arguments for '{command}' command");
+
+    public static CommandException TooLarge(int most) =>
+        new($"ERR string exceeds maximum allowed size ({most} bytes): split the value among several keys");
+
+    public static CommandException Of(Refusal refusal) => refusal switch
+    {
+        Refusal.Forbidden => new("NOPERM No permissions to access a key"),
+        Refusal.WrongKind => new("WRONGTYPE Operation against a key holding the wrong kind of value"),
+        Refusal.ValueTooLong(var limit) => TooLarge(limit),
+        Refusal.Overloaded => Overloaded,
+        Refusal.TokensUnknown => NotDone("No majority of the nodes answers, so the token cannot be checked."),
+        _ => new($"ERR {refusal.Message}"),
+    };
+
+    /// <exception cref="CommandException">The call was refused.</exception>
+    public static T Checked<T>(Result<T> result) => result.Refusal is { } refusal ? throw Of(refusal) : result.Value;
+
+    /// <returns>Null if there is no such key.</returns>
+    public static ReadResult.Found? Checked(Result<ReadResult> result) => Checked<ReadResult>(result) switch
+    {
+        ReadResult.Unavailable(var reason) => throw NotDone(reason),
+        var read => read as ReadResult.Found,
+    };
+
+    /// <returns>Committed, or why the current value did not allow the change.</returns>
+    public static WriteResult Checked(Result<WriteResult> result) => Checked<WriteResult>(result) switch
+    {
+        WriteResult.NotApplied(var reason) => throw NotDone(reason),
+        WriteResult.InsufficientStorage(var reason) =>
+            throw new CommandException($"OOM The disks are full, and nothing was changed. {reason}", ErrorKind.Full),
+        WriteResult.Unknown(var reason) =>
+            throw Unknown($"The change may or may not have taken effect: read the key to find out. {reason}"),
+        var decided => decided,
+    };
+}

@@ -1,0 +1,46 @@
+using Microsoft.Extensions.DependencyInjection;
+using OrleansKv.Engine;
+
+namespace OrleansKv.TestKit.Memory;
+
+/// <summary>The engine over a store that is no replica.</summary>
+public static class TestEngine
+{
+    public static StoreEngine Over(
+        IKeyValueStore store, TimeProvider time, LimitOptions? limits = null, IWatchable? watches = null,
+        ISystemStore? system = null) => new(
+        new Adapter(store), watches ?? new ScriptedWatch(), new(NodeId.Parse("A"), Guid.NewGuid()), limits ?? new(),
+        time, system);
+
+    /// <summary>The container disposes it.</summary>
+    public static IServiceCollection AddEngine(this IServiceCollection services, StoreEngine engine) =>
+        services.AddSingleton(_ => engine);
+
+    private sealed class Adapter(IKeyValueStore store) : INodeStore
+    {
+        public ValueTask<ReadResult> GetAsync(Key key, Consistency consistency, CancellationToken cancellationToken) =>
+            store.GetAsync(key, consistency, cancellationToken);
+
+        public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
+            store.ChangeAsync(key, change, cancellationToken);
+
+        public ValueTask<WriteResult> ChangeAsync(
+            Key key, Change change, UnixTime deadline, CancellationToken cancellationToken) =>
+            store.ChangeAsync(key, change, cancellationToken);
+
+        public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
+            store.ClearAsync(revisionFloor, cancellationToken);
+
+        public ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken) =>
+            store.ListAsync(query, cancellationToken);
+
+        public ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken) =>
+            new((store as MemoryStore)?.HighestRevision);
+
+        public Task<WriteResult> BeginClearAsync(CancellationToken cancellationToken) =>
+            throw new NotSupportedException("Only the grains ask for it, and they have a replica.");
+
+        public ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
+            new(BeginClearAsync(cancellationToken));
+    }
+}
