@@ -44,6 +44,58 @@ public class ApplicationCommands
     }
 
     [Fact]
+    public async Task A_restore_gives_an_application_another_name_and_leaves_the_old_one_alone()
+    {
+        await using var cluster = await FilledAsync();
+        var file = cluster.PathOf("backup");
+        await cluster.RunAsync("backup", file);
+        await cluster.RunAsync("del", "a", "--application", "shop");
+        await cluster.RunAsync("restore", file, "--application", "shop", "--as", "store");
+        Assert.Equal(["a", "b"], await KeysAsync(cluster, "--application", "store"));
+        Assert.Equal(["b", Member], await KeysAsync(cluster, "--application", "shop"));
+        await cluster.RunAsync("restore", file, "--application", "bank", "--as", "shop");
+        Assert.Equal(["b", "c", Member], await KeysAsync(cluster, "--application", "shop"));
+        Assert.Contains("--application", await FailAsync(cluster.Terminal(), 1, "restore", file, "--as", "store"));
+        var said = await FailAsync(cluster.Terminal(), 1, "restore", file, "--application", "shop", "--as", "a/b");
+        Assert.Contains(Applications.NameRule, said);
+    }
+
+    [Fact]
+    public async Task A_mistyped_application_is_reported_by_backup_export_and_dry_run()
+    {
+        await using var cluster = await FilledAsync();
+        var file = cluster.PathOf("backup");
+        foreach (var command in new[] { "export", "backup" })
+            Assert.Contains(
+                "The application shpo has no keys: check its name. The cluster has: bank, shop.",
+                $"{(await cluster.RunAsync(command, "-", "--application", "shpo")).Error}");
+        await cluster.RunAsync("backup", file);
+        var said = await FailAsync(cluster.Terminal(), 1, "restore", file, "--application", "shpo", "--dry-run");
+        Assert.Contains("has no keys of the application shpo. It has: bank, shop.", said);
+    }
+
+    [Fact]
+    public async Task A_dry_run_says_what_a_restore_would_do_and_changes_nothing()
+    {
+        await using var cluster = await FilledAsync();
+        var file = cluster.PathOf("backup");
+        await cluster.RunAsync("backup", file);
+        await SaysAsync("be refused: the cluster has keys, such as 'plain'");
+        await SaysAsync("create only missing keys: the application shop has keys", "--application", "shop");
+        await SaysAsync("create 2 keys", "--application", "shop", "--as", "store");
+        await cluster.RunAsync("clear", "--yes");
+        await SaysAsync("leave out the applications that the cluster has: bank, shop");
+
+        async Task SaysAsync(string outlook, params string[] more)
+        {
+            var changes = cluster.Changes;
+            var run = await cluster.RunAsync(["restore", file, "--dry-run", .. more]);
+            Assert.Contains($"A restore would {outlook}", $"{run.Out}");
+            Assert.Equal(changes, cluster.Changes);
+        }
+    }
+
+    [Fact]
     public async Task No_reminder_is_sent_before_all_state_is_restored()
     {
         await using var from = await StoreCluster.StartAsync();

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Backups;
 using OrleansKv.Cli.Backups;
@@ -105,6 +106,30 @@ public class Backups
         Assert.Equal((1, 3, 0), (Number(shown, "keys"), Number(shown, "highestRevision"), Number(shown, "expired")));
         Assert.Equal(cluster.ClusterId, shown.GetProperty("clusterId").GetString());
         Assert.Equal(1, Number(shown, "format"));
+    }
+
+    [Fact]
+    public async Task A_backup_says_so_if_no_node_gives_the_floor_of_deleted_keys()
+    {
+        await using var cluster = await StoreCluster.StartAsync(2);
+        await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
+        var (oldNodes, isFailing) = (0, false);
+        cluster.Fault = async context =>
+        {
+            if (!context.Request.Query.ContainsKey("floor")) return false;
+            if (isFailing) await FakeApi.ProblemAsync(context, 503, "catching up");
+            else if (oldNodes-- > 0) context.Features.Get<IHttpRequestFeature>()!.RawTarget = "/_/backup?limit=1";
+            return isFailing;
+        };
+        oldNodes = 1;
+        Assert.DoesNotContain("floor", await SaidAsync());
+        oldNodes = 2;
+        Assert.Contains("does not cover deleted keys (the nodes run release 0.3 or older)", await SaidAsync());
+        isFailing = true;
+        Assert.Matches("does not cover deleted keys .*catching up", await SaidAsync("--timeout", "1"));
+
+        async Task<string> SaidAsync(params string[] more) =>
+            $"{(await cluster.RunAsync(["backup", "-", .. more])).Error}";
     }
 
     [Fact]

@@ -66,7 +66,7 @@ public class BulkFiles
     public async Task An_entry_longer_than_the_limit_is_refused_and_the_next_one_is_read()
     {
         var text = $"{{\"key\":\"{new string('x', 200_000)}\"}}\n{{\"key\":\"a\"}}\n";
-        var entries = new EntryReader(new MemoryStream(Encoding.UTF8.GetBytes(text)), longest: 100_000);
+        var entries = new JsonEntries(new MemoryStream(Encoding.UTF8.GetBytes(text)), longest: 100_000);
         Assert.Equal("the entry is longer than 100000 bytes", (await entries.NextAsync(default))!.Value.Problem);
         var next = (await entries.NextAsync(default))!.Value;
         Assert.Equal((2, 2, "{\"key\":\"a\"}"), (next.Number, next.Line, Encoding.UTF8.GetString(next.Json.Span)));

@@ -28,6 +28,51 @@ public class CopyTargets
         Assert.False(File.Exists("-.kv-restore"));
     }
 
+    /// <summary>Server A refuses, so there is a message before the data as well as one after it.</summary>
+    [Theory]
+    [InlineData("backup - > f 2>&1")]
+    [InlineData("backup /dev/stderr --json 2> f")]
+    [InlineData("backup /dev/fd/3 --json 3>&1 2>&1 | cat > f")]
+    [InlineData("export /dev/./stdout --json >> f 2>> f")]
+    [InlineData("export pipe > pipe 2>&1 & cat pipe > f")]
+    [InlineData("get k --raw > f 2>&1")]
+    public async Task No_message_enters_the_data(string command)
+    {
+        if (OperatingSystem.IsWindows()) return;
+        await using var cluster = await StoreCluster.StartAsync(2);
+        await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
+        var requests = 0;
+        cluster.Fault = async context =>
+        {
+            if (Interlocked.Increment(ref requests) > 1) return false;
+            await FakeApi.ProblemAsync(context, 503, "no majority");
+            return true;
+        };
+        var file = cluster.PathOf("f");
+        using var kv = Pipes.Start(Path.GetDirectoryName(file)!, $"mkfifo pipe; \"$0\" \"$1\" {command}; wait");
+        await kv.WaitForExitAsync().Soon();
+        if (command.StartsWith("backup", StringComparison.Ordinal))
+            Assert.Equal("", $"{(await cluster.RunAsync("restore", file, "--dry-run")).Error}");
+        else Assert.Equal(command[0] == 'g' ? "1" : "{\"key\":\"k\",\"value\":1}\n", await File.ReadAllTextAsync(file));
+    }
+
+    [Fact]
+    public async Task An_export_that_shares_its_file_with_errors_writes_nothing_but_the_error_if_it_fails()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        for (var i = 0; i < 250; i++) await cluster.SetAsync($"k{i}", new("1"u8.ToArray(), Value.Json));
+        var pages = 0;
+        cluster.Fault = async context =>
+        {
+            if (++pages > 1) await FakeApi.ProblemAsync(context, 403, "The token was revoked.");
+            return pages > 1;
+        };
+        var terminal = cluster.Terminal();
+        Assert.Equal(1, await App.RunAsync(["export"], terminal.Terminal with { IsSameFile = (_, _) => true }));
+        Assert.Empty(terminal.Bytes);
+        Assert.Contains("revoked", $"{terminal.Error}");
+    }
+
     [Fact]
     public async Task A_backup_to_standard_output_that_fails_writes_nothing_there()
     {

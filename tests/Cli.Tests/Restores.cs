@@ -1,3 +1,5 @@
+using System.IO.Compression;
+using System.Text;
 using Microsoft.AspNetCore.Http;
 using OrleansKv.Cli.Backups;
 using OrleansKv.Cli.Tests.Support;
@@ -47,6 +49,69 @@ public class Restores
 
         static (Key, Value, DateTimeOffset?) Content(ListedKey listed) =>
             (listed.Key, listed.Entry.Value, listed.Entry.ExpiresAt);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_revisions_of_a_deleted_key_are_not_issued_again_even_after_a_second_backup(bool isApplication)
+    {
+        string[] scope = isApplication ? ["--application", "shop"] : [];
+        await using var first = await StoreCluster.StartAsync();
+        await first.RunAsync(["set", "kept", "1", .. scope]);
+        for (var i = 0; i < 5; i++) await first.RunAsync(["set", "lock", "1", .. scope]);
+        await first.RunAsync(["del", "lock", .. scope]);
+        var file = first.PathOf("backup");
+        var saved = await first.RunAsync(["backup", file, "--json", .. scope]);
+        Assert.Matches("\"highestRevision\":6,.*\"coversDeleted\":true", $"{saved.Out}");
+
+        await using var second = await StoreCluster.StartAsync();
+        await second.RunAsync(["restore", file, .. scope]);
+        await second.RunAsync(["backup", file, "--force", .. scope]);
+        await using var third = await StoreCluster.StartAsync();
+        await third.RunAsync(["restore", file, .. scope]);
+        Assert.Equal("created, revision 8\n", $"{(await third.RunAsync(["set", "lock", "1", .. scope])).Out}");
+    }
+
+    [Theory]
+    [InlineData("", "Backed up 1 key (166 bytes).\n", false)]
+    [InlineData("nohup: ignoring input\nA is down; B answered\n", "", false)]
+    [InlineData("\u001b[31mbuilding …\r\n", "{\"file\":\"-\",\"keys\":1}\n", true)]
+    public async Task Messages_around_a_backup_are_ignored_and_reported(string before, string after, bool isCompressed)
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        var noise = new byte[200_000]; // more than one piece of the file
+        new Random(1).NextBytes(noise);
+        await cluster.SetAsync("k", new(noise, Value.Binary));
+        var backup = (await cluster.RunAsync("backup", "-")).Bytes;
+        await cluster.RunAsync("clear", "--yes");
+        var (first, last) = (Encoding.UTF8.GetBytes(before), Encoding.UTF8.GetBytes(after));
+        var file = cluster.PathOf("backup");
+        byte[] damaged = [.. backup[..1000], .. last, .. first, .. backup[1000..], .. last];
+        await File.WriteAllBytesAsync(file, damaged);
+        Assert.Equal(1, await cluster.Terminal().RunAsync("restore", file));
+
+        await using (var whole = File.Create(file))
+        {
+            await whole.WriteAsync(first);
+            await using Stream rest = isCompressed ? new GZipStream(whole, CompressionLevel.Fastest) : whole;
+            await rest.WriteAsync((byte[])[.. backup, .. last]);
+        }
+        var said = $"{(await cluster.RunAsync("restore", file)).Error}";
+        Assert.Contains($"has {first.Length} bytes of text before the backup and {last.Length} after it", said);
+        Assert.Equal(noise, Assert.Single(await cluster.ListAsync()).Entry.Value.Bytes.ToArray());
+    }
+
+    [Theory]
+    [InlineData("FD377A585A0000", "is compressed with xz: use 'xzcat FILE | kv restore -'")]
+    [InlineData("28B52FFD04", "is compressed with zstd: use 'zstdcat FILE | kv restore -'")]
+    [InlineData("425A6839314159265359", "is compressed with bzip2: use 'bzcat FILE | kv restore -'")]
+    [InlineData("524544495330303134FA", "is a Redis snapshot")]
+    public async Task What_is_not_a_backup_is_named(string hex, string what)
+    {
+        var terminal = new FakeTerminal { RawInput = Convert.FromHexString(hex) };
+        Assert.Equal(1, await terminal.RunAsync("restore", "-"));
+        Assert.Contains(what, $"{terminal.Error}");
     }
 
     [Fact]
@@ -111,14 +176,14 @@ public class Restores
         var file = cluster.PathOf("backup");
         await cluster.RunAsync("backup", file);
         await Poll.UntilAsync("the key has expired", () => DateTimeOffset.UtcNow > soon);
-        var terminal = new FakeTerminal();
+        var terminal = new FakeTerminal { Environment = { ["KV_HOME"] = cluster.PathOf("no-cluster") } };
         Assert.Equal(0, await terminal.RunAsync("restore", file, "--dry-run"));
         var shown = terminal.Out.ToString();
         Assert.Contains("The file is intact.", shown, StringComparison.Ordinal);
         Assert.Matches($"cluster +{cluster.ClusterId}\n", shown);
         Assert.Matches("keys +2\n", shown);
         Assert.Matches("expired by now +1\n", shown);
-        Assert.Matches("highest revision +1\n", shown);
+        Assert.Matches("highest revision +1\nto restore +1\nThe cluster was not checked", shown);
 
         await cluster.RunAsync("clear", "--yes");
         var run = await cluster.RunAsync("restore", file, "--json");

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
 using OrleansKv.Backups;
-using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Store;
 
@@ -38,10 +37,13 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
             var others = named is null ? await new ApplicationKeys(client, servers).NamesAsync(cancellation) : [];
             foreach (var name in others) await CopyAsync(writer, name, cancellation);
         }
+        var hasFloor = await TryRaiseFloorAsync(cancellation);
         if (to is null) RefuseToReplace(); // a file that came meanwhile
         var clusterId = Guid.TryParse(status.ClusterId, out var id) ? id : default;
         var header = new BackupHeader(clusterId, started, terminal.Time.GetUtcNow(), _totals, default);
-        Report(writer.Complete(header with { Version = _version }, options.Replaces));
+        Report(writer.Complete(header with { Version = _version }, options.Replaces), hasFloor);
+        if (_totals.Keys == 0 && client.Access.Application is not null)
+            terminal.Error.WriteLine(await new ApplicationKeys(client, servers).HasNoKeysAsync(cancellation));
         return ExitCode.Ok;
     }
 
@@ -86,6 +88,35 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
         }
     }
 
+    /// <summary>
+    /// Raises the floor above the revisions of deleted keys. It is asked for last, so it also covers the keys that were
+    /// deleted during the backup. A backup without it is better than none.
+    /// </summary>
+    private async Task<bool> TryRaiseFloorAsync(CancellationToken cancellation)
+    {
+        // A node of 0.3 ignores "floor", and answers with a page.
+        var request = new KvRequest(HttpMethod.Get, "/_/backup?floor&limit=1") { IsAnswer = BackupCodec.IsPage };
+        var why = "the nodes run release 0.3 or older";
+        try
+        {
+            foreach (var server in servers.Servers)
+            {
+                var reply = await client.SendAndCheckAsync(servers.StartingAt(server), request, cancellation);
+                if (ItemsOf(reply) is not [BackupItem.Floor(var floor)]) continue;
+                _totals = _totals with { HighestRevision = Math.Max(_totals.HighestRevision, floor) };
+                return true;
+            }
+        }
+        catch (CliException e)
+        {
+            why = e.Message.TrimEnd('.');
+        }
+        terminal.Error.WriteLine(
+            $"The revision floor of this backup does not cover deleted keys ({why}): after a restore, their "
+            + "revisions, ETags and fencing tokens may be issued again.");
+        return false;
+    }
+
     private static List<BackupItem> ItemsOf(KvReply reply)
     {
         try
@@ -98,16 +129,17 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
         }
     }
 
-    private void Report(long bytes)
+    private void Report(long bytes, bool hasFloor)
     {
         var isOutput = Devices.IsStandardOutput(options.File);
         if (options.Json)
-            Print.Json(isOutput ? terminal.Error : terminal.Out, json =>
+            Print.Json(terminal.Out, json =>
             {
                 json.WriteString("file", options.File);
                 json.WriteNumber("keys", _totals.Keys);
                 json.WriteNumber("highestRevision", _totals.HighestRevision);
                 json.WriteNumber("bytes", bytes);
+                json.WriteBoolean("coversDeleted", hasFloor);
             });
         else
             terminal.Error.WriteLine(

@@ -8,18 +8,23 @@ namespace OrleansKv.Cli.Backups;
 /// <summary>A backup file whose bytes are what was written: that is verified before anything is read from it.</summary>
 internal sealed class BackupReader : IDisposable
 {
-    private readonly string _path;
     private readonly FileStream _file;
 
-    private BackupReader(string path, FileStream file, BackupHeader header) =>
-        (_path, _file, Header) = (path, file, header);
+    /// <summary>Where the records begin.</summary>
+    private readonly long _body;
+
+    private BackupReader(string name, FileStream file, long body, BackupHeader header) =>
+        (Name, _file, _body, Header) = (name, file, body, header);
+
+    /// <summary>The path that the user gave.</summary>
+    public string Name { get; }
 
     public BackupHeader Header { get; }
 
     /// <summary>It cannot be read again after this run.</summary>
     public bool IsPipe { get; private init; }
 
-    /// <summary>Verifies header and digest: no byte of the file was changed, removed or added.</summary>
+    /// <summary>Verifies header and digest: no byte of the backup was changed, removed or added.</summary>
     /// <param name="path">A file, or a pipe; '-' is standard input.</param>
     /// <exception cref="CliException">There is no such file, or it is damaged.</exception>
     public static async Task<BackupReader> OpenAsync(Terminal terminal, string path, CancellationToken cancellation)
@@ -34,20 +39,24 @@ internal sealed class BackupReader : IDisposable
             : await Spool.FillAsync(pipe, cancellation);
         try
         {
-            var head = new byte[BackupHeader.Bytes];
-            var read = await file.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, cancellation);
+            var (head, before) = SkipText(file);
             if (head is [0x1F, 0x8B, ..]) // gzip
             {
-                file.Position = 0;
                 file = await Spool.FillAsync(new GZipStream(file, CompressionMode.Decompress), cancellation);
-                read = await file.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, cancellation);
+                (head, var inside) = SkipText(file);
+                before += inside;
             }
-            if (head[0] == '{') throw CliException.Usage($"'{path}' is not a backup: 'kv import' reads JSON.");
-            var header = BackupHeader.Parse(head.AsSpan(0, read));
-            var digest = await SHA256.HashDataAsync(file, cancellation);
-            if (!header.Digest.Span.SequenceEqual(digest))
-                throw new FormatException("its digest is wrong: bytes were changed, or are missing at its end");
-            return new(path, file, header) { IsPipe = pipe is not null };
+            if (ForeignFiles.Describe(head, "restore") is { } what) throw CliException.Usage($"'{path}' is {what}");
+            if (head is [(byte)'{' or (byte)'[', ..])
+                throw CliException.Usage($"'{path}' is not a backup: 'kv import' reads JSON.");
+            var header = BackupHeader.Parse(head);
+            var body = file.Position + BackupHeader.Bytes;
+            var after = VerifyDigest(file, body, header, cancellation);
+            if (before + after > 0)
+                terminal.Error.WriteLine(
+                    $"'{path}' has {Print.Count(before, "byte")} of text before the backup and {after:N0} after it, "
+                    + "probably messages that were redirected into it. They are ignored; the backup is intact.");
+            return new(path, file, body, header) { IsPipe = pipe is not null };
         }
         catch (Exception e)
         {
@@ -61,7 +70,7 @@ internal sealed class BackupReader : IDisposable
     /// <exception cref="CliException">The file is not a backup, although its digest is right.</exception>
     public IEnumerable<BackupItem.Entry> Entries()
     {
-        _file.Position = BackupHeader.Bytes;
+        _file.Position = _body;
         using var body = new BrotliStream(_file, CompressionMode.Decompress, leaveOpen: true);
         var totals = new BackupTotals();
         while (Next(body) is BackupItem.Entry entry)
@@ -71,10 +80,45 @@ internal sealed class BackupReader : IDisposable
         }
         // The floor of the revisions may be higher than those of the keys in the file.
         if (totals.Keys != Header.Totals.Keys || totals.HighestRevision > Header.Totals.HighestRevision)
-            throw Damaged(_path, "it does not hold what its header says");
+            throw Damaged(Name, "it does not hold what its header says");
     }
 
     public void Dispose() => _file.Dispose();
+
+    /// <summary>Moves to the first byte after any messages.</summary>
+    /// <returns>What is there, and how many bytes were skipped.</returns>
+    private static (byte[] Head, int Skipped) SkipText(FileStream file)
+    {
+        var head = new byte[Math.Min(file.Length, StrayText.MaxBytes + BackupHeader.Bytes)];
+        file.ReadExactly(head);
+        var skipped = StrayText.Before(head);
+        file.Position = skipped;
+        return (head[skipped..], skipped);
+    }
+
+    /// <returns>The bytes of messages at the end, which the digest does not cover.</returns>
+    /// <exception cref="FormatException">The file is damaged.</exception>
+    private static int VerifyDigest(FileStream file, long body, BackupHeader header, CancellationToken cancellation)
+    {
+        if (MatchesUpTo(file.Length)) return 0;
+        file.Position = body;
+        return StrayText.After(file, cancellation) is > 0 and var after && MatchesUpTo(file.Length - after)
+            ? after
+            : throw new FormatException("its digest is wrong: bytes were changed, or are missing at its end");
+
+        bool MatchesUpTo(long end)
+        {
+            using var digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+            var piece = new byte[64 * 1024];
+            for (file.Position = body; file.Position < end; cancellation.ThrowIfCancellationRequested())
+            {
+                var part = piece.AsSpan(0, (int)Math.Min(piece.Length, end - file.Position));
+                file.ReadExactly(part);
+                digest.AppendData(part);
+            }
+            return header.Digest.Span.SequenceEqual(digest.GetHashAndReset());
+        }
+    }
 
     /// <returns>An entry or the end.</returns>
     private BackupItem Next(BrotliStream body)
@@ -97,7 +141,7 @@ internal sealed class BackupReader : IDisposable
         catch (Exception e) when (e is FormatException or InvalidDataException or InvalidOperationException
             or EndOfStreamException)
         {
-            throw Damaged(_path, e.Message);
+            throw Damaged(Name, e.Message);
         }
     }
 

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using OrleansKv.Backups;
-using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Local;
 

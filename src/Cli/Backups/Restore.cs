@@ -12,8 +12,9 @@ namespace OrleansKv.Cli.Backups;
 /// 'restore': creates every entry of a backup in an empty cluster. An interrupted restore resumes where it stopped,
 /// and repeats what it cannot know to be done: the nodes recognize that by its Idempotency-Key.
 /// </summary>
+/// <param name="client">For the application that gets the keys, if only one is restored.</param>
 internal sealed class Restore(
-    Terminal terminal, StoreClient client, ServerChoice servers, string file, BackupReader reader, bool json)
+    Terminal terminal, StoreClient client, ServerChoice servers, BackupReader reader, RestoreOptions options)
 {
     /// <summary>Concurrent requests: enough to fill group commits, few enough to leave capacity for others.</summary>
     private const int Requests = 8;
@@ -35,16 +36,18 @@ internal sealed class Restore(
     /// <summary>How many keys of each application were left out because the cluster has the application.</summary>
     private readonly SortedDictionary<string, long> _leftAlone = new(StringComparer.Ordinal);
 
-    /// <summary>The applications that have keys in the file.</summary>
-    private readonly string[] _applications = reader.Header.Version == BackupHeader.WithApplications
-        ? [.. reader.Entries().Select(entry => Applications.NameOf(entry.Key)).OfType<string>().Distinct()]
-        : [];
+    private readonly RestoreTarget _target = new(terminal, client, servers);
+    private readonly string _file = reader.Name;
 
     /// <param name="Entries">How many entries of the file it settles, with those that are left out.</param>
     private sealed record Chunk(long Entries, string? Application, bool HasReminders, ReadOnlyMemory<byte> Records);
 
-    /// <summary>The only application to restore; null: the ordinary keys, and the applications that are new.</summary>
+    /// <summary>The only application to restore, by its name in the cluster; null: everything.</summary>
     private string? Named => client.Access.Application;
+
+    /// <summary>Names what is restored: a renamed application may come from any of those in the file.</summary>
+    private string Source =>
+        Convert.ToHexString(reader.Header.Digest.Span) + (options.Application == Named ? "" : options.Application);
 
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
@@ -55,10 +58,26 @@ internal sealed class Restore(
                 bar.Every(null, () => (_progress.Done.Entries, _progress.Done.Entries));
             await SendAllAsync(cancellation);
         }
-        if (!reader.IsPipe) ProgressFile.Delete(RestoreProgress.PathFor(file));
+        if (!reader.IsPipe) ProgressFile.Delete(RestoreProgress.PathFor(_file));
         Report(_progress.Done);
         var isWhole = _leftAlone.Count == 0 && _progress.Done.ExistingInApplications == 0;
         return isWhole ? ExitCode.Ok : ExitCode.ConditionFailed;
+    }
+
+    /// <summary>Says what a restore would do in the cluster as it is now, and changes nothing.</summary>
+    /// <exception cref="CliException">The cluster cannot be asked.</exception>
+    public async Task<string> PredictAsync(CancellationToken cancellation)
+    {
+        if (Saved(await _target.IdentifyAsync(cancellation)) is { } saved)
+            return $"A restore would resume after key {saved.Done.Entries:N0}.";
+        if (await _target.FirstKeyAsync(cancellation) is { } first)
+            return Named is null
+                ? $"A restore would be refused: the cluster has keys, such as '{first}'."
+                : $"A restore would create only missing keys: the application {Named} has keys, such as '{first}'.";
+        var present = Named is null ? await PresentAsync(cancellation) : [];
+        return present.Count == 0
+            ? $"A restore would create {Print.Count(options.Contents.Selected, "key")}."
+            : $"A restore would leave out the applications that the cluster has: {string.Join(", ", present)}.";
     }
 
     private static bool IsReminder(BackupItem.Entry entry) => Applications.TrySplit(entry.Key.Text, out _, out var key)
@@ -67,34 +86,41 @@ internal sealed class Restore(
     /// <summary>Resumes an earlier run of the same file into the same cluster, or prepares an empty cluster.</summary>
     private async Task<RestoreProgress> BeginAsync(CancellationToken cancellation)
     {
-        var digest = Convert.ToHexString(reader.Header.Digest.Span);
-        var target = new RestoreTarget(terminal, client, servers);
-        var (clusterId, epoch) = await target.IdentifyAsync(cancellation);
-        var saved = reader.IsPipe ? null : RestoreProgress.Load(file);
-        if (saved is not null && (saved.Digest, saved.ClusterId, saved.ClearEpoch) == (digest, clusterId, epoch))
+        var cluster = await _target.IdentifyAsync(cancellation);
+        if (Saved(cluster) is { } saved)
         {
             terminal.Error.WriteLine($"Continuing after key {saved.Done.Entries:N0}.");
             return saved;
         }
         IReadOnlyList<string>? present = null;
-        var floor = reader.Header.Totals.HighestRevision;
+        var (floor, epoch) = (reader.Header.Totals.HighestRevision, cluster.ClearEpoch);
         if (Named is null)
         {
-            await target.RefuseKeysAsync(cancellation);
-            if (_applications.Length > 0) present = await new ApplicationKeys(client, servers).NamesAsync(cancellation);
-            if (floor > 0) epoch = await target.RaiseFloorAsync(floor, epoch, cancellation);
+            await _target.RefuseKeysAsync(cancellation);
+            present = await PresentAsync(cancellation);
+            if (floor > 0) epoch = await _target.RaiseFloorAsync(floor, epoch, cancellation);
         }
-        else
+        else if (floor > 0)
         {
-            if (!_applications.Contains(Named))
-                throw CliException.Usage($"'{file}' has no keys of the application {Named}.");
-            if (floor > 0) epoch = await target.TryRaiseFloorAsync(floor, epoch, cancellation);
+            epoch = await _target.TryRaiseFloorAsync(floor, epoch, cancellation);
         }
         var run = RandomNumberGenerator.GetHexString(16);
-        var begun = new RestoreProgress(digest, clusterId, epoch, default) { Present = present, Run = run };
+        var begun = new RestoreProgress(Source, cluster.Id, epoch, default) { Present = present, Run = run };
         Save(begun);
         return begun;
     }
+
+    private RestoreProgress? Saved(ClusterIdentity cluster) =>
+        !reader.IsPipe && RestoreProgress.Load(_file) is { } saved
+        && (saved.Digest, saved.ClusterId, saved.ClearEpoch) == (Source, cluster.Id, cluster.ClearEpoch)
+            ? saved
+            : null;
+
+    /// <summary>The applications of the file that have keys in the cluster.</summary>
+    private async Task<IReadOnlyList<string>> PresentAsync(CancellationToken cancellation) =>
+        options.Contents.Names is { Count: > 0 } names
+            ? [.. names.Intersect(await new ApplicationKeys(client, servers).NamesAsync(cancellation))]
+            : [];
 
     /// <summary>
     /// Several requests are on their way; they are awaited in the order of sending, so that everything before the
@@ -142,7 +168,7 @@ internal sealed class Restore(
     }
 
     /// <summary>The entries in the order of the file, but the reminders last.</summary>
-    private IEnumerable<BackupItem.Entry> Entries() => _applications.Length == 0
+    private IEnumerable<BackupItem.Entry> Entries() => options.Contents.Names.Count == 0
         ? reader.Entries()
         : reader.Entries().Where(entry => !IsReminder(entry)).Concat(reader.Entries().Where(IsReminder));
 
@@ -178,9 +204,9 @@ internal sealed class Restore(
     /// <summary>A restore never changes an application that the cluster has, unless it is named.</summary>
     private bool IsWanted(Key key, string? application)
     {
-        if (Named is not null && application != Named) return false;
+        if (Named is not null && application != options.Application) return false;
         if (application is null) return true;
-        if (Applications.IsTransient(Applications.Plain(key)))
+        if (BackupContents.IsTransient(key))
         {
             _transient++;
             return false;
@@ -197,7 +223,7 @@ internal sealed class Restore(
             Body = part.Records,
             ContentType = Value.Binary,
             IdempotencyKey = part.Application is null ? _id : _id + _progress!.Run,
-            Application = part.Application,
+            Application = Named ?? part.Application,
         };
         var order = servers.StartingAt(servers.Servers[number % servers.Servers.Count]);
         var reply = await client.SendAndCheckAsync(order, request, cancellation);
@@ -212,7 +238,7 @@ internal sealed class Restore(
         if (!_isSaving) return;
         try
         {
-            progress.Save(file);
+            progress.Save(_file);
             _saved = terminal.Time.GetTimestamp();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -237,7 +263,8 @@ internal sealed class Restore(
     private string HowToClear(RestoreProgress progress)
     {
         if (Named is not null) return $"delete every key of the application with 'kv clear --application {Named}'";
-        var commands = _applications.Except(progress.Present ?? []).Select(name => $"'kv clear --application {name}'");
+        var commands = options.Contents.Names.Except(progress.Present ?? [])
+            .Select(name => $"'kv clear --application {name}'");
         return $"clear the cluster with {string.Join(" and ", commands.Prepend("'kv clear'"))}";
     }
 
@@ -246,17 +273,17 @@ internal sealed class Restore(
         foreach (var (name, keys) in _leftAlone)
             terminal.Error.WriteLine(
                 $"The cluster already has the application {name}, so this left out its {Print.Count(keys, "key")}: "
-                + $"'kv restore {file} --application {name}' creates those that are missing.");
+                + $"'kv restore {_file} --application {name}' creates those that are missing.");
         if (done.ExistingInApplications > 0)
             terminal.Error.WriteLine(
                 $"{Print.Count(done.ExistingInApplications, "key")} of applications already existed. To get "
                 + "the saved values, restore into a new cluster, or after 'kv clear --application "
                 + $"{Named ?? "NAME"}', while no client uses the application.");
-        if (json)
+        if (options.Json)
         {
             Print.Json(terminal.Out, writer =>
             {
-                writer.WriteString("file", file);
+                writer.WriteString("file", _file);
                 writer.WriteNumber("keys", reader.Header.Totals.Keys);
                 writer.WriteNumber("restored", done.Restored);
                 writer.WriteNumber("existing", done.Existing);
@@ -273,3 +300,6 @@ internal sealed class Restore(
             terminal.Error.WriteLine($"{ordinary:N0} had been written meanwhile and were left alone.");
     }
 }
+
+/// <param name="Application">The only application to restore, by its name in the file; null: everything.</param>
+internal sealed record RestoreOptions(BackupContents Contents, string? Application, bool Json);

@@ -27,7 +27,7 @@ internal sealed class RestoreTarget(Terminal terminal, StoreClient client, Serve
     /// <returns>The clear epoch afterwards.</returns>
     public async Task<long> TryRaiseFloorAsync(long revision, long epochBefore, CancellationToken cancellation)
     {
-        using var ordinary = client.WithoutApplication();
+        using var ordinary = client.For(null);
         var whole = new RestoreTarget(terminal, ordinary, servers);
         var why = "the cluster has ordinary keys";
         try
@@ -64,7 +64,7 @@ internal sealed class RestoreTarget(Terminal terminal, StoreClient client, Serve
             ExitCode.Unavailable, "The named servers have not seen the clear yet: name more servers.");
     }
 
-    private async Task<string?> FirstKeyAsync(CancellationToken cancellation)
+    public async Task<string?> FirstKeyAsync(CancellationToken cancellation)
     {
         await foreach (var page in client.PagesAsync(servers, new("", null, 1), values: false, cancellation))
             if (KeyListing.EntriesOf(page).ToArray() is [var first, ..])

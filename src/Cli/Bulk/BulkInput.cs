@@ -1,49 +1,67 @@
+using System.Buffers;
 using System.IO.Compression;
 using System.IO.Pipelines;
 using System.Text;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>Recognizes by its first bytes how a file was saved, and reads it as UTF-8.</summary>
-internal static class BulkInput
+/// <summary>Recognizes by its first bytes how a file was saved, and opens the reader for its format.</summary>
+internal sealed class BulkInput(Stream text, IEntryReader entries) : IAsyncDisposable
 {
-    private const int HeadBytes = 4;
+    private const int MarkBytes = 4;
+
+    /// <summary>The format must show in so many bytes.</summary>
+    private const int HeadBytes = 64 * 1024;
 
     // Without it, a compressed file that was cut off looks complete.
     static BulkInput() => AppContext.SetSwitch("System.IO.Compression.UseStrictValidation", true);
 
+    public IEntryReader Entries => entries;
+
+    /// <param name="notes">Gets what was assumed about the file.</param>
     /// <exception cref="CliException">It is something that must be converted first; the message says how.</exception>
-    public static async Task<Stream> OpenAsync(Stream stream, CancellationToken cancellation)
+    public static async Task<BulkInput> OpenAsync(Stream stream, TextWriter notes, CancellationToken cancellation)
     {
-        var reader = PipeReader.Create(stream);
-        var head = new byte[HeadBytes];
-        var read = await reader.ReadAtLeastAsync(HeadBytes, cancellation);
-        var start = read.Buffer.Slice(0, Math.Min(HeadBytes, read.Buffer.Length));
-        System.Buffers.BuffersExtensions.CopyTo(start, head);
-        reader.AdvanceTo(read.Buffer.Start);
-        var whole = reader.AsStream();
-        if (head is [0x1F, 0x8B, ..])
-            return await OpenAsync(new GZipStream(whole, CompressionMode.Decompress), cancellation);
-        if (ConverterOf(head) is { } converter)
-            throw CliException.Usage($"The file is compressed: use '{converter} FILE | kv import -'.");
-        if (head.AsSpan().SequenceEqual("OKVB"u8))
-            throw CliException.Usage("The file is a backup: 'kv restore' reads it.");
-        return EncodingOf(head) is { } encoding
-            ? Encoding.CreateTranscodingStream(whole, encoding, new UTF8Encoding(false))
-            : whole;
+        var pipe = PipeReader.Create(stream);
+        var read = await pipe.ReadAtLeastAsync(MarkBytes, cancellation);
+        var mark = read.Buffer.Slice(0, Math.Min(MarkBytes, read.Buffer.Length)).ToArray();
+        pipe.AdvanceTo(read.Buffer.GetPosition(mark is [0xEF, 0xBB, 0xBF, ..] ? 3 : 0));
+        if (mark is [0x1F, 0x8B, ..])
+            return await OpenAsync(new GZipStream(pipe.AsStream(), CompressionMode.Decompress), notes, cancellation);
+        var encoding = EncodingOf(mark);
+        if (encoding is not null)
+        {
+            var utf8 = Encoding.CreateTranscodingStream(pipe.AsStream(), encoding, new UTF8Encoding(false));
+            return await OpenTextAsync(PipeReader.Create(utf8), isUtf8: true, notes, cancellation);
+        }
+        return await OpenTextAsync(pipe, isUtf8: mark is [0xEF, 0xBB, 0xBF, ..], notes, cancellation);
     }
 
-    private static string? ConverterOf(byte[] head) => head switch
+    public ValueTask DisposeAsync()
     {
-        [0x28, 0xB5, 0x2F, 0xFD] => "zstdcat",
-        [0xFD, (byte)'7', (byte)'z', (byte)'X'] => "xzcat",
-        [(byte)'B', (byte)'Z', (byte)'h', _] => "bzcat",
-        [(byte)'P', (byte)'K', 3, 4] => "unzip -p",
-        _ => null,
-    };
+        (entries as IDisposable)?.Dispose();
+        return text.DisposeAsync();
+    }
+
+    /// <summary>Reads no more than it needs to decide: a slow input is stored as it arrives.</summary>
+    private static async Task<BulkInput> OpenTextAsync(
+        PipeReader pipe, bool isUtf8, TextWriter notes, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var read = await pipe.ReadAsync(cancellation);
+            var skipped = read.Buffer.FirstSpan is [0xEF, 0xBB, 0xBF, ..] ? 3 : 0; // that of UTF-16, converted
+            var head = read.Buffer.Slice(skipped);
+            var format = BulkFormat.Of(head.ToArray(), read.IsCompleted, isFull: head.Length >= HeadBytes);
+            pipe.AdvanceTo(head.Start, format is null ? head.End : head.Start);
+            if (format is null) continue;
+            var text = pipe.AsStream();
+            return new(text, format.Open(text, new(isUtf8, notes), notes));
+        }
+    }
 
     /// <summary>With a byte order mark, as Windows writes it, or without: the first character is ASCII.</summary>
-    /// <returns>Null: it is read as UTF-8.</returns>
+    /// <returns>Null: it is read as it is.</returns>
     private static Encoding? EncodingOf(byte[] head) => head switch
     {
         [0xFF, 0xFE, 0, 0] => new UTF32Encoding(bigEndian: false, byteOrderMark: true, throwOnInvalidCharacters: true),

@@ -8,7 +8,11 @@ using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Bulk;
 
-internal sealed record BulkEntry(string Key, Value Value, DateTimeOffset? ExpiresAt);
+internal sealed record BulkEntry(string Key, Value Value, DateTimeOffset? ExpiresAt)
+{
+    /// <summary>What the user may not expect of it.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+}
 
 /// <summary>
 /// One line of a bulk file. {"key","value"}: any JSON. {"key","value","contentType"}: text of that type.
@@ -25,6 +29,12 @@ internal static class BulkLine
     private static readonly HashSet<string> Members =
         ["key", "value", "base64", "contentType", "expiresAt", "encoding", "revision", "status"];
 
+    /// <exception cref="FormatException">The entry cannot be imported; the message says why.</exception>
+    public static BulkEntry Parse(RawEntry entry) =>
+        entry.Problem is { } problem ? throw new FormatException(problem)
+        : entry.Text is { } text ? Parse(entry.Key!, text)
+        : Parse(entry.Json);
+
     /// <exception cref="FormatException">The line cannot be imported; the message says why.</exception>
     public static BulkEntry Parse(ReadOnlyMemory<byte> line)
     {
@@ -34,10 +44,11 @@ internal static class BulkLine
             using var document = JsonDocument.Parse(line, ValueJson.Deep);
             if (document.RootElement.ValueKind != JsonValueKind.Object)
                 throw new FormatException("the line is not a JSON object");
+            if (DumpEntry.Parse(document.RootElement) is { } dumped) return dumped;
             var members = MembersOf(document.RootElement);
             if (Text(members, "key") is not { } key) throw new FormatException("\"key\" is missing");
             var value = ContentOf(members).ToValue();
-            return new(KeyArgument.Parse(key).Text, value, ExpiryOf(members));
+            return new(KeyArgument.Parse(key).Text, value, ExpiryOf(Text(members, "expiresAt")));
         }
         catch (CliException e)
         {
@@ -53,13 +64,31 @@ internal static class BulkLine
         }
     }
 
+    /// <summary>An entry of a table or a .env file; without a type, its value is text.</summary>
+    private static BulkEntry Parse(string key, TextEntry entry)
+    {
+        try
+        {
+            var content = Content.Text(entry.Value);
+            if (entry.ContentType is { } type) content = content.As(type);
+            return new(KeyArgument.Parse(key).Text, content.ToValue(), ExpiryOf(entry.ExpiresAt))
+            {
+                Warnings = entry.Warning is { } warning ? [warning] : [],
+            };
+        }
+        catch (CliException e)
+        {
+            throw new FormatException(e.Message);
+        }
+    }
+
     /// <summary>The key of a line that was rejected; null if it has none that can be read.</summary>
     public static string? KeyOf(ReadOnlyMemory<byte> line)
     {
         try
         {
             using var document = JsonDocument.Parse(line, ValueJson.Deep);
-            return document.RootElement.TryGetProperty("key", out var key) ? key.GetString() : null;
+            return DumpEntry.KeyOf(document.RootElement);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -101,6 +130,8 @@ internal static class BulkLine
         "keys" => "this is a page of a listing; 'kv export' writes lines",
         "event" => "this is an event of a watch; 'kv export' writes lines",
         "error" or "detail" => "the line is the result of a failed read, not an entry",
+        "flags" or "lease" or "version" =>
+            "if this was made from a dump of etcd or Consul, import the dump itself, whose values are base64",
         "ifMatch" or "ifNoneMatch" => "import puts unconditionally; " + Allowed,
         _ => Allowed,
     });
@@ -166,16 +197,16 @@ internal static class BulkLine
     private static byte[]? Decode(JsonElement text, string? encoding) =>
         ValueJson.Decode(JsonMarshal.GetRawUtf8Value(text), encoding, out var bytes) is null ? bytes : null;
 
-    private static DateTimeOffset? ExpiryOf(Dictionary<string, JsonElement> members)
+    private static DateTimeOffset? ExpiryOf(string? text)
     {
-        if (Text(members, "expiresAt") is not { } text) return null;
+        if (text is null) return null;
         return Timestamp.Parse(text)
             ?? throw new FormatException(
                 "\"expiresAt\" is not a time with a zone, such as \"2030-01-31T12:00:00Z\"");
     }
 
     /// <returns>Null if there is no such member, or it is null, as databases write an empty column.</returns>
-    private static string? Text(Dictionary<string, JsonElement> members, string name) =>
+    public static string? Text(Dictionary<string, JsonElement> members, string name) =>
         !members.TryGetValue(name, out var value) || value.ValueKind == JsonValueKind.Null ? null
         : value.ValueKind == JsonValueKind.String ? value.GetString()
         : throw new FormatException($"\"{name}\" is not a string");

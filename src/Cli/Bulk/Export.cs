@@ -21,20 +21,26 @@ internal sealed class Export(
 
     public async Task<int> RunAsync(string prefix, CancellationToken cancellation)
     {
-        if (await Devices.OpenOutputAsync(terminal, file, cancellation) is { } open)
+        await using var open = await Devices.OpenOutputAsync(terminal, file, cancellation);
+        // Where standard error leads into the export, the message of a failure must not follow a part of it.
+        if (open is not null && terminal.Error != TextWriter.Null)
         {
-            await using (open) await WriteAsync(open, prefix, cancellation);
+            await WriteAsync(open, prefix, cancellation);
         }
         else
         {
-            using var part = new PartFile(file); // a partial export must not look like a complete one
+            // A partial export must not look like a complete one.
+            using var part = open is null ? new PartFile(file) : new PartFile(open);
             await WriteAsync(part.Stream, prefix, cancellation);
             part.Complete(replace: true);
         }
         if (json && !_isOutput) Print.Saved(terminal.Out, file, _entries);
         else if (!_isOutput || terminal.ErrorIsTerminal)
             terminal.Error.WriteLine($"Exported {Print.Count(_entries, "key")}.");
-        if (_entries == 0 && Prefix.Advice(prefix) is { } advice) terminal.Error.WriteLine(advice);
+        if (_entries > 0) return ExitCode.Ok;
+        if (prefix == "" && client.Access.Application is not null)
+            terminal.Error.WriteLine(await new ApplicationKeys(client, servers).HasNoKeysAsync(cancellation));
+        if (Prefix.Advice(prefix) is { } advice) terminal.Error.WriteLine(advice);
         return ExitCode.Ok;
     }
 

@@ -13,6 +13,7 @@ internal sealed class Import(
     private const int Workers = 6;
 
     private readonly FailedLines _failed = new(file, terminal.Error);
+    private readonly ImportWarnings _warnings = new();
     private CliException? _fatal;
     private long _bytes;
     private bool _isSaving = file is not null;
@@ -24,16 +25,35 @@ internal sealed class Import(
 
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
+        if (file is not null && !File.Exists(file)) throw CliException.Usage($"There is no file '{file}'.");
+        await using var stream = file is null ? terminal.OpenIn() : File.OpenRead(file);
+        await using var input = await OpenAsync(stream, cancellation);
         var checkpoint = await BeginAsync(cancellation);
         var ended = new CompletedLines(checkpoint.Done);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         await using (var progress = NewProgress(checkpoint))
         {
             progress.Every(() => Tick(checkpoint, ended), () => (ended.Done.Lines, Interlocked.Read(ref _bytes)));
-            await PutAllAsync(checkpoint.Done.Lines, ended, stop);
+            await PutAllAsync(input.Entries, stream, checkpoint.Done.Lines, ended, stop);
         }
         Tick(checkpoint, ended);
+        _warnings.Report(terminal.Error);
         return End(ended.Done, stop.IsCancellationRequested);
+    }
+
+    private static bool IsUnreadable(Exception e) =>
+        e is IOException or InvalidDataException or DecoderFallbackException;
+
+    private async Task<BulkInput> OpenAsync(Stream stream, CancellationToken cancellation)
+    {
+        try
+        {
+            return await BulkInput.OpenAsync(stream, terminal.Error, cancellation);
+        }
+        catch (Exception e) when (IsUnreadable(e))
+        {
+            throw CliException.Usage($"The file cannot be read: {e.Message}");
+        }
     }
 
     private BulkProgress NewProgress(Checkpoint from) => new(terminal, "import", from.FileBytes, from.Done.Lines);
@@ -41,27 +61,27 @@ internal sealed class Import(
     private async Task<Checkpoint> BeginAsync(CancellationToken cancellation)
     {
         if (file is null) return new(default, 0, default, null, 0);
-        if (!File.Exists(file)) throw CliException.Usage($"There is no file '{file}'.");
         var cluster = await ClusterIdentity.AskAsync(client, servers, terminal.Time, cancellation);
         var resumed = Checkpoint.Start(file, cluster).Resume(file);
         _failed.Resume(resumed.Done.Lines);
         return resumed;
     }
 
-    private async Task PutAllAsync(long skip, CompletedLines ended, CancellationTokenSource stop)
+    private async Task PutAllAsync(
+        IEntryReader entries, Stream stream, long skip, CompletedLines ended, CancellationTokenSource stop)
     {
         // A key always goes to the same worker: its lines are put in order, so the last one wins.
         var lanes = Enumerable.Range(0, Workers).Select(_ => new ImportLane()).ToArray();
         var workers = lanes.Select((lane, i) => WorkAsync(i, lane, ended, stop)).ToArray();
         try
         {
-            await ReadAsync(skip, lanes, ended, stop.Token);
+            await ReadAsync(entries, stream, skip, lanes, ended, stop.Token);
         }
         catch (OperationCanceledException)
         {
             // The workers stop by the same token; the lines that they completed count.
         }
-        catch (Exception e) when (e is IOException or InvalidDataException or DecoderFallbackException)
+        catch (Exception e) when (IsUnreadable(e))
         {
             _fatal ??= CliException.Usage($"The rest cannot be read: {e.Message}"); // what was read is stored
         }
@@ -74,18 +94,16 @@ internal sealed class Import(
     }
 
     private async Task ReadAsync(
-        long skip, ImportLane[] lanes, CompletedLines ended, CancellationToken cancellation)
+        IEntryReader entries, Stream stream, long skip, ImportLane[] lanes, CompletedLines ended,
+        CancellationToken cancellation)
     {
-        await using var stream = file is null ? terminal.OpenIn() : File.OpenRead(file);
-        await using var text = await BulkInput.OpenAsync(stream, cancellation);
-        var entries = new EntryReader(text);
         while (await entries.NextAsync(cancellation) is { } next)
         {
             Interlocked.Exchange(ref _bytes, file is null ? next.Number : stream.Position);
             _hasLines &= next.Number == next.Line;
             if (next.Number <= skip) continue;
             if (next.Number == skip + 1 && skip > 0) terminal.Error.WriteLine($"Continuing after {Unit} {skip:N0}.");
-            if (next is { Json.IsEmpty: true, Problem: null })
+            if (next.IsBlank)
                 ended.Complete(next.Number, LineEnd.Blank);
             else if (Parse(next) is not { } item)
                 ended.Complete(next.Number, LineEnd.Refused);
@@ -98,13 +116,13 @@ internal sealed class Import(
     {
         try
         {
-            return entry.Problem is null
-                ? new(entry.Number, entry.Line, BulkLine.Parse(entry.Json))
-                : throw new FormatException(entry.Problem);
+            var parsed = BulkLine.Parse(entry);
+            _warnings.Add(parsed);
+            return new(entry.Number, entry.Line, parsed);
         }
         catch (FormatException e)
         {
-            _failed.Add(FailedLine.Of(entry.Number, entry.Line, BulkLine.KeyOf(entry.Json), e.Message));
+            _failed.Add(FailedLine.Of(entry.Number, entry.Line, entry.Key ?? BulkLine.KeyOf(entry.Json), e.Message));
             return null;
         }
     }

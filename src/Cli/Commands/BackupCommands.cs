@@ -38,11 +38,12 @@ internal static class BackupCommands
         command.Options.Add(NewApplication());
         command.SetAction(async (parsed, cancellation) =>
         {
-            using var connection = options.Connect(parsed, terminal, RetryPolicy.Patient);
             var chosen = new BackupOptions(
                 parsed.GetRequiredValue(file), parsed.GetValue(rate), parsed.GetValue(force),
                 IsJson(parsed));
-            return await new Backup(terminal, connection.Client, connection.Servers, chosen).RunAsync(cancellation);
+            var beside = Devices.KeepMessagesOut(terminal, chosen.File);
+            using var connection = options.Connect(parsed, beside, RetryPolicy.Patient);
+            return await new Backup(beside, connection.Client, connection.Servers, chosen).RunAsync(cancellation);
         });
         return command;
     }
@@ -55,29 +56,57 @@ internal static class BackupCommands
         };
         var dryRun = new Option<bool>("--dry-run")
         {
-            Description = "Only verify the file completely, and show what it holds.",
+            Description = "Only verify the file completely, and show what it holds and what a restore would do.",
+        };
+        var rename = new Option<string?>("--as")
+        {
+            Description = "With --application: the name that the application gets in the cluster.",
+            HelpName = "name",
         };
         var options = new ClientOptions(RetryPolicy.Patient(null).Deadline);
         const string does = "Restore a backup into an empty cluster; an interrupted restore resumes where it stopped.";
-        var command = new Command("restore", does) { file, dryRun };
+        var command = new Command("restore", does) { file, dryRun, rename };
         options.AddTo(command);
         command.Options.Add(NewApplication());
         command.SetAction(async (parsed, cancellation) =>
         {
-            var (name, json) = (parsed.GetRequiredValue(file), IsJson(parsed));
-            using var reader = await BackupReader.OpenAsync(terminal, name, cancellation);
-            var expired = Verification.Verify(reader, terminal.Time.GetUtcNow(), cancellation);
-            if (parsed.GetValue(dryRun))
+            var saved = ApplicationIn(parsed);
+            var named = NameInCluster(saved, parsed.GetValue(rename));
+            using var reader = await BackupReader.OpenAsync(terminal, parsed.GetRequiredValue(file), cancellation);
+            var contents = BackupContents.Verify(reader, saved, terminal.Time.GetUtcNow(), cancellation);
+            var chosen = new RestoreOptions(contents, saved, IsJson(parsed));
+            if (!parsed.GetValue(dryRun)) return await WithAsync(RetryPolicy.Patient, r => r.RunAsync(cancellation));
+            string outlook;
+            try
             {
-                Verification.Report(terminal, reader.Header, expired, json);
-                return ExitCode.Ok;
+                outlook = await WithAsync(Brief, restore => restore.PredictAsync(cancellation));
             }
-            using var connection = options.Connect(parsed, terminal, RetryPolicy.Patient);
-            return await new Restore(terminal, connection.Client, connection.Servers, name, reader, json)
-                .RunAsync(cancellation);
+            catch (Exception e) when (e is CliException or IOException or UnauthorizedAccessException)
+            {
+                outlook = $"The cluster was not checked. {e.Message}"; // a backup can be verified without one
+            }
+            contents.Report(terminal.Out, outlook, chosen.Json);
+            return ExitCode.Ok;
+
+            async Task<T> WithAsync<T>(Func<double?, RetryPolicy> policy, Func<Restore, Task<T>> use)
+            {
+                using var connection = options.Connect(parsed, terminal, policy);
+                using var client = connection.Client.For(named);
+                return await use(new(terminal, client, connection.Servers, reader, chosen));
+            }
         });
         return command;
     }
+
+    /// <summary>A dry run does not wait for a cluster that is down.</summary>
+    private static RetryPolicy Brief(double? seconds) =>
+        new() { Deadline = TimeSpan.FromSeconds(seconds ?? 3), RefusedPatience = TimeSpan.Zero };
+
+    private static string? NameInCluster(string? saved, string? renamed) =>
+        renamed is null ? saved
+        : saved is null ? throw CliException.Usage("--as renames one application: name it with --application.")
+        : Applications.IsName(renamed) ? renamed
+        : throw CliException.Usage($"--as is '{renamed}'. {Applications.NameRule}");
 
     private static Command Recover(Terminal terminal)
     {

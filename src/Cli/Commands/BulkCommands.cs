@@ -15,7 +15,10 @@ internal static class BulkCommands
 
     private static Command Import(Terminal terminal)
     {
-        var file = new Argument<string>("file") { Description = "JSON lines or an array; - is standard input." };
+        var file = new Argument<string>("file")
+        {
+            Description = "JSON lines, CSV, a .env file, or JSON from etcd or Consul; - is standard input.",
+        };
         var options = new ClientOptions(RetryPolicy.Patient(null).Deadline);
         const string does = "Store every line of a file; an interrupted import resumes where it stopped.";
         var command = new Command("import", does) { file };
@@ -55,10 +58,11 @@ internal static class BulkCommands
         command.Options.Add(ClientOptions.NewApplication());
         command.SetAction(async (parsed, cancellation) =>
         {
-            using var connection = options.Connect(parsed, terminal);
             var name = parsed.GetRequiredValue(file);
+            var beside = Devices.KeepMessagesOut(terminal, name);
+            using var connection = options.Connect(parsed, beside);
             return await new Export(
-                terminal, connection.Client, connection.Servers, name, ClientOptions.IsJson(parsed))
+                beside, connection.Client, connection.Servers, name, ClientOptions.IsJson(parsed))
                 .RunAsync(Store.Prefix.Of(parsed.GetValue(prefix) ?? ""), cancellation);
         });
         return command;

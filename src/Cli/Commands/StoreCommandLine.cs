@@ -285,8 +285,11 @@ internal sealed class StoreCommandLine(Terminal terminal)
         command.SetAction(async (parsed, cancellation) =>
         {
             var wanted = await word(parsed, cancellation);
-            using var connection = options.Connect(parsed, terminal);
-            await new StoreCommandRunner(connection.Client, terminal, ClientOptions.IsJson(parsed))
+            var beside = ClientOptions.ValueIn<bool>(parsed, _raw.Name)
+                ? terminal with { Error = Devices.ErrorBesideOutput(terminal) }
+                : terminal;
+            using var connection = options.Connect(parsed, beside);
+            await new StoreCommandRunner(connection.Client, beside, ClientOptions.IsJson(parsed))
                 .RunAsync(wanted, connection.Servers, cancellation);
             return ExitCode.Ok;
         });

@@ -113,9 +113,9 @@ internal sealed class TokenCommands(Terminal terminal)
             w.WriteString("token", token.Text);
         });
         else if (file is null) terminal.Out.WriteLine(token.Text);
-        if (!json) terminal.Error.WriteLine(file is null
-            ? $"Store the token '{name}' now: it is not shown again."
-            : $"The token '{name}' is in {file}.");
+        if (json) return;
+        if (file is not null) terminal.Error.WriteLine($"The token '{name}' is in {file}.");
+        else Devices.ErrorBesideOutput(terminal).WriteLine($"Store the token '{name}' now: it is not shown again.");
     }
 
     private static void Describe(
@@ -159,7 +159,8 @@ internal sealed class TokenCommands(Terminal terminal)
         client.AddTo(command);
         command.SetAction(async (parsed, cancellation) =>
         {
-            using var connection = client.Connect(parsed, terminal);
+            var beside = terminal with { Error = Devices.ErrorBesideOutput(terminal) };
+            using var connection = client.Connect(parsed, beside);
             await run(parsed, connection, ClientOptions.IsJson(parsed), cancellation);
             return ExitCode.Ok;
         });

@@ -27,8 +27,8 @@ internal sealed class StoreClient : IDisposable
 
     public Access Access { get; }
 
-    /// <summary>A new client like this one for the ordinary keys; the caller disposes it.</summary>
-    public StoreClient WithoutApplication() => _with(Access with { Application = null });
+    /// <summary>A new client like this one for another application, or null for none; the caller disposes it.</summary>
+    public StoreClient For(string? application) => _with(Access with { Application = application });
 
     /// <returns>The final answer, success or not; never 503 or 504.</returns>
     /// <exception cref="CliException">Unavailable (definitely not applied) or unknown.</exception>

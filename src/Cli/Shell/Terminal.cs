@@ -19,6 +19,9 @@ internal sealed record Terminal
     public bool OutputIsTerminal { get; init; }
     public bool ErrorIsTerminal { get; init; }
 
+    /// <inheritdoc cref="OpenFiles.AreSame"/>
+    public Func<string?, int, bool> IsSameFile { get; init; } = (_, _) => false;
+
     public Func<string, string?> Environment { get; init; } = System.Environment.GetEnvironmentVariable;
 
     /// <summary>The bytes of the last arguments; null where the system does not expose them.</summary>
@@ -57,6 +60,7 @@ internal sealed record Terminal
             InputIsTerminal = !Console.IsInputRedirected,
             OutputIsTerminal = !Console.IsOutputRedirected,
             ErrorIsTerminal = !Console.IsErrorRedirected,
+            IsSameFile = OpenFiles.AreSame,
         };
     }
 

@@ -16,6 +16,22 @@ internal sealed class ApplicationKeys(StoreClient client, ServerChoice servers)
         return [.. answer.RootElement.GetProperty("applications").EnumerateArray().Select(name => name.GetString()!)];
     }
 
+    /// <summary>Says that the client's application has no keys, and which ones do: it may be a typing error.</summary>
+    public async Task<string> HasNoKeysAsync(CancellationToken cancellation)
+    {
+        var said = $"The application {client.Access.Application} has no keys: check its name.";
+        using var whole = client.For(null);
+        try
+        {
+            var names = await new ApplicationKeys(whole, servers).NamesAsync(cancellation);
+            return names.Count == 0 ? said : $"{said} The cluster has: {string.Join(", ", names)}.";
+        }
+        catch (CliException)
+        {
+            return said; // the token may be limited to the application
+        }
+    }
+
     /// <summary>Deletes the keys of the client's application page by page; it can be repeated.</summary>
     public async Task DeleteAllAsync(CommandContext context, CancellationToken cancellation)
     {

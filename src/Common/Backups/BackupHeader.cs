@@ -16,7 +16,7 @@ public sealed record BackupHeader(
     private const int Checksum = Bytes - sizeof(uint);
 
     /// <summary>The line end is damaged by a transfer as text, which is the usual accident.</summary>
-    private static ReadOnlySpan<byte> Magic => "OKVBAK\r\n"u8;
+    public static ReadOnlySpan<byte> Magic => "OKVBAK\r\n"u8;
 
     public int Version { get; init; } = 1;
 

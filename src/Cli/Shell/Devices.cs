@@ -1,4 +1,4 @@
-namespace OrleansKv.Cli.Bulk;
+namespace OrleansKv.Cli.Shell;
 
 /// <summary>
 /// Names that stand for something other than a file: '-', /dev/stdout, pipes and devices. They are read and written as
@@ -21,12 +21,29 @@ internal static class Devices
 
     public static bool IsStandardInput(string path) => path == Standard || IsDescriptor(path, 0, "stdin");
 
+    /// <summary>
+    /// The terminal for a command that writes data to this path: no message can enter the data. If standard output
+    /// leads there, results go to standard error; if standard error does, as after <c>2>&amp;1</c>, messages are
+    /// dropped. A failure is still reported, by the caller of the command.
+    /// </summary>
+    public static Terminal KeepMessagesOut(Terminal terminal, string path)
+    {
+        var isOutput = IsStandardOutput(path);
+        var isError = IsDescriptor(path, 2, "stderr") || terminal.IsSameFile(isOutput ? null : path, 2);
+        if (isError && !terminal.ErrorIsTerminal) terminal = terminal with { Error = TextWriter.Null };
+        return isOutput || terminal.IsSameFile(path, 1) ? terminal with { Out = terminal.Error } : terminal;
+    }
+
+    /// <summary>Where messages go while standard output carries a value or a token.</summary>
+    public static TextWriter ErrorBesideOutput(Terminal terminal) => KeepMessagesOut(terminal, Standard).Error;
+
     /// <returns>Null: it is a file, or will be one.</returns>
     /// <exception cref="CliException">Nothing can be written there.</exception>
     public static async Task<Stream?> OpenOutputAsync(Terminal terminal, string path, CancellationToken cancellation)
     {
         if (path.Length == 0) throw CliException.Usage("The name of the file is empty.");
-        if (IsStandardOutput(path)) return terminal.OpenOut();
+        // Opened again by its name, a file would be written from its start, even after >>.
+        if (IsStandardOutput(path) || (Has(path) && terminal.IsSameFile(path, 1))) return terminal.OpenOut();
         if (IsDescriptor(path, 2, "stderr")) return Console.OpenStandardError();
         if (Directory.Exists(path)) throw CliException.Usage($"'{path}' is a folder: name a file in it.");
         if (!File.Exists(path) && Has(path)) throw CliException.Usage($"There is no device '{path}'.");

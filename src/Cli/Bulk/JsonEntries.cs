@@ -2,20 +2,15 @@ using System.Text.Json;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <param name="Number">
-/// Counts entries and blank lines from 1: in a file with one entry a line, it is the number of the line.
-/// </param>
-/// <param name="Line">The line where it begins.</param>
-/// <param name="Json">Valid until the next one is read; empty for a blank line.</param>
-/// <param name="Problem">Why it cannot be read; null: it is JSON.</param>
-internal readonly record struct RawEntry(long Number, long Line, ReadOnlyMemory<byte> Json, string? Problem = null);
-
 /// <summary>
 /// The JSON values of a stream, one after the other or in an array, with line breaks anywhere. What is not JSON affects
-/// only its own line, or the lines of its own entry.
+/// only its own line, or the lines of its own entry. The array may be the member "kvs" of an answer of etcd, which is
+/// one object of any length.
 /// </summary>
-internal sealed class EntryReader(Stream stream, int longest = ByteLines.MaxBytes)
+internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxBytes) : IEntryReader
 {
+    private const string Truncated = "etcd has more keys than this dump (\"more\": true): make one without --limit";
+
     private static readonly JsonReaderOptions Deep = new() { MaxDepth = ValueJson.Deep.MaxDepth };
 
     private byte[] _buffer = new byte[64 * 1024];
@@ -33,6 +28,24 @@ internal sealed class EntryReader(Stream stream, int longest = ByteLines.MaxByte
 
     private bool _isInArray;
 
+    /// <summary>Where to continue in the answer of etcd after its array; null outside of one.</summary>
+    private JsonReaderState? _answer;
+
+    /// <summary>What the top of the current value has of such an answer.</summary>
+    private Seen _seen;
+
+    [Flags]
+    private enum Seen
+    {
+        None = 0,
+        Header = 1,
+        Kvs = 2,
+        More = 4,
+
+        /// <summary>A member that no answer has.</summary>
+        Other = 8,
+    }
+
     private static ReadOnlySpan<byte> Mark => [0xEF, 0xBB, 0xBF];
 
     private ReadOnlySpan<byte> Rest => _buffer.AsSpan(_begin, _end - _begin);
@@ -48,9 +61,9 @@ internal sealed class EntryReader(Stream stream, int longest = ByteLines.MaxByte
                 EndLine(1);
                 if (isBlank) return new(++_number, _line - 1, default);
             }
-            else if (!await IsBetweenAsync(cancellation))
+            else if (!await IsBetweenAsync(cancellation) && await ReadAsync(cancellation) is { } entry)
             {
-                return await ReadAsync(cancellation);
+                return entry;
             }
         }
         if (!_isInArray) return null;
@@ -68,7 +81,7 @@ internal sealed class EntryReader(Stream stream, int longest = ByteLines.MaxByte
             case (byte)'[' when !_isInArray:
                 _isInArray = _isUsed = true;
                 break;
-            case (byte)']' when _isInArray:
+            case (byte)']' when _isInArray && _answer is null:
                 _isInArray = false;
                 _isUsed = true;
                 break;
@@ -87,10 +100,14 @@ internal sealed class EntryReader(Stream stream, int longest = ByteLines.MaxByte
         return true;
     }
 
-    private async ValueTask<RawEntry> ReadAsync(CancellationToken cancellation)
+    /// <returns>Null for the parts of an answer of etcd that are around its entries.</returns>
+    private async ValueTask<RawEntry?> ReadAsync(CancellationToken cancellation)
     {
         _isUsed = true;
         var (state, length, line, isLast, isOneLine) = (new JsonReaderState(Deep), 0, _line, false, false);
+        var isTail = _answer is not null && _buffer[_begin] == ']';
+        if (isTail) (state, _answer, _isInArray) = (_answer!.Value, null, false);
+        _seen = Seen.None;
         string? problem = null;
         try
         {
@@ -113,11 +130,15 @@ internal sealed class EntryReader(Stream stream, int longest = ByteLines.MaxByte
         var json = _buffer.AsMemory(_begin, length);
         _line += json.Span.Count((byte)'\n');
         _begin += length;
-        _column += length;
-        return new(++_number, line, json);
+        _column = json.Span.LastIndexOf((byte)'\n') is >= 0 and var at ? length - at - 1 : _column + length;
+        var isAnswer = isTail || _seen.HasFlag(Seen.Kvs)
+            || (_seen.HasFlag(Seen.Header) && json.Span.IndexOf("\"cluster_id\""u8) > 0); // one without keys
+        if (!isAnswer || _seen.HasFlag(Seen.Other)) return new(++_number, line, json);
+        if (_seen.HasFlag(Seen.Kvs)) (_answer, _isInArray) = (state, true);
+        return _seen.HasFlag(Seen.More) ? new(++_number, line, default, Truncated) : null;
     }
 
-    /// <returns>Whether the entry is complete; otherwise more of it must be read.</returns>
+    /// <returns>Whether the entry is complete, or the entries of an answer begin; otherwise more is needed.</returns>
     /// <exception cref="JsonException">It is not JSON.</exception>
     private bool Advance(bool isLast, ref JsonReaderState state, ref int length)
     {
@@ -125,10 +146,25 @@ internal sealed class EntryReader(Stream stream, int longest = ByteLines.MaxByte
         var isComplete = false;
         while (!isComplete && reader.Read())
             isComplete = reader.CurrentDepth == 0
-                && reader.TokenType is not (JsonTokenType.StartObject or JsonTokenType.StartArray);
+                ? reader.TokenType is not (JsonTokenType.StartObject or JsonTokenType.StartArray)
+                : reader.CurrentDepth == 1 && !_isInArray && !_seen.HasFlag(Seen.Other) && BeginsEntries(ref reader);
         state = reader.CurrentState;
         length += (int)reader.BytesConsumed;
         return isComplete;
+    }
+
+    /// <summary>Notes a token at the top of what may be an answer of etcd.</summary>
+    private bool BeginsEntries(ref Utf8JsonReader reader)
+    {
+        if (reader.TokenType == JsonTokenType.PropertyName)
+            _seen |= reader.ValueSpan.SequenceEqual("kvs"u8) ? Seen.Kvs
+                : reader.ValueSpan.SequenceEqual("header"u8) ? Seen.Header
+                : reader.ValueSpan.SequenceEqual("count"u8) || reader.ValueSpan.SequenceEqual("more"u8) ? Seen.None
+                : Seen.Other;
+        else if (reader.TokenType == JsonTokenType.True) _seen |= Seen.More;
+        else if (_seen.HasFlag(Seen.Kvs) && reader.TokenType == JsonTokenType.StartArray) return true;
+        else if (_seen.HasFlag(Seen.Kvs)) _seen |= Seen.Other;
+        return false;
     }
 
     /// <summary>

@@ -1,0 +1,74 @@
+using System.Globalization;
+using OrleansKv.Backups;
+
+namespace OrleansKv.Cli.Backups;
+
+/// <summary>What a backup holds. The whole file is read for it, before anything is restored.</summary>
+/// <param name="Expired">The entries that have expired by now.</param>
+/// <param name="Selected">The entries that a restore into an empty cluster would create.</param>
+/// <param name="Names">The applications that have keys in the file.</param>
+internal sealed record BackupContents(BackupHeader Header, long Expired, long Selected, IReadOnlyList<string> Names)
+{
+    /// <param name="application">The only one to restore; null: everything.</param>
+    /// <exception cref="CliException">The file is damaged, or has no keys of the application.</exception>
+    public static BackupContents Verify(
+        BackupReader reader, string? application, DateTimeOffset now, CancellationToken cancellation)
+    {
+        var (expired, selected, limit) = (0L, 0L, now.ToUnixTimeMilliseconds());
+        var names = new SortedSet<string>(StringComparer.Ordinal);
+        foreach (var entry in reader.Entries())
+        {
+            cancellation.ThrowIfCancellationRequested();
+            var owner = Applications.NameOf(entry.Key);
+            if (owner is not null) names.Add(owner);
+            if (entry.ExpiresAt != 0 && entry.ExpiresAt <= limit) expired++;
+            else if ((application ?? owner) == owner && !IsTransient(entry.Key)) selected++;
+        }
+        if (application is null || names.Contains(application))
+            return new(reader.Header, expired, selected, [.. names]);
+        throw CliException.Usage(
+            $"'{reader.Name}' has no keys of the application {application}. "
+            + (names.Count == 0 ? "It has no applications." : $"It has: {string.Join(", ", names)}."));
+    }
+
+    public static bool IsTransient(Key stored) =>
+        stored.IsOfApplication && Applications.IsTransient(Applications.Plain(stored));
+
+    /// <param name="outlook">What a restore would do in the cluster as it is now.</param>
+    public void Report(TextWriter output, string outlook, bool json)
+    {
+        if (json)
+        {
+            Print.Json(output, writer =>
+            {
+                writer.WriteNumber("format", Header.Version);
+                writer.WriteString("clusterId", Header.ClusterId.ToString("N"));
+                writer.WriteString("started", Header.Started.UtcDateTime);
+                writer.WriteString("ended", Header.Ended.UtcDateTime);
+                writer.WriteNumber("keys", Header.Totals.Keys);
+                writer.WriteNumber("expired", Expired);
+                writer.WriteNumber("highestRevision", Header.Totals.HighestRevision);
+                writer.WriteNumber("toRestore", Selected);
+                writer.WriteStartArray("applications");
+                foreach (var name in Names) writer.WriteStringValue(name);
+                writer.WriteEndArray();
+                writer.WriteString("outlook", outlook);
+            });
+            return;
+        }
+        output.WriteLine("The file is intact.");
+        output.WriteLine($"format            {Header.Version}");
+        output.WriteLine($"cluster           {Header.ClusterId:N}");
+        output.WriteLine($"started           {Time(Header.Started)}");
+        output.WriteLine($"ended             {Time(Header.Ended)}");
+        output.WriteLine($"keys              {Header.Totals.Keys:N0}");
+        output.WriteLine($"expired by now    {Expired:N0}");
+        output.WriteLine($"highest revision  {Header.Totals.HighestRevision:N0}");
+        if (Names.Count > 0) output.WriteLine($"applications      {string.Join(", ", Names)}");
+        output.WriteLine($"to restore        {Selected:N0}");
+        output.WriteLine(Print.Visible(outlook));
+    }
+
+    private static string Time(DateTimeOffset at) =>
+        at.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,65 @@
+using System.Buffers;
+using System.IO.Compression;
+using OrleansKv.Backups;
+
+namespace OrleansKv.Cli.Backups;
+
+/// <summary>
+/// Finds messages before and after a backup. They get there when standard error shares its file: nohup and wrapper
+/// scripts write some, and so did kv up to 0.3.
+/// </summary>
+internal static class StrayText
+{
+    /// <summary>The most on either side: a nohup.out may have the output of earlier commands.</summary>
+    public const int MaxBytes = 1024 * 1024;
+
+    private const int Piece = 64 * 1024;
+
+    /// <summary>The control characters that no message has. A backup and a gzip file begin with some.</summary>
+    private static readonly SearchValues<byte> Binary = SearchValues.Create(
+        [.. Enumerable.Range(0, ' ').Where(c => c is not ((>= '\a' and <= '\r') or '\e')).Select(c => (byte)c)]);
+
+    /// <returns>The bytes of text before a header or gzip data; 0 if neither follows.</returns>
+    public static int Before(ReadOnlySpan<byte> head)
+    {
+        if (head.IndexOfAny(Binary) is not (>= 0 and var end)) return 0;
+        if (head[end..] is [0x1F, 0x8B, ..]) return end;
+        return head[..end].EndsWith(BackupHeader.Magic) ? end - BackupHeader.Magic.Length : 0;
+    }
+
+    /// <param name="file">At the start of the compressed records.</param>
+    /// <returns>The bytes of text after them; 0 if they are damaged, or if nothing follows.</returns>
+    /// <exception cref="FormatException">Something other than text follows.</exception>
+    public static int After(FileStream file, CancellationToken cancellation)
+    {
+        if (EndOfRecords(file, cancellation) is not { } end) return 0;
+        var rest = new byte[Math.Min(file.Length - end, MaxBytes + 1)];
+        file.Position = end;
+        file.ReadExactly(rest);
+        return rest.Length <= MaxBytes && !rest.AsSpan().ContainsAny(Binary)
+            ? rest.Length
+            : throw new FormatException(
+                $"its records end at byte {end:N0} of {file.Length:N0}, and what follows is not a message");
+    }
+
+    private static long? EndOfRecords(FileStream file, CancellationToken cancellation)
+    {
+        using var decoder = new BrotliDecoder();
+        var (input, output) = (new byte[Piece], new byte[Piece]);
+        for (int read; (read = file.Read(input)) > 0;)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            var rest = input.AsSpan(0, read);
+            OperationStatus status;
+            do
+            {
+                status = decoder.Decompress(rest, output, out var used, out _);
+                rest = rest[used..];
+            }
+            while (status == OperationStatus.DestinationTooSmall);
+            if (status == OperationStatus.Done) return file.Position - rest.Length;
+            if (status == OperationStatus.InvalidData) break;
+        }
+        return null;
+    }
+}

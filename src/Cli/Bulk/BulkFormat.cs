@@ -1,0 +1,136 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+
+namespace OrleansKv.Cli.Bulk;
+
+/// <summary>The format of a file to import, by its content: standard input has no name.</summary>
+internal abstract partial record BulkFormat
+{
+    private const string Formats =
+        "'kv import' reads JSON lines as 'kv export' writes them, CSV with a header that has the columns key and "
+        + "value, .env files, 'etcdctl get \"\" --prefix -w json' and 'consul kv export'. 'kv set KEY @FILE' stores a "
+        + "whole file as one value.";
+
+    /// <summary>One of them at the top of a JSON object makes it an entry, a dump, or a near miss of either.</summary>
+    private static readonly string[] EntryMembers = ["key", "Key", "keys", "kvs", "header", "value", "base64"];
+
+    public abstract IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes);
+
+    /// <param name="head">The first bytes, without a byte order mark.</param>
+    /// <param name="isWhole">The file has no more.</param>
+    /// <param name="isFull">No more will be read to decide.</param>
+    /// <returns>Null if more is needed.</returns>
+    /// <exception cref="CliException">It cannot be imported; the message says what it is, and what helps.</exception>
+    public static BulkFormat? Of(ReadOnlySpan<byte> head, bool isWhole, bool isFull)
+    {
+        if (ForeignFiles.Describe(head, "import") is { } what) throw Refused(what);
+        if (head.StartsWith("OKVBAK"u8) || head.IndexOf("\nOKVBAK\r\n"u8) > 0)
+            throw Refused("a backup: 'kv restore' reads it.");
+        var text = Encoding.Latin1.GetString(head);
+        if (JsonStart().IsMatch(text)) return OfJson(head, isWhole, isFull);
+        var lines = text.Split(["\r\n", "\n", "\r"], StringSplitOptions.None);
+        return OfLines(isWhole || isFull ? lines : lines[..^1], isLast: isWhole || isFull);
+    }
+
+    /// <summary>A single document without the members of an entry would otherwise be rejected as a bad line.</summary>
+    private static Json? OfJson(ReadOnlySpan<byte> head, bool isWhole, bool isFull)
+    {
+        var lenient = new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
+        var reader = new Utf8JsonReader(head, isWhole, new(lenient));
+        var names = new List<string>();
+        try
+        {
+            while (reader.Read())
+            {
+                if (reader is { TokenType: JsonTokenType.StartArray, CurrentDepth: 0 }) return new();
+                if (reader is not { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 }) continue;
+                names.Add(Encoding.Latin1.GetString(reader.ValueSpan));
+                if (EntryMembers.Contains(names[^1])) return new();
+            }
+        }
+        catch (JsonException)
+        {
+            return new(); // a second value or a damaged one: each is judged by itself
+        }
+        if (!isWhole && !isFull) return null;
+        throw Refused(names is ["action", "node"]
+            ? "an answer of the v2 API of etcd: use \"jq -c '.. | objects | select(.value) | {key, value, contentType: "
+                + "\\\"text/plain\\\"}' FILE | kv import -\"."
+            : "one JSON document, such as a settings file, and has no entries with \"key\" and \"value\". "
+                + "'kv set config/ @FILE' stores it for the configuration provider; "
+                + "\"jq -c 'to_entries[]' FILE | kv import -\" stores each member as a key.");
+    }
+
+    /// <summary>The first line that is of a format decides: a title or a message may come before it.</summary>
+    private static BulkFormat? OfLines(string[] lines, bool isLast)
+    {
+        var (separator, others, assignments) = (default(char?), new List<string>(), 0);
+        foreach (var (index, line) in lines.Index())
+        {
+            if (EnvEntries.IsBlankOrComment(line) && line is not ['#', ',' or ';' or '\t', ..]) continue;
+            if (index == 0 && Separator().Match(line) is { Success: true } declared)
+                separator = declared.Groups[1].Value[0];
+            else if (EnvEntries.IsAssignment(line) && others.Count == 0 && separator is null) return new Env();
+            else if (JsonEntry().IsMatch(line) && assignments == 0) return new Json();
+            else if (CsvLayout.Of(line, index, separator) is { } layout) return new Csv(layout, others.Count);
+            else if (EnvEntries.IsAssignment(line)) assignments++;
+            else others.Add(line);
+        }
+        if (!isLast) return null;
+        if (others.Count == 0 && assignments == 0 && separator is null)
+            return lines.All(string.IsNullOrWhiteSpace) ? new Json() : new Env();
+        if (assignments > others.Count && !others.Any(line => line.StartsWith('['))) return new Env();
+        throw Refused(others switch
+        {
+            [var first, ..] when Command().IsMatch(first) => "a script of commands: 'kv < FILE' runs it.",
+            [['[', ..] or ['<', ..] or "---", ..] => $"a settings file or another document. {Formats}",
+            [var first, ..] when first.AsSpan().ContainsAny(",;\t") && !first.Contains('\0') =>
+                "a table without the columns key and value: add a header, or rename the columns in it, as in "
+                + $"'key,value'. Its first line begins '{TextDecoder.Show(first[..Math.Min(first.Length, 60)])}'.",
+            _ => $"not in a known format. {Formats}",
+        });
+    }
+
+    private static CliException Refused(string what) => CliException.Usage($"The file is {what}");
+
+    /// <summary>An object, an array or a comment, but not "[section]" or a title such as "[Draft]".</summary>
+    [GeneratedRegex(@"\A[ \t\r\n]*(\{|/[/*]|\[[ \t\r\n]*[]{[""\d])", RegexOptions.ExplicitCapture)]
+    private static partial Regex JsonStart();
+
+    [GeneratedRegex(@"^[ \t]*([[{][ \t]*$|\[?[ \t]*\{.*""[Kk]ey""[ \t]*:)", RegexOptions.ExplicitCapture)]
+    private static partial Regex JsonEntry();
+
+    [GeneratedRegex("^\"?sep=([,;|:\t])\"?[,;\t]*$")]
+    private static partial Regex Separator();
+
+    [GeneratedRegex(@"^(SET|MSET) [^ =]+ ", RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture)]
+    private static partial Regex Command();
+
+    private sealed record Json : BulkFormat
+    {
+        public override IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes) => new JsonEntries(text);
+    }
+
+    private sealed record Env : BulkFormat
+    {
+        public override IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes)
+        {
+            notes.WriteLine("Reading it as a .env file.");
+            return new EnvEntries(text, decoder);
+        }
+    }
+
+    /// <param name="Titles">The lines above the header that have text.</param>
+    private sealed record Csv(CsvLayout Layout, int Titles) : BulkFormat
+    {
+        public override IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes)
+        {
+            notes.WriteLine(
+                $"Reading it as CSV, separated by {Layout.SeparatorName}"
+                + (Layout.IsPadded ? ", without the spaces around fields" : "")
+                + (Titles > 0 ? $", from the header in line {Layout.LinesAbove + 1:N0} on." : "."));
+            return new CsvEntries(text, Layout, decoder, notes);
+        }
+    }
+}

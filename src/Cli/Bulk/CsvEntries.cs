@@ -1,0 +1,139 @@
+using CsvHelper;
+
+namespace OrleansKv.Cli.Bulk;
+
+/// <summary>The rows of a table below its header, which has the columns key and value.</summary>
+internal sealed class CsvEntries : IEntryReader, IDisposable
+{
+    private static readonly string[] Known = ["key", "value", "contentType", "expiresAt"];
+
+    private readonly StreamReader _text;
+    private readonly CsvLayout _layout;
+    private readonly TextDecoder _decoder;
+    private readonly TextWriter _notes;
+    private readonly CsvReader _parser;
+
+    /// <summary>Where each of <see cref="Known"/> is; -1: the table lacks it.</summary>
+    private int[] _columns = [];
+    private string[]? _header;
+    private long _number;
+    private bool _hasBadQuote;
+
+    public CsvEntries(Stream stream, CsvLayout layout, TextDecoder decoder, TextWriter notes)
+    {
+        (_text, _layout, _decoder, _notes) = (TextDecoder.Open(stream), layout, decoder, notes);
+        _parser = CsvReader.Create(_text, new CsvReaderOptions
+        {
+            Separator = layout.Separator,
+            HasHeader = false,
+            SkipEmptyLines = false,
+            TrackLineNumbers = true,
+            TrimWhitespace = layout.IsPadded,
+            MaxRecordSize = ByteLines.MaxBytes,
+            // In a row without quoted fields, a quote is an ordinary character, as in JSON or 5".
+            OnMalformedRecord = bad => _hasBadQuote = bad.Reason != CsvMalformedReason.StrayQuote
+                || bad.RawRecord.Split(layout.Separator).Any(field => field.TrimStart(' ').StartsWith('"')),
+        });
+    }
+
+    public async ValueTask<RawEntry?> NextAsync(CancellationToken cancellation)
+    {
+        if (_number < _layout.LinesAbove)
+            return await _text.ReadLineAsync(cancellation) is null ? null : new(++_number, _number);
+        if (await ReadAsync(cancellation) is not { } row) return null;
+        var entry = new RawEntry(++_number, _layout.LinesAbove + _parser.LineNumber);
+        if (_header is null) TakeHeader(row);
+        else if (_hasBadQuote || !row.All(IsEmpty)) entry = Fill(entry, row, _header);
+        return entry;
+    }
+
+    public void Dispose()
+    {
+        _parser.Dispose();
+        _text.Dispose();
+    }
+
+    private static bool IsEmpty(string cell) => !cell.AsSpan().ContainsAnyExcept(' ', '\t');
+
+    private static string Name(string cell) => TextDecoder.WithoutMark(cell).Trim(' ', '\t');
+
+    private async Task<string[]?> ReadAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            _hasBadQuote = false;
+            if (!await _parser.ReadAsync(cancellation)) return null;
+            return [.. Enumerable.Range(0, _parser.FieldCount).Select(field => _parser.GetString(field))];
+        }
+        catch (CsvFormatException)
+        {
+            throw new InvalidDataException("The next row has no end: a closing quote may be missing.");
+        }
+    }
+
+    private void TakeHeader(string[] row)
+    {
+        string[] names = _header = [.. row.Select(Name)];
+        var places = names.Index().ToLookup(cell => cell.Item, cell => cell.Index, StringComparer.OrdinalIgnoreCase);
+        if (Known.FirstOrDefault(name => places[name].Count() > 1) is { } twice)
+            throw new InvalidDataException($"The header has two columns named {twice}: rename one.");
+        _columns = [.. Known.Select(name => places[name].FirstOrDefault(-1))];
+        if (_columns is [< 0, ..] or [_, < 0, ..])
+            throw new InvalidDataException("The header is not valid CSV: check its quotes.");
+        var others = names.Except([.. Known, ""], StringComparer.OrdinalIgnoreCase).ToList();
+        if (others.Count > 0)
+            _notes.WriteLine($"These columns are not imported: '{TextDecoder.Show(string.Join("', '", others))}'.");
+    }
+
+    private RawEntry Fill(RawEntry entry, string[] row, string[] header)
+    {
+        try
+        {
+            if (_hasBadQuote)
+                throw new FormatException(
+                    "a quoted field is not closed, or has text after its quote (the row ends in line "
+                    + $"{entry.Line + _parser.RawRecord.Count((byte)'\n'):N0}); double the quotes inside a field");
+            entry = entry with { Key = Cell(0) };
+            if (row.Select(Name).SequenceEqual(header)) throw new FormatException("the row repeats the header");
+            if (!row.Skip(header.Length).All(IsEmpty))
+                throw new FormatException(
+                    $"the row has more fields than the header: quote a field that contains {_layout.SeparatorName}");
+            if (entry.Key is not { } key || Cell(1) is not { } value)
+                throw new FormatException("the row ends before its key or value");
+            var warning = key != key.Trim() ? "White space around a key is a part of it" : null;
+            return entry with { Text = new(value, Optional(2), Optional(3), warning) };
+        }
+        catch (FormatException e)
+        {
+            return entry with { Problem = e.Message };
+        }
+
+        string? Cell(int known) =>
+            _columns[known] is >= 0 and var at && at < row.Length ? _decoder.Decode(row[at], entry.Line) : null;
+
+        string? Optional(int known) => Cell(known)?.Trim() is { Length: > 0 } text ? text : null;
+    }
+}
+
+/// <param name="LinesAbove">The lines before the header, such as a title.</param>
+/// <param name="IsPadded">The header has spaces beside its separators, so they are layout in every row.</param>
+internal sealed record CsvLayout(char Separator, int LinesAbove, bool IsPadded)
+{
+    public string SeparatorName => Separator == '\t' ? "a tab" : $"'{Separator}'";
+
+    /// <param name="declared">The separator that a line "sep=" has named.</param>
+    /// <returns>Null if the line is not a header.</returns>
+    public static CsvLayout? Of(string line, int linesAbove, char? declared)
+    {
+        foreach (var separator in $"{declared},;\t|")
+        {
+            var cells = line.Split(separator);
+            if (Find("key") is { } key && Find("value") is { } value)
+                return new(separator, linesAbove, key.Trim(' ') != key || value.Trim(' ') != value);
+
+            string? Find(string name) => cells.FirstOrDefault(
+                cell => cell.Trim(' ', '\t', '"').Equals(name, StringComparison.OrdinalIgnoreCase));
+        }
+        return null;
+    }
+}

@@ -1,0 +1,93 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+using OrleansKv.Cli.Store;
+
+namespace OrleansKv.Cli.Bulk;
+
+/// <summary>
+/// An entry as etcd or Consul writes it in JSON. It is recognized by members that ours never have, so it may come
+/// from a whole dump or from a part that jq has selected. Values are base64, and get a type as with 'kv set @file'.
+/// </summary>
+internal static class DumpEntry
+{
+    private static readonly string[] EtcdMarks = ["create_revision", "mod_revision"];
+
+    private static readonly string[] EtcdMembers = [.. EtcdMarks, "key", "value", "version", "lease"];
+
+    /// <summary>Lower case in 'consul kv export', capitalized in the answers of its HTTP API.</summary>
+    private static readonly string[] ConsulMembers =
+        ["key", "value", "flags", "namespace", "partition", "session", "lockindex", "createindex", "modifyindex"];
+
+    /// <returns>Null if it is from neither.</returns>
+    /// <exception cref="FormatException">It cannot be imported; the message says why.</exception>
+    public static BulkEntry? Parse(JsonElement entry)
+    {
+        if (IsOfEtcd(entry)) return OfEtcd(MembersOf(entry, EtcdMembers, "etcd"));
+        var hasFlags = entry.TryGetProperty("flags", out var flags) || entry.TryGetProperty("Flags", out flags);
+        return hasFlags && flags.ValueKind == JsonValueKind.Number
+            ? OfConsul(MembersOf(entry, ConsulMembers, "Consul"))
+            : null;
+    }
+
+    /// <summary>The key as its store shows it; null if there is none.</summary>
+    public static string? KeyOf(JsonElement entry) =>
+        !entry.TryGetProperty("key", out var key) && !entry.TryGetProperty("Key", out key) ? null
+        : IsOfEtcd(entry) && key.TryGetBytesFromBase64(out var bytes) && Utf8.IsValid(bytes)
+            ? Encoding.UTF8.GetString(bytes)
+            : key.GetString();
+
+    private static bool IsOfEtcd(JsonElement entry) => EtcdMarks.Any(mark => entry.TryGetProperty(mark, out _));
+
+    private static BulkEntry OfEtcd(Dictionary<string, JsonElement> members)
+    {
+        var key = Bytes(members, "key", "etcd") ?? throw new FormatException("\"key\" is missing");
+        if (!Utf8.IsValid(key)) throw new FormatException("the key, which is shown as base64, is not UTF-8");
+        var value = Bytes(members, "value", "etcd");
+        return Entry(
+            Encoding.UTF8.GetString(key), value,
+            IsSet(members, "lease") ? "etcd leases are not imported, so these keys do not expire" : null,
+            value is null ? "The dump has no value, as after --keys-only, so an empty one was stored" : null);
+    }
+
+    private static BulkEntry OfConsul(Dictionary<string, JsonElement> members)
+    {
+        if (!members.ContainsKey("value")) throw new FormatException("\"value\" is missing");
+        return Entry(
+            BulkLine.Text(members, "key") ?? throw new FormatException("\"key\" is missing"),
+            Bytes(members, "value", "Consul"),
+            IsSet(members, "flags") ? "Consul flags are not imported" : null,
+            IsSet(members, "session") ? "Consul sessions are not imported, so these keys are not locked" : null,
+            IsSet(members, "namespace") || IsSet(members, "partition")
+                ? "Consul namespaces and partitions are not imported, so equal keys replace each other"
+                : null);
+    }
+
+    private static BulkEntry Entry(string key, byte[]? value, params string?[] warnings) =>
+        new(KeyArgument.Parse(key).Text, Content.Guess(value ?? []).ToValue(), null)
+        {
+            Warnings = [.. warnings.OfType<string>()],
+        };
+
+    private static Dictionary<string, JsonElement> MembersOf(JsonElement entry, string[] known, string store)
+    {
+        var members = new Dictionary<string, JsonElement>(StringComparer.OrdinalIgnoreCase);
+        foreach (var member in entry.EnumerateObject())
+        {
+            if (!known.Contains(member.Name, StringComparer.OrdinalIgnoreCase))
+                throw new FormatException($"unknown member \"{member.Name}\" in what looks like an entry of {store}");
+            if (!members.TryAdd(member.Name, member.Value))
+                throw new FormatException($"\"{member.Name}\" appears twice");
+        }
+        return members;
+    }
+
+    /// <summary>The gateway of etcd writes its numbers as strings.</summary>
+    private static bool IsSet(Dictionary<string, JsonElement> members, string name) =>
+        members.TryGetValue(name, out var member) && member.ToString() is not ("" or "0" or "default");
+
+    private static byte[]? Bytes(Dictionary<string, JsonElement> members, string name, string store) =>
+        !members.TryGetValue(name, out var member) || member.ValueKind == JsonValueKind.Null ? null
+        : member.ValueKind == JsonValueKind.String && member.TryGetBytesFromBase64(out var bytes) ? bytes
+        : throw new FormatException($"\"{name}\" is not base64, although the other members are those of {store}");
+}

@@ -1,0 +1,32 @@
+namespace OrleansKv.Cli.Bulk;
+
+/// <summary>The entries of a file in one of the formats that 'import' reads, in bounded memory.</summary>
+internal interface IEntryReader
+{
+    /// <returns>Null at the end.</returns>
+    /// <exception cref="InvalidDataException">The rest of the file cannot be read.</exception>
+    ValueTask<RawEntry?> NextAsync(CancellationToken cancellation);
+}
+
+/// <summary>An entry that is not validated yet; without JSON, text or a problem, it is a line to skip.</summary>
+/// <param name="Number">
+/// Counts entries and skipped lines from 1: in a file with one entry a line, it is the number of the line.
+/// </param>
+/// <param name="Line">The line where it begins.</param>
+/// <param name="Json">Valid until the next one is read.</param>
+/// <param name="Problem">Why it cannot be read.</param>
+internal readonly record struct RawEntry(
+    long Number, long Line, ReadOnlyMemory<byte> Json = default, string? Problem = null)
+{
+    /// <summary>The key in a format other than JSON, if it could be read.</summary>
+    public string? Key { get; init; }
+
+    /// <summary>The rest of an entry in a format other than JSON.</summary>
+    public TextEntry? Text { get; init; }
+
+    public bool IsBlank => Json.IsEmpty && Text is null && Problem is null;
+}
+
+/// <param name="Warning">What the user may not expect of this entry.</param>
+internal sealed record TextEntry(
+    string Value, string? ContentType = null, string? ExpiresAt = null, string? Warning = null);

@@ -1,0 +1,47 @@
+using System.Text;
+using System.Text.Unicode;
+
+namespace OrleansKv.Cli.Bulk;
+
+/// <summary>
+/// Decodes the fields of a file that is UTF-8 or Windows-1252, as spreadsheets and Windows editors save it. The first
+/// field that is not ASCII decides, and a later one that contradicts it is rejected. The file is split into fields as
+/// Latin-1, which keeps every byte.
+/// </summary>
+/// <param name="isUtf8">The file says so by a byte order mark, or was converted from UTF-16.</param>
+internal sealed class TextDecoder(bool isUtf8, TextWriter notes)
+{
+    private static readonly Encoding Windows1252 = CodePagesEncodingProvider.Instance.GetEncoding(1252)!;
+
+    private bool? _isUtf8 = isUtf8 ? true : null;
+
+    public static StreamReader Open(Stream stream) =>
+        new(stream, Encoding.Latin1, detectEncodingFromByteOrderMarks: false, bufferSize: 64 * 1024);
+
+    /// <summary>A byte order mark also begins each file that was appended.</summary>
+    public static string WithoutMark(string raw) =>
+        raw.StartsWith("\u00EF\u00BB\u00BF", StringComparison.Ordinal) ? raw[3..] : raw;
+
+    /// <summary>For a message; it decides nothing.</summary>
+    public static string Show(string raw)
+    {
+        var bytes = Encoding.Latin1.GetBytes(raw);
+        return Print.Visible((Utf8.IsValid(bytes) ? Encoding.UTF8 : Windows1252).GetString(bytes));
+    }
+
+    /// <exception cref="FormatException">It is not in the encoding of the file.</exception>
+    public string Decode(string raw, long line)
+    {
+        if (Ascii.IsValid(raw)) return raw;
+        var bytes = Encoding.Latin1.GetBytes(raw);
+        var isValid = Utf8.IsValid(bytes);
+        if (_isUtf8 is null && !isValid)
+            notes.WriteLine(
+                $"Line {line:N0} is not UTF-8, so the file is read as Windows-1252. If it has another encoding, "
+                + "convert it with iconv and import it again.");
+        if ((_isUtf8 ??= isValid) == isValid) return (isValid ? Encoding.UTF8 : Windows1252).GetString(bytes);
+        throw new FormatException(
+            $"the line is {(isValid ? "UTF-8, but earlier lines are not" : "not UTF-8, but the file is")}: "
+            + "save the whole file as UTF-8");
+    }
+}

@@ -1,0 +1,41 @@
+using System.Runtime.InteropServices;
+using System.Text;
+
+namespace OrleansKv.Cli.Shell;
+
+/// <summary>Tells whether two descriptors or paths lead to the same file, pipe or socket.</summary>
+internal static class OpenFiles
+{
+    /// <summary>The layout of <c>struct stat</c> differs, but it begins with device and inode everywhere.</summary>
+    private const int IdentityBytes = 16;
+
+    private const int StatBytes = 512;
+
+    /// <param name="path">Null: standard output.</param>
+    /// <returns>False on Windows, where it is not determined.</returns>
+    public static bool AreSame(string? path, int descriptor)
+    {
+        if (OperatingSystem.IsWindows()) return false;
+        var (first, second) = (new byte[StatBytes], new byte[StatBytes]);
+        try
+        {
+            return (path is null ? Status(1, first) : Status(Encoding.UTF8.GetBytes(path + '\0'), first)) == 0
+                && Status(descriptor, second) == 0
+                && first.AsSpan(0, IdentityBytes).SequenceEqual(second.AsSpan(0, IdentityBytes));
+        }
+        catch (EntryPointNotFoundException)
+        {
+            return Linked(path ?? "/proc/self/fd/1") == Linked($"/proc/self/fd/{descriptor}"); // glibc before 2.33
+        }
+
+        static string Linked(string name) => new FileInfo(name).LinkTarget ?? Path.GetFullPath(name);
+    }
+
+    [DllImport("libc", EntryPoint = "fstat")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int Status(int descriptor, [Out] byte[] status);
+
+    [DllImport("libc", EntryPoint = "stat")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int Status(byte[] path, [Out] byte[] status);
+}

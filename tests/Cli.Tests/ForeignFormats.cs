@@ -1,0 +1,220 @@
+using System.Text;
+using System.Text.Json;
+using OrleansKv.Cli.Bulk;
+using OrleansKv.Cli.Tests.Support;
+
+namespace OrleansKv.Cli.Tests;
+
+/// <summary>docs/cli.md, Files from other programs.</summary>
+public class ForeignFormats
+{
+    /// <summary>From etcdctl 3.4: a binary value, an empty one, a lease, text, and a key that is not UTF-8.</summary>
+    private const string Etcd =
+        """{"header":{"cluster_id":14413161443660709350,"member_id":3080168156368285899,"revision":7,"raft_term":2},"""
+        + """ "kvs":[{"key":"YXBwL2Jpbg==","create_revision":5,"mod_revision":5,"version":1,"value":"AP8B"},"""
+        + """{"key":"YXBwL2VtcHR5","create_revision":4,"mod_revision":4,"version":1},"""
+        + """{"key":"YXBwL2xlYXNlZA==","create_revision":6,"mod_revision":6,"version":1,"value":"eA==","lease":351},"""
+        + """{"key":"YXBwL25hbWU=","create_revision":2,"mod_revision":2,"version":1,"value":"R3LDvMOfZQ=="},"""
+        + """{"key":"YmFk/w==","create_revision":7,"mod_revision":7,"version":1,"value":"dg=="}],"count":5}""";
+
+    private const string OneOfEtcd = """{"key":"YQ==","create_revision":"2","mod_revision":"2","value":"MQ=="}""";
+
+    private static readonly Encoding Windows1252 = CodePagesEncodingProvider.Instance.GetEncoding(1252)!;
+
+    [Fact]
+    public async Task A_dump_of_etcd_is_decoded_and_what_it_loses_is_reported()
+    {
+        await using var cluster = await FakeCluster.StartAsync();
+        var terminal = cluster.Terminal(Etcd);
+        Assert.Equal(1, await terminal.RunAsync("import", "-"));
+        var stored = cluster.Store.Entries;
+        Assert.Equal(["app/bin", "app/empty", "app/leased", "app/name"], stored.Keys.Order());
+        Assert.Equal([0, 255, 1], stored["app/bin"].Bytes);
+        Assert.Equal("Grüße"u8.ToArray(), stored["app/name"].Bytes);
+        Assert.Equal((Value.Binary, Value.PlainText), (stored["app/bin"].Type, stored["app/name"].Type));
+        var said = $"{terminal.Error}";
+        Assert.Contains("leases are not imported, so these keys do not expire (1 key): 'app/leased'.", said);
+        Assert.Contains("--keys-only, so an empty one was stored (1 key): 'app/empty'.", said);
+        Assert.Contains("\"key\":\"YmFk/w==\",\"reason\":\"the key, which is shown as base64, is not UTF-8\"", said);
+    }
+
+    /// <summary>An entry is "key=value", and a rejected one "!" with its line.</summary>
+    [Theory]
+    [InlineData("{\"header\":{},\"kvs\":[" + OneOfEtcd + "],\"count\":\"1\"}\n", "a=1")]
+    [InlineData("{\n  \"count\": 1,\n  \"header\": {},\n  \"kvs\": [\n    " + OneOfEtcd + "\n  ]\n}\n", "a=1")]
+    [InlineData("{\"kvs\":[" + OneOfEtcd + "]}{\"kvs\":[" + OneOfEtcd + "]}", "a=1", "a=1")]
+    [InlineData(OneOfEtcd + "\n[" + OneOfEtcd + "]", "a=1", "a=1")]
+    [InlineData("{\"header\":{\"cluster_id\":1,\"revision\":7}}")]
+    [InlineData("{\"header\":{\"title\":1}}", "!1")]
+    [InlineData("{\"header\":{},\"kvs\":[" + OneOfEtcd + "],\"more\":true,\"count\":5}", "a=1", "!1")]
+    [InlineData("{\"header\":{},\"kvs\":[" + OneOfEtcd, "a=1", "!1")]
+    [InlineData("{\"header\":{},\"kvs\":[" + OneOfEtcd + "],\"cou", "a=1", "!1")]
+    [InlineData("{\"key\":\"k\",\"value\":{\"kvs\":[1]}}", "k={\"kvs\":[1]}")]
+    [InlineData("[\n\t{\n\t\t\"key\": \"a/\",\n\t\t\"flags\": 0,\n\t\t\"value\": \"\"\n\t}\n]\n", "a/=")]
+    [InlineData("[{\"LockIndex\":0,\"Key\":\"a\",\"Flags\":0,\"Value\":\"MQ==\",\"ModifyIndex\":14}]", "a=1")]
+    [InlineData("{\"key\":\"a\",\"flags\":0,\"value\":\"not base64!\"}", "!1")]
+    [InlineData("{\"key\":\"a\",\"flags\":0,\"value\":\"MQ==\",\"contentType\":\"text/plain\"}", "!1")]
+    [InlineData("nohup: ignoring input\n{\"key\":\"a\",\"value\":1}\n", "!1", "a=1")]
+    [InlineData("key,value\r\na,1\r\n\r\n,\r\nb,\r\n", "a=1", "b=")]
+    [InlineData("key,value\ra,1\rb,2", "a=1", "b=2")]
+    [InlineData("sep=;\r\nValue;Note;KEY\r\n1,5;x;a\r\n", "a=1,5")]
+    [InlineData("Settings, 2026\n\n\"Key\"\t\"Value\"\na\t{\"x\": \"y\"}\nb\t5\" disk\n",
+        "a={\"x\": \"y\"}", "b=5\" disk")]
+    [InlineData("key,value\na,\"1\n\"\"2\"\",3\"\nb\nc,1,5\nd, 4 ,,\n", "a=1\n\"2\",3", "!4", "!5", "d= 4 ")]
+    [InlineData("key, value\na , \" 1, 2\"\n", "a= 1, 2")]
+    [InlineData("key,value\na,\"1\"2\nb,2\nkey,value\n,3\nc,\"3\nd,4\n", "!2", "b=2", "!4", "!5", "!6")]
+    [InlineData("key,value,contentType,expiresAt\na,{,application/json,\nb,1,,tomorrow\nc,1,,\n", "!2", "!3", "c=1")]
+    [InlineData("# settings\n\nexport A=1\r\nB = two words # why\nC=a#b\nD=\nE= # none\n",
+        "A=1", "B=two words", "C=a#b", "D=", "E=")]
+    [InlineData("A=\"1\\n\\\"2\\\" # \\d\" # why\nB='$x\\n'\nC=\"1\r\n\r\nD=2\"\nE=${A}",
+        "A=1\n\"2\" # \\d", "B=$x\\n", "C=1\n\nD=2", "E=${A}")]
+    [InlineData("A=1\nB\nC=\"1\"2\nD=`x`\nE=2\nF='3\nG=4\n", "A=1", "!2", "!3", "!4", "E=2", "!6")]
+    [InlineData("set -a\nA=1\nB=2\n", "!1", "A=1", "B=2")]
+    [InlineData("FIELDS=id,key,value\n", "FIELDS=id,key,value")]
+    [InlineData(" \n")]
+    public async Task Every_entry_is_read_exactly_or_rejected_with_its_line(string text, params string[] entries)
+    {
+        Assert.Equal(entries, await ReadAsync(Encoding.UTF8.GetBytes(text)));
+        Assert.Equal(entries, await ReadAsync([0xFF, 0xFE, .. Encoding.Unicode.GetBytes(text)], piece: 1));
+    }
+
+    [Theory]
+    [InlineData("key;value\r\ngrüße;5 € „à“\r\n")]
+    [InlineData("grüße=5 € „à“\r\n")]
+    public async Task Text_is_UTF8_or_else_Windows_1252_which_is_reported_but_never_both(string text)
+    {
+        var notes = new StringWriter();
+        var (utf8, legacy) = (Encoding.UTF8.GetBytes(text), Windows1252.GetBytes(text));
+        Assert.Equal(["grüße=5 € „à“"], await ReadAsync([0xEF, 0xBB, 0xBF, .. utf8], notes));
+        Assert.DoesNotContain("1252", $"{notes}");
+        Assert.Equal(["grüße=5 € „à“"], await ReadAsync(legacy, notes));
+        Assert.Contains("the file is read as Windows-1252", $"{notes}");
+        byte[][] mixtures = [[.. utf8, .. legacy], [.. legacy, .. utf8]];
+        foreach (var mixed in mixtures) Assert.Single(await ReadAsync(mixed), entry => entry[0] != '!');
+    }
+
+    [Theory]
+    [InlineData("\0\0\0\0\0\0\0\0\u0004\0\0\0\0\0\0\0\u00ED\u00DA\u000C\u00ED\u0002", "an etcd snapshot: run 'etcdutl")]
+    [InlineData("REDIS0014\u00FA\tredis-ver", "a Redis snapshot (RDB): load it into redis-server")]
+    [InlineData("*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n", "a stream of Redis commands (RESP")]
+    [InlineData("meta.json\0\0\0", "a Consul snapshot")]
+    [InlineData("PK\u0003\u0004\u0014\0[Content_Types].xml", "a spreadsheet: save it as CSV")]
+    [InlineData("{\n  // why\n  \"Logging\": {\"key\": 1},\n}\n", "one JSON document, such as a settings file")]
+    [InlineData("{\"action\":\"get\",\"node\":{\"dir\":true}}", "an answer of the v2 API of etcd")]
+    [InlineData("[server]\nport=1\nhost=a\n", "a settings file")]
+    [InlineData("SET a 1\nSET b 2\n", "a script of commands")]
+    [InlineData("name,setting\na,1\n", "a table without the columns key and value")]
+    [InlineData("app/name\n{\"a\": 1}\napp/b\neA==\n", "not in a known format")]
+    public async Task What_cannot_be_imported_is_named_once_and_nothing_is_stored(string latin1, string what)
+    {
+        var terminal = new FakeTerminal { RawInput = Encoding.Latin1.GetBytes(latin1) };
+        Assert.Equal(1, await terminal.RunAsync("import", "-", "--server", "127.0.0.1:9"));
+        Assert.StartsWith($"The file is {what}", Assert.Single($"{terminal.Error}".TrimEnd().Split('\n')));
+    }
+
+    [Theory]
+    [InlineData("[{\"key\":\"a\",\"flags\":42,\"value\":\"MQ==\"}]", "Consul flags are not imported (1 key): 'a'.")]
+    [InlineData("id;key;value;ttl\n1;a;1;60\n", "separated by ';'.\nThese columns are not imported: 'id', 'ttl'.")]
+    [InlineData("a=${HOME}\nb='$HOME'\nc=\"\\$HOME\"\n", "are not expanded (1 key): 'a'.")]
+    public async Task What_is_left_out_or_assumed_is_reported(string text, string warning)
+    {
+        await using var cluster = await FakeCluster.StartAsync();
+        var terminal = cluster.Terminal(text);
+        Assert.Equal(0, await terminal.RunAsync("import", "-"));
+        Assert.Contains(warning, $"{terminal.Error}");
+        Assert.Equal(Value.PlainText, cluster.Store.Entries["a"].Type);
+    }
+
+    [Fact]
+    public async Task An_interrupted_import_of_a_table_resumes_and_keeps_its_rejected_rows()
+    {
+        const int Count = 2_000;
+        await using var cluster = await FakeCluster.StartAsync();
+        var file = cluster.PathOf("in");
+        await File.WriteAllLinesAsync(
+            file, ["key,value", "a,\"1\n2\"", "bad", .. Enumerable.Range(1, Count - 1).Select(i => $"k{i},\"{i}\n\"")]);
+        var terminal = cluster.Terminal();
+        cluster.A.Fault = context =>
+        {
+            if (cluster.Store.Entries.Count >= Count / 2) terminal.Interrupts.Raise();
+            return Task.FromResult(false);
+        };
+        Assert.Equal(130, await terminal.RunAsync("import", file));
+        cluster.A.Fault = _ => Task.FromResult(false);
+        var again = cluster.Terminal();
+        Assert.Equal(1, await again.RunAsync("import", file));
+        Assert.Matches("Continuing after entry [0-9,]+\\.\n(.*\n)*Imported 2,000 of 2,001", $"{again.Error}");
+        Assert.Equal(Count, cluster.Store.Entries.Count);
+        Assert.StartsWith("{\"line\":4,\"key\":\"bad\"", Assert.Single(File.ReadAllLines(file + ".kv-failed")));
+    }
+
+    [Fact]
+    public async Task Random_entries_are_read_back_from_every_format_in_pieces_of_any_size()
+    {
+        string[] parts = ["a", " ", "\"", "'", "\\", "\n", "#", "=", ",", ";", "\t", "$", "ü", "à", "😀", "]", "n"];
+        for (var seed = 0; seed < 200; seed++)
+        {
+            var random = new Random(seed);
+            var entries = Enumerable.Range(0, random.Next(1, 6))
+                .Select(i => (Key: $"k{i}", Value: string.Concat(random.GetItems(parts, random.Next(8))))).ToList();
+            var separator = ",;\t"[seed % 3];
+            var kvs = entries.Select(e => new { key = Bytes(e.Key), mod_revision = 1, value = Bytes(e.Value) });
+            string[] files =
+            [
+                Lines(entries.Select(e => $"{e.Key}{separator}\"{e.Value.Replace("\"", "\"\"")}\"")
+                    .Prepend($"key{separator}value")),
+                Lines(entries.Select(e => $"{e.Key}={Quoted(e.Value)}{(random.Next(2) == 0 ? " # it's" : "")}")),
+                JsonSerializer.Serialize(new { header = new { }, kvs, count = 1 }, seed % 2 == 0 ? Indented : null),
+            ];
+            foreach (var file in files)
+                Assert.Equal(
+                    entries.Select(e => $"{e.Key}={e.Value}"), await ReadAsync(Bytes(file), piece: random.Next(1, 50)));
+
+            string Lines(IEnumerable<string> lines) => string.Join(seed % 2 == 0 ? "\n" : "\r\n", lines);
+
+            string Quoted(string value) => !value.Contains('\'') && random.Next(2) == 0
+                ? $"'{value}'"
+                : $"\"{value.Replace("\\", "\\\\").Replace("\"", "\\\"").Replace("\t", "\\t")}\"";
+        }
+
+        static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
+    }
+
+    [Fact]
+    public async Task A_dump_of_etcd_may_be_longer_than_any_entry()
+    {
+        var dump = $"{{\"kvs\":[{string.Join(',', Enumerable.Repeat(OneOfEtcd, 3_000))}]}}";
+        var reader = new JsonEntries(new MemoryStream(Encoding.UTF8.GetBytes(dump)), longest: 1_000);
+        var count = 0;
+        for (; await reader.NextAsync(default) is { } entry; count++) Assert.Null(entry.Problem);
+        Assert.Equal(3_000, count);
+    }
+
+    private static JsonSerializerOptions Indented { get; } = new() { WriteIndented = true };
+
+    private static async Task<List<string>> ReadAsync(byte[] bytes, TextWriter? notes = null, int piece = int.MaxValue)
+    {
+        await using var input = await BulkInput.OpenAsync(new Trickle(bytes, piece), notes ?? TextWriter.Null, default);
+        var found = new List<string>();
+        while (await input.Entries.NextAsync(default) is { } raw)
+        {
+            if (raw.IsBlank) continue;
+            try
+            {
+                var entry = BulkLine.Parse(raw);
+                found.Add($"{entry.Key}={Encoding.UTF8.GetString(entry.Value.Bytes.Span)}");
+            }
+            catch (FormatException)
+            {
+                found.Add($"!{raw.Line}");
+            }
+        }
+        return found;
+    }
+
+    private sealed class Trickle(byte[] bytes, int piece) : MemoryStream(bytes)
+    {
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+            new(Read(buffer.Span[..Math.Min(piece, buffer.Length)]));
+    }
+}
