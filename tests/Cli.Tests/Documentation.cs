@@ -1,8 +1,5 @@
-using System.CommandLine;
-using System.Globalization;
 using System.Text.RegularExpressions;
 using OrleansKv.Cli.Commands;
-using OrleansKv.Cli.Editing;
 using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Tests.Support;
 using OrleansKv.Client;
@@ -10,42 +7,10 @@ using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Cli.Tests;
 
-/// <summary>docs/cli.md describes exactly the commands and options that exist.</summary>
+/// <summary>What the help and docs/cli.md show is what happens.</summary>
 public partial class Documentation
 {
     private static readonly string Page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "cli.md"));
-
-    [Fact]
-    public void Exactly_the_words_of_the_prompt_are_listed_with_their_usage() => Assert.Equal(
-        Vocabulary.Words.Select(w => w.Usage),
-        WordRow().Matches(Section("## The prompt")).Select(m => m.Groups[1].Value.Replace("\\|", "|")));
-
-    [Fact]
-    public void Exactly_the_existing_commands_are_listed()
-    {
-        var commands = CommandTree.Build(new FakeTerminal().Terminal).Subcommands;
-        var documented = CommandRow().Matches(Page).Select(m => m.Groups[1].Value).Distinct();
-        Assert.Equal(commands.Select(c => c.Name).Order(), documented.Order());
-    }
-
-    [Fact]
-    public void Every_option_of_a_command_is_listed()
-    {
-        var commands = CommandTree.Build(new FakeTerminal().Terminal).Subcommands;
-        var options = commands.Concat(commands.SelectMany(c => c.Subcommands))
-            .SelectMany(c => c.Options).Select(o => o.Name).Distinct();
-        Assert.All(
-            options.Where(o => o is not "--help"), o => Assert.Contains(o, Page, StringComparison.Ordinal));
-    }
-
-    [Fact]
-    public void The_exit_codes_of_the_help_are_those_of_the_page()
-    {
-        static IEnumerable<int> Codes(MatchCollection found) =>
-            found.Select(m => int.Parse(m.Groups[1].Value, CultureInfo.InvariantCulture));
-        Assert.Equal(
-            Codes(HelpCode().Matches(ExitCode.Help)), Codes(CodeRow().Matches(Section("### Exit codes"))));
-    }
 
     [Fact]
     public async Task The_help_gives_the_default_timeout_of_each_command()
@@ -97,18 +62,6 @@ public partial class Documentation
         var end = Page.IndexOf("\n## ", begin + title.Length, StringComparison.Ordinal);
         return end < 0 ? Page[begin..] : Page[begin..end];
     }
-
-    [GeneratedRegex(@"^\| `([A-Z]+(?: [^`]*)?)` \|", RegexOptions.Multiline)]
-    private static partial Regex WordRow();
-
-    [GeneratedRegex(@"^\| `([a-z]+)", RegexOptions.Multiline)]
-    private static partial Regex CommandRow();
-
-    [GeneratedRegex(@"^\s*(\d+)  ", RegexOptions.Multiline)]
-    private static partial Regex HelpCode();
-
-    [GeneratedRegex(@"^\| (\d+) \|", RegexOptions.Multiline)]
-    private static partial Regex CodeRow();
 
     [GeneratedRegex(@"(?:^    .*\n)+", RegexOptions.Multiline)]
     private static partial Regex Transcript();

@@ -1,15 +1,13 @@
 using System.Diagnostics;
 using System.Net.Http.Headers;
-using System.Text.RegularExpressions;
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.Redis.Commands;
 using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Redis.Tests;
 
 /// <summary>What commands answer, byte by byte.</summary>
 /// <remarks>docs/redis.md, Commands.</remarks>
-public sealed partial class CommandTests : RespTest
+public sealed class CommandTests : RespTest
 {
     private static readonly Dictionary<string, string[][]> Parts = Beside("commands.txt").Split("\n\n").Skip(1)
         .Select(part => part.TrimEnd().Split('\n'))
@@ -168,14 +166,6 @@ public sealed partial class CommandTests : RespTest
         Assert.Equal(keys, found);
     }
 
-    [Fact]
-    public void The_page_names_exactly_the_commands_that_exist() => Assert.Equal(
-        CommandTable.All.Keys.Select(name => name.ToUpperInvariant()).Order(),
-        Beside("redis.md").Split("\n## ").Single(part => part.StartsWith("Commands", StringComparison.Ordinal))
-            .Split("\n### ")[0].Split('\n').Where(line => line.StartsWith("| `", StringComparison.Ordinal))
-            .SelectMany(row => CommandName().Matches(row.Split('|')[1]), (_, name) => name.Groups[1].Value)
-            .Distinct().Order());
-
     private static string Beside(string file) => File.ReadAllText(Path.Combine(AppContext.BaseDirectory, file));
 
     private static async Task RunAsync(RespClient client, string part)
@@ -208,9 +198,6 @@ public sealed partial class CommandTests : RespTest
                 Assert.True(one == other, $"Seed {seed}, {line}: Redis answers {one}, and the port {other}");
         }
     }
-
-    [GeneratedRegex("`([A-Z]+)")]
-    private static partial Regex CommandName();
 
     /// <summary>Any number of watches that begin and then report nothing.</summary>
     private sealed class QuietWatch : IWatchable

@@ -20,7 +20,7 @@ public sealed class SafetyTests(Xunit.Abstractions.ITestOutputHelper output)
             seed => new SeedRun(Plan.FromSeed(seed, "system-keys")),
             seed => SeedRun.Check(Plan.FromSeed(seed, "system-keys"))).Run(usually: 200, inLongRuns: 2000);
 
-    [Fact]
+    [SoakFact]
     public void Every_promise_is_kept_for_the_chosen_duration() => _search.Soak();
 
     [Fact]

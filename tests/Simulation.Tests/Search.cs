@@ -42,10 +42,10 @@ internal sealed class Search(
         Assert.Empty(Undecided);
     }
 
-    /// <summary>New seeds, for KV_SOAK minutes and only if it is set.</summary>
+    /// <summary>New seeds, for KV_SOAK minutes: for a <see cref="SoakFactAttribute"/>.</summary>
     public void Soak()
     {
-        if (Seeds.Number("KV_SOAK") is not { } minutes) return;
+        var minutes = Seeds.Number("KV_SOAK")!.Value;
         var (start, first) = (Environment.TickCount64, Environment.TickCount & 0x3fffffff);
         var (end, next) = (start + minutes * 60_000L, start + Pace);
         for (var seed = first; Environment.TickCount64 < end && Violations.Count < MostViolations; seed++)

@@ -19,7 +19,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
     [Fact]
     public void Whole_hosts_keep_every_promise_whatever_happens() => _search.Run(usually: 100, inLongRuns: 500);
 
-    [Fact]
+    [SoakFact]
     public void Whole_hosts_keep_every_promise_for_the_chosen_duration() => _search.Soak();
 
     /// <summary>Each disk may be lost in turn, under load and in trouble, and the old ones come back.</summary>

@@ -2,7 +2,7 @@ using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Hosting.Options;
 
-/// <summary>All options of a node. docs/configuration.md has the same table; a test compares the two.</summary>
+/// <summary>All options of a node. docs/configuration.md has the same table.</summary>
 /// <remarks>
 /// A property that is added to a section is an option: in the cluster file, as a variable, and in 'kv config check'.
 /// </remarks>

@@ -1,10 +1,7 @@
-using System.Diagnostics.Metrics;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Cluster.Tests.Support;
-using OrleansKv.Replication;
 using OrleansKv.Silo.Telemetry;
 
 namespace OrleansKv.Cluster.Tests.Metrics;
@@ -15,7 +12,6 @@ internal sealed class MeasuredNode : IAsyncDisposable
     private readonly HttpClient _http = new();
     private readonly WebApplication _app;
     private readonly NodeTelemetry _telemetry;
-    private readonly MeterListener _listener = new();
 
     private MeasuredNode(SiloNode node)
     {
@@ -25,17 +21,6 @@ internal sealed class MeasuredNode : IAsyncDisposable
         _telemetry = NodeTelemetry.Start(builder.Services, node.Host.Replica.Store.Identity, "1.2.3")!;
         _app = builder.Build();
         _app.Run(_telemetry.WriteAsync);
-        var meters = _app.Services.GetRequiredService<IMeterFactory>();
-        _listener.InstrumentPublished = (instrument, listener) =>
-        {
-            if (instrument.Meter.Name != NodeMetrics.MeterName || instrument.Meter.Scope != meters) return;
-            Instruments[instrument.Name] = (instrument.Unit ?? "", []);
-            listener.EnableMeasurementEvents(instrument);
-        };
-        _listener.SetMeasurementEventCallback<double>((instrument, _, tags, _) => Add(instrument, tags));
-        _listener.SetMeasurementEventCallback<long>((instrument, _, tags, _) => Add(instrument, tags));
-        _listener.SetMeasurementEventCallback<int>((instrument, _, tags, _) => Add(instrument, tags));
-        _listener.Start();
         _telemetry.Measure(node.Host, new CompleteView(node), _app.Services);
     }
 
@@ -45,11 +30,6 @@ internal sealed class MeasuredNode : IAsyncDisposable
         await measured._app.StartAsync();
         return measured;
     }
-
-    /// <summary>The instruments of this node with their units and the names of their tags.</summary>
-    public Dictionary<string, (string Unit, SortedSet<string> Tags)> Instruments { get; } = [];
-
-    public void Observe() => _listener.RecordObservableInstruments();
 
     /// <summary>A scrape that has the one before it.</summary>
     public async Task<string> ScrapeAsync()
@@ -66,17 +46,8 @@ internal sealed class MeasuredNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _http.Dispose();
-        _listener.Dispose();
         await _app.DisposeAsync();
         _telemetry.Dispose();
-    }
-
-    private void Add(Instrument instrument, ReadOnlySpan<KeyValuePair<string, object?>> tags)
-    {
-        var seen = Instruments[instrument.Name].Tags;
-        foreach (var tag in tags)
-            lock (seen)
-                seen.Add(tag.Key);
     }
 
     /// <summary>Also what a node has only with TLS, or after a day.</summary>

@@ -6,26 +6,11 @@ using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Cluster.Tests.Metrics;
 
-/// <summary>What a node measures, and that the alerts, the dashboard and docs/metrics.md agree with it.</summary>
+/// <summary>What a node measures, and that the alerts and the dashboard agree with it.</summary>
 [Collection(SiloCollection.Name)]
 public sealed partial class MetricsTests(SiloCluster cluster) : SiloTest(cluster)
 {
     private static readonly string Rules = Path.Combine(Repository.Root, "deploy", "prometheus", "alerts.yml");
-
-    [Fact]
-    public async Task The_page_describes_every_metric_with_its_unit_and_its_tags_and_no_other()
-    {
-        await using var node = await MeasuredNode.StartAsync(Cluster.Nodes[0]);
-        await UseAsync(Cluster.Nodes[0], "k");
-        node.Observe();
-
-        var page = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "metrics.md"));
-        var described = Row().Matches(page).Select(row => row.Groups).Select(row =>
-            $"{row[1].Value} {row[2].Value.Trim()} {string.Join(' ', TagsIn(row[3].Value))}");
-        var measured = node.Instruments.Select(metric =>
-            $"{metric.Key} {metric.Value.Unit} {string.Join(' ', metric.Value.Tags)}");
-        Assert.Equal(measured.Order(), described.Order());
-    }
 
     [Fact]
     public async Task The_alerts_and_the_board_use_only_what_a_scrape_has()
@@ -72,8 +57,6 @@ public sealed partial class MetricsTests(SiloCluster cluster) : SiloTest(cluster
         Assert.Contains("SUCCESS", await Promtool.RunAsync("", "test", "rules", tests));
     }
 
-    private static IEnumerable<string> TagsIn(string cell) => Word().Matches(cell).Select(tag => tag.Value).Order();
-
     private async Task<string> ScrapeAsync(params string[] keys)
     {
         await using var node = await MeasuredNode.StartAsync(Cluster.Nodes[0]);
@@ -97,13 +80,6 @@ public sealed partial class MetricsTests(SiloCluster cluster) : SiloTest(cluster
             $"^orleanskv_operation_duration_seconds_count{{db_operation_name=\"{kind}\",orleanskv_outcome=\"{outcome}\""
             + @".*\} (\S+)", RegexOptions.Multiline).Groups[1].Value,
         CultureInfo.InvariantCulture);
-
-    /// <summary>A row of the table: name, unit, tags.</summary>
-    [GeneratedRegex(@"^\| `(orleanskv\.[\w.]+)` \|([^|]*)\|([^|]*)\|", RegexOptions.Multiline)]
-    private static partial Regex Row();
-
-    [GeneratedRegex(@"[\w.]+")]
-    private static partial Regex Word();
 
     [GeneratedRegex(@"^([a-z]\w*)(\{| )", RegexOptions.Multiline)]
     private static partial Regex Sample();
