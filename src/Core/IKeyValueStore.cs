@@ -23,13 +23,3 @@ public interface IKeyValueStore
     /// <summary>One page of keys in byte order, each read linearizably, or what the query's mode asks for.</summary>
     ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken);
 }
-
-/// <summary>What a read may show.</summary>
-public enum Consistency
-{
-    /// <summary>The newest chosen entry; linearizable. The default.</summary>
-    Linearizable,
-
-    /// <summary>The entry of this node's replica: it may be stale, or may never have been chosen.</summary>
-    Local,
-}

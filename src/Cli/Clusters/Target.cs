@@ -1,5 +1,3 @@
-using OrleansKv.Cli.Http;
-
 namespace OrleansKv.Cli.Clusters;
 
 /// <summary>The cluster that a command talks to.</summary>
@@ -74,9 +72,3 @@ internal sealed record Target(string? Name, Home Home, ServerChoice Servers)
 /// <summary>The options that choose a cluster, as given; null or empty: not given.</summary>
 internal sealed record TargetOptions(
     IReadOnlyList<string> Servers, string? Context = null, string? Ca = null, string? TokenFile = null);
-
-/// <summary>A target with the client that talks to it.</summary>
-internal sealed record Connection(Home Home, ServerChoice Servers, StoreClient Client) : IDisposable
-{
-    public void Dispose() => Client.Dispose();
-}

@@ -1,18 +1,5 @@
 namespace OrleansKv.Client;
 
-/// <summary>Options of a read.</summary>
-public sealed record ReadOptions
-{
-    /// <summary>
-    /// Local reads only the replica of the node that answers: the value may be stale, and may never have been
-    /// chosen by a majority. Over Orleans, every read is linearizable.
-    /// </summary>
-    public Consistency Consistency { get; init; }
-
-    /// <summary>From the first attempt to the end, above 0; null: the policy's.</summary>
-    public TimeSpan? Deadline { get; init; }
-}
-
 /// <summary>Options of a change.</summary>
 public sealed record WriteOptions
 {
@@ -45,25 +32,4 @@ public sealed record WriteOptions
 
     /// <summary>Only if the key is at this revision: compare and set.</summary>
     public static WriteOptions IfRevision(long revision) => new() { Condition = Condition.At(revision) };
-}
-
-/// <summary>Options of a watch.</summary>
-public sealed record WatchOptions
-{
-    /// <summary>Whether puts include their values. Default true.</summary>
-    public bool Values { get; init; } = true;
-
-    /// <summary>
-    /// Whether to begin with everything that exists, as puts, followed by <see cref="StoreEvent.Synced"/>. Ignored if
-    /// the watch resumes after a token.
-    /// </summary>
-    public bool Snapshot { get; init; }
-
-    /// <summary>The token of the last event that an earlier watch of the same prefix received.</summary>
-    public string? ResumeAfter { get; init; }
-
-    /// <summary>
-    /// Whether to emit <see cref="StoreEvent.Disconnected"/> and <see cref="StoreEvent.Reconnected"/>. Default false.
-    /// </summary>
-    public bool ReportConnection { get; init; }
 }

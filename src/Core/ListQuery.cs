@@ -1,21 +1,5 @@
 namespace OrleansKv;
 
-/// <summary>Some keys, and the order in which they are listed. Keys compare by their UTF-8 bytes.</summary>
-public sealed record KeyRange
-{
-    /// <summary>Only keys with this prefix; empty: all keys.</summary>
-    public string Prefix { get; init; } = "";
-
-    /// <summary>Only this key and higher ones; null: no lower bound. It need not exist.</summary>
-    public string? From { get; init; }
-
-    /// <summary>Only keys below this one; null: no upper bound. It need not exist.</summary>
-    public string? To { get; init; }
-
-    /// <summary>The highest key comes first. The bounds keep their meaning.</summary>
-    public bool Descending { get; init; }
-}
-
 /// <summary>A request for one page of keys.</summary>
 /// <param name="Prefix">Only keys with this prefix; empty: all keys.</param>
 /// <param name="After">The cursor of the previous page; null for the first page.</param>
@@ -87,23 +71,4 @@ public enum ListMode
     /// of all if there is no such key. It is not reserved: it belongs to the caller that deletes it at its revision.
     /// </summary>
     Next = 2,
-}
-
-/// <summary>A key of a page with its entry.</summary>
-public sealed record ListedKey(Key Key, ReadResult.Found Entry);
-
-/// <summary>One page of keys.</summary>
-/// <param name="Keys">In the order of their UTF-8 bytes, or in the reverse order if that was requested.</param>
-/// <param name="Cursor">Where the next page starts; null if this is the last page.</param>
-/// <param name="Error">Set when no majority answered in time; the page is then empty.</param>
-public sealed record ListResult(IReadOnlyList<ListedKey> Keys, string? Cursor, string? Error = null)
-{
-    private readonly long? _count;
-
-    /// <summary>The number of keys that the page covers, also if <see cref="ListMode.Count"/> left them out.</summary>
-    public long Count
-    {
-        get => _count ?? Keys.Count;
-        init => _count = value;
-    }
 }

@@ -1,0 +1,14 @@
+namespace OrleansKv.Cli.Shell;
+
+/// <summary>
+/// An expected failure: its message is for the user and its code for the shell.
+/// </summary>
+internal sealed class CliException(int code, string message) : Exception(message)
+{
+    public int Code { get; } = code;
+
+    /// <summary>The revision in place when a condition failed.</summary>
+    public long? Revision { get; init; }
+
+    public static CliException Usage(string message) => new(ExitCode.Usage, message);
+}

@@ -1,0 +1,68 @@
+namespace OrleansKv.Client;
+
+/// <summary>
+/// One operation on a key: for a batch, or for <see cref="ChangeCalls.TryChangeAsync"/>. In a batch, a deadline in its
+/// options has no effect: the batch has one of its own.
+/// </summary>
+/// <param name="Key">The key that it reads or changes.</param>
+public abstract record BatchOperation(string Key)
+{
+    /// <summary>Validates it, in the same way for every transport.</summary>
+    /// <exception cref="ArgumentException">It cannot be sent; the message says why.</exception>
+    internal virtual PreparedOperation Prepare() =>
+        throw new ArgumentException($"{GetType().Name} is not an operation of a batch.");
+
+    /// <summary>Reads the key, linearizably.</summary>
+    public sealed record Get(string Key) : BatchOperation(Key)
+    {
+        internal override PreparedOperation Prepare() => new(OrleansKv.Key.Existing(Key), null);
+    }
+
+    /// <summary>Stores a value.</summary>
+    public sealed record Set(string Key, Value Value, WriteOptions? Options = null) : BatchOperation(Key)
+    {
+        internal override PreparedOperation Prepare() => PreparedOperation.Of(OperationTable.Put, Key, Options, Value);
+    }
+
+    /// <summary>Deletes the key; the condition fails if there is no such key.</summary>
+    public sealed record Delete(string Key, WriteOptions? Options = null) : BatchOperation(Key)
+    {
+        internal override PreparedOperation Prepare() => PreparedOperation.Of(OperationTable.Delete, Key, Options);
+    }
+
+    /// <summary>Sets when the key expires; the condition fails if there is no such key.</summary>
+    /// <param name="Key">The key that it changes.</param>
+    /// <param name="TimeToLive">Null: never.</param>
+    /// <param name="Options">Only the condition and the idempotency key are used.</param>
+    public sealed record Touch(string Key, TimeSpan? TimeToLive, WriteOptions? Options = null) : BatchOperation(Key)
+    {
+        internal override PreparedOperation Prepare() =>
+            PreparedOperation.Of(OperationTable.Touch, Key, Options, timeToLive: TimeToLive);
+    }
+
+    /// <summary>Adds to the integer of the key; an absent key counts from 0.</summary>
+    public sealed record Increment(string Key, long By = 1, WriteOptions? Options = null) : BatchOperation(Key)
+    {
+        internal override PreparedOperation Prepare() =>
+            PreparedOperation.Of(OperationTable.Increment, Key, Options, by: By);
+    }
+
+    /// <summary>
+    /// Deletes the key; the Value of the committed result is what it had. The condition fails if there is no such key.
+    /// </summary>
+    public sealed record GetAndDelete(string Key, WriteOptions? Options = null) : BatchOperation(Key)
+    {
+        internal override PreparedOperation Prepare() =>
+            PreparedOperation.Of(OperationTable.GetAndDelete, Key, Options);
+    }
+
+    /// <summary>Adds bytes to the end of the value; the Number of the committed result is its new length.</summary>
+    /// <param name="Key">The key that it changes.</param>
+    /// <param name="Value">Its media type, like the time to live, counts only if the key is absent.</param>
+    /// <param name="Options">The condition, the time to live and the idempotency key.</param>
+    public sealed record Append(string Key, Value Value, WriteOptions? Options = null) : BatchOperation(Key)
+    {
+        internal override PreparedOperation Prepare() =>
+            PreparedOperation.Of(OperationTable.Append, Key, Options, Value);
+    }
+}

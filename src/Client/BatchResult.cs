@@ -1,0 +1,18 @@
+namespace OrleansKv.Client;
+
+/// <summary>The result of the operation at the same position.</summary>
+public abstract record BatchResult
+{
+    private BatchResult()
+    {
+    }
+
+    /// <summary>How a get ended.</summary>
+    public sealed record Read(ReadResult Result) : BatchResult;
+
+    /// <summary>How a change ended.</summary>
+    public sealed record Written(WriteResult Result) : BatchResult;
+
+    /// <summary>A node rejected the operation: it read and changed nothing.</summary>
+    public sealed record Refused(RequestRefusedException Reason) : BatchResult;
+}

@@ -1,0 +1,48 @@
+namespace OrleansKv.Client;
+
+/// <summary>Changes that <see cref="IKeyValueClient"/> has no method for.</summary>
+/// <remarks>The calls without "Try" throw as those of <see cref="PlainCalls"/> do.</remarks>
+public static class ChangeCalls
+{
+    /// <summary>Carries out any one change, and returns its result.</summary>
+    /// <exception cref="ArgumentException">The operation is a read, or cannot be sent.</exception>
+    /// <exception cref="RequestRefusedException">A node rejected it.</exception>
+    public static async Task<WriteResult> TryChangeAsync(
+        this IKeyValueClient client, BatchOperation operation, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentNullException.ThrowIfNull(operation);
+        if (operation is BatchOperation.Get) throw new ArgumentException("A get is not a change.", nameof(operation));
+        if (client is IChangeClient own)
+            return await own.ChangeAsync(operation, cancellationToken).ConfigureAwait(false);
+        // A third-party client, such as a wrapper around ours, can pass on a batch without knowing its operations.
+        var results = await client.BatchAsync([operation], operation.Prepare().Deadline, cancellationToken)
+            .ConfigureAwait(false);
+        return results[0] is BatchResult.Refused(var reason) ? throw reason : ((BatchResult.Written)results[0]).Result;
+    }
+
+    /// <summary>Deletes a key and returns its value, atomically: no two callers get the same one.</summary>
+    /// <returns>Null if there is no such key.</returns>
+    /// <exception cref="KeyValueException">
+    /// The key exists and the condition failed, it did not commit, or the outcome is unknown.
+    /// </exception>
+    public static async Task<Value?> GetAndDeleteAsync(
+        this IKeyValueClient client, string key, WriteOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        var result = await client.TryChangeAsync(new BatchOperation.GetAndDelete(key, options), cancellationToken)
+            .ConfigureAwait(false);
+        return result.FoundOrThrow(key) ? result.OrThrow(key).Value : null;
+    }
+
+    /// <summary>Adds bytes to the end of a value, atomically; an absent key is created with this value.</summary>
+    /// <param name="value">For example, <see cref="Value.FromText"/>. An existing key keeps its media type.</param>
+    /// <returns>The new length in bytes.</returns>
+    /// <exception cref="RequestRefusedException">The value is JSON, or would become too long.</exception>
+    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    public static async Task<long> AppendAsync(
+        this IKeyValueClient client, string key, Value value, WriteOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        (await client.TryChangeAsync(new BatchOperation.Append(key, value, options), cancellationToken)
+            .ConfigureAwait(false)).OrThrow(key).Number!.Value;
+}
