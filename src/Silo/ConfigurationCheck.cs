@@ -32,11 +32,11 @@ internal sealed class ConfigurationCheck(Machine machine, TextWriter output, Tex
     private ConfigurationReport Check(string[] arguments)
     {
         Settings given;
-        ClusterFile file;
+        ClusterSettings file;
         try
         {
             given = Settings.Read(_table, arguments, machine);
-            file = ClusterFile.Of(given);
+            file = ClusterSettings.Of(given);
         }
         catch (StartException e)
         {
@@ -60,7 +60,7 @@ internal sealed class ConfigurationCheck(Machine machine, TextWriter output, Tex
     }
 
     /// <summary>All nodes, without their certificates: each machine has only its own.</summary>
-    private static IEnumerable<NodeArguments> ForEveryNode(ClusterFile file) => file.Nodes.Keys.Select(node =>
+    private static IEnumerable<NodeArguments> ForEveryNode(ClusterSettings file) => file.Nodes.Keys.Select(node =>
         new NodeArguments(file.Tls is null ? file : file with { Tls = null, Insecure = true }, node, ""));
 
     /// <summary>What the node program checks before it touches the disk.</summary>
@@ -71,7 +71,7 @@ internal sealed class ConfigurationCheck(Machine machine, TextWriter output, Tex
         return options;
     }
 
-    private IEnumerable<ReportedOption> Options(Settings given, ClusterFile file, NodeArguments? start) =>
+    private IEnumerable<ReportedOption> Options(Settings given, ClusterSettings file, NodeArguments? start) =>
         from option in _table.All
         let source = given[option.Name]?.Source ?? "default"
         from used in EffectiveValues(option, given, file, start)
@@ -79,7 +79,7 @@ internal sealed class ConfigurationCheck(Machine machine, TextWriter output, Tex
         select new ReportedOption(used.Name, used.Value, source);
 
     private static IEnumerable<(string Name, string Value)> EffectiveValues(
-        NodeOption option, Settings given, ClusterFile file, NodeArguments? start) => option.Name switch
+        NodeOption option, Settings given, ClusterSettings file, NodeArguments? start) => option.Name switch
         {
             "config" => [(option.Name, given.File ?? "none")],
             "node" => [(option.Name, $"{start?.Node}")],
@@ -125,7 +125,7 @@ internal static class OptionWarnings
     private const int ShortGrace = 60_000;
 
     /// <returns>One line for each, which says what may happen.</returns>
-    public static IEnumerable<string> In(ClusterFile file, Settings given)
+    public static IEnumerable<string> In(ClusterSettings file, Settings given)
     {
         if (file.Insecure && file.Tls is null)
             yield return $"{given.Where("insecure")} is true: anyone who can reach a port can change everything";

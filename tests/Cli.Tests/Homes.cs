@@ -1,6 +1,7 @@
 using System.Text.Json;
 using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Tests.Support;
+using System.Text;
 
 namespace OrleansKv.Cli.Tests;
 
@@ -26,7 +27,7 @@ public sealed class Homes : IDisposable
     [Fact]
     public void A_new_cluster_gets_free_Redis_ports_and_an_earlier_one_keeps_its_file()
     {
-        static string PortsOf(LocalClusterFile file) => string.Join(' ', file.Nodes.Values.Select(n => n.Redis?[10..]));
+        static string PortsOf(ClusterFile file) => string.Join(' ', file.Nodes.Values.Select(n => n.Redis?[10..]));
         Assert.Equal("5063 5064 5065", PortsOf(New("free").MakeCluster(5000, isFree: _ => true)));
         Assert.Equal("5073 5074 5075", PortsOf(New("taken").MakeCluster(5000, isFree: port => port != 5064)));
         var earlier = New("earlier");
@@ -88,10 +89,39 @@ public sealed class Homes : IDisposable
     {
         var home = New("home");
         Directory.CreateDirectory(home.Folder);
-        LocalClusterFile.ForThisMachine(3000, new(invariant, connection)).Write(home.ConfigurationPath);
+        HomeNodes.New(3000, new(invariant, connection)).Write(home.ConfigurationPath);
         var before = File.ReadAllText(home.ConfigurationPath);
         home.MakeCluster(null);
         Assert.Equal(before, File.ReadAllText(home.ConfigurationPath));
+    }
+
+    [Theory]
+    [InlineData("""{ "nodes": ["kv1"], "tls": { "cluster": "prod", "folder": null }, /* as usual */ }""")]
+    [InlineData("""{ "Nodes": { "A": { "HTTP": "kv1:3000", "Peer": "kv1:3100" } }, "TLS": { "Cluster": "prod" } }""")]
+    [InlineData("""{ "nodes": { "A": "kv1" }, "tls.cluster": "prod", "tls": { "folder": "certs" }, "hosts": null }""")]
+    [InlineData("""{ "nodes": { "A": { "http": "kv1:3000", "new": 1 } }, "tls": { "cluster": "prod" }, "new": 1 }""")]
+    public void A_cluster_file_is_read_as_the_nodes_read_it_and_may_have_only_what_a_client_needs(string json)
+    {
+        foreach (var encoding in new[] { Encoding.ASCII, Encoding.UTF8, Encoding.Unicode })
+        {
+            var home = new Home(_folder.Path);
+            File.WriteAllText(home.ConfigurationPath, json, encoding);
+            Assert.Equal([new("A", "https://kv1:3000")], home.Cluster().Servers());
+            Assert.Equal(("prod", _folder["certs"]), (home.Cluster().Tls?.Cluster, home.CertificateFolder));
+        }
+    }
+
+    [Theory]
+    [InlineData("{", "cluster.json is not valid: ")]
+    [InlineData("[]", "cluster.json is not valid: it must be an object")]
+    [InlineData("""{ "nodes": ["kv1"], "tls": true }""", "cluster.json is not valid: ")]
+    [InlineData("""{ "nodes": { "A": {} } }""", "cluster.json names no nodes with an \"http\" address.")]
+    [InlineData("""{ "nodes": ["kv1:3000"] }""", "cluster.json has 'kv1:3000' among its nodes")]
+    public void The_error_names_what_is_wrong_with_a_cluster_file(string json, string message)
+    {
+        var home = new Home(_folder.Path);
+        File.WriteAllText(home.ConfigurationPath, json);
+        Assert.Contains(message, Assert.Throws<CliException>(home.Cluster).Message, StringComparison.Ordinal);
     }
 
     private Home New(string name) => new(_folder[name]);
@@ -99,7 +129,7 @@ public sealed class Homes : IDisposable
     /// <summary>The path that SQLite will open.</summary>
     private static string FileIn(Home home)
     {
-        var connection = LocalClusterFile.Read(home.ConfigurationPath)!.Membership!.Value
+        var connection = home.Cluster().Membership!.Value
             .GetProperty("connectionString").GetString();
         var parts = new System.Data.Common.DbConnectionStringBuilder { ConnectionString = connection };
         return (string)Assert.Single(parts.Values.Cast<object>());

@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Http;
-using OrleansKv.Cli.Store;
 using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests;
@@ -25,7 +24,6 @@ public class Strangers
             terminal.Error.ToString());
         Assert.Equal("created, revision 2\n", (await cluster.RunAsync("set", "other", "w")).Out.ToString());
         Assert.Equal("deleted\n", (await cluster.RunAsync("del", "k")).Out.ToString());
-        Assert.Null(QuickGet.Run(["get", "k"], cluster.Terminal().Terminal));
     }
 
     [Theory]

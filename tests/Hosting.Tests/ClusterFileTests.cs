@@ -40,7 +40,7 @@ public sealed class ClusterFileTests
         Assert.Throws<StartException>(() => With("""{ "invariantt": "Npgsql" }"""));
         Assert.Throws<StartException>(() => With("3"));
 
-        static ClusterFile With(string membership) =>
+        static ClusterSettings With(string membership) =>
             Read($$"""{ "nodes": { "A": {{Good}} }, "membership": {{membership}} }""");
     }
 
@@ -112,7 +112,7 @@ public sealed class ClusterFileTests
     [InlineData("/nowhere/cluster.json")]
     public void A_missing_cluster_file_is_named(string path)
     {
-        var error = Assert.Throws<StartException>(() => ClusterFile.Read(path));
+        var error = Assert.Throws<StartException>(() => ClusterSettings.Read(path));
         Assert.Contains("cannot be read", error.Message, StringComparison.Ordinal);
     }
 
@@ -212,11 +212,11 @@ public sealed class ClusterFileTests
         Assert.Contains("has no node Z", Assert.Throws<StartException>(start.Options).Message);
     }
 
-    private static ClusterFile Read(string json)
+    private static ClusterSettings Read(string json)
     {
         using var folder = new TempFolder();
         var path = System.IO.Path.Combine(folder.Path, "cluster.json");
         File.WriteAllText(path, json);
-        return ClusterFile.Read(path);
+        return ClusterSettings.Read(path);
     }
 }

@@ -14,7 +14,7 @@ internal sealed class ClusterAuthority(Terminal terminal, Home home)
     /// <summary>A node listens there; no client calls it so.</summary>
     private static readonly string[] Unspecified = [$"{IPAddress.Any}", $"{IPAddress.IPv6Any}"];
 
-    private readonly LocalClusterFile _cluster = home.Cluster();
+    private readonly ClusterFile _cluster = home.Cluster();
 
     public CertificateFolder Folder { get; } = new(home.CertificateFolder
         ?? throw CliException.Usage(

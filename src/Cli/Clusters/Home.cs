@@ -41,9 +41,8 @@ internal sealed class Home(string folder, bool isNamed = false)
     private Func<string?, Access> FindAccess { get; init; } = _ => Access.None;
 
     /// <summary>Null if the cluster file has no "tls".</summary>
-    public string? CertificateFolder => LocalClusterFile.Read(ConfigurationPath)?.Tls is { } tls
-        ? Path.GetFullPath(Path.Combine(Folder, tls.Folder))
-        : null;
+    public string? CertificateFolder =>
+        Existing()?.Tls is { } tls ? Path.GetFullPath(tls.FolderBeside(ConfigurationPath)) : null;
 
     public PidFile PidFile(string node) => new(Path.Combine(Folder, node + ".pid"));
 
@@ -73,14 +72,28 @@ internal sealed class Home(string folder, bool isNamed = false)
         else Directory.CreateDirectory(folder, owner);
     }
 
+    /// <returns>Null if the home has no cluster file.</returns>
+    /// <exception cref="CliException">The file is not valid.</exception>
+    public ClusterFile? Existing()
+    {
+        try
+        {
+            return File.Exists(ConfigurationPath) ? ClusterFile.Read(ConfigurationPath) : null;
+        }
+        catch (FormatException e)
+        {
+            throw CliException.Usage($"{ConfigurationPath} {e.Message}.");
+        }
+    }
+
     /// <summary>
     /// The cluster of this home; in the default home without a cluster, the default addresses.
     /// </summary>
     /// <exception cref="CliException">KV_HOME names a folder without a cluster.</exception>
-    public LocalClusterFile Cluster()
+    public ClusterFile Cluster()
     {
-        if (LocalClusterFile.Read(ConfigurationPath) is { } cluster) return cluster;
-        if (!isNamed) return LocalClusterFile.ForThisMachine(LocalClusterFile.DefaultPort);
+        if (Existing() is { } cluster) return cluster;
+        if (!isNamed) return HomeNodes.New(NodeAddress.DefaultPort);
         throw CliException.Usage(
             $"There is no cluster in {Folder}, the folder in KV_HOME: 'kv up' creates one there; "
             + "--server host:port uses another cluster.");
@@ -90,15 +103,16 @@ internal sealed class Home(string folder, bool isNamed = false)
     /// <param name="hasMembershipFile">Whether the user wants a file with the membership; null: no wish.</param>
     /// <param name="isFree">Whether a port can be a Redis port; null: a new cluster gets none.</param>
     /// <exception cref="CliException">A cluster already exists and has other ports, or another membership.</exception>
-    public LocalClusterFile MakeCluster(int? basePort, bool? hasMembershipFile = null, Func<int, bool>? isFree = null)
+    public ClusterFile MakeCluster(int? basePort, bool? hasMembershipFile = null, Func<int, bool>? isFree = null)
     {
         MakePrivate(Folder);
-        var wanted = LocalClusterFile.ForThisMachine(
-            basePort ?? LocalClusterFile.DefaultPort, hasMembershipFile == true ? MembershipFile.In(Folder) : null);
-        MembershipFile.Correct(Folder, ConfigurationPath);
-        if (LocalClusterFile.Read(ConfigurationPath) is not { } existing)
+        MembershipFile.Correct(this);
+        var existing = Existing();
+        var wanted = HomeNodes.New(
+            basePort ?? NodeAddress.DefaultPort, hasMembershipFile == true ? MembershipFile.In(Folder) : null,
+            existing is null ? isFree : null);
+        if (existing is null)
         {
-            if (isFree is not null) wanted = wanted.WithRedis(basePort ?? LocalClusterFile.DefaultPort, isFree);
             wanted.Write(ConfigurationPath);
             return wanted;
         }
@@ -126,7 +140,7 @@ internal sealed class Home(string folder, bool isNamed = false)
     {
         RefuseIfService();
         MakePrivate(Folder);
-        MembershipFile.Correct(Folder, ConfigurationPath);
+        MembershipFile.Correct(this);
         try
         {
             return new FileStream(

@@ -16,31 +16,29 @@ internal static class MembershipFile
     private const string Name = "membership.db";
     private const string Source = "Data Source";
 
-    public static MembershipSource In(string home) => new(
+    public static MembershipOptions In(string home) => new(
         Sqlite, new DbConnectionStringBuilder { [Source] = Path.Combine(home, Name) }.ConnectionString);
 
     /// <summary>
     /// Names this home's own file if cluster.json names that of another home, or one in a folder that no longer exists.
     /// Everything else in cluster.json stays as it is.
     /// </summary>
-    /// <param name="path">The path of cluster.json, which is valid.</param>
-    public static void Correct(string home, string path)
+    public static void Correct(Home home)
     {
-        if (LocalClusterFile.Read(path)?.Membership is not { ValueKind: JsonValueKind.Object } membership) return;
+        if (home.Existing()?.Membership is not { ValueKind: JsonValueKind.Object } membership) return;
         if (Text(membership, "invariant") != Sqlite || Text(membership, "connectionString") is not { } given) return;
-        var own = In(home).ConnectionString;
-        if (given == own || !IsOfOtherHome(home, given)) return;
+        var (path, own) = (home.ConfigurationPath, In(home.Folder).ConnectionString);
+        if (given == own || !IsOfOtherHome(home.Folder, given)) return;
         var content = File.ReadAllBytes(path);
         if (Find(content, given) is not { } place) return;
-        var literal = JsonSerializer.SerializeToUtf8Bytes(own, LocalJson.Default.String);
+        var literal = JsonSerializer.SerializeToUtf8Bytes(own, ClusterJson.Default.String);
         File.WriteAllBytes(path + ".new", [.. content[..place.Start], .. literal, .. content[place.End..]]);
         DurableFile.Rename(path + ".new", path, overwrite: true);
     }
 
     private static string? Text(JsonElement membership, string name) =>
-        membership.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
-            ? value.GetString()
-            : null;
+        membership.EnumerateObject().FirstOrDefault(m => m.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Value
+            is { ValueKind: JsonValueKind.String } value ? value.GetString() : null;
 
     private static bool IsOfOtherHome(string home, string connection)
     {

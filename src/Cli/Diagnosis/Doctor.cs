@@ -91,7 +91,7 @@ internal sealed class Doctor(Terminal terminal, Connection connection, bool json
     /// <summary>How the logs end of nodes of this machine that do not answer.</summary>
     private Dictionary<string, string> LogsOf(IReadOnlyList<NodeReport> nodes)
     {
-        var here = LocalClusterFile.Read(connection.Home.ConfigurationPath)?.Servers() ?? [];
+        var here = connection.Home.Existing()?.Servers() ?? [];
         var ends = new Dictionary<string, string>();
         foreach (var node in nodes.Where(node => node.Status is null))
             if (here.FirstOrDefault(server => server.Address == node.Url) is { } local

@@ -8,7 +8,7 @@ using OrleansKv.Client.Retrying;
 namespace OrleansKv.Cli.Local;
 
 /// <summary>Starts, stops and monitors the nodes of one home.</summary>
-internal sealed class LocalCluster(Home home, LocalClusterFile file, TimeProvider time) : IDisposable
+internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider time) : IDisposable
 {
     public static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PortTimeout = TimeSpan.FromSeconds(2);

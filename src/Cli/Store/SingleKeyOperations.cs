@@ -86,7 +86,7 @@ internal sealed class SingleKeyOperations(CommandContext context)
     }
 
     // A pipe receives the text unchanged; on a screen it must not move the cursor or set the title.
-    public static void PrintText(Terminal terminal, string text) =>
+    private static void PrintText(Terminal terminal, string text) =>
         terminal.Out.WriteLine(terminal.OutputIsTerminal ? Print.Visible(text, lines: true) : text);
 
     public static void PrintValue(Terminal terminal, ReadOnlyMemory<byte> bytes, string? type)

@@ -94,7 +94,7 @@ internal static class AnswerOrigin
     }
 
     /// <summary>Web servers number their pages too, so an ETag alone does not show that this is a value.</summary>
-    public static bool IsPage(string? contentType) =>
+    private static bool IsPage(string? contentType) =>
         contentType?.StartsWith("text/html", StringComparison.OrdinalIgnoreCase) == true;
 
     private static bool IsForm(KvRequest request, KvReply reply)

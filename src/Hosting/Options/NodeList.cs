@@ -67,7 +67,8 @@ internal static class NodeList
             if (text is not null && !ListenAddress.TryParse(text, out _, out _))
                 throw new StartException(
                     $"address '{text}' of node {name} in {path} is not a host and a port");
-        foreach (var text in address.Listen?.All ?? [])
+        var listen = address.Listen ?? new();
+        foreach (var text in new[] { listen.Http, listen.Peer, listen.Silo, listen.Gateway }.OfType<string>())
             if (!ListenAddress.TryParse(text, out _, out _) || !new ListenAddress("", text).IsFixed)
                 throw new StartException(
                     $"node {name} in {path} cannot listen on '{text}': use an IP address and a port, such as"

@@ -5,24 +5,16 @@ using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Hosting.Options;
 
-/// <summary>The options in the cluster file: JSON, in which comments and trailing commas are allowed.</summary>
+/// <summary>The options in the cluster file. A node refuses those that it does not know.</summary>
 internal sealed class FileContent(OptionTable table, OptionProblems problems, string path)
 {
-    private static readonly JsonDocumentOptions Format = new()
-    {
-        CommentHandling = JsonCommentHandling.Skip,
-        AllowTrailingCommas = true,
-        AllowDuplicateProperties = false,
-    };
-
     private readonly Dictionary<string, Setting> _given = new(StringComparer.Ordinal);
 
     public IEnumerable<Setting> Read()
     {
         try
         {
-            if (JsonNode.Parse(File.ReadAllText(path), documentOptions: Format) is JsonObject root) Add("", root);
-            else problems.Add($"the cluster file {path} is not valid: it must be an object, {{ \"nodes\": ... }}");
+            Add("", ClusterFile.Parse(path));
         }
         catch (JsonException e)
         {

@@ -33,7 +33,7 @@ internal static class FolderRecovery
     {
         if (arguments is not [Option, var file, "--config", var config, "--data", var folder])
             throw new StartException(Usage);
-        var cluster = ClusterFile.Read(config);
+        var cluster = ClusterSettings.Read(config);
         using var store = StoreSalvage.Open(folder);
         await OtherVoters.RefuseAsync(cluster, folder, store, stop);
         await WriteAsync(store, file, stop);

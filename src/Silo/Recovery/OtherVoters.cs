@@ -17,7 +17,7 @@ internal static class OtherVoters
 
     /// <exception cref="StartException">Such a node answers, or the cluster file names other nodes.</exception>
     public static async Task RefuseAsync(
-        ClusterFile cluster, string folder, StoreSalvage store, CancellationToken stop)
+        ClusterSettings cluster, string folder, StoreSalvage store, CancellationToken stop)
     {
         var mine = store.Found;
         var names = string.Join(',', cluster.Nodes.Keys.Order());
@@ -50,7 +50,7 @@ internal static class OtherVoters
 
     /// <returns>Null when nothing accepts connections at the address of the node.</returns>
     /// <exception cref="StartException">Something does, but does not say whether it has a vote.</exception>
-    private static async Task<ClusterStatus?> AskAsync(ClusterFile cluster, NodeId node, CancellationToken stop)
+    private static async Task<ClusterStatus?> AskAsync(ClusterSettings cluster, NodeId node, CancellationToken stop)
     {
         var address = cluster.Nodes[node].Http;
         if (!await IsTakenAsync(address, stop)) return null;
@@ -88,7 +88,7 @@ internal static class OtherVoters
     }
 
     /// <summary>With TLS, it shows the certificate of any node whose key is here.</summary>
-    private static SocketsHttpHandler Handler(ClusterFile cluster, NodeId node)
+    private static SocketsHttpHandler Handler(ClusterSettings cluster, NodeId node)
     {
         var handler = new SocketsHttpHandler { UseProxy = false };
         if (cluster.Tls is { } tls && cluster.Nodes.Keys.Select(Open).FirstOrDefault(c => c is not null) is { } own)

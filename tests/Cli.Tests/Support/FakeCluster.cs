@@ -27,10 +27,10 @@ internal sealed class FakeCluster : IAsyncDisposable
         for (var i = 0; i < count; i++)
             servers.Add(await FakeServer.StartAsync(((char)('A' + i)).ToString(), store));
         var folder = new TempFolder();
-        var nodes = new SortedDictionary<string, NodeAddresses>(StringComparer.Ordinal);
+        var nodes = new SortedDictionary<string, NodeAddress>(StringComparer.Ordinal);
         foreach (var server in servers)
             nodes.Add(server.Name, new(new Uri(server.Address).Authority, "", "", ""));
-        new LocalClusterFile(nodes, null).Write(folder["cluster.json"]);
+        new ClusterFile(nodes, null).Write(folder["cluster.json"]);
         return new(folder, store, servers);
     }
 

@@ -41,13 +41,13 @@ internal sealed class StoreCluster : IAsyncDisposable, IClusterView
     public static async Task<StoreCluster> StartAsync(int count = 1)
     {
         var cluster = new StoreCluster();
-        var nodes = new SortedDictionary<string, NodeAddresses>(StringComparer.Ordinal);
+        var nodes = new SortedDictionary<string, NodeAddress>(StringComparer.Ordinal);
         for (var i = 0; i < count; i++)
         {
             var server = await cluster.StartServerAsync();
             nodes.Add($"{(char)('A' + i)}", new(new Uri(server.Urls.Single()).Authority, "", "", ""));
         }
-        new LocalClusterFile(nodes, null).Write(cluster._folder["cluster.json"]);
+        new ClusterFile(nodes, null).Write(cluster._folder["cluster.json"]);
         return cluster;
     }
 

@@ -21,7 +21,7 @@ public sealed class KubernetesTests
     [Fact]
     public void The_cluster_file_names_the_pods()
     {
-        var file = ClusterFile.Read(Path.Combine(Folder, "cluster.json"));
+        var file = ClusterSettings.Read(Path.Combine(Folder, "cluster.json"));
         var pods = Enumerable.Range(0, Nodes.Spec.Replicas!.Value)
             .Select(i => $"{Nodes.Name()}-{i}.{Nodes.Spec.ServiceName}:3000");
         Assert.Equal(pods, file.Nodes.OrderBy(node => node.Key).Select(node => node.Value.Http));

@@ -9,9 +9,6 @@ namespace OrleansKv;
 /// </summary>
 public static class ShortNodes
 {
-    private static readonly (string Name, string Port)[] Ports =
-        [("http", "3000"), ("peer", "3100"), ("silo", "3200"), ("gateway", "3300")];
-
     /// <returns>The same nodes in the long form; what is not in the short form is returned as it is.</returns>
     /// <exception cref="FormatException">An entry is not a host. The message follows the name of the file.</exception>
     public static JsonNode? InFull(JsonNode? nodes) => nodes switch
@@ -28,7 +25,7 @@ public static class ShortNodes
     private static string? HostIn(JsonNode? entry) =>
         entry?.GetValueKind() == JsonValueKind.String ? entry.GetValue<string>() : null;
 
-    private static JsonObject At(string host)
+    private static JsonNode At(string host)
     {
         var inAddress = Uri.CheckHostName(host) switch
         {
@@ -36,7 +33,7 @@ public static class ShortNodes
             UriHostNameType.IPv6 => host[0] == '[' ? host : $"[{host}]",
             _ => throw NotAHost(host),
         };
-        return new(Ports.Select(port => new KeyValuePair<string, JsonNode?>(port.Name, $"{inAddress}:{port.Port}")));
+        return JsonSerializer.SerializeToNode(NodeAddress.At(inAddress), ClusterJson.Default.NodeAddress)!;
     }
 
     private static FormatException NotAHost(string text) => new(

@@ -1,0 +1,82 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+
+namespace OrleansKv;
+
+/// <summary>
+/// cluster.json, the same for all nodes: who they are and how to reach them. Its other options only tune a node, which
+/// reads them from the same <see cref="Parse"/>.
+/// </summary>
+/// <param name="Membership">A word or a database; null: the default.</param>
+/// <param name="Hosts">Further names by which clients call the nodes.</param>
+/// <param name="Tls">Null: the nodes have neither encryption nor credentials.</param>
+/// <param name="Redis">The Redis address of nodes that have none of their own.</param>
+public sealed record ClusterFile(
+    SortedDictionary<string, NodeAddress> Nodes, JsonElement? Membership = null, IReadOnlyList<string>? Hosts = null,
+    ClusterTls? Tls = null, string? Redis = null)
+{
+    private static readonly JsonDocumentOptions Format = new()
+    {
+        CommentHandling = JsonCommentHandling.Skip,
+        AllowTrailingCommas = true,
+        AllowDuplicateProperties = false,
+    };
+
+    /// <summary>The options in the file, as they were written.</summary>
+    /// <exception cref="JsonException">It is not a JSON object.</exception>
+    public static JsonObject Parse(string path) =>
+        JsonNode.Parse(File.ReadAllText(path), documentOptions: Format) as JsonObject
+        ?? throw new JsonException("it must be an object, { \"nodes\": ... }");
+
+    /// <summary>
+    /// Demands only what a client needs, the HTTP addresses, and skips what it does not know: the file may be that of
+    /// a newer program. A node checks the rest when it starts.
+    /// </summary>
+    /// <exception cref="FormatException">It is not valid. The message follows the name of the file.</exception>
+    public static ClusterFile Read(string path)
+    {
+        try
+        {
+            var options = new JsonObject();
+            foreach (var (name, value) in Parse(path)) Add(options, name.ToLowerInvariant(), value);
+            options["nodes"] = ShortNodes.InFull(options["nodes"]);
+            var file = options.Deserialize(ClusterJson.Default.ClusterFile)!;
+            return file.Nodes is { Count: > 0 } && file.Nodes.Values.All(node => node?.Http is not null)
+                ? file
+                : throw new FormatException("names no nodes with an \"http\" address");
+        }
+        catch (JsonException e)
+        {
+            throw new FormatException($"is not valid: {e.Message.TrimEnd('.')}", e);
+        }
+    }
+
+    public void Write(string path) =>
+        File.WriteAllText(path, JsonSerializer.Serialize(this, ClusterJson.Default.ClusterFile) + "\n");
+
+    /// <summary>As for a node, null means the default, and "tls.cluster" is the member "cluster" of "tls".</summary>
+    private static void Add(JsonObject options, string name, JsonNode? value)
+    {
+        if (value is null) return;
+        switch (name.Split('.', 2))
+        {
+            case ["tls" or "membership"] when value is JsonObject members:
+                options[name] ??= new JsonObject();
+                foreach (var (member, inner) in members) Add(options, $"{name}.{member}", inner);
+                break;
+            case [("tls" or "membership") and var section, var member]:
+                if ((options[section] ??= new JsonObject()) is JsonObject whole) whole[member] = value.DeepClone();
+                break;
+            default:
+                options[name] = value.DeepClone();
+                break;
+        }
+    }
+}
+
+[JsonSourceGenerationOptions(
+    JsonSerializerDefaults.Web, WriteIndented = true, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(ClusterFile))]
+[JsonSerializable(typeof(MembershipOptions))]
+public sealed partial class ClusterJson : JsonSerializerContext;

@@ -1,0 +1,23 @@
+namespace OrleansKv;
+
+/// <summary>The addresses of one node in the cluster file.</summary>
+/// <param name="Http">Where clients reach its API, host:port.</param>
+/// <param name="Peer">Where other nodes reach its replica, host:port.</param>
+/// <param name="Silo">Where other silos reach it, host:port; null in a cluster without silos.</param>
+/// <param name="Gateway">Where Orleans clients reach it, host:port; null in a cluster without silos.</param>
+/// <param name="Listen">Where the node listens, if that is not at the addresses at which it is reached.</param>
+/// <param name="Redis">Where it listens for Redis clients, host:port; null: it does not.</param>
+public sealed record NodeAddress(
+    string Http, string Peer, string? Silo = null, string? Gateway = null, ListenAddresses? Listen = null,
+    string? Redis = null)
+{
+    public const int DefaultPort = 3000;
+
+    /// <summary>HTTP at this port; the peer, silo and gateway ports are 100, 200 and 300 above.</summary>
+    public static NodeAddress At(string host, int port = DefaultPort) =>
+        new($"{host}:{port}", $"{host}:{port + 100}", $"{host}:{port + 200}", $"{host}:{port + 300}");
+}
+
+/// <summary>The object "listen" of a node: IP addresses and ports, for example behind an address translation.</summary>
+public sealed record ListenAddresses(
+    string? Http = null, string? Peer = null, string? Silo = null, string? Gateway = null);

@@ -1,0 +1,80 @@
+using System.Text.Json;
+using Microsoft.Extensions.Logging;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Cluster;
+
+namespace OrleansKv.Hosting.Options;
+
+/// <summary>
+/// What a node makes of the <see cref="ClusterFile"/>, its variables and its flags: checked, and with the defaults.
+/// </summary>
+/// <param name="Limits">The limits of the HTTP API, which parses them; null: the defaults.</param>
+/// <param name="Hosts">
+/// The host names by which clients call the nodes, besides localhost, IP addresses and the addresses of the nodes;
+/// "*.example.com" is every name that ends in ".example.com".
+/// </param>
+/// <param name="Level">The lowest level that is logged.</param>
+/// <param name="Format">How the lines of the log are written.</param>
+/// <param name="Disk">How much of their disks the nodes may fill; null: the defaults.</param>
+/// <param name="Tls">Null: no encryption and no credentials.</param>
+/// <param name="Insecure">Nodes may listen beyond this machine without TLS.</param>
+public sealed record ClusterSettings(
+    IReadOnlyDictionary<NodeId, NodeAddress> Nodes, MembershipOptions? Membership, ReplicationTiming Timing,
+    JsonElement? Limits = null, IReadOnlyList<string>? Hosts = null, LogLevel Level = LogLevel.Information,
+    LogFormat Format = LogFormat.Text, DiskOptions? Disk = null, ClusterTls? Tls = null, bool Insecure = false)
+{
+    /// <exception cref="StartException">
+    /// The file cannot be read, or has an invalid value.
+    /// </exception>
+    public static ClusterSettings Read(string path) => Of(Settings.Read(path));
+
+    /// <summary>The cluster file with what the environment and the command line override.</summary>
+    /// <exception cref="StartException">A value is invalid; the exception has all problems that were found.</exception>
+    public static ClusterSettings Of(Settings given)
+    {
+        var problems = given.Problems;
+        if (given["nodes"] is null) problems.ThrowIfAny(); // they may be the reason
+        var nodes = problems.Collect(() => NodeList.Read(given));
+        var tls = problems.Collect(() => given.Section<ClusterTls>("tls")?.Checked(given));
+        var hosts = problems.Collect(() => CheckedHosts(given));
+        var timing = given.Section<ReplicationTiming>("timing") ?? new();
+        if (timing.Suspicion < 3 * timing.Ping)
+            problems.Add(
+                $"{given.Where("timing.suspicion")} is {timing.Suspicion} ms and {given.Where("timing.ping")}"
+                + $" {timing.Ping} ms: a peer is suspected after three pings at the earliest, so raise the first or"
+                + " lower the second");
+        problems.ThrowIfAny();
+        return new(
+            nodes!, MembershipOf(given, nodes!.Values), timing, ApiLimits(given), hosts,
+            new LogOptions(given.Text("log.level") ?? new LogOptions().Level).Lowest,
+            Enum.Parse<LogFormat>(given.Text("log.format") ?? new LogOptions().Format, ignoreCase: true),
+            given.Section<DiskOptions>("disk"), tls, given["insecure"]?.Value.GetValue<bool>() ?? false);
+    }
+
+    /// <returns>
+    /// Null: the nodes run without silos. Without a "membership" that depends on whether they have silo addresses.
+    /// </returns>
+    private static MembershipOptions? MembershipOf(Settings given, IEnumerable<NodeAddress> nodes)
+    {
+        if (given.Section<MembershipOptions>("membership") is { } database) return database;
+        var hasSilos = given.Text("membership") is { } word
+            ? !word.Equals(MembershipOptions.None, StringComparison.OrdinalIgnoreCase)
+            : nodes.Any(node => node.Silo is not null);
+        return hasSilos ? MembershipOptions.Quorum : null;
+    }
+
+    private static JsonElement? ApiLimits(Settings given) =>
+        (given["limits"]?.Value ?? given.Section("limits"))?.Deserialize<JsonElement>();
+
+    private static string[] CheckedHosts(Settings given)
+    {
+        var hosts = given["hosts"]?.Value.Deserialize<string[]>() ?? [];
+        foreach (var name in hosts)
+            if (Uri.CheckHostName(name.StartsWith("*.", StringComparison.Ordinal) ? name[2..] : name)
+                != UriHostNameType.Dns)
+                throw new StartException(
+                    $"{given.Where("hosts")} has '{name}', which is not a host name such as kv.example.com or"
+                    + " *.example.com: write no scheme, port or path; IP addresses need no entry");
+        return hosts;
+    }
+}

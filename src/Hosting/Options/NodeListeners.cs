@@ -1,0 +1,19 @@
+using OrleansKv.Hosting.Network;
+
+namespace OrleansKv.Hosting.Options;
+
+/// <summary>Where a node listens, given its addresses.</summary>
+public static class NodeListeners
+{
+    extension(NodeAddress node)
+    {
+        /// <summary>Where other nodes reach it, without the port.</summary>
+        public string PeerHost => new ListenAddress("peer", node.Peer).Host;
+
+        public ListenAddress HttpListener => new("HTTP", node.Listen?.Http ?? node.Http);
+
+        public ListenAddress PeerListener => new("peer", node.Listen?.Peer ?? node.Peer);
+
+        public ListenAddress? RedisListener => node.Redis is null ? null : new("Redis", node.Redis);
+    }
+}

@@ -1,0 +1,44 @@
+using System.Security.Cryptography;
+using OrleansKv.Replication.Cluster;
+
+namespace OrleansKv.Hosting.Options;
+
+/// <summary>What a node demands of "tls" and of its certificates before it starts.</summary>
+public static class TlsChecks
+{
+    /// <summary>Long enough that it cannot be guessed.</summary>
+    private const int ShortestToken = 32;
+
+    /// <exception cref="StartException">The name is missing, or is not a name.</exception>
+    internal static ClusterTls Checked(this ClusterTls tls, Settings given)
+    {
+        if (!CertificateOwner.IsLabel(tls.Cluster))
+            throw new StartException(
+                $"{given.Where("tls.cluster")}, the name of the cluster, is '{tls.Cluster}': write"
+                + " \"tls\": { \"cluster\": \"prod\" } in the cluster file, or set ORLEANSKV_TLS__CLUSTER=prod, with"
+                + " letters, digits and hyphens");
+        if (tls.FirstToken is { } token
+            && (token.Length < ShortestToken || token.AsSpan().ContainsAnyExceptInRange('!', '~')))
+            throw new StartException(
+                $"{given.Where("tls.firstToken")} must have at least {ShortestToken} printable ASCII characters and no"
+                + " spaces: 'openssl rand -hex 32' prints a good one");
+        return tls with { Folder = tls.FolderBeside(given.File) };
+    }
+
+    /// <exception cref="StartException">The certificates cannot be used.</exception>
+    public static ClusterCertificates Open(this ClusterTls tls, NodeId node)
+    {
+        try
+        {
+            return ClusterCertificates.OfNode(tls.Folder, tls.Cluster!, node);
+        }
+        catch (IOException e)
+        {
+            // 'certs create' refuses to replace a certificate, even one that has expired.
+            var advice = e.InnerException is CryptographicException
+                ? $"'./kv certs renew {node}' creates a new one"
+                : "'./kv certs create' creates certificates";
+            throw new StartException($"{e.Message.TrimEnd('.')}; {advice}", e);
+        }
+    }
+}
