@@ -20,7 +20,7 @@ namespace OrleansKv.Embedded;
 /// <summary>The node in a silo's process, if it has one, and the providers' client of the store.</summary>
 internal sealed class EmbeddedNode(
     IOptions<OrleansKvEmbeddedOptions> given, ILoggerFactory logs, IHostApplicationLifetime life,
-    IOptions<HostOptions> hosting, TimeProvider time, IMeterFactory? meters = null) : IAsyncDisposable
+    IOptions<HostOptions> hosting, TimeProvider time, IMeterFactory? meters = null) : ILocalEngine, IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
@@ -55,6 +55,8 @@ internal sealed class EmbeddedNode(
 
     public StoreEngine Engine => Node.Engine;
 
+    public ClusterStatus Status => Host.Status;
+
     private HostedNode Node => _node ?? throw new InvalidOperationException(
         "The replica of this silo has not started: it starts with the host.");
 
@@ -82,7 +84,7 @@ internal sealed class EmbeddedNode(
         lock (_gate)
             return _client ??= _options.DataFolder is null
                 ? new HttpKeyValueClient(_options.ToClient(application), logs.CreateLogger<HttpKeyValueClient>())
-                : new LocalClient(this, application, time, Random.Shared);
+                : new LocalClient(this, application, _log, time, Random.Shared);
 #pragma warning restore RS0030
     }
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using Microsoft.Extensions.Logging;
 using OrleansKv.Client;
 using OrleansKv.Client.Retrying;
 using OrleansKv.Engine;
@@ -10,7 +11,7 @@ namespace OrleansKv.Embedded;
 /// The keys of an application through the node in this process, which proposes every change itself. It retries by the
 /// rules of the other clients.
 /// </summary>
-internal sealed class LocalClient(EmbeddedNode node, string application, TimeProvider time, Random random)
+internal sealed class LocalClient(ILocalEngine node, string application, ILogger log, TimeProvider time, Random random)
     : IChangeClient
 {
     private const string Stranded = "The silo is stopping, and the store is unavailable.";
@@ -25,6 +26,8 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
         new(Grant.Everything("the application"), DoorRules.Default) { Application = application };
 
     public JsonSerializerOptions Json => JsonSerializerOptions.Web;
+
+    public ILogger Logger => log;
 
     public async Task<ReadResult> TryGetAsync(
         string key, ReadOptions? options = null, CancellationToken cancellationToken = default)
@@ -93,7 +96,7 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
         EventsAsync(Key.CheckPrefix(prefix), options.Checked(), cancellationToken);
 
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
-        Task.FromResult(node.Host.Status);
+        Task.FromResult(node.Status);
 
     private static Attempt<T> Busy<T>(string reason) => new Attempt<T>.Busy(reason, null);
 
@@ -106,7 +109,7 @@ internal sealed class LocalClient(EmbeddedNode node, string application, TimePro
     private async Task<WriteResult> ChangeAsync(PreparedOperation operation, CancellationToken cancellationToken)
     {
         var key = KeyOf(operation.Key.Text, "key");
-        var (change, age) = (operation.Identified(node.Host.Ids).Change!, new RepeatAge(time));
+        var (change, age) = (operation.Identified(node.Engine.Ids).Change!, new RepeatAge(time));
         var ended = await RunAsync<WriteResult>(
             new(change.Operation.CallName, Operation.OfChange(change.Condition), operation.Deadline),
             stop => age.TryAsync(since => AttemptAsync(key, change, since, stop)),

@@ -61,7 +61,7 @@ public static class Listings
     public static async ValueTask<Result<List<string>>> ApplicationsAsync(
         this StoreEngine engine, Caller caller, CancellationToken cancellation)
     {
-        if (caller.Lacks(Role.Read, "") is { } refusal) return refusal;
+        if ((caller with { Application = null }).Lacks(Role.Read, "") is { } refusal) return refusal;
         var names = new List<string>();
         string? after = null;
         do

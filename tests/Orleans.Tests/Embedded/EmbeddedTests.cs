@@ -131,24 +131,6 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
     }
 
     [Fact]
-    public async Task Every_operation_ends_in_the_process_as_at_the_other_doors()
-    {
-        var silo = Build(0, 1);
-        await silo.StartAsync().Soon();
-        var client = silo.Services.GetRequiredKeyedService<IKeyValueClient>(OrleansKvEmbedding.ClientName);
-        foreach (var given in OperationCases.All)
-        {
-            foreach (var isBatch in (bool[])[false, true])
-            {
-                var key = $"{given.Name}/{isBatch}";
-                if (given.Before is { } before) await client.TryChangeAsync(new BatchOperation.Set(key, before));
-                Assert.Equal((key, given.Result), (key, await given.RunAsync(client, isBatch, key)));
-                Assert.Equal((key, given.After), (key, (await client.TryGetAsync(key)).OrThrow()?.Value));
-            }
-        }
-    }
-
-    [Fact]
     public async Task A_lock_in_the_process_is_handed_over_and_lost_with_its_key()
     {
         var silo = Build(0, 1);

@@ -4,11 +4,10 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>
-/// What is stored through one interface reads the same through every other, byte for byte: HTTP, the command line and
-/// the prompt, each at another node.
+/// Keys and values pass through the arguments, the prompt and the output of a real kv process byte for byte.
 /// </summary>
 [Collection(SharedCollection.Name)]
-public sealed class DoorTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
+public sealed class CommandBytesTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly ParallelOptions Few = new() { MaxDegreeOfParallelism = 3 };
 
@@ -34,7 +33,7 @@ public sealed class DoorTests(SharedCluster shared, ITestOutputHelper output) : 
     ];
 
     [Fact]
-    public async Task Awkward_keys_are_the_same_through_every_interface()
+    public async Task Awkward_keys_are_the_same_as_over_HTTP()
     {
         var cluster = await WholeAsync(shared);
         await Parallel.ForEachAsync(
@@ -50,7 +49,7 @@ public sealed class DoorTests(SharedCluster shared, ITestOutputHelper output) : 
     }
 
     [Fact]
-    public async Task Awkward_values_are_the_same_through_every_interface()
+    public async Task Awkward_values_are_the_same_as_over_HTTP()
     {
         var cluster = await WholeAsync(shared);
         var values = Values.Concat(Json.Select(Encoding.UTF8.GetBytes)).ToArray();

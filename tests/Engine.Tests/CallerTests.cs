@@ -1,0 +1,67 @@
+using OrleansKv.Backups;
+
+namespace OrleansKv.Engine.Tests;
+
+/// <summary>The engine checks every call itself, so a door that forgets to ask opens nothing.</summary>
+public sealed class CallerTests : IDisposable
+{
+    private static readonly Key Other = Key.From("other/k");
+    private static readonly Change Put = Change.Set(default, Value.FromText("v"));
+
+    private readonly StoreEngine _engine = TestEngine.Over(
+        new ScriptedStore { Failure = new InvalidOperationException("The call reached the store.") },
+        TimeProvider.System, system: new MemorySystem());
+
+    public void Dispose() => _engine.Dispose();
+
+    [Theory]
+    [InlineData("mine/", null)]
+    [InlineData("_/apps/shop/", null)]
+    [InlineData("other/", "shop")]
+    [InlineData("_/apps/bank/", "shop")]
+    public async Task No_call_reaches_beyond_the_grant(string prefix, string? application)
+    {
+        var caller = new Caller(new("a token", Role.Write, [prefix]), DoorRules.Default) { Application = application };
+        var (range, editor) = (new ListQuery("other/", null, 10), new KeyEditor(_engine));
+        var batch = await new BatchRun(_engine, caller, _ => 0).RunAsync([new(Other, null), new(Other, Put)], default);
+        BackupItem.Entry[] entries = [new(Other, Put.Value!, 1, 0)];
+        Refusal?[] refusals =
+        [
+            (await _engine.GetAsync(caller, Other, Consistency.Linearizable, default)).Refusal,
+            (await _engine.ChangeAsync(caller, Other, Put, default)).Refusal,
+            (await _engine.ListAsync(caller, range, default)).Refusal,
+            (await _engine.ListValuesAsync(caller, range, _ => 0, default)).Refusal,
+            (await _engine.TakeAsync(caller, range, _ => 0, default)).Refusal,
+            (await _engine.WatchAsync(caller, new("other/"), default)).Refusal,
+            (await _engine.ApplicationsAsync(caller, default)).Refusal,
+            (await _engine.ClearAsync(caller, 0, default)).Refusal,
+            (await _engine.BeginClearAsync(caller, default)).Refusal,
+            (await _engine.ClearEpochAsync(caller, 1, default)).Refusal,
+            (await _engine.Access.ListAsync(caller, default)).Refusal,
+            (await _engine.Access.RevokeAsync(caller, "web", default)).Refusal,
+            (await editor.EditAsync(caller, Other, draft => draft.Delete())).Refusal,
+            (await editor.WriteAsync(caller, Other, Put)).Refusal,
+            (await new RestoreRun(_engine, caller, new("id")).RunAsync(entries, default)).Refusal,
+            .. batch.Select(result => result.Refusal),
+        ];
+        Assert.All(refusals, refusal => Assert.IsType<Refusal.Forbidden>(refusal));
+    }
+
+    [Fact]
+    public async Task A_grant_for_one_application_does_not_list_the_others()
+    {
+        var caller = new Caller(new("a token", Role.Read, ["_/apps/shop/"]), new()) { Application = "shop" };
+        Assert.IsType<Refusal.Forbidden>((await _engine.ApplicationsAsync(caller, default)).Refusal);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_draft_appends_to_JSON_only_for_a_door_that_ignores_media_types(bool ignores)
+    {
+        var caller = new Caller(Grant.Everything("a test"), new() { IgnoresMediaTypes = ignores });
+        var draft = new KeyDraft(_engine, caller, new(Value.FromJson(1), 1, null));
+        Assert.Equal(ignores, draft.Append(Value.FromText("x")) is WriteResult.Committed);
+        Assert.Equal(ignores ? Value.FromText("1x") : Value.FromJson(1), draft.String);
+    }
+}

@@ -1,0 +1,144 @@
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Orleans.Configuration;
+using OrleansKv.Api;
+using OrleansKv.Client;
+using OrleansKv.Consensus;
+using OrleansKv.Embedded;
+using OrleansKv.Grains;
+using OrleansKv.Grains.Placement;
+using OrleansKv.Hosting;
+using OrleansKv.Hosting.Options;
+using OrleansKv.Redis;
+using OrleansKv.Replication;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Engine.Tests.Doors;
+
+/// <summary>One real replica and its engine, with every door: HTTP and Redis with TLS and tokens, and a silo.</summary>
+public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
+{
+    /// <summary>The secrets of the tokens.</summary>
+    public const string Admin = "admin", Reader = "reader", Limited = "limited";
+
+    private static readonly NodeId A = NodeId.Parse("A");
+
+    private readonly TempFolder _folder = new();
+    private readonly Dictionary<(string, string), Door> _doors = [];
+    private readonly NodeAddress _address = new(FreePorts.NextAddress(), FreePorts.NextAddress())
+    {
+        Redis = FreePorts.NextAddress(),
+    };
+
+    private ReplicaHost _replica = null!;
+    private WebApplication _server = null!;
+    private IHost _silo = null!;
+    private IHost _client = null!;
+
+    public StoreEngine Engine { get; private set; } = null!;
+
+    public GuardedStore Store { get; private set; } = null!;
+
+    public ClusterStatus Status => _replica.Status;
+
+    public bool IsStranded => false;
+
+    int IStoreSilos.Version => 0;
+
+    private string Url => $"https://{_address.Http}";
+
+    private string CaFile => _folder["ca.crt"];
+
+    public async Task InitializeAsync()
+    {
+        var options = new NodeOptions(A, _folder["A"], new Dictionary<NodeId, NodeAddress> { [A] = _address }, new());
+        _replica = NodeEnvironment.NewReplica(
+            options, RocksStore.Open(options.DataFolder, A), NullLoggerFactory.Instance, TimeProvider.System,
+            e => Environment.FailFast("The replica failed.", e));
+        var tokens = new MemorySystem();
+        tokens.Add((Admin, Role.Admin, []), (Reader, Role.Read, []), (Limited, Role.Write, ["mine/"]));
+        Store = new(_replica.Store);
+        Engine = new(Store, _replica.Watches, _replica.Ids, new(), _replica.Cluster.StoreTime, tokens);
+        await _replica.StartAsync();
+        await Task.WhenAll(ServeAsync(), StartSiloAsync());
+        await Poll.UntilAsync(
+            "the node serves everything", () => _replica.IsReady && Status.FeatureLevel == FeatureLevel.Latest);
+    }
+
+    public async Task DisposeAsync()
+    {
+        foreach (var door in _doors.Values) door.Dispose();
+        await _server.DisposeAsync();
+        foreach (var host in new[] { _client, _silo })
+        {
+            await host.StopAsync();
+            host.Dispose();
+        }
+        await _replica.DisposeAsync();
+        _folder.Dispose();
+    }
+
+    /// <param name="name">One of <see cref="Door.Names"/>.</param>
+    /// <param name="token">Of no use at the doors inside Orleans.</param>
+    public Door Open(string name, string token = Admin)
+    {
+        if (_doors.TryGetValue((name, token), out var open)) return open;
+        var isBatch = name.EndsWith("batch", StringComparison.Ordinal);
+        return _doors[(name, token)] = name.Split(' ')[0] switch
+        {
+            "HTTP" => new ClientDoor(
+                new HttpKeyValueClient(new() { Nodes = { Url }, CaFile = CaFile, Token = token }), isBatch),
+            "Orleans" => new ClientDoor(_client.Services.GetRequiredService<IKeyValueClient>(), isBatch),
+            "embedded" => new ClientDoor(
+                new LocalClient(this, "shop", NullLogger.Instance, TimeProvider.System, new(1)), isBatch)
+            {
+                Application = "shop",
+            },
+            "Redis" => new RedisDoor(_address.Redis!, CaFile, token),
+            _ => new CommandDoor(Url, CaFile, token, _folder),
+        };
+    }
+
+    bool IStoreSilos.Contains(NodeId node, SiloAddress silo) => true;
+
+    private async Task ServeAsync()
+    {
+        TestCertificates.Create(_folder.Path, "doors");
+        var certificate = X509Certificate2.CreateFromPemFile(_folder["A.crt"], _folder["A.key"]);
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.ConfigureKestrel(kestrel =>
+        {
+            kestrel.Listen(IPEndPoint.Parse(_address.Http), listen => listen.UseHttps(certificate));
+            kestrel.Listen(IPEndPoint.Parse(_address.Redis!), listen => listen.UseHttps(certificate).UseRedis());
+        });
+        builder.Services.AddEngine(Engine).AddKeyValueApi()
+            .AddSingleton<IClusterView>(new FixedView()).AddSingleton<IClusterControl>(new ScriptedControl())
+            .AddRedis(new(() => _replica.Cluster.UnixNow, _ => _ => { }));
+        _server = builder.Build();
+        _server.MapKeyValueApi();
+        await _server.StartAsync();
+    }
+
+    private async Task StartSiloAsync()
+    {
+        var gateway = FreePorts.Next();
+        var builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.UseOrleans(silo => silo
+            .UseLocalhostClustering(FreePorts.Next(), gateway, null, ClusterName.Default, ClusterName.Default)
+            .Configure<SiloOptions>(o => o.SiloName = $"{A}")
+            .AddOrleansKvGrains(_replica, Engine, new FixedView(), this));
+        _silo = builder.Build();
+        await _silo.StartAsync().Soon();
+        var client = Host.CreateEmptyApplicationBuilder(new());
+        client.Services.AddOrleansKv(cluster => cluster.UseGateways($"127.0.0.1:{gateway}"));
+        _client = client.Build();
+        await _client.StartAsync().Soon();
+    }
+}

@@ -1,0 +1,233 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using OrleansKv.Client;
+using static OrleansKv.Client.BatchOperation;
+
+namespace OrleansKv.Engine.Tests.Doors;
+
+/// <summary>
+/// The same cases through every door of one node. Each sets up the key in the replica, and looks there afterward.
+/// </summary>
+/// <remarks>docs/changes.md; the exceptions are those of its section "Where the interfaces differ".</remarks>
+public sealed class DoorTests(DoorNode node) : IClassFixture<DoorNode>
+{
+    private static readonly Value Text = Value.FromText("7");
+    private static readonly WriteOptions IfAbsent = new() { Condition = Condition.Absent };
+    private static readonly WriteOptions IfExists = new() { Condition = Condition.Exists };
+
+    public static TheoryData<string> Doors => [.. Door.Names];
+
+    [Theory, MemberData(nameof(Doors))]
+    public async Task Every_operation_has_the_same_outcome_and_effect(string name)
+    {
+        foreach (var given in OperationCases.All)
+        {
+            var operation = given.Spelling.Operation;
+            var expected = (Door.Of(operation, given.Result), given.After);
+            if (name == "Redis" && operation is Append(_, var end, _) && given.Result is not WriteResult.TooLong)
+            {
+                byte[] joined = [.. (given.Before?.Bytes ?? default).Span, .. end.Bytes.Span];
+                expected = (Door.Number(joined.Length), KeyDraft.StringOf(joined));
+            }
+            Assert.Equal((given.Name, expected), (given.Name, await RunAsync(name, operation, given.Before)));
+        }
+    }
+
+    [Theory, MemberData(nameof(Doors))]
+    public async Task Conditions_on_existence_and_a_touch_have_the_same_outcome_and_effect(string name)
+    {
+        var other = Value.FromText("other");
+        Assert.Equal((Door.Done, other), await RunAsync(name, new Set("k", other, IfAbsent), null));
+        Assert.Equal((Door.Unmet, Text), await RunAsync(name, new Set("k", other, IfAbsent), Text));
+        Assert.Equal((Door.Done, other), await RunAsync(name, new Set("k", other, IfExists), Text));
+        Assert.Equal((Door.Unmet, null), await RunAsync(name, new Set("k", other, IfExists), null));
+        Assert.Equal((Door.Done, null), await RunAsync(name, new Delete("k"), Text));
+        Assert.Equal((Door.Unmet, null), await RunAsync(name, new Delete("k"), null));
+        Assert.Equal((Door.Unmet, null), await RunAsync(name, new Touch("k", TimeSpan.FromHours(1)), null));
+        Assert.Equal((Door.Done, Text), await RunAsync(name, new Touch("k", TimeSpan.FromHours(1)), Text));
+        var left = (await ReadAsync(name, "k"))!.ExpiresAt!.Value - DateTimeOffset.UtcNow;
+        Assert.InRange(left.TotalMinutes, 50, 61);
+        var minusZero = Value.FromText("-0");
+        Assert.Equal((Door.Refused, minusZero), await RunAsync(name, new Increment("k"), minusZero));
+        Assert.Equal(
+            (Door.Number(1), Value.FromJson(1)),
+            await RunAsync(name, new Increment("k"), new(minusZero.Bytes, Value.Json)));
+    }
+
+    [Theory, MemberData(nameof(Doors))]
+    public async Task Awkward_keys_are_stored_and_found_under_their_names(string name)
+    {
+        string[] keys =
+        [
+            " ", "a b", "a/b", "/a//b/", "a%2Fb", "%", "+", "🌱", "e\u0301", "\"q\" 'q' \\", "@at", "{\"a\": 1}", "*",
+            "-dash", ".", "..", "clear", "\t\n", "a\0b", new('k', 900), new('é', 450),
+        ];
+        foreach (var key in keys)
+        {
+            Assert.Equal((key, (Door.Done, Text)), (key, await RunAsync(name, new Set(key, Text), null)));
+            Assert.Equal((key, Door.Bytes(Text.Bytes)), (key, (await RunAsync(name, new Get(key), Text)).Outcome));
+        }
+    }
+
+    [Theory, MemberData(nameof(Doors))]
+    public async Task Values_keep_their_bytes_and_their_media_types(string name)
+    {
+        var random = new byte[Limits.ValueBytes];
+        new Random(1).NextBytes(random);
+        Value[] values =
+        [
+            Value.FromText(""), Value.FromText("a\r\nb\0\n"), Value.FromText("\ufeffx"), new(random, "image/png"),
+            new("-1.50e+3"u8.ToArray(), Value.Json), new("""{"a": 1, "a": [2.0]}"""u8.ToArray(), Value.Json),
+            new("null"u8.ToArray(), Value.Json), new("<a/>"u8.ToArray(), "application/xml"),
+        ];
+        foreach (var value in values)
+        {
+            var stored = name == "Redis" ? KeyDraft.StringOf(value.Bytes) : value;
+            Assert.Equal((Door.Done, stored), await RunAsync(name, new Set("k", value), null));
+            Assert.Equal(Door.Bytes(value.Bytes), (await RunAsync(name, new Get("k"), value)).Outcome);
+        }
+    }
+
+    [Theory, MemberData(nameof(Doors))]
+    public async Task An_overdue_key_is_absent_to_whatever_reads_or_keeps_its_value(string name)
+    {
+        (BatchOperation, string)[] cases =
+        [
+            (new Get("k"), Door.Unmet), (new GetAndDelete("k"), Door.Unmet), (new Increment("k"), Door.Number(1)),
+            (new Append("k", Text), Door.Number(1)), (new Touch("k", TimeSpan.FromHours(1)), Door.Unmet),
+            (new Set("k", Text, IfAbsent), Door.Done),
+        ];
+        foreach (var (operation, outcome) in cases)
+            Assert.Equal((operation, outcome), (operation, (await RunAsync(name, operation, Text, true)).Outcome));
+    }
+
+    /// <summary>The replica deletes the key within half a second, so one attempt may come too late to see it.</summary>
+    [Theory, MemberData(nameof(Doors))]
+    public async Task Only_the_Redis_port_hides_it_from_a_delete_and_an_update(string name)
+    {
+        foreach (var operation in new BatchOperation[] { new Delete("k"), new Set("k", Text, IfExists) })
+            if (name == "Redis")
+                for (var i = 0; i < 5; i++)
+                    Assert.Equal((Door.Unmet, null), await RunAsync(name, operation, Text, isOverdue: true));
+            else
+                await Poll.UntilAsync(
+                    "it finds the key", async () => (await RunAsync(name, operation, Text, true)).Outcome == Door.Done);
+    }
+
+    [Theory, MemberData(nameof(Doors))]
+    public async Task No_door_takes_a_key_beyond_the_format_or_one_of_the_store(string name)
+    {
+        var longest = node.Open(name).Application is null ? Limits.KeyBytes : 900;
+        Assert.Equal(Door.Done, await node.Open(name).RunAsync(new Set(new('k', longest), Text)));
+        foreach (var key in new[] { new('k', longest + 1), "", "_/tokens", "_/apps/shop/k", "_/new" })
+            Assert.Equal((key, Door.Refused), (key, await node.Open(name).RunAsync(new Set(key, Text))));
+        foreach (var key in new[] { "_/tokens", "_/apps/shop/k" })
+            Assert.Equal((key, Door.Refused), (key, await node.Open(name).RunAsync(new Get(key))));
+    }
+
+    [Theory, MemberData(nameof(Doors))]
+    public async Task The_limits_of_the_node_apply_at_its_ports(string name)
+    {
+        var (limits, full) = (node.Engine.Options, Value.FromText("1234"));
+        var (beyond, applies) = (Value.FromText("12347"), IsPort(name));
+        (limits.MaxKeyBytes, limits.MaxValueBytes) = (2, 4);
+        try
+        {
+            Assert.Equal((Door.Done, full), await RunAsync(name, new Set("é", full), null));
+            Assert.Equal(
+                applies ? (Door.Refused, null) : (Door.Done, full), await RunAsync(name, new Set("ké", full), null));
+            Assert.Equal(
+                applies ? (Door.Refused, Text) : (Door.Done, beyond), await RunAsync(name, new Set("k", beyond), Text));
+            Assert.Equal(
+                applies ? (Door.Refused, full) : (Door.Number(5), beyond),
+                await RunAsync(name, new Append("k", Text), full));
+        }
+        finally
+        {
+            (limits.MaxKeyBytes, limits.MaxValueBytes) = (Limits.KeyBytes, Limits.ValueBytes);
+        }
+    }
+
+    /// <summary>The doors inside Orleans have no tokens: a certificate, or the process itself, is the grant.</summary>
+    [Theory]
+    [InlineData("HTTP"), InlineData("HTTP batch"), InlineData("Redis"), InlineData("kv")]
+    public async Task A_token_allows_its_role_on_its_keys(string name)
+    {
+        Func<string, BatchOperation>[] changes =
+        [
+            key => new Set(key, Text), key => new Delete(key), key => new Increment(key), key => new Append(key, Text),
+            key => new GetAndDelete(key), key => new Touch(key, TimeSpan.FromHours(1)),
+        ];
+        foreach (var change in changes)
+        {
+            Assert.Equal((Door.Forbidden, Text), await RunAsync(name, change("k"), Text, token: DoorNode.Reader));
+            Assert.Equal((Door.Forbidden, Text), await RunAsync(name, change("k"), Text, token: DoorNode.Limited));
+            Assert.Equal(
+                await RunAsync(name, change("k"), Text),
+                await RunAsync(name, change("mine/k"), Text, token: DoorNode.Limited));
+        }
+        Assert.Equal((Door.Bytes(Text.Bytes), Text), await RunAsync(name, new Get("k"), Text, token: DoorNode.Reader));
+        Assert.Equal((Door.Forbidden, Text), await RunAsync(name, new Get("k"), Text, token: DoorNode.Limited));
+    }
+
+    /// <summary>On a busy machine an attempt may itself outlast so short a deadline, and is then unknown.</summary>
+    [Theory, MemberData(nameof(Doors))]
+    public async Task Without_a_majority_a_call_ends_by_its_deadline_as_not_carried_out(string name)
+    {
+        await RunAsync(name, new Get("k"), Text);
+        node.Store.Outage = (_, _) => Task.CompletedTask;
+        try
+        {
+            foreach (var operation in new BatchOperation[] { new Get("k"), new Set("k", Value.FromText("new")) })
+                await Poll.UntilAsync("it is reported as not carried out", async () =>
+                    await node.Open(name).RunAsync(operation, TimeSpan.FromSeconds(0.2)) == Door.Unavailable);
+        }
+        finally
+        {
+            node.Store.Outage = null;
+        }
+    }
+
+    [Theory]
+    [InlineData("Orleans batch"), InlineData("embedded batch")]
+    public async Task A_batch_that_runs_in_its_client_has_one_deadline_for_all_its_operations(string name)
+    {
+        var (deadline, begun) = (TimeSpan.FromSeconds(0.2), new ConcurrentDictionary<OperationId, bool>());
+        node.Store.Outage = (key, change) =>
+        {
+            var time = Stopwatch.StartNew();
+            if (key == Stored(name, name)) begun[change!.Id] = true;
+            return Poll.UntilAsync("the deadline has passed", () => time.Elapsed > deadline);
+        };
+        try
+        {
+            var results = await ((ClientDoor)node.Open(name)).Client
+                .BatchAsync([new Increment(name), new Increment(name), new Increment(name)], deadline);
+            Assert.All(results.Skip(1), result => Assert.True(
+                result is BatchResult.Written(WriteResult.NotApplied), $"{result}"));
+            Assert.InRange(begun.Count, 0, 1);
+        }
+        finally
+        {
+            node.Store.Outage = null;
+        }
+    }
+
+    private static bool IsPort(string name) => name.Split(' ')[0] is not ("Orleans" or "embedded");
+
+    /// <returns>How it ended, and the value that the key has then.</returns>
+    private async Task<(string Outcome, Value? After)> RunAsync(
+        string name, BatchOperation operation, Value? before, bool isOverdue = false, string token = DoorNode.Admin)
+    {
+        var arrange = Change.Set(node.Engine.Ids.Next(), before!, expiresAt: isOverdue ? 1000 : 0);
+        (await node.Store.Inner.ChangeAsync(Stored(name, operation.Key), arrange, default)).OrThrow(operation.Key);
+        return (await node.Open(name, token).RunAsync(operation), (await ReadAsync(name, operation.Key))?.Value);
+    }
+
+    private async Task<ReadResult.Found?> ReadAsync(string name, string key) =>
+        (await node.Store.Inner.GetAsync(Stored(name, key), Consistency.Linearizable, default)).OrThrow();
+
+    private Key Stored(string name, string key) => StoreEngine.Stored(
+        new(Grant.Everything("the test"), DoorRules.Default) { Application = node.Open(name).Application },
+        Key.From(key));
+}

@@ -1,0 +1,45 @@
+namespace OrleansKv.Engine.Tests.Doors;
+
+/// <summary>The store of a replica, which a test can keep from reaching a majority.</summary>
+public sealed class GuardedStore(INodeStore inner) : INodeStore
+{
+    private const string Reason = "No majority answered.";
+
+    public INodeStore Inner => inner;
+
+    /// <summary>While it is set, reads and changes wait for what it returns, and then fail.</summary>
+    public Func<Key, Change?, Task>? Outage { get; set; }
+
+    public async ValueTask<ReadResult> GetAsync(Key key, Consistency consistency, CancellationToken cancellationToken)
+    {
+        if (Outage is not { } outage) return await inner.GetAsync(key, consistency, cancellationToken);
+        await outage(key, null);
+        return new ReadResult.Unavailable(Reason);
+    }
+
+    public async ValueTask<WriteResult> ChangeAsync(
+        Key key, Change change, UnixTime deadline, CancellationToken cancellationToken)
+    {
+        if (Outage is not { } outage) return await inner.ChangeAsync(key, change, deadline, cancellationToken);
+        await outage(key, change);
+        return new WriteResult.NotApplied(Reason);
+    }
+
+    public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
+        ChangeAsync(key, change, UnixTime.None, cancellationToken);
+
+    public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
+        inner.ClearAsync(revisionFloor, cancellationToken);
+
+    public ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken) =>
+        inner.ListAsync(query, cancellationToken);
+
+    public Task<WriteResult> BeginClearAsync(CancellationToken cancellationToken) =>
+        inner.BeginClearAsync(cancellationToken);
+
+    public ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
+        inner.ClearEpochAsync(epoch, cancellationToken);
+
+    public ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken) =>
+        inner.HighestRevisionAsync(cancellationToken);
+}
