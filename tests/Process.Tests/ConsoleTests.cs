@@ -1,4 +1,6 @@
+using System.Text;
 using System.Text.Json;
+using OrleansKv.Client;
 
 namespace OrleansKv.Processes;
 
@@ -172,6 +174,99 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
             return await page.ShowsAsync("h1", "All nodes are up");
         });
         Assert.Equal("before", await kv.OkAsync("get kept-on-others --server C"));
+    }
+
+    [ChromiumFact]
+    public async Task Keys_and_locks_are_shown_as_they_are_and_no_edit_spoils_a_value()
+    {
+        using var store = new HttpKeyValueClient(new() { Nodes = { new(ConsoleOf("A").Replace("_/ui", "")) } });
+        await using var page = await Browser.OpenAsync(ConsoleOf("A"));
+        await NamesDifferAndColonsMakeFoldersAsync(page, store);
+        await SavingWithoutAChangeWritesNothingAsync(page, store);
+        await BrokenHashesAndListsAreRefusedAsync(page, store);
+        await OnlyTheHolderThatWasShownLosesItsLockAsync(page, store);
+    }
+
+    private static async Task NamesDifferAndColonsMakeFoldersAsync(Browser page, IKeyValueClient store)
+    {
+        (string Key, string Shown)[] names =
+        [
+            ("Currency ", @"Currency\u{20}"), (" Currency", @"\u{20}Currency"), ("a\u00a0b", @"a\u{a0}b"),
+            ("cafe\u0301", @"cafe\u{301}"), (@"x\u{20}", @"x\u{5c}u{20}"), ("2030-01-31T12:00:00Z", "31T12:00:00Z"),
+        ];
+        foreach (var (key, _) in names) await store.SetAsync($"app:user/7:{key}", 1);
+        await OpenViewAsync(page, "Keys");
+        foreach (var folder in new[] { "app:", "app:user/", "app:user/7:" })
+            await page.ClickAsync($"[data-folder][data-path='{folder}'] > .row");
+        foreach (var (_, shown) in names) await page.SeesAsync("[aria-level='4']:not([data-folder])", shown);
+    }
+
+    private static async Task SavingWithoutAChangeWritesNothingAsync(Browser page, IKeyValueClient store)
+    {
+        foreach (var (key, text, type) in new[]
+        {
+            ("same-json", """{"a":1,"b":{"c":2}}""", Value.Json), ("same-text", "a\r\nb\nc\r", Value.PlainText),
+        })
+        {
+            await store.TrySetAsync(key, new Value(Encoding.UTF8.GetBytes(text), type));
+            await EditAsync(page, key);
+            await page.ClickAsync("button", "Save");
+            await page.SeesAsync(".facts", "Revision");
+            Assert.True(await page.ShowsAsync(".facts", "Revision1"));
+        }
+    }
+
+    private static async Task BrokenHashesAndListsAreRefusedAsync(Browser page, IKeyValueClient store)
+    {
+        foreach (var (kind, good, bad) in new (string, string, (string Text, string Why)[])[]
+        {
+            ("hash", """{"age":"37","photo":"base64:AP8="}""",
+            [
+                ("""{"age":37}""", "37 needs quotes"), ("""{"a":null,"a":"1"}""", "null needs quotes"),
+                ("""["a"]""", "not an object"), ("""{"base64:?":"1"}""", "not base64"), ("{}", "no empty hash"),
+            ]),
+            ("list", """["37"]""", [("""["a",["b"]]""", "nested"), ("""["\ud83d"]""", "surrogate"), ("[", "not JSON")]),
+        })
+        {
+            await store.TrySetAsync(kind, new Value("[]"u8.ToArray(), $"application/vnd.orleanskv.{kind}+json"));
+            await EditAsync(page, kind);
+            foreach (var (text, why) in bad)
+            {
+                await page.ReplaceAsync("textarea", text);
+                await page.ClickAsync("button", "Save");
+                await page.SeesAsync(".failure", why);
+            }
+            await page.ReplaceAsync("textarea", good);
+            await page.ClickAsync("button", "Save");
+            await page.SeesAsync(".facts", "Revision2");
+        }
+    }
+
+    private static async Task OnlyTheHolderThatWasShownLosesItsLockAsync(Browser page, IKeyValueClient store)
+    {
+        const string Key = "locks/job/holder";
+        Task HoldAsync(string holder, int token) => store.SetAsync(
+            Key, new { value = holder, id = holder, token }, new() { TimeToLive = TimeSpan.FromHours(1) });
+        await HoldAsync("first", 7);
+        await page.GoToAsync($"#/keys/{Key}");
+        await page.SeesAsync(".lock", "The lock job is held by first, with the token 7.");
+        await page.ClickAsync("button", "Break the lock");
+        await HoldAsync("second", 9);
+        await page.ClickAsync("dialog button", "Break the lock");
+        await page.ClickAsync("dialog button", "Show the lock");
+        await page.SeesAsync(".lock", "held by second");
+        await page.ClickAsync("button", "Break the lock");
+        await HoldAsync("second", 9); // a renewal
+        await page.ClickAsync("dialog button", "Break the lock");
+        await page.SeesAsync(".detail", "There is no such key.");
+        Assert.Null(await store.GetLeaderAsync("job"));
+    }
+
+    private static async Task EditAsync(Browser page, string key)
+    {
+        await page.GoToAsync($"#/keys/{key}");
+        await page.SeesAsync("h1.key", key);
+        await page.ClickAsync("button", "Edit");
     }
 
     private static string Card(string node) => $"article[data-node={node}] .state";

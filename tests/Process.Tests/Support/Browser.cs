@@ -102,6 +102,18 @@ internal sealed class Browser : IAsyncDisposable
     /// <summary>Types into the field that has the focus.</summary>
     public Task TypeAsync(string text) => CallAsync("Input.insertText", new { text });
 
+    /// <summary>Selects all text of a field, and types over it.</summary>
+    public async Task ReplaceAsync(string selector, string text)
+    {
+        await ClickAsync(selector);
+        await CallAsync("Runtime.evaluate", new { expression = "document.activeElement.select()" });
+        await TypeAsync(text);
+    }
+
+    /// <summary>Changes the end of the address.</summary>
+    public Task GoToAsync(string fragment) =>
+        CallAsync("Runtime.evaluate", new { expression = $"location.hash = {JsonSerializer.Serialize(fragment)}" });
+
     /// <summary>Chooses a file in the first field that the selector finds.</summary>
     public async Task ChooseAsync(string selector, string file)
     {

@@ -2,9 +2,10 @@
 
 import { heading, keyAddress } from './address.js';
 import { RequestError, keyPath, newId, send } from './api.js';
+import { collectionError } from './collection.js';
 import { el } from './dom.js';
 import { jsonError } from './json.js';
-import { run } from './message.js';
+import { Refusal, run } from './message.js';
 import { count } from './text.js';
 import { secondsLeft, ttlFields } from './ttl.js';
 import { editable, readValue, showValue } from './value.js';
@@ -26,7 +27,7 @@ export function showCreation(place, prefix, created, close) {
   const message = el('div');
   let id = newId();
   const create = async () => {
-    const { body, type } = await fields.read();
+    const { body, type } = request(await fields.read());
     const ttl = expiry.read();
     await send('PUT', keyPath(name.value, ttl === 'none' ? '' : `&ttl=${ttl}`), {
       body, headers: { 'Content-Type': type, 'If-None-Match': '*', 'Idempotency-Key': id },
@@ -56,11 +57,14 @@ export function showCreation(place, prefix, created, close) {
 
 /** @param close shows the value again, whether it was saved or not. */
 export function showEditor(place, value, close) {
-  const fields = valueFields({ type: value.type, text: value.kind === 'binary' ? null : editable(value) });
+  const fields = valueFields({ ...value, text: value.kind === 'binary' ? null : editable(value) });
   const message = el('div');
   let [base, id, ttl] = [value, newId(), null];
   const save = async () => {
-    const { body, type } = await fields.read();
+    const edited = await fields.read();
+    const isUnchanged = base === value && edited.type === value.type && areEqual(edited.data, value.data);
+    if (isUnchanged && (await readValue(value.key))?.revision === value.revision) return close();
+    const { body, type } = request(edited);
     // The same for each attempt under one id: otherwise the node would take the retry for another request.
     ttl ??= base.expiresAt ? `&ttl=${Math.max(0.001, secondsLeft(base)).toFixed(3)}` : '';
     const condition = base.revision === null ? { 'If-None-Match': '*' } : { 'If-Match': `"${base.revision}"` };
@@ -86,6 +90,16 @@ export function showEditor(place, value, close) {
   }));
   fields.focus();
 }
+
+/** @throws {Refusal} */
+function request({ data, type }) {
+  const error = collectionError(type, data);
+  if (error) throw new Refusal(error);
+  // An envelope: the node checks it, and stores the exact text of the value.
+  return { body: new Blob(isJson(type) ? ['{"value":', data, '}'] : [data]), type };
+}
+
+const areEqual = (one, other) => one.length === other.length && one.every((byte, at) => byte === other[at]);
 
 /** Shows what the other writer has stored, so that the user can choose. */
 function conflict(base, current, discard, overwrite) {
@@ -120,18 +134,20 @@ const typeOf = text => /^\s*[{[]/.test(text) && jsonError(text) === null ? JSON_
 
 /**
  * @param text null: the value is binary and can only be replaced by a file.
+ * @param data the stored bytes, which are kept unless the text is edited: it is formatted, and has other line ends.
  * @param isNew the type follows the value until the user chooses one.
  */
-function valueFields({ type, text, isNew = false }) {
+function valueFields({ type, text, data, isNew = false }) {
   let isChosen = !isNew;
   const kind = el('input', {
     name: 'type', list: 'types', required: true, value: type, autocomplete: 'off',
     oninput: () => { isChosen = true; check(); },
   });
   const area = el('textarea', { name: 'value', rows: 12, spellcheck: 'false', oninput: write });
-  const file = el('input', { type: 'file', name: 'file', required: text === null, onchange: choose });
+  const file = el('input', { type: 'file', name: 'file', onchange: choose });
   const breaks = text?.includes('\r\n') ? '\r\n' : '\n'; // a textarea has only \n
   area.value = text ?? '';
+  const shown = area.value;
   return {
     elements: [
       text !== null && el('label', { class: 'field' }, 'Value', area),
@@ -141,9 +157,9 @@ function valueFields({ type, text, isNew = false }) {
     ],
     focus: () => (text === null ? file : area).focus(),
     read: async () => {
-      const value = await file.files[0]?.arrayBuffer() ?? area.value.replaceAll('\n', breaks);
-      // An envelope: the node checks it, and stores the exact text of the value.
-      return { body: new Blob(isJson(kind.value) ? ['{"value":', value, '}'] : [value]), type: kind.value };
+      if (file.files[0]) return { data: new Uint8Array(await file.files[0].arrayBuffer()), type: kind.value };
+      const isKept = data && area.value === shown;
+      return { data: isKept ? data : new TextEncoder().encode(area.value.replaceAll('\n', breaks)), type: kind.value };
     },
   };
 

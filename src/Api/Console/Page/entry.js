@@ -5,12 +5,14 @@ import { RequestError, keyPath, newId, send } from './api.js';
 import { openDialog } from './dialog.js';
 import { el, setText } from './dom.js';
 import { showEditor } from './editor.js';
+import { breakLock, isSameOwner, lockOf, showLock } from './lock.js';
 import { failure, loading, run } from './message.js';
 import { bytes, count, visible } from './text.js';
 import { expiryText, secondsLeft, ttlFields } from './ttl.js';
 import { readValue, showValue } from './value.js';
 
 const AN_HOUR = 3600;
+const LOCK_CHECK = 2000;
 
 /**
  * @param changed is called when the key was deleted.
@@ -40,6 +42,8 @@ const absent = again => [el('div', { class: 'empty' },
 
 function entry(value, context) {
   const { place, again } = context;
+  const lock = lockOf(value);
+  if (lock?.isRenewed) return lockEntry(value, lock, context);
   const expiry = el('dd', {}, expiryText(value));
   const message = el('div');
   const actions = el('div', { class: 'actions' },
@@ -50,11 +54,40 @@ function entry(value, context) {
     el('button', { class: 'danger', onclick: () => remove(value, actions, message, context) }, 'Delete'));
   if (value.expiresAt) tick(value, expiry, context);
   return [
+    lock ? showLock(lock) : '',
     el('dl', { class: 'facts' },
       fact('Type', value.type), fact('Size', bytes(value.data.length)), fact('Revision', count(value.revision)),
       el('div', {}, el('dt', {}, 'Expires'), expiry)),
     actions, message, showValue(value),
   ];
+}
+
+function lockEntry(value, lock, context) {
+  const message = el('div');
+  const actions = el('div', { class: 'actions' },
+    el('button', { onclick: context.again }, 'Reload'),
+    lock.isHolder && el('button', {
+      class: 'danger', onclick: () => breakLock(value.key, lock, actions, message, context),
+    }, 'Break the lock'));
+  followLock(value.key, lock, actions, context);
+  return [
+    showLock(lock),
+    el('dl', { class: 'facts' }, fact('Type', value.type), fact('Size', bytes(value.data.length)),
+      fact('Expires', 'When it is no longer renewed')),
+    actions, message, showValue(value),
+  ];
+}
+
+/** Shows the key again when it has another owner, or none. */
+function followLock(key, lock, actions, context) {
+  const isShown = () => context.isCurrent() && actions.isConnected;
+  setTimeout(async () => {
+    if (!isShown()) return;
+    // The page has its own notice for a node that does not answer.
+    const isSame = await readValue(key).then(value => isSameOwner(lock, value), () => true);
+    if (isSame || document.querySelector('dialog') || actions.ariaBusy) followLock(key, lock, actions, context);
+    else if (isShown()) context.expired();
+  }, LOCK_CHECK);
 }
 
 const fact = (name, text) => el('div', {}, el('dt', {}, name), el('dd', {}, text));

@@ -13,6 +13,9 @@ export function jsonError(text) {
   }
 }
 
+/** The strings, numbers, words and punctuation of valid JSON. */
+export const tokensOf = text => text.match(TOKEN) ?? [];
+
 /** @returns the JSON of each member of an object, by its name. */
 export function membersOf(text) {
   const members = {};
@@ -44,7 +47,7 @@ export function shortJson(text, most) {
 
 /** One member a line. Short lists and objects without others inside stay on one line. */
 export function formatJson(text) {
-  const tokens = text.match(TOKEN) ?? [];
+  const tokens = tokensOf(text);
   let [depth, result] = [0, ''];
   const line = () => `\n${INDENT.repeat(depth)}`;
   for (let i = 0; i < tokens.length; i++) {

@@ -44,7 +44,7 @@ export function showKeys(main, key, signal) {
     if (name) showEntry(detail, name, () => tree.show(), signal);
     else detail.replaceChildren(el('div', { class: 'empty' },
       el('h1', {}, 'Choose a key'),
-      el('p', {}, 'Open a folder, or enter the beginning of a key. Slashes in keys make folders.')));
+      el('p', {}, 'Open a folder, or enter the beginning of a key. Slashes and colons in keys make folders.')));
   }
 
   function filter() {

@@ -9,6 +9,12 @@ const FEWEST = 4;
 /** Sorts after every other character, so that a page after it begins behind a folder. */
 const LAST = '\u{10FFFF}';
 
+/** A slash, or a colon as Redis clients use it: not one in a time of day, nor the second of two separators. */
+const SEPARATOR = /\/|(?<!^|[/:]|(?:\dT|\d )\d\d(?::\d\d)?):/g;
+
+/** The folders that a key is in, outermost first. Each depends only on itself, so all keys below it agree on it. */
+export const foldersOf = key => Array.from(key.matchAll(SEPARATOR), ({ index }) => key.slice(0, index + 1));
+
 /**
  * Lists the keys and folders directly below a prefix. Of a folder only the first page is read, because the next
  * one begins behind it: a folder of a million keys costs as much as one of a hundred.
@@ -17,17 +23,18 @@ const LAST = '\u{10FFFF}';
  */
 export async function listLevel(prefix, cursor, signal) {
   const rows = [];
+  const parent = foldersOf(prefix).at(-1) ?? '';
   let [folder, limit] = [null, MOST];
   do {
     const query = new URLSearchParams({ prefix, limit, ...(cursor && { cursor }) });
     const page = await (await send('GET', `/_/keys?${query}`, { signal })).json();
     const [before, known] = [folder, rows.length];
     for (const { key } of page.keys) {
-      const end = key.indexOf('/', prefix.length);
-      const path = end < 0 ? key : key.slice(0, end + 1);
-      if (end >= 0 && path === folder) continue;
-      rows.push({ path, name: path.slice(prefix.lastIndexOf('/') + 1), isFolder: end >= 0 });
-      folder = end >= 0 ? path : null;
+      const below = foldersOf(key).find(path => path.length > prefix.length) ?? null;
+      if (below !== null && below === folder) continue;
+      const path = below ?? key;
+      rows.push({ path, name: path.slice(parent.length), isFolder: below !== null });
+      folder = below;
     }
     // The node reads every key that it lists: where folders are large, ask for few.
     limit = rows.length - known <= 1 ? Math.max(FEWEST, Math.floor(limit / 4)) : Math.min(MOST, limit * 2);

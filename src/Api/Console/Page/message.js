@@ -2,6 +2,9 @@
 
 import { el } from './dom.js';
 
+/** Input that the page does not send: it has to be corrected, not tried again. */
+export class Refusal extends Error {}
+
 export const loading = text => el('p', { class: 'empty', role: 'status' }, text);
 
 /** @param retry what the button does; without it the user can only read. */
@@ -21,7 +24,8 @@ export async function run(form, place, action, handle = () => false) {
   try {
     await action();
   } catch (error) {
-    if (!await handle(error)) place.replaceChildren(failure(error, () => run(form, place, action, handle)));
+    if (error instanceof Refusal) place.replaceChildren(failure(error));
+    else if (!await handle(error)) place.replaceChildren(failure(error, () => run(form, place, action, handle)));
   } finally {
     form.removeAttribute('aria-busy');
     for (const button of buttons) button.disabled = false;

@@ -45,8 +45,18 @@ export const time = date => clock.format(date);
 /** A status begins with a small letter and has no full stop, because logs and `kv` put it into their own sentences. */
 export const sentence = text => text ? `${text[0].toUpperCase()}${text.slice(1).replace(/\.?$/, '.')}` : '';
 
-/** Control characters and those that reverse text are shown as escapes: a name must not pose as another one. */
+const HIDDEN = new RegExp([
+  /[\p{Cc}\p{Cf}\p{Cs}\u2800]/u, // controls, also of the direction of text; the blank of Braille
+  /^ | $|(?! )\p{Z}/u,
+  /(?<!\p{Extended_Pictographic})\p{Default_Ignorable_Code_Point}/u,
+  /\\(?=u\{)/u, // it would look like an escape
+].map(pattern => pattern.source).join('|'), 'gu');
+
+const escaped = character => `\\u{${character.codePointAt(0).toString(16)}}`;
+
+/** What cannot be seen is shown as an escape: a name must not pose as another one. */
 export function visible(name) {
-  return name.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/gu, character =>
-    `\\u{${character.codePointAt(0).toString(16)}}`);
+  // Also an accent that is stored apart from its letter, as macOS does in file names.
+  return name.replace(HIDDEN, escaped).replace(/(\P{M})(\p{M}+)/gu, (both, letter, marks) =>
+    both.normalize() === both ? both : letter + Array.from(marks, escaped).join(''));
 }

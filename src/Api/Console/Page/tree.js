@@ -1,7 +1,7 @@
 // The tree of keys. Levels are loaded when they are opened, and long ones in parts.
 
 import { el } from './dom.js';
-import { listLevel } from './level.js';
+import { foldersOf, listLevel } from './level.js';
 import { visible } from './text.js';
 
 export class Tree {
@@ -41,8 +41,7 @@ export class Tree {
   async select(key) {
     this.#selected = key;
     let isNew = false;
-    for (let end = key?.indexOf('/', this.#prefix.length) ?? -1; end >= 0; end = key.indexOf('/', end + 1)) {
-      const folder = key.slice(0, end + 1);
+    for (const folder of foldersOf(key ?? '').filter(path => path.length > this.#prefix.length)) {
       isNew ||= !this.#opened.has(folder);
       this.#opened.add(folder);
     }
@@ -67,7 +66,7 @@ export class Tree {
     const item = el('li', {
       role: 'treeitem', tabindex: -1, 'aria-level': depth, 'data-path': path, 'data-folder': isFolder,
       'aria-expanded': isFolder ? 'false' : null,
-    }, el('span', { class: 'row', title: path }, el('bdi', {}, visible(name) || '(empty name)')));
+    }, el('span', { class: 'row', title: visible(path) }, el('bdi', {}, visible(name) || '(empty name)')));
     if (isFolder && this.#opened.has(path)) await this.#open(item);
     return item;
   }
@@ -146,7 +145,7 @@ export class Tree {
   #mark() {
     const items = this.#items();
     for (const item of items) {
-      const isKey = !('folder' in item.dataset); // a key may end with a slash, as the folder of that name does
+      const isKey = !('folder' in item.dataset); // a key may have the name of a folder
       if (isKey && item.dataset.path === this.#selected) item.setAttribute('aria-selected', 'true');
       else item.removeAttribute('aria-selected');
     }
