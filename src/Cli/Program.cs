@@ -27,6 +27,8 @@ internal static class App
 
     public static async Task<int> RunAsync(string[] arguments, Terminal terminal)
     {
+        terminal = terminal.WithSafeScreens();
+        var json = arguments.TakeWhile(argument => argument != "--").Contains("--json");
         var parsed = CommandTree.Build(terminal).Parse(LowerWord(arguments), Parsing);
         var settings = new InvocationConfiguration
         {
@@ -38,14 +40,14 @@ internal static class App
         };
         try
         {
-            RawArguments.Check(arguments, terminal.RawArguments);
+            RawArguments.Check(arguments, terminal.RawArguments, LockCommands.CommandLength(parsed));
             if (parsed.Action is ParseErrorAction) throw Misused(parsed, arguments);
             ClientOptions.CheckPlaces(parsed);
             return await parsed.InvokeAsync(settings, terminal.Interrupts.Token);
         }
         catch (CliException e)
         {
-            Print.Error(terminal, e, arguments.Contains("--json"));
+            Print.Error(terminal, e, json);
             return e.Code;
         }
         catch (OperationCanceledException)
@@ -67,7 +69,7 @@ internal static class App
 
         int Fail(string why)
         {
-            Print.Error(terminal, new(ExitCode.Internal, why), arguments.Contains("--json"));
+            Print.Error(terminal, new(ExitCode.Internal, why), json);
             return ExitCode.Internal;
         }
     }

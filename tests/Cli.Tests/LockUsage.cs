@@ -25,6 +25,16 @@ public class LockUsage
     }
 
     [Fact]
+    public async Task A_timeout_limits_the_wait()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        await cluster.SetAsync("locks/job/holder", Value.FromText("other"));
+        await cluster.RunAsync("locks");
+        // On a busy machine the time may be over before the store has answered.
+        Assert.InRange(await cluster.Terminal().RunAsync("lock", "job", "--timeout", "0.3", "--", "true").Soon(), 3, 4);
+    }
+
+    [Fact]
     public async Task Without_a_command_the_lock_is_held_and_listed_until_an_interrupt()
     {
         await using var cluster = await StoreCluster.StartAsync();
@@ -37,6 +47,10 @@ public class LockUsage
         Assert.Matches(
             @"^NAME +TOKEN +TTL +WAITERS +HOLDER\njobs/1 +1 +[\d.]+ +1 +me\n$",
             (await cluster.RunAsync("locks", "jobs/")).Out.ToString());
+        Assert.Contains("jobs/1", (await cluster.RunAsync("locks", "jobs/*")).Out.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "No lock begins with '*/1'", (await cluster.RunAsync("locks", "*/1")).Error.ToString(),
+            StringComparison.Ordinal);
         waiter.Interrupts.Raise();
         Assert.Equal(130, await waiting.Soon());
         holder.Interrupts.Raise();

@@ -105,7 +105,7 @@ public class NotUtf8
     [InlineData("MSET k \\ud83d", "The value is not Unicode: it contains an unpaired surrogate.")]
     [InlineData("KEYS \\ud83d", "The prefix is not Unicode: it contains an unpaired surrogate.")]
     [InlineData("WATCH \\ud83d", "The prefix is not Unicode: it contains an unpaired surrogate.")]
-    [InlineData("SET \\ud83d v", "The key is not valid UTF-8.")]
+    [InlineData("SET \"\\ud83d\" v", "The key is not valid UTF-8.")]
     public async Task Half_of_a_surrogate_pair_is_refused_at_the_prompt(string line, string said)
     {
         await using var cluster = await FakeCluster.StartAsync();

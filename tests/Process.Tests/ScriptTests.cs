@@ -123,6 +123,16 @@ public sealed class ScriptTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task The_files_of_the_caller_are_still_open_after_a_build()
+    {
+        var start = Start(Clone("clone"), _home, "get", "k");
+        File.AppendAllText(Path.Combine(_folder, "tools", "dotnet"), "\n[ \"$1\" != get ] || echo nine >&9\n");
+        (start.FileName, var script) = ("sh", start.FileName);
+        foreach (var word in new[] { script, "exec \"$0\" \"$@\" 9>&1", "-c" }) start.ArgumentList.Insert(0, word);
+        Assert.Equal("<get><k>nine", (await ProgramRun.EndAsync(start)).Output);
+    }
+
     /// <summary>The script has its own list, by which it also decides whether to build again.</summary>
     [Fact]
     public async Task A_copy_of_the_sources_has_everything_that_the_projects_name()

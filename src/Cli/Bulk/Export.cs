@@ -49,11 +49,13 @@ internal sealed class Export(
         await using var progress = new BulkProgress(terminal, "export", 0);
         if (!_isOutput)
             progress.Every(null, () => (Interlocked.Read(ref _entries), Interlocked.Read(ref _bytes)));
+        var isScreen = _isOutput ? terminal.OutputIsTerminal : Devices.Has(file) && ScreenWriter.IsScreen(file);
         var lines = new ArrayBufferWriter<byte>();
         await foreach (var page in client.PagesAsync(servers, new(prefix, null, PageKeys), values: true, cancellation))
         {
             foreach (var entry in KeyListing.EntriesOf(page)) BulkWriter.Write(lines, entry);
-            await stream.WriteAsync(lines.WrittenMemory, cancellation);
+            var written = isScreen ? ScreenWriter.Escape(lines.WrittenSpan) : lines.WrittenMemory;
+            await stream.WriteAsync(written, cancellation);
             Interlocked.Add(ref _bytes, lines.WrittenCount);
             Interlocked.Add(ref _entries, KeyListing.CountOf(page));
             lines.ResetWrittenCount();

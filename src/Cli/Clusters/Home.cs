@@ -96,7 +96,7 @@ internal sealed class Home(string folder, bool isNamed = false)
         if (!isNamed) return HomeNodes.New(NodeAddress.DefaultPort);
         throw CliException.Usage(
             $"There is no cluster in {Folder}, the folder in KV_HOME: 'kv up' creates one there; "
-            + "--server host:port uses another cluster.");
+            + "commands on keys reach another cluster with --server host:port.");
     }
 
     /// <param name="basePort">The port given by the user; null: the default.</param>

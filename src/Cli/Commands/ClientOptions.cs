@@ -33,10 +33,11 @@ internal sealed class ClientOptions
     };
 
     /// <param name="maxWait">How long the command retries by default.</param>
-    public ClientOptions(TimeSpan maxWait)
+    /// <param name="remark">What else --timeout means for the command.</param>
+    public ClientOptions(TimeSpan maxWait, string remark = "")
     {
         _timeout.Description =
-            $"Seconds until the command gives up, retries included (default {maxWait.TotalSeconds:0}).";
+            $"Seconds until the command gives up, retries included (default {maxWait.TotalSeconds:0}).{remark}";
         _timeout.RequireRange(0.001, 86_400, "seconds");
     }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Locks;
+using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Commands;
 
@@ -10,6 +11,12 @@ internal static class LockCommands
 {
     public static IEnumerable<Command> All(Terminal terminal) => [Lock(terminal), Elect(terminal), Locks(terminal)];
 
+    /// <summary>How many of the last arguments are the command to run.</summary>
+    public static int CommandLength(ParseResult parsed) =>
+        parsed.CommandResult.Command.Arguments.Any(argument => argument.Name == HelpPage.Program)
+            ? parsed.Tokens.SkipWhile(token => token.Type != TokenType.DoubleDash).Skip(1).Count()
+            : 0;
+
     private static Command Lock(Terminal terminal)
     {
         var value = new Option<string?>("--value")
@@ -17,7 +24,7 @@ internal static class LockCommands
             Description = "What others read about the holder (default machine:process id).",
             HelpName = "text",
         };
-        var holding = new Holding("lock");
+        var holding = new Holding(terminal, "lock");
         var command = new Command("lock", "Wait for a lock, and run a command while holding it.") { holding.Name };
         holding.AddTo(command);
         command.Options.Add(value);
@@ -37,14 +44,14 @@ internal static class LockCommands
             Arity = ArgumentArity.ZeroOrOne,
         };
         var watch = new Option<bool>("--watch") { Description = "Show the leader, and then each change." };
-        var holding = new Holding("election");
+        var holding = new Holding(terminal, "election");
         var command = new Command("elect", "Wait to become the leader, or show who leads.") { holding.Name, value };
         holding.AddTo(command);
         command.Options.Add(watch);
         return With(command, terminal, (parsed, client, cancellation) =>
         {
             var (name, given, words) = holding.Split(parsed, mayHaveValue: true);
-            var (isCandidate, json) = (given is not null || words.Length > 0, ClientOptions.IsJson(parsed));
+            var (isCandidate, json) = (given is not null || words.Count > 0, ClientOptions.IsJson(parsed));
             if (isCandidate ? parsed.GetValue(watch) : holding.HasOptions(parsed))
                 throw CliException.Usage(
                     "--watch is for observers, --ttl and --wait are for candidates, which name a value or a command.");
@@ -65,14 +72,16 @@ internal static class LockCommands
         return With(
             new("locks", "List the locks and elections, with their holders and waiters.") { prefix }, terminal,
             (parsed, client, cancellation) => new LockReport(terminal, client, ClientOptions.IsJson(parsed))
-                .ListAsync(parsed.GetValue(prefix) ?? "", cancellation));
+                .ListAsync(Prefix.Of(parsed.GetValue(prefix) ?? ""), cancellation));
     }
 
     /// <summary>Runs the command on the .NET client, whose failures become exit codes.</summary>
     private static Command With(
         Command command, Terminal terminal, Func<ParseResult, IKeyValueClient, CancellationToken, Task<int>> run)
     {
-        var shared = new ClientOptions();
+        var shared = new ClientOptions(
+            RetryPolicy.Within(null).Deadline,
+            command.Options.Any(option => option.Name == "--wait") ? " If given, also the default of --wait." : "");
         shared.AddTo(command);
         command.Options.Add(ClientOptions.NewApplication());
         command.SetAction(async (parsed, cancellation) =>
@@ -103,7 +112,7 @@ internal static class LockCommands
     }
 
     /// <summary>The arguments and options of a command that acquires a lock.</summary>
-    private sealed class Holding(string what)
+    private sealed class Holding(Terminal terminal, string what)
     {
         private readonly Argument<string[]> _command = new(HelpPage.Program)
         {
@@ -139,7 +148,9 @@ internal static class LockCommands
         public bool HasOptions(ParseResult parsed) => (parsed.GetResult(_ttl) ?? parsed.GetResult(_wait)) is not null;
 
         public TimeSpan Wait(ParseResult parsed) =>
-            parsed.GetValue(_wait) is { } seconds ? TimeSpan.FromSeconds(seconds) : Timeout.InfiniteTimeSpan;
+            (parsed.GetValue(_wait) ?? ClientOptions.ValueIn<double?>(parsed, "--timeout")) is { } seconds
+                ? TimeSpan.FromSeconds(seconds)
+                : Timeout.InfiniteTimeSpan;
 
         public LockOptions Options(ParseResult parsed, string? value)
         {
@@ -148,20 +159,20 @@ internal static class LockCommands
         }
 
         /// <summary>The parser fills arguments from both sides of "--"; only what follows it is the command.</summary>
-        public (string Name, string? Value, string[] Command) Split(ParseResult parsed, bool mayHaveValue)
+        public (string Name, string? Value, IReadOnlyList<byte[]> Command) Split(ParseResult parsed, bool mayHaveValue)
         {
             var all = parsed.CommandResult.Children.OfType<ArgumentResult>()
                 .SelectMany(argument => argument.Tokens).Select(token => token.Value).ToArray();
-            var following = parsed.Tokens.SkipWhile(token => token.Type != TokenType.DoubleDash).Count() - 1;
-            var own = all[..^Math.Max(0, following)];
+            var own = all[..^CommandLength(parsed)];
             var usage = $"kv {parsed.CommandResult.Command.Name} NAME{(mayHaveValue ? " [VALUE]" : "")} -- COMMAND";
             if (own.FirstOrDefault(word => word is ['-', '-', _, ..]) is { } option)
                 throw CliException.Usage($"There is no option {option}; those of the command follow '--': {usage}.");
             if (own.Length == 0) throw CliException.Usage($"The name of the {what} is missing: {usage}.");
             if (own.Length > (mayHaveValue ? 2 : 1))
                 throw CliException.Usage($"Put '--' before the command: {usage}.");
-            if (following == 0) throw CliException.Usage($"The command after '--' is missing: {usage}.");
-            return (own[0], own.ElementAtOrDefault(1), all[own.Length..]);
+            if (parsed.Tokens[^1].Type == TokenType.DoubleDash)
+                throw CliException.Usage($"The command after '--' is missing: {usage}.");
+            return (own[0], own.ElementAtOrDefault(1), RawArguments.Of(all[own.Length..], terminal.RawArguments));
         }
     }
 }

@@ -160,7 +160,17 @@ internal sealed class StoreCommandLine(Terminal terminal)
         var prefix = new Argument<string>("prefix") { Description = "What the keys of the queue begin with." };
         return Make(
             new("take", "Delete the first key with a prefix, and show it.") { prefix, _from, _to, _reverse },
-            (parsed, _) => Task.FromResult<StoreCommand>(new StoreCommand.Take(RangeOf(parsed, prefix))));
+            (parsed, _) =>
+            {
+                // An unset shell variable would otherwise widen the range unnoticed.
+                var json = ClientOptions.IsJson(parsed);
+                if (parsed.GetValue(prefix) == "")
+                    Print.Warning(
+                        terminal, "The prefix is empty, so any key may be taken. If you mean that, write '*'.", json);
+                foreach (var bound in new[] { _from, _to }.Where(bound => parsed.GetValue(bound) == ""))
+                    Print.Warning(terminal, $"{bound.Name} is empty, so it does not limit which key is taken.", json);
+                return Task.FromResult<StoreCommand>(new StoreCommand.Take(RangeOf(parsed, prefix)));
+            });
     }
 
     /// <summary>The node checks the bounds.</summary>

@@ -87,6 +87,7 @@ internal sealed class TokenCommands(Terminal terminal)
         Connection connection, string name, string role, string[] prefixes, string? file, bool json,
         CancellationToken cancellation)
     {
+        if (prefixes.Contains("")) Print.Warning(terminal, "--prefix is empty, so the token is for all keys.", json);
         var token = NewToken.Make();
         if (file is not null) token.Save(file); // first, so that a token that exists is never lost
         using var body = new MemoryStream();
@@ -145,8 +146,8 @@ internal sealed class TokenCommands(Terminal terminal)
             w.WriteEndArray();
             w.WriteString("created", Text("created"));
         });
-        else terminal.Out.WriteLine(
-            $"{Text("name")}  {Text("role")}  {(prefixes.Length == 0 ? "all keys" : string.Join(' ', prefixes))}");
+        else terminal.Out.WriteLine(Print.Visible(
+            $"{Text("name")}  {Text("role")}  {(prefixes.Length == 0 ? "all keys" : string.Join(' ', prefixes))}"));
     }
 
     private static Argument<string> NameArgument() =>

@@ -68,7 +68,7 @@ internal static class Columns
     /// <param name="most">The most rows; what does not fit is only counted.</param>
     public static IEnumerable<string> Rows(IReadOnlyList<string> texts, int width, int most)
     {
-        var shown = texts.Select(Print.Visible).ToList();
+        var shown = texts.Select(Print.Name).ToList();
         var wide = Math.Min(width - 1, shown.Max(t => Cells.Width(t)) + Gap);
         var across = Math.Max(1, (width - 1) / wide);
         var rows = shown.Chunk(across).ToList();

@@ -7,7 +7,14 @@ namespace OrleansKv.Cli.Editing;
 /// <param name="Text">Without its quotes and escapes.</param>
 /// <param name="IsPlain">Its first character is not quoted, so it may have a meaning, as in @file.</param>
 /// <param name="IsOpen">A quote or an escape in it is not complete.</param>
-internal readonly record struct Token(string Text, int Begin, int End, bool IsPlain, bool IsOpen);
+internal readonly record struct Token(string Text, int Begin, int End, bool IsPlain, bool IsOpen)
+{
+    /// <summary>The first escape outside quotes that may be meant literally, as in CORP\rita; null if none.</summary>
+    public string? BareEscape { get; init; }
+
+    /// <summary>A # that stands alone, without quotes.</summary>
+    public bool IsHash => Text == "#" && End == Begin + 1;
+}
 
 /// <summary>
 /// Splits a prompt line into words at spaces. 'Single quotes' keep everything literally, "double quotes" everything
@@ -48,6 +55,7 @@ internal static class Splitter
         var word = new StringBuilder();
         var begin = at;
         var quote = '\0';
+        string? bare = null;
         for (; at < line.Length; at++)
         {
             var c = line[at];
@@ -57,13 +65,17 @@ internal static class Splitter
             {
                 if (at + 1 == line.Length)
                     return new(word.ToString(), begin, ++at, IsPlain(line[begin]), IsOpen: true);
+                var from = at;
                 Escape(line, ref at, word, strict);
+                // Two backslashes begin the name of a network share; elsewhere they are meant as one.
+                if (quote == '\0' && (char.IsAsciiLetterOrDigit(line[from + 1]) || (from == begin && line[at] == '\\')))
+                    bare ??= line[from..(at + 1)];
             }
             else if (quote == '\0' && c is ('"' or '\'')) quote = c;
             else if (quote == '\0' && char.IsWhiteSpace(c)) break;
             else word.Append(c);
         }
-        return new(word.ToString(), begin, at, IsPlain(line[begin]), quote != '\0');
+        return new(word.ToString(), begin, at, IsPlain(line[begin]), quote != '\0') { BareEscape = bare };
     }
 
     /// <summary>Read as plain words, it would silently lose its quotes.</summary>
@@ -85,7 +97,9 @@ internal static class Splitter
                 at += 4;
                 break;
             case var c when c is '"' or '\\' or ' ' or '\'' or '>' or '@' || !strict: word.Append(c); break;
-            case var c: throw CliException.Usage($"\\{c} is not an escape: use {Escapes}.");
+            case var c:
+                throw CliException.Usage(
+                    $"\\{c} is not an escape: use {Escapes}. 'Single quotes' keep a backslash as it is.");
         }
     }
 

@@ -59,7 +59,7 @@ internal sealed class LockGuard(Process process) : IDisposable
     /// <summary>
     /// Starts the command. It is unguarded until the guard has its id, so the rest of that line is sent beforehand.
     /// </summary>
-    public Process Run(ProcessStartInfo start, LockLease lease, TimeSpan windDown)
+    public ChildProcess Run(Func<ChildProcess> start, LockLease lease, TimeSpan windDown)
     {
         lock (_gate)
         {
@@ -67,7 +67,7 @@ internal sealed class LockGuard(Process process) : IDisposable
             Send($"{windDown.Ticks} {lease.Deadline} ");
             try
             {
-                var command = Process.Start(start)!;
+                var command = start();
                 Send($"{command.Id}\n");
                 return command;
             }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Locks;
 
@@ -47,16 +48,18 @@ internal sealed class LockReport(Terminal terminal, IKeyValueClient client, bool
         foreach (var (name, (held, waiters)) in locks)
         {
             var holder = held is null ? null : LockRecord.Read(held.Value!).HolderAt(held.Revision);
+            var shown = terminal.OutputIsTerminal ? Print.Name(name) : Print.Visible(name);
             if (json) PrintJson(terminal, name, holder, w =>
             {
                 if (held?.ExpiresAt is { } at) w.WriteString("expiresAt", at.UtcDateTime);
                 w.WriteNumber("waiters", waiters);
             });
             else rows.Add([
-                Print.Visible(name), holder is null ? None : $"{holder.Token}", Left(held?.ExpiresAt), $"{waiters}",
+                shown, holder is null ? None : $"{holder.Token}", Left(held?.ExpiresAt), $"{waiters}",
                 Print.Visible(holder?.Value ?? None)]);
         }
         if (rows.Count > 1) PrintTable(rows);
+        if (locks.Count == 0 && Prefix.Advice(prefix, "lock") is { } advice) terminal.Error.WriteLine(advice);
         return ExitCode.Ok;
     }
 

@@ -1,6 +1,4 @@
-using System.Diagnostics;
 using System.Globalization;
-using System.Runtime.InteropServices;
 
 namespace OrleansKv.Cli.Locks;
 
@@ -13,10 +11,10 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
     /// <param name="command">Empty: none.</param>
     /// <returns>The exit code of the command.</returns>
     public async Task<int> RunAsync(
-        LockOptions options, TimeSpan wait, string[] command, CancellationToken cancellation)
+        LockOptions options, TimeSpan wait, IReadOnlyList<byte[]> command, CancellationToken cancellation)
     {
         await using var lease = await AcquireAsync(options, wait, cancellation);
-        if (command.Length > 0) return await RunAsync(lease, options.WindDown, command, cancellation);
+        if (command.Count > 0) return await RunAsync(lease, options.WindDown, command, cancellation);
         if (json) LockReport.PrintJson(terminal, name, new(options.Value, lease.Token));
         else terminal.Out.WriteLine(lease.Token);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost, cancellation);
@@ -40,39 +38,36 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
     }
 
     private async Task<int> RunAsync(
-        LockLease lease, TimeSpan windDown, string[] command, CancellationToken cancellation)
+        LockLease lease, TimeSpan windDown, IReadOnlyList<byte[]> command, CancellationToken cancellation)
     {
         using var guard = await LockGuard.StartAsync(cancellation);
-        terminal.Interrupts.Divert(Forward);
-        using var process = Start(guard, lease, windDown, command, cancellation);
-        await process.WaitForExitAsync(lease.Lost)
+        terminal.Interrupts.Divert(ProcessTree.Passed, Forward);
+        var exit = Start(guard, lease, windDown, command, cancellation).Exit;
+        await ((Task)exit).WaitAsync(lease.Lost)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         var isLost = lease.Lost.IsCancellationRequested;
-        var ending = isLost ? _tree!.EndAsync(windDown) : _tree!.EndSignaledAsync(windDown);
+        var ending = isLost ? _tree!.EndAsync(windDown) : _tree!.EndLeftoversAsync(await exit, windDown);
         // After a loss the guard would only repeat the signal.
         if (!isLost) await ending;
         isLost |= await guard.DismissAsync();
         await ending;
-        return isLost ? throw Lost(lease, " The command was ended.") : process.ExitCode;
+        return isLost ? throw Lost(lease, " The command was ended.") : await exit;
     }
 
-    private Process Start(
-        LockGuard guard, LockLease lease, TimeSpan windDown, string[] command, CancellationToken cancellation)
+    private ChildProcess Start(
+        LockGuard guard, LockLease lease, TimeSpan windDown, IReadOnlyList<byte[]> command,
+        CancellationToken cancellation)
     {
-        // env searches the PATH as a shell does, and has its exit codes 126 and 127; .NET would prefer a file in the
-        // current folder. But env would take a path with '=' for a variable, and run nothing: nice runs that one.
-        string[] runner = command[0].Contains('=') ? ["nice", "-n", "0", "--"] : [];
-        var start = OperatingSystem.IsWindows()
-            ? new ProcessStartInfo(command[0], command[1..])
-            : new ProcessStartInfo("/usr/bin/env", ["--", .. runner, .. command]);
-        start.Environment["KV_LOCK_NAME"] = name;
-        start.Environment["KV_LOCK_TOKEN"] = lease.Token.ToString(CultureInfo.InvariantCulture);
-        ProcessTree.PrepareSignals();
+        var variables = new Dictionary<string, string>
+        {
+            ["KV_LOCK_NAME"] = name,
+            ["KV_LOCK_TOKEN"] = lease.Token.ToString(CultureInfo.InvariantCulture),
+        };
         lock (_gate)
         {
             cancellation.ThrowIfCancellationRequested();
             if (lease.Lost.IsCancellationRequested) throw Lost(lease, " The command was not started.");
-            var process = guard.Run(start, lease, windDown);
+            var process = guard.Run(() => ChildProcess.Start(command, variables), lease, windDown);
             _tree = new(process.Id, terminal.Time);
             return process;
         }
@@ -80,7 +75,7 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
 
     /// <summary>The command decides what a signal means, and the lock is held until it has ended.</summary>
     /// <returns>False if there is no command yet.</returns>
-    private bool Forward(PosixSignal signal)
+    private bool Forward(int signal)
     {
         lock (_gate)
         {

@@ -10,47 +10,49 @@ namespace OrleansKv.Cli.Locks;
 /// </summary>
 internal sealed class ProcessTree(int root, TimeProvider time)
 {
-    private const int HangUp = 1, Interrupt = 2, Quit = 3, BrokenPipe = 13;
-
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
-    private static readonly Lazy<PosixSignalRegistration> PipeHandler = new(() =>
-    {
-        _ = SetHandler(BrokenPipe, 0);
-        return PosixSignalRegistration.Create((PosixSignal)BrokenPipe, context => context.Cancel = true);
-    });
-
-    private readonly HashSet<int> _members = [root];
+    /// <summary>When each one started: long after a signal, another process may have its id.</summary>
+    private readonly Dictionary<int, string?> _members = new() { [root] = null };
     private volatile bool _isSignaled;
+    private volatile bool _isStopping;
 
     /// <summary>
-    /// The runtime ignores SIGPIPE, and a command would inherit that: "yes | head" would print an error. A signal that
-    /// has a handler is reset to its default instead.
+    /// The signals that one process sends to another: all but those of job control, of faults and of the runtime.
     /// </summary>
-    public static void PrepareSignals()
+    public static IEnumerable<int> Passed
     {
-        if (!OperatingSystem.IsWindows()) _ = PipeHandler.Value;
+        get
+        {
+            int[] common = [Signal.HangUp, Signal.Interrupt, Signal.Quit, Signal.Terminate];
+            if (OperatingSystem.IsWindows()) return common;
+            const int Alarm = 14, VirtualAlarm = 26, Profile = 27, LastRealTime = 64;
+            common = [.. common, Signal.Resize, Alarm, VirtualAlarm, Profile];
+            if (!OperatingSystem.IsLinux()) return [.. common, /* USR1 */ 30, /* USR2 */ 31];
+            // The runtime suspends its threads with the first real-time signal.
+            var realTime = Enumerable.Range(FirstRealTime() + 1, LastRealTime - FirstRealTime());
+            return [.. common, /* USR1 */ 10, /* USR2 */ 12, /* IO */ 29, /* PWR */ 30, .. realTime];
+        }
     }
 
-    public void Forward(PosixSignal signal)
+    /// <summary>To the command alone: it decides what a signal means for its children.</summary>
+    public void Forward(int signal)
     {
-        _isSignaled = true;
+        _isStopping |= signal is Signal.Interrupt or Signal.Quit or Signal.Terminate;
+        _isSignaled |= signal != Signal.Resize;
         if (OperatingSystem.IsWindows()) return; // a console sends its events to all of its processes
-        var members = RunningPids();
-        // The terminal has sent its keys to the whole group, and many programs take a second Ctrl-C as "abort".
-        if (signal is PosixSignal.SIGINT or PosixSignal.SIGQUIT && IsInForeground()) return;
-        foreach (var member in members)
-            Signal.Send(member, signal switch
-            {
-                PosixSignal.SIGINT => Interrupt,
-                PosixSignal.SIGQUIT => Quit,
-                PosixSignal.SIGHUP => HangUp,
-                _ => Signal.Terminate,
-            });
+        if (signal != Signal.Resize && !RunningPids().Contains(root)) return;
+        // The terminal has sent these to the whole group, and many programs take a second Ctrl-C as "abort".
+        if (signal is Signal.Interrupt or Signal.Quit or Signal.Resize && IsInForeground()) return;
+        Signal.Send(root, signal);
     }
 
-    /// <summary>Ends what a command left behind that was interrupted: it must not run without the lock.</summary>
-    public Task EndSignaledAsync(TimeSpan windDown) => _isSignaled ? EndAsync(windDown) : Task.CompletedTask;
+    /// <summary>
+    /// Ends what a command left behind that was asked to stop, or that failed after another signal: it must not run
+    /// without the lock.
+    /// </summary>
+    public Task EndLeftoversAsync(int exitCode, TimeSpan windDown) =>
+        _isStopping || (_isSignaled && exitCode != 0) ? EndAsync(windDown) : Task.CompletedTask;
 
     /// <summary>SIGTERM, and SIGKILL for what still runs after the given time.</summary>
     public async Task EndAsync(TimeSpan windDown)
@@ -71,19 +73,20 @@ internal sealed class ProcessTree(int root, TimeProvider time)
     private int[] RunningPids()
     {
         var all = (OperatingSystem.IsLinux() ? FromProc() : FromPs()).Where(p => !p.State.StartsWith('Z')).ToArray();
-        var children = all.ToLookup(p => p.Parent, p => p.Id);
+        var children = all.ToLookup(p => p.Parent);
         lock (_members)
         {
-            var living = all.Where(p => _members.Contains(p.Id) && !_members.Contains(p.Parent))
-                .Select(p => p.Id).ToList();
-            for (var i = 0; i < living.Count; i++) living.AddRange(children[living[i]].Except(living).ToArray());
+            var known = all.Where(p => _members.TryGetValue(p.Id, out var began) && (began ?? p.Began) == p.Began)
+                .ToArray();
+            var living = known.Where(p => known.All(other => other.Id != p.Parent)).ToList();
+            for (var i = 0; i < living.Count; i++) living.AddRange(children[living[i].Id].Except(living).ToArray());
             _members.Clear();
-            _members.UnionWith(living);
-            return [.. living];
+            foreach (var member in living) _members[member.Id] = member.Began;
+            return [.. living.Select(member => member.Id)];
         }
     }
 
-    private static IEnumerable<(int Id, int Parent, string State)> FromProc()
+    private static IEnumerable<Row> FromProc()
     {
         foreach (var folder in Directory.EnumerateDirectories("/proc"))
         {
@@ -97,19 +100,19 @@ internal sealed class ProcessTree(int root, TimeProvider time)
             {
                 continue; // it has ended
             }
-            // "id (name) state parent ...", and the name may contain anything.
-            if (stat[(stat.LastIndexOf(')') + 1)..].Split(' ', 4) is [_, var state, var parent, _])
-                yield return (id, Number(parent), state);
+            // "id (name) state parent ...", and the name may contain anything. Field 22 is the time of the start.
+            if (stat[(stat.LastIndexOf(')') + 1)..].Split(' ') is { Length: > 20 } fields)
+                yield return new(id, Number(fields[2]), fields[1], fields[20]);
         }
     }
 
-    private static IEnumerable<(int Id, int Parent, string State)> FromPs()
+    private static IEnumerable<Row> FromPs()
     {
-        using var ps = Process.Start(
-            new ProcessStartInfo("/bin/ps", "-A -o pid= -o ppid= -o state=") { RedirectStandardOutput = true })!;
+        const string Columns = "-A -o pid= -o ppid= -o state= -o lstart=";
+        using var ps = Process.Start(new ProcessStartInfo("/bin/ps", Columns) { RedirectStandardOutput = true })!;
         while (ps.StandardOutput.ReadLine() is { } line)
-            if (line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [var id, var parent, var state])
-                yield return (Number(id), Number(parent), state);
+            if (line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [var id, var parent, var state, .. var began])
+                yield return new(Number(id), Number(parent), state, string.Join(' ', began));
     }
 
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
@@ -124,7 +127,9 @@ internal sealed class ProcessTree(int root, TimeProvider time)
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int OwnGroup();
 
-    [DllImport("libc", EntryPoint = "signal")]
+    [DllImport("libc", EntryPoint = "__libc_current_sigrtmin")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern nint SetHandler(int signal, nint handler);
+    private static extern int FirstRealTime();
+
+    private sealed record Row(int Id, int Parent, string State, string Began);
 }

@@ -6,17 +6,69 @@ namespace OrleansKv.Cli.Prompt;
 
 /// <summary>Parses a prompt line into a command.</summary>
 /// <param name="readFile">Reads the value that @file stands for.</param>
-internal sealed class LineParser(Func<string, Content> readFile)
+/// <param name="warn">Gets what a valid line probably does not mean.</param>
+internal sealed class LineParser(Func<string, Content> readFile, Action<string>? warn = null)
 {
+    /// <summary>Of the current line, which may be parsed twice: a pipe can be read only once.</summary>
+    private readonly Dictionary<string, Content> _files = [];
+
+    /// <summary>A # after a command begins a comment only if it cannot be an argument, as it is in SET k #.</summary>
     /// <exception cref="CliException">The line is not a known command, or uses one wrongly.</exception>
     public Line Parse(string text)
+    {
+        if (text.TrimStart().StartsWith('#')) return new Line.Nothing();
+        _files.Clear();
+        try
+        {
+            return ParseWhole(text);
+        }
+        catch (CliException)
+        {
+            if (BeforeComment(text) is { } line) return line;
+            throw;
+        }
+    }
+
+    private Line? BeforeComment(string text)
+    {
+        // The key and the value may be a # too; more attempts would only make a long line slow.
+        const int Attempts = 3;
+        var lastLine = text.LastIndexOf('\n');
+        foreach (var hash in Splitter.SplitSoFar(text).Where(t => t.IsHash && t.Begin > lastLine).Take(Attempts))
+        {
+            try
+            {
+                return ParseWhole(text[..hash.Begin]);
+            }
+            catch (CliException)
+            {
+                // The error of the whole line is reported.
+            }
+        }
+        return null;
+    }
+
+    private Line ParseWhole(string text)
     {
         if (new PromptStatement(text, quotes: false).IsOpen) throw Splitter.BrokenJson();
         var tokens = Splitter.Split(text);
         if (tokens.Count == 0) return new Line.Nothing();
         var word = tokens[0].Text.ToUpperInvariant();
-        return Prompt(word, [.. tokens.Skip(1).Select(t => t.Text)])
+        var line = Prompt(word, [.. tokens.Skip(1).Select(t => t.Text)])
             ?? (Store(word, [.. tokens.Skip(1)]) is { } store ? new Line.Store(store) : throw Misused(word));
+        Warn(word, tokens);
+        return line;
+    }
+
+    /// <summary>Without the words themselves, which may be passwords.</summary>
+    private void Warn(string word, List<Token> tokens)
+    {
+        if (tokens.FindIndex(token => token.BareEscape is not null) is >= 0 and var at)
+            warn?.Invoke(
+                $"{tokens[at].BareEscape} in word {at + 1} is read as an escape. To keep the backslash, put the word "
+                + "in 'single quotes'; if you mean the escape, in \"double quotes\".");
+        if (word is "MGET" or "MSET" && tokens.SkipLast(1).Any(token => token.IsHash))
+            warn?.Invoke($"# is read as an argument of {word}. Put a comment on its own line, or the # in quotes.");
     }
 
     private static Line? Prompt(string word, string[] rest) => (word, rest) switch
@@ -96,7 +148,8 @@ internal sealed class LineParser(Func<string, Content> readFile)
         { IsPlain: true, Text: ['@', '@', ..] } => Content.Text(value.Text[1..]),
         { IsPlain: true, Text: "@-" } => throw CliException.Usage(
             "'@-' cannot be used here: the prompt itself reads standard input."),
-        { IsPlain: true, Text: ['@', .. var path] } => readFile(path),
+        { IsPlain: true, Text: ['@', .. var path] } =>
+            _files.TryGetValue(path, out var read) ? read : _files[path] = readFile(path),
         _ => Content.Text(value.Text),
     };
 

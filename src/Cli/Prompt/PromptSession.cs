@@ -14,10 +14,13 @@ internal sealed class PromptSession(
 {
     private const int Grey = 90;
 
-    private readonly StoreCommandRunner _runner = new(client, terminal, json) { Pages = terminal.HasScreen && !json };
-    private readonly LineParser _parser = new(path => Content.Guess(FileValue.Read(path)));
+    private readonly StoreCommandRunner _runner =
+        new(client, terminal, json, isPrompt: true) { Pages = terminal.HasScreen && !json };
+
     private ServerChoice _servers = choice;
     private string? _next;
+    private long _linesRead;
+    private long _firstLine;
     private bool _misused;
     private bool _timing;
     private int _worst;
@@ -64,18 +67,27 @@ internal sealed class PromptSession(
     /// <summary>A line, and the following ones if its JSON continues there.</summary>
     private async Task<string?> ReadScriptAsync(string prompt, CancellationToken cancellation)
     {
-        var first = _next ?? await terminal.ReadLineAsync(prompt, cancellation);
-        _next = null;
+        var first = _next ?? await ReadLineAsync(prompt, cancellation);
+        (_next, _firstLine) = (null, _linesRead);
         if (first is null) return null;
         var statement = new PromptStatement(first, quotes: false);
         while (statement.IsOpen)
         {
-            if (await terminal.ReadLineAsync("... ", cancellation) is not { } line) break;
+            if (await ReadLineAsync("... ", cancellation) is not { } line) break;
             // A line that does not continue the JSON is the next command: every line of a script is executed.
             if (!statement.TryAdd(line)) _next = line;
         }
         return statement.Text;
     }
+
+    private Task<string?> ReadLineAsync(string prompt, CancellationToken cancellation)
+    {
+        _linesRead++;
+        return terminal.ReadLineAsync(prompt, cancellation);
+    }
+
+    private void Warn(string text) =>
+        Print.Warning(terminal, terminal.InputIsTerminal ? text : $"Line {_firstLine}: {text}", json);
 
     /// <summary>Pasted text may be several commands; they stop at the first one that cannot be parsed.</summary>
     /// <returns>True to leave.</returns>
@@ -132,9 +144,11 @@ internal sealed class PromptSession(
         var begin = terminal.Time.GetTimestamp();
         try
         {
-            line = _parser.Parse(text);
+            line = new LineParser(path => Content.Guess(FileValue.Read(path)), Warn).Parse(text);
             if (line is Line.Exit) return true;
             await ExecuteAsync(line, scope.Token);
+            // GETDEL completes despite an interrupt, but the script ends.
+            if (!terminal.Interactive) scope.Token.ThrowIfCancellationRequested();
         }
         catch (CliException e)
         {

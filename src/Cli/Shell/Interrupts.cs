@@ -12,7 +12,7 @@ internal sealed class Interrupts : IDisposable
     private readonly Lock _gate = new();
     private readonly List<PosixSignalRegistration> _registrations = [];
     private CancellationTokenSource? _inner;
-    private volatile Func<PosixSignal, bool>? _diverted;
+    private volatile Func<int, bool>? _diverted;
 
     public CancellationToken Token => _outer.Token;
 
@@ -25,13 +25,15 @@ internal sealed class Interrupts : IDisposable
         _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGHUP, HangUp));
     }
 
-    /// <summary>From now on each signal, and also SIGQUIT, goes to the receiver first.</summary>
+    /// <summary>From now on these signals go to the receiver first.</summary>
     /// <param name="receiver">Returns false if the signal is to have its usual effect.</param>
-    public void Divert(Func<PosixSignal, bool> receiver)
+    public void Divert(IEnumerable<int> signals, Func<int, bool> receiver)
     {
         _diverted = receiver;
-        _registrations.Add(
-            PosixSignalRegistration.Create(PosixSignal.SIGQUIT, context => context.Cancel = IsDiverted(context)));
+        foreach (var signal in signals.Except([Signal.Interrupt, Signal.Terminate, Signal.HangUp]))
+            _registrations.Add(PosixSignalRegistration.Create(
+                signal == Signal.Quit ? PosixSignal.SIGQUIT : (PosixSignal)signal,
+                context => context.Cancel = IsDiverted(context)));
     }
 
     /// <summary>A scope that an interrupt cancels instead of the whole run; dispose it to end it.</summary>
@@ -72,5 +74,5 @@ internal sealed class Interrupts : IDisposable
         if (!IsDiverted(context)) _outer.Cancel();
     }
 
-    private bool IsDiverted(PosixSignalContext context) => _diverted?.Invoke(context.Signal) == true;
+    private bool IsDiverted(PosixSignalContext context) => _diverted?.Invoke(Signal.NumberOf(context.Signal)) == true;
 }

@@ -58,14 +58,17 @@ internal sealed class Output(Stream inner, bool isOptional = false) : Stream
         {
             inner.Write(buffer);
         }
-        catch (IOException) when (isOptional)
+        catch (Exception e) when (isOptional && IsFailure(e))
         {
             // Whoever reads them has gone, or their disk is full: the command itself is not affected.
         }
-        catch (IOException e)
+        catch (Exception e) when (IsFailure(e))
         {
             throw new OutputLostException(e);
         }
+
+        // The second one if it was opened only for reading.
+        static bool IsFailure(Exception e) => e is IOException or UnauthorizedAccessException;
     }
 
     public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
@@ -133,7 +136,7 @@ internal sealed class DeferredErrorWriter(TextWriter inner) : TextWriter
 }
 
 /// <summary>Not an IOException: those come from networks and files, and callers handle them by a retry.</summary>
-internal sealed class OutputLostException(IOException cause) : Exception(cause.Message, cause)
+internal sealed class OutputLostException(Exception cause) : Exception(cause.Message, cause)
 {
     /// <summary>EPIPE: the reader closed the pipe.</summary>
     private const int BrokenPipe = 32;

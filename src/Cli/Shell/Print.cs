@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -9,7 +10,7 @@ namespace OrleansKv.Cli.Shell;
 /// <summary>Prints lines for people and JSON for scripts, one object per line.</summary>
 internal static class Print
 {
-    private const int Red = 31;
+    private const int Red = 31, Yellow = 33;
 
     // The output is not HTML: only what JSON requires is escaped.
     public static readonly JsonWriterOptions Relaxed =
@@ -78,7 +79,7 @@ internal static class Print
     {
         var key = entry.GetProperty("key").GetString()!;
         if (json) Element(terminal.Out, entry);
-        else terminal.Out.WriteLine(terminal.OutputIsTerminal ? Visible(key) : key);
+        else terminal.Out.WriteLine(terminal.OutputIsTerminal ? Name(key) : key);
     }
 
     /// <summary>A value on one line: text and JSON unchanged, other bytes as base64.</summary>
@@ -115,16 +116,43 @@ internal static class Print
         });
     }
 
+    /// <summary>About a command that is executed all the same; it does not change the exit code.</summary>
+    public static void Warning(Terminal terminal, string text, bool json)
+    {
+        if (json) Json(terminal.Error, w => w.WriteString("warning", text));
+        else terminal.Error.WriteLine(terminal.Paint($"Warning: {Visible(text)}", Yellow, error: true));
+    }
+
     /// <summary>Escapes control characters, which could otherwise redraw the screen.</summary>
     /// <param name="lines">Keep line ends and tabs.</param>
-    public static string Visible(string text, bool lines) => text.Any(c => IsHidden(c, lines))
-        ? string.Concat(text.Select(c => IsHidden(c, lines) ? $"\\u{(int)c:x4}" : c.ToString()))
-        : text;
+    public static string Visible(string text, bool lines) =>
+        Escape(text, at => char.IsControl(text[at]) && !(lines && text[at] is '\n' or '\t'));
 
     public static string Visible(string text) => Visible(text, lines: false);
 
-    private static bool IsHidden(char c, bool lines) =>
-        char.IsControl(c) && !(lines && c is '\n' or '\t');
+    /// <summary>
+    /// A key for a screen. Also escapes what would make it look like another one: spaces at its ends, other kinds of
+    /// spaces, and invisible characters except the joiners, which emoji and some scripts need.
+    /// </summary>
+    public static string Name(string key) => Escape(key, at => key[at] switch
+    {
+        ' ' => at == 0 || at == key.Length - 1,
+        '\u200c' or '\u200d' => false,
+        var c => char.IsControl(c) || char.IsWhiteSpace(c) || char.GetUnicodeCategory(c) == UnicodeCategory.Format,
+    });
+
+    /// <summary>Writes characters as JSON and the prompt read them: \u001b.</summary>
+    /// <param name="isHidden">Gets the index of a character.</param>
+    public static string Escape(string text, Func<int, bool> isHidden)
+    {
+        var shown = new StringBuilder(text.Length);
+        for (var at = 0; at < text.Length; at++)
+        {
+            if (isHidden(at)) shown.Append(CultureInfo.InvariantCulture, $"\\u{(int)text[at]:x4}");
+            else shown.Append(text[at]);
+        }
+        return shown.ToString();
+    }
 
     public static void Json(TextWriter output, Action<Utf8JsonWriter> properties)
     {
@@ -135,6 +163,6 @@ internal static class Print
             properties(writer);
             writer.WriteEndObject();
         }
-        output.WriteLine(Encoding.UTF8.GetString(buffer.WrittenSpan));
+        output.WriteLine(OneLine(Encoding.UTF8.GetString(buffer.WrittenSpan)));
     }
 }

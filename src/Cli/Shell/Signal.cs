@@ -6,8 +6,19 @@ namespace OrleansKv.Cli.Shell;
 /// <summary>kill(2): the framework can only send SIGKILL.</summary>
 internal static class Signal
 {
-    public const int Kill = 9;
-    public const int Terminate = 15;
+    public const int HangUp = 1, Interrupt = 2, Quit = 3, Kill = 9, BrokenPipe = 13, Terminate = 15, Resize = 28;
+
+    public static int Child => OperatingSystem.IsLinux() ? 17 : 20;
+
+    /// <summary>The framework has negative numbers for the signals that it names.</summary>
+    public static int NumberOf(PosixSignal signal) => signal switch
+    {
+        PosixSignal.SIGHUP => HangUp,
+        PosixSignal.SIGINT => Interrupt,
+        PosixSignal.SIGQUIT => Quit,
+        PosixSignal.SIGTERM => Terminate,
+        _ => (int)signal,
+    };
 
     /// <summary>
     /// It is not an error if the process has already ended. Windows has no signals: there the process is killed, which

@@ -22,6 +22,9 @@ internal sealed record Terminal
     /// <inheritdoc cref="OpenFiles.AreSame"/>
     public Func<string?, int, bool> IsSameFile { get; init; } = (_, _) => false;
 
+    /// <summary>After <c>>&amp;-</c>: what is written to <see cref="Out"/> is dropped.</summary>
+    public bool IsOutputClosed { get; init; }
+
     public Func<string, string?> Environment { get; init; } = System.Environment.GetEnvironmentVariable;
 
     /// <summary>The bytes of the last arguments; null where the system does not expose them.</summary>
@@ -54,15 +57,23 @@ internal sealed record Terminal
             // Without standard output the results are not wanted, as with > /dev/null.
             Out = new StreamWriter(hasOutput ? Output.OfProcess() : Stream.Null, utf8) { AutoFlush = true },
             Error = new StreamWriter(Output.OfErrors(), utf8) { AutoFlush = true },
-            In = new Utf8Input(Console.OpenStandardInput()),
+            In = new TextInput(Console.OpenStandardInput()),
             OpenOut = () => hasOutput ? Output.OfProcess() : throw CliException.Usage("Standard output is closed."),
             OpenIn = Console.OpenStandardInput,
             InputIsTerminal = !Console.IsInputRedirected,
             OutputIsTerminal = !Console.IsOutputRedirected,
             ErrorIsTerminal = !Console.IsErrorRedirected,
             IsSameFile = OpenFiles.AreSame,
+            IsOutputClosed = !hasOutput,
         };
     }
+
+    /// <summary>The same, with a <see cref="ScreenWriter"/> for each output that is a terminal.</summary>
+    public Terminal WithSafeScreens() => this with
+    {
+        Out = OutputIsTerminal ? new ScreenWriter(Out) : Out,
+        Error = ErrorIsTerminal ? new ScreenWriter(Error) : Error,
+    };
 
     /// <summary>Tables and colors; loaded only by the commands that draw.</summary>
     public IAnsiConsole Draw() => CreateConsole(Out, OutputIsTerminal);

@@ -37,30 +37,3 @@ internal static class Utf8Text
         }
     }
 }
-
-/// <summary>Standard input as lines of text, each validated separately.</summary>
-internal sealed class Utf8Input(Stream stream) : TextReader
-{
-    private readonly ByteLines _lines = new(stream);
-
-    /// <exception cref="CliException">The line is not UTF-8 or too long; the next one can be read.</exception>
-    public override string? ReadLine()
-    {
-#pragma warning disable RS0030 // a TextReader is synchronous
-        if (_lines.NextAsync(CancellationToken.None).AsTask().GetAwaiter().GetResult() is not { } line) return null;
-#pragma warning restore RS0030
-        if (line.IsCut)
-            throw CliException.Usage(
-                $"Line {_lines.Number} of standard input is longer than {ByteLines.MaxBytes} bytes.");
-        try
-        {
-            return Utf8Text.Decode(line.Bytes.Span);
-        }
-        catch (FormatException e)
-        {
-            throw CliException.Usage(
-                $"Line {_lines.Number} of standard input was not executed: {e.Message}. "
-                + "Store a binary value with @file.");
-        }
-    }
-}

@@ -16,10 +16,13 @@ internal static class Prefix
     }
 
     /// <returns>A hint if nothing was found; null if the prefix does not look like a pattern.</returns>
-    public static string? Advice(string prefix) => prefix.IndexOfAny(['*', '?', '[']) is >= 0 and var at
-        ? $"No key begins with '{Print.Visible(prefix)}': only a '*' at the end is a wildcard. "
-            + (at == 0 ? "Without a prefix all keys are listed." : $"'{Print.Visible(prefix[..at])}*' finds more.")
-        : null;
+    public static string? Advice(string prefix, string noun = "key") =>
+        prefix.IndexOfAny(['*', '?', '[']) is >= 0 and var at
+            ? $"No {noun} begins with '{Print.Visible(prefix)}': only a '*' at the end is a wildcard. "
+                + (at == 0
+                    ? $"Without a prefix all {noun}s are listed."
+                    : $"'{Print.Visible(prefix[..at])}*' finds more.")
+            : null;
 }
 
 /// <summary>Times to live as over HTTP: 60 or 1.5 seconds, rounded up to whole milliseconds.</summary>

@@ -58,19 +58,22 @@ internal sealed class KeyListOperation(CommandContext context, bool pages)
     private async Task<bool> TryTakeAsync(JsonElement entry, ServerChoice servers, CancellationToken cancellation)
     {
         var (key, revision, value, _) = KeyListing.Entry(entry);
+        var removal = new Removal(context);
+        cancellation.ThrowIfCancellationRequested();
         try
         {
             var delete = KeyRequests.Change(new(Key.Existing(key), Change.Delete(default, revision)));
-            var reply = await context.Client.SendAsync(servers, delete, cancellation);
+            var reply = await removal.SendAsync(
+                until => context.Client.SendAsync(servers, delete, until), cancellation);
             if (reply.Status is 404 or 412) return false;
             if (!reply.Succeeded) throw StoreClient.FailureOf(reply);
         }
-        catch (CliException e) when (e.Code == ExitCode.Unknown)
+        catch (Exception e) when (e is CliException { Code: ExitCode.Unknown } or OperationCanceledException)
         {
-            Show(); // it may exist nowhere else
+            removal.Show(key, value!, Show, isCertain: false); // it may exist nowhere else
             throw;
         }
-        Show();
+        removal.Show(key, value!, Show);
         return true;
 
         void Show()

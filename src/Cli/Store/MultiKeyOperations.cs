@@ -59,7 +59,7 @@ internal sealed class MultiKeyOperations(CommandContext context)
         if (lost is not null) why = $"it may have been stored ({lost}; the retry was refused: {why.TrimEnd('.')}).";
         if (context.Json) Print.Failed(context.Out, key, status, code, why);
         else if (code == ExitCode.NotFound) context.Terminal.Error.WriteLine(Print.Visible(why));
-        else context.Terminal.Error.WriteLine($"{Print.Visible(key)}: {why}");
+        else context.Terminal.Error.WriteLine(Print.Visible($"{key}: {why}"));
         return code;
     }
 

@@ -13,7 +13,11 @@ internal sealed class SingleKeyOperations(CommandContext context)
         var (key, change, operation) = (write.Key, write.Change, write.Change.Operation);
         var request = KeyRequests.Change(
             new(operation.Deletes ? KeyArgument.Existing(key) : KeyArgument.Parse(key), change));
-        var reply = await context.SendAsync(servers, request, key, cancellation, change.Condition);
+        var removal = operation is { Deletes: true, Returns: Returns.Value } ? new Removal(context) : null;
+        Task<KvReply> SendAsync(CancellationToken until) =>
+            context.SendAsync(servers, request, key, until, change.Condition);
+        cancellation.ThrowIfCancellationRequested();
+        var reply = await (removal?.SendAsync(SendAsync, cancellation) ?? SendAsync(cancellation));
         if (operation.Returns == Returns.Nothing)
         {
             if (context.Json) Print.Deleted(context.Out, key);
@@ -22,10 +26,17 @@ internal sealed class SingleKeyOperations(CommandContext context)
         }
         using var answer = JsonDocument.Parse(reply.Body, ValueJson.Deep);
         var result = ResultJson.Read(answer.RootElement, operation, isCreated: reply.Status == 201);
-        if (write.Raw && result.Value is { } raw) await WriteRawAsync(raw.Bytes, cancellation);
-        else if (!context.Json) PrintResult(change, result);
-        else if (operation.Returns == Returns.Revision) Print.Set(context.Out, key, result.Revision, result.Created);
-        else Print.Element(context.Out, answer.RootElement);
+        if (removal is not null && result.Value is { } removed) removal.Show(key, removed, Show);
+        else Show();
+
+        void Show()
+        {
+            if (write.Raw && result.Value is { } raw) WriteRaw(raw.Bytes);
+            else if (!context.Json) PrintResult(change, result);
+            else if (operation.Returns == Returns.Revision)
+                Print.Set(context.Out, key, result.Revision, result.Created);
+            else Print.Element(context.Out, answer.RootElement);
+        }
     }
 
     public async Task GetAsync(StoreCommand.Get get, ServerChoice servers, CancellationToken cancellation)
@@ -34,9 +45,11 @@ internal sealed class SingleKeyOperations(CommandContext context)
         var request = KeyRequests.Get(KeyArgument.Existing(get.Key), raw: bytes);
         var reply = await context.SendAsync(servers, request, get.Key, cancellation);
         if (get.File is { } file) await SaveAsync(get.Key, reply, file, cancellation);
-        else if (get.Raw) await WriteRawAsync(reply.Body, cancellation);
+        else if (get.Raw) WriteRaw(reply.Body);
         else if (!bytes) context.Out.WriteLine(Print.OneLine(Encoding.UTF8.GetString(reply.Body.Span)));
-        else PrintValue(context.Terminal, reply.Body, reply.ContentType);
+        else PrintValue(
+            context.Terminal, reply.Body, reply.ContentType,
+            $"{(context.IsPrompt ? "'GET key > file'" : "--raw")} writes them unchanged");
     }
 
     /// <summary>By this machine's clock; the key expires by the cluster's.</summary>
@@ -79,17 +92,19 @@ internal sealed class SingleKeyOperations(CommandContext context)
         else context.Out.WriteLine($"{reply.Body.Length} bytes written to {Print.Visible(file)}");
     }
 
-    private async Task WriteRawAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
+    private void WriteRaw(ReadOnlyMemory<byte> bytes)
     {
-        await using var stream = context.Terminal.OpenOut();
-        await stream.WriteAsync(bytes, cancellation);
+        using var stream = context.Terminal.OpenOut();
+        stream.Write(bytes.Span);
     }
 
     // A pipe receives the text unchanged; on a screen it must not move the cursor or set the title.
     private static void PrintText(Terminal terminal, string text) =>
         terminal.Out.WriteLine(terminal.OutputIsTerminal ? Print.Visible(text, lines: true) : text);
 
-    public static void PrintValue(Terminal terminal, ReadOnlyMemory<byte> bytes, string? type)
+    /// <param name="advice">How to get at a binary value. One that was deleted cannot be read again.</param>
+    public static void PrintValue(
+        Terminal terminal, ReadOnlyMemory<byte> bytes, string? type, string advice = "'base64 -d' decodes them")
     {
         if (Utf8.IsValid(bytes.Span))
         {
@@ -98,7 +113,6 @@ internal sealed class SingleKeyOperations(CommandContext context)
         }
         terminal.Out.WriteLine(Convert.ToBase64String(bytes.Span));
         terminal.Error.WriteLine(
-            $"({bytes.Length} bytes of {type ?? Value.Binary} as base64; "
-            + "'GET key > file' or --raw writes them unchanged)");
+            Print.Visible($"({bytes.Length} bytes of {type ?? Value.Binary} as base64; {advice})"));
     }
 }

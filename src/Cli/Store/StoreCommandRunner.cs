@@ -7,6 +7,9 @@ internal sealed record CommandContext(StoreClient Client, Terminal Terminal, boo
 {
     public TextWriter Out => Terminal.Out;
 
+    /// <summary>The command was given at the prompt, which has words in place of options.</summary>
+    public bool IsPrompt { get; init; }
+
     /// <returns>A successful answer.</returns>
     /// <exception cref="CliException">Any other result.</exception>
     public async Task<KvReply> SendAsync(
@@ -21,9 +24,9 @@ internal sealed record CommandContext(StoreClient Client, Terminal Terminal, boo
 }
 
 /// <summary>Runs one store command at the chosen servers and prints its result.</summary>
-internal sealed class StoreCommandRunner(StoreClient client, Terminal terminal, bool json)
+internal sealed class StoreCommandRunner(StoreClient client, Terminal terminal, bool json, bool isPrompt = false)
 {
-    private readonly CommandContext _context = new(client, terminal, json);
+    private readonly CommandContext _context = new(client, terminal, json) { IsPrompt = isPrompt };
 
     /// <summary>Listings pause after each screen, for a user at a terminal.</summary>
     public bool Pages { get; init; }

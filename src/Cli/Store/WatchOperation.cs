@@ -99,7 +99,7 @@ internal sealed class WatchPrinter(Terminal terminal, bool json)
     public void Note(string text)
     {
         if (json) return;
-        terminal.Error.WriteLine(terminal.Paint($"({text})", Grey, error: true));
+        terminal.Error.WriteLine(terminal.Paint($"({Print.Visible(text)})", Grey, error: true));
     }
 
     private string? Line(WatchStep.Event e) => e.Kind switch

@@ -43,7 +43,7 @@ internal sealed class FakeTerminal
             ? new StreamWriter(new Output(new ClosedPipe())) { AutoFlush = true }
             : TextWriter.Synchronized(Out),
         Error = TextWriter.Synchronized(Error),
-        In = new Utf8Input(new MemoryStream(InputBytes)),
+        In = new TextInput(new MemoryStream(InputBytes)),
         OpenIn = () => SlowInput ?? new MemoryStream(InputBytes),
         InputIsTerminal = IsTerminal,
         OutputIsTerminal = IsTerminal,

@@ -1,0 +1,160 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using System.Text;
+
+namespace OrleansKv.Cli.Locks;
+
+/// <summary>
+/// A command that starts as if the caller of kv had started it. <see cref="Process"/> cannot do that on Unix: it
+/// passes arguments and variables as text, which changes bytes that are not UTF-8.
+/// </summary>
+/// <param name="Exit">Its exit code, or 128 + the signal that ended it.</param>
+internal sealed record ChildProcess(int Id, Task<int> Exit)
+{
+    /// <summary>Enough for posix_spawnattr_t, sigset_t and struct sigaction of every C library.</summary>
+    private const int OpaqueBytes = 1024;
+
+    private const nint Default = 0, Ignore = 1;
+
+    private static int OpenFilesLimit => OperatingSystem.IsLinux() ? 7 : 8;
+
+    /// <summary>From this call on, <see cref="Process"/> does not notice the end of the children of kv.</summary>
+    /// <param name="variables">Added to the environment.</param>
+    /// <exception cref="Win32Exception">It could not be started.</exception>
+    public static ChildProcess Start(IReadOnlyList<byte[]> command, IReadOnlyDictionary<string, string> variables)
+    {
+        if (OperatingSystem.IsWindows()) return StartOnWindows([.. command.Select(Encoding.UTF8.GetString)], variables);
+        // env searches the PATH as a shell does, and has its exit codes 126 and 127. But it would take a path with '='
+        // for a variable, and run nothing: nice runs that one.
+        var runner = (command[0].Contains((byte)'=') ? "/usr/bin/env -- nice -n 0 --" : "/usr/bin/env --").Split(' ');
+        // As process 1, or if the caller ignores SIGCHLD, the runtime would collect the exit code and drop it.
+        _ = SetHandler(Signal.Child, Default);
+        var handler = new byte[OpaqueBytes];
+        _ = SetAction(Signal.Terminate, null, handler);
+        if (Inheritance.Ignores("TERM")) _ = SetHandler(Signal.Terminate, Ignore);
+        var id = Spawn([.. runner.Select(Encoding.UTF8.GetBytes), .. command], Inheritance.Variables(variables));
+        // The runtime has one handler for all signals, but does not install it for those that the caller ignores. A
+        // command may handle them all the same, as a service under nohup does SIGHUP.
+        foreach (var signal in ProcessTree.Passed) _ = SetAction(signal, handler, null);
+        return new(id, Task.Factory.StartNew(
+            () => WaitFor(id), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default));
+    }
+
+    private static ChildProcess StartOnWindows(string[] command, IReadOnlyDictionary<string, string> variables)
+    {
+        var start = new ProcessStartInfo(command[0], command[1..]);
+        foreach (var (name, value) in variables) start.Environment[name] = value;
+        var started = Process.Start(start)!;
+        return new(started.Id, WaitAsync(started));
+
+        static async Task<int> WaitAsync(Process process)
+        {
+            using var owned = process;
+            await process.WaitForExitAsync();
+            return process.ExitCode;
+        }
+    }
+
+    private static int Spawn(List<byte[]> arguments, List<byte[]> variables)
+    {
+        const short ResetSignals = 4; // POSIX_SPAWN_SETSIGDEF
+        nint[] argv = [.. arguments.Select(Copy), 0], envp = [.. variables.Select(Copy), 0];
+        var attributes = Marshal.AllocHGlobal(OpaqueBytes);
+        _ = InitAttributes(attributes);
+        _ = SetFlags(attributes, ResetSignals);
+        _ = SetDefaultSignals(attributes, SignalsToReset());
+        // No attribute sets a limit, so kv has the caller's for a moment.
+        _ = GetLimit(OpenFilesLimit, out var own);
+        _ = SetLimit(OpenFilesLimit, own with { Soft = Inheritance.OpenFiles(own.Hard) ?? own.Soft });
+        var error = PosixSpawn(out var id, argv[0], 0, attributes, argv, envp);
+        _ = SetLimit(OpenFilesLimit, own);
+        _ = DestroyAttributes(attributes);
+        foreach (var memory in argv.Concat(envp).Append(attributes)) Marshal.FreeHGlobal(memory);
+        return error == 0 ? id : throw new Win32Exception(error);
+    }
+
+    /// <summary>
+    /// The runtime ignores SIGPIPE: "yes | head" would print an error. glibc would leave the command with its own two
+    /// signals ignored.
+    /// </summary>
+    private static ulong[] SignalsToReset()
+    {
+        var set = new ulong[OpaqueBytes / sizeof(ulong)];
+        if (!Inheritance.Ignores("PIPE")) set[0] |= Bit(Signal.BrokenPipe);
+        if (OperatingSystem.IsLinux()) set[0] |= Bit(32) | Bit(33);
+        return set;
+
+        static ulong Bit(int signal) => 1UL << (signal - 1);
+    }
+
+    /// <summary>Also collects the other children: the guard, and as process 1 all orphans.</summary>
+    private static int WaitFor(int id)
+    {
+        const int AnyChild = -1, Interrupted = 4, SignalBits = 0x7F;
+        // One thread must accept the signals that the caller has blocked: the command may unblock them.
+        _ = SetThreadMask(OperatingSystem.IsLinux() ? 2 : 3, new byte[OpaqueBytes], null);
+        while (true)
+        {
+            var ended = WaitForChild(AnyChild, out var status, 0);
+            if (ended == id) return (status & SignalBits) is > 0 and var signal ? 128 + signal : (status >> 8) & 0xFF;
+            if (ended < 0 && Marshal.GetLastPInvokeError() is not Interrupted and var error)
+                throw new Win32Exception(error);
+        }
+    }
+
+    private static nint Copy(byte[] text)
+    {
+        var memory = Marshal.AllocHGlobal(text.Length + 1);
+        Marshal.Copy([.. text, (byte)0], 0, memory, text.Length + 1);
+        return memory;
+    }
+
+    [DllImport("libc", EntryPoint = "posix_spawn")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int PosixSpawn(
+        out int id, nint path, nint actions, nint attributes, nint[] argv, nint[] envp);
+
+    [DllImport("libc", EntryPoint = "posix_spawnattr_init")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int InitAttributes(nint attributes);
+
+    [DllImport("libc", EntryPoint = "posix_spawnattr_destroy")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int DestroyAttributes(nint attributes);
+
+    [DllImport("libc", EntryPoint = "posix_spawnattr_setflags")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int SetFlags(nint attributes, short flags);
+
+    [DllImport("libc", EntryPoint = "posix_spawnattr_setsigdefault")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int SetDefaultSignals(nint attributes, ulong[] signals);
+
+    [DllImport("libc", EntryPoint = "waitpid", SetLastError = true)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int WaitForChild(int id, out int status, int options);
+
+    [DllImport("libc", EntryPoint = "getrlimit")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int GetLimit(int resource, out Limit limit);
+
+    [DllImport("libc", EntryPoint = "setrlimit")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int SetLimit(int resource, in Limit limit);
+
+    [DllImport("libc", EntryPoint = "signal")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern nint SetHandler(int signal, nint handler);
+
+    [DllImport("libc", EntryPoint = "sigaction")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int SetAction(int signal, byte[]? action, [Out] byte[]? previous);
+
+    [DllImport("libc", EntryPoint = "pthread_sigmask")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int SetThreadMask(int how, byte[] signals, byte[]? previous);
+
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly record struct Limit(nuint Soft, nuint Hard);
+}

@@ -1,0 +1,39 @@
+using System.Text;
+
+namespace OrleansKv.Cli.Shell;
+
+/// <summary>
+/// Everything that kv writes to a terminal as text. It escapes DEL and the C1 controls, such as U+009B, which a
+/// terminal takes for ESC [. JSON allows them only inside strings, so it keeps its value. The controls below U+0020
+/// pass, because kv draws with them: JSON escapes those itself, and <see cref="Print.Visible(string)"/> in other text.
+/// </summary>
+internal sealed class ScreenWriter(TextWriter screen) : TextWriter
+{
+    private const char First = '\u007f', Last = '\u009f';
+
+    public override Encoding Encoding => screen.Encoding;
+
+    /// <summary>The same for UTF-8 that goes to a terminal as bytes.</summary>
+    public static byte[] Escape(ReadOnlySpan<byte> text) =>
+        Encoding.UTF8.GetBytes(Escape(Encoding.UTF8.GetString(text)));
+
+    /// <summary>Whether a device, such as /dev/tty or /dev/stderr, is a terminal.</summary>
+    public static bool IsScreen(string device) =>
+        (File.ResolveLinkTarget(device, returnFinalTarget: true)?.FullName ?? Path.GetFullPath(device)) is var path
+        && (path.StartsWith("/dev/tty", StringComparison.Ordinal)
+            || path.StartsWith("/dev/pts/", StringComparison.Ordinal));
+
+    public override void Write(char value) => Write(value.ToString());
+
+    public override void Write(char[] buffer, int index, int count) => Write(new string(buffer, index, count));
+
+    public override void Write(string? value) => screen.Write(Escape(value ?? ""));
+
+    public override void WriteLine(string? value) => Write(value + NewLine);
+
+    public override void Flush() => screen.Flush();
+
+    private static string Escape(string text) => text.AsSpan().ContainsAnyInRange(First, Last)
+        ? Print.Escape(text, at => text[at] is >= First and <= Last)
+        : text;
+}

@@ -1,0 +1,115 @@
+using System.Diagnostics;
+using OrleansKv.Cli.Tests.Support;
+using OrleansKv.TestKit.Processes;
+
+namespace OrleansKv.Cli.Tests;
+
+/// <summary>A command under kv lock sees what it sees under env. docs/locks.md, Command line.</summary>
+public class LockWrapping
+{
+    /// <summary>A caller with bytes that are not UTF-8, and with no default left as it is.</summary>
+    private const string Caller = """
+        export V="$(printf 'p\344ss caf\351')" E= root=mine node=mine HOME=/nonexistent KV_LOCK_NAME=outer
+        ulimit -Sn 300; umask 027; trap '' HUP USR2; exec 7</dev/null 9>nine
+        compare() {
+          for probe in 'grep -E ^(Max|Sig[BI]|Umask) /proc/self/limits /proc/self/status' 'ls /proc/self/fd' env; do
+            env $start env --default-signal=CHLD $probe </dev/null | grep -av '^KV_LOCK_' >>expected
+            env $start "$@" lock job -- $probe </dev/null | grep -av '^KV_LOCK_' >>actual
+          done
+          "$@" lock job -- printf '<%s>' "$V" '' -- --json @x | cat -v
+          diff -a expected actual
+        }
+        start='--block-signal=USR1 --default-signal=PIPE --ignore-signal=CHLD' # flock too resets SIGCHLD
+
+        """;
+
+    private const string Arguments = "<pM-dss cafM-i><><--><--json><@x>";
+
+    [Fact]
+    public async Task The_command_has_the_bytes_limits_signals_and_files_of_the_caller()
+    {
+        if (!OperatingSystem.IsLinux()) return;
+        await using var cluster = await StoreCluster.StartAsync();
+        Assert.Equal(Arguments, await OutputAsync(cluster, Caller + "compare \"$@\""));
+    }
+
+    /// <summary>The real script, with a dotnet that builds nothing and runs the program under test.</summary>
+    [Fact]
+    public async Task The_script_leaves_no_trace_in_the_command()
+    {
+        if (!OperatingSystem.IsLinux()) return;
+        await using var cluster = await StoreCluster.StartAsync();
+        var script = $$"""
+            mkdir -p clone/src/Cli tools; cp '{{Repository.Root}}/kv' clone
+            cat >tools/dotnet <<END
+            #!/bin/bash
+            case \$1 in
+              --list-sdks) echo 10.0.100 ;;
+              build) mkdir -p "\$2/bin/Release/net10.0/publish" && touch "\$_/kv.dll" ;;
+              *) shift; exec $(printf "'%s' " "$@") "\$@" ;;
+            esac
+            END
+            chmod +x tools/dotnet; export PATH=$PWD/tools:$PATH TMPDIR=$PWD
+            {{Caller}}
+            start='--ignore-signal=PIPE,TERM prlimit --nofile=200:'
+            printf '#!/bin/sh\n' >tools/find; chmod +x tools/*
+            compare clone/kv 2>/dev/null
+            """;
+        Assert.Equal(Arguments, await OutputAsync(cluster, script));
+    }
+
+    [Fact]
+    public async Task A_signal_reaches_the_command_and_not_its_children()
+    {
+        if (!OperatingSystem.IsLinux()) return;
+        await using var cluster = await StoreCluster.StartAsync();
+        string[] signals = ["HUP", "USR1", "USR2", "ALRM", "WINCH", "40", "TERM"];
+        await File.WriteAllTextAsync(cluster.PathOf("service"), $$"""
+            sleep 600 & worker=$!
+            for signal in {{string.Join(' ', signals)}}; do trap "echo $signal" $signal; done
+            trap 'kill -9 $worker; wait $worker; echo worker $?; exit 7' PWR
+            echo $PPID
+            while wait $worker; [ -d /proc/$worker ]; do :; done
+            """);
+        using var kv = Start(cluster, "exec \"$@\" elect job -- bash service");
+        var id = await kv.StandardOutput.ReadLineAsync().Soon();
+        foreach (var signal in signals) Assert.Equal(signal, await AnswerAsync(signal));
+        Assert.Equal("worker 137", await AnswerAsync("PWR"));
+        await kv.WaitForExitAsync().Soon();
+        Assert.Equal(7, kv.ExitCode);
+
+        async Task<string?> AnswerAsync(string signal)
+        {
+            await ProgramRun.EndAsync(new ProcessStartInfo("bash", ["-c", $"kill -{signal} {id}"]));
+            return await kv.StandardOutput.ReadLineAsync().Soon();
+        }
+    }
+
+    /// <summary>The output ends only when the child, which has it too, has ended.</summary>
+    [Fact]
+    public async Task A_command_that_a_signal_ends_leaves_no_child_without_the_lock()
+    {
+        if (!OperatingSystem.IsLinux()) return;
+        await using var cluster = await StoreCluster.StartAsync();
+        const string Script = "\"$@\" lock job -- sh -c 'sleep 600 & kill -USR1 $PPID; wait'; echo $?";
+        Assert.Equal("138\n", await OutputAsync(cluster, Script));
+    }
+
+    /// <summary>In the script, "$@" runs kv: its copy here needs the frameworks of the tests for a lock.</summary>
+    private static Process Start(StoreCluster cluster, string script)
+    {
+        var tests = Path.ChangeExtension(typeof(LockWrapping).Assembly.Location, null);
+        return Pipes.Start(cluster.PathOf(""), $"""
+            set -- "$(command -v "$0")" exec --runtimeconfig '{tests}.runtimeconfig.json' \
+              --depsfile '{tests}.deps.json' "$1"
+            {script}
+            """);
+    }
+
+    private static async Task<string> OutputAsync(StoreCluster cluster, string script)
+    {
+        using var shell = Start(cluster, script);
+        var errors = shell.StandardError.ReadToEndAsync();
+        return await shell.StandardOutput.ReadToEndAsync().Soon() + await errors.Soon();
+    }
+}
