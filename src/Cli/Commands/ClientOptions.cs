@@ -33,11 +33,10 @@ internal sealed class ClientOptions
     };
 
     /// <param name="maxWait">How long the command retries by default.</param>
-    /// <param name="remark">What else --timeout means for the command.</param>
-    public ClientOptions(TimeSpan maxWait, string remark = "")
+    public ClientOptions(TimeSpan maxWait)
     {
         _timeout.Description =
-            $"Seconds until the command gives up, retries included (default {maxWait.TotalSeconds:0}).{remark}";
+            $"Seconds until the command gives up, retries included (default {maxWait.TotalSeconds:0}).";
         _timeout.RequireRange(0.001, 86_400, "seconds");
     }
 

@@ -79,9 +79,7 @@ internal static class LockCommands
     private static Command With(
         Command command, Terminal terminal, Func<ParseResult, IKeyValueClient, CancellationToken, Task<int>> run)
     {
-        var shared = new ClientOptions(
-            RetryPolicy.Within(null).Deadline,
-            command.Options.Any(option => option.Name == "--wait") ? " If given, also the default of --wait." : "");
+        var shared = new ClientOptions();
         shared.AddTo(command);
         command.Options.Add(ClientOptions.NewApplication());
         command.SetAction(async (parsed, cancellation) =>
@@ -129,7 +127,8 @@ internal static class LockCommands
 
         private readonly Option<double?> _wait = new("--wait")
         {
-            Description = "Give up after so many seconds, with exit code 3; 0 does not wait (default no limit).",
+            Description = "Give up after so many seconds, with exit code 3; 0 does not wait "
+                + "(default: --timeout if that is given, otherwise no limit).",
             HelpName = "seconds",
             Arity = ArgumentArity.ZeroOrOne,
         };
