@@ -59,11 +59,11 @@ public class LockWrapping
     }
 
     [Fact]
-    public async Task A_signal_reaches_the_command_and_not_its_children()
+    public async Task A_signal_that_is_no_stop_reaches_the_command_and_not_its_children()
     {
         if (!OperatingSystem.IsLinux()) return;
         await using var cluster = await StoreCluster.StartAsync();
-        string[] signals = ["HUP", "USR1", "USR2", "ALRM", "WINCH", "40", "TERM"];
+        string[] signals = ["HUP", "USR1", "USR2", "ALRM", "WINCH", "40"];
         await File.WriteAllTextAsync(cluster.PathOf("service"), $$"""
             sleep 600 & worker=$!
             for signal in {{string.Join(' ', signals)}}; do trap "echo $signal" $signal; done
@@ -83,6 +83,18 @@ public class LockWrapping
             await ProgramRun.EndAsync(new ProcessStartInfo("bash", ["-c", $"kill -{signal} {id}"]));
             return await kv.StandardOutput.ReadLineAsync().Soon();
         }
+    }
+
+    [Fact]
+    public async Task A_stop_also_reaches_the_child_for_which_a_script_waits()
+    {
+        if (!OperatingSystem.IsLinux()) return;
+        await using var cluster = await StoreCluster.StartAsync();
+        await File.WriteAllTextAsync(cluster.PathOf("job"), """
+            trap 'echo cleaned up; exit 7' TERM
+            sh -c "kill $PPID; exec sleep 600"
+            """);
+        Assert.Equal("cleaned up\n7\n", await OutputAsync(cluster, "\"$@\" lock job -- sh job 2>/dev/null; echo $?"));
     }
 
     /// <summary>The output ends only when the child, which has it too, has ended.</summary>

@@ -73,7 +73,7 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
         }
     }
 
-    /// <summary>The command decides what a signal means, and the lock is held until it has ended.</summary>
+    /// <summary>The lock is held until the command has ended, whatever it makes of the signal.</summary>
     /// <returns>False if there is no command yet.</returns>
     private bool Forward(int signal)
     {

@@ -35,16 +35,20 @@ internal sealed class ProcessTree(int root, TimeProvider time)
         }
     }
 
-    /// <summary>To the command alone: it decides what a signal means for its children.</summary>
+    /// <summary>
+    /// A request to stop goes to every process: a shell runs its trap only once its child has ended. Any other signal
+    /// goes to the command alone, which decides what it means for its children.
+    /// </summary>
     public void Forward(int signal)
     {
-        _isStopping |= signal is Signal.Interrupt or Signal.Quit or Signal.Terminate;
+        var isStop = signal is Signal.Interrupt or Signal.Quit or Signal.Terminate;
+        _isStopping |= isStop;
         _isSignaled |= signal != Signal.Resize;
         if (OperatingSystem.IsWindows()) return; // a console sends its events to all of its processes
-        if (signal != Signal.Resize && !RunningPids().Contains(root)) return;
+        var members = signal == Signal.Resize ? [root] : RunningPids();
         // The terminal has sent these to the whole group, and many programs take a second Ctrl-C as "abort".
         if (signal is Signal.Interrupt or Signal.Quit or Signal.Resize && IsInForeground()) return;
-        Signal.Send(root, signal);
+        foreach (var member in members.Where(member => isStop || member == root)) Signal.Send(member, signal);
     }
 
     /// <summary>
