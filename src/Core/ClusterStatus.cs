@@ -42,6 +42,12 @@ public sealed record ClusterStatus(
 
     /// <summary>The disk of the node that answers; null if it is not known.</summary>
     public DiskStatus? Disk { get; init; }
+
+    /// <summary>
+    /// The keys of all applications on the node that answers, such as grain states, which <see cref="NodeStatus.Keys"/>
+    /// leaves out. Null if it is not known.
+    /// </summary>
+    public long? ApplicationKeys { get; init; }
 }
 
 /// <summary>How full a disk is, and how fast.</summary>

@@ -95,6 +95,7 @@ internal sealed class StatusMetrics
             s => s.Silo == "none" ? null : Flag(s.Silo == "up"));
         Gauge("orleanskv.store.size", "By", "Size of the files of the store.", s => Self(s)?.DiskBytes);
         Gauge("orleanskv.store.keys", "{key}", "Keys that have a value.", s => Self(s)?.Keys);
+        Gauge("orleanskv.store.application_keys", "{key}", "Keys of applications.", s => s.ApplicationKeys);
         Gauge("orleanskv.disk.full", null, "1: the node refuses values.", s => Flag(Self(s)?.DiskFull == true));
         Gauge(
             "orleanskv.certificate.remaining", "s", "Time until the certificate of the node expires.",

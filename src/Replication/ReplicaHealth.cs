@@ -97,6 +97,7 @@ internal sealed class ReplicaHealth(
         {
             CertificateExpires = machine.CertificateExpires,
             FeatureLevel = disk.Level,
+            ApplicationKeys = disk.ApplicationKeys,
         };
     }
 

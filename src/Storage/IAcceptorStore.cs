@@ -56,6 +56,9 @@ public interface IAcceptorStore : IDisposable
     /// </summary>
     long? Keys => Count;
 
+    /// <summary>The same for the keys of applications, which <see cref="Keys"/> leaves out.</summary>
+    long? ApplicationKeys => null;
+
     /// <summary>Counts some more of the rows that were there at the start.</summary>
     /// <returns>False if all have been counted.</returns>
     bool CountKeys() => false;

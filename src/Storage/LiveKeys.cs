@@ -29,6 +29,7 @@ internal sealed class LiveKeys(bool isComplete)
     private bool _isReading;
     private long _epoch;
     private long _count;
+    private long _ofApplications;
 
     /// <summary>Rows that have a value of an older clear epoch.</summary>
     private long _cleared;
@@ -45,6 +46,15 @@ internal sealed class LiveKeys(bool isComplete)
         get
         {
             lock (_lock) return IsComplete ? _count : null;
+        }
+    }
+
+    /// <inheritdoc cref="IAcceptorStore.ApplicationKeys"/>
+    public long? OfApplications
+    {
+        get
+        {
+            lock (_lock) return IsComplete ? _ofApplications : null;
         }
     }
 
@@ -94,7 +104,7 @@ internal sealed class LiveKeys(bool isComplete)
             if (commit.Survivors is { } survivors)
             {
                 Array.Clear(_valueless);
-                (_count, _cleared) = (0, 0);
+                (_count, _ofApplications, _cleared) = (0, 0, 0);
                 foreach (var row in survivors) Tally(row, +1);
             }
             foreach (var row in commit.After)
@@ -153,6 +163,7 @@ internal sealed class LiveKeys(bool isComplete)
         }
         else if (entry.Epoch != ClearEpochs.Of(key, _epoch)) _cleared += sign;
         else if (!key.IsSystem) _count += sign;
+        else if (key.IsOfApplication) _ofApplications += sign;
     }
 
     /// <summary>After a clear none of the rows before it has a value.</summary>

@@ -59,6 +59,8 @@ public sealed class RocksStore : IAcceptorStore
 
     public long? Keys => _keys.Count;
 
+    public long? ApplicationKeys => _keys.OfApplications;
+
     public Floor? Highest => Count >= Sweep.MinRows ? _keys.Highest : null;
 
     public long? HighestRevision => _keys.HighestRevision is { } rows ? Math.Max(rows, State.Floor.Revision) : null;

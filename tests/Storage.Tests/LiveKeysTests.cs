@@ -10,6 +10,22 @@ public sealed class LiveKeysTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
+    public void The_keys_of_applications_are_counted_apart_also_after_a_start()
+    {
+        var keys = Samples.Keys(4).Select(key => Applications.Stored("shop", key)).ToArray();
+        using (var store = Open())
+        {
+            store.PutAll([.. keys, Samples.Key(0)], 1, "x");
+            store.Put(keys[0], Samples.Accepted(2, (string?)null));
+            Assert.Equal((1, 3), (store.Keys, store.ApplicationKeys));
+        }
+        using var reopened = Open();
+        Assert.Null(reopened.ApplicationKeys);
+        while (reopened.CountKeys()) { }
+        Assert.Equal((1, 3), (reopened.Keys, reopened.ApplicationKeys));
+    }
+
+    [Fact]
     public void Only_keys_with_a_value_are_counted()
     {
         using var store = Open();

@@ -34,6 +34,8 @@ internal static class Screens
         var table = NewTable("Node", "Pid", "State", "URL", "Keys", "Disk", "Lag");
         foreach (var report in reports) AddReport(table, report);
         terminal.Draw().Write(table);
+        if (reports.Max(report => report.Status?.ApplicationKeys) is > 0 and var more)
+            terminal.Out.WriteLine($"keys of applications, in addition: {Number(more)} (kv keys --application NAME)");
         foreach (var report in reports)
             if (report.Status?.Problem is { } problem)
                 terminal.Out.WriteLine(NodeMessage.WithName(report.Node, problem));

@@ -19,7 +19,8 @@ const SHAPES = {
 const FIGURES = [
   ['Requests', node => node.rate == null ? NONE : `${rate(node.rate)} /s`, 'HTTP requests of clients to this node'],
   ['Lag', node => count(node.lag), 'Changes that this node has missed and not fetched yet'],
-  ['Keys', node => count(node.keys), 'Keys on its disk'],
+  ['Keys', node => count(node.keys) + (node.applicationKeys ? ` + ${count(node.applicationKeys)}` : ''),
+    'Keys on its disk, plus those of applications'],
   ['Disk', node => bytes(node.disk), 'Size of its store'],
   ['Memory', node => bytes(node.memory), 'Working set of its process'],
   ['Uptime', node => duration(node.uptime), 'Time since its process started'],

@@ -39,6 +39,7 @@ export function nodeOf(seen, report, rate, previous) {
     rate,
     lag,
     keys: seen.keys,
+    applicationKeys: report?.applicationKeys ?? null,
     grains: report?.process?.activeGrains ?? null,
     disk: seen.diskBytes,
     memory: report?.process?.memoryBytes ?? null,
