@@ -52,7 +52,8 @@ internal static class Problems
     public static Problem WrongHost(string host) => new(
         StatusCodes.Status421MisdirectedRequest, "wrong-host", "The host name is not known to the node",
         $"The Host header names '{host}', which is not a name of this cluster. Use localhost or an IP "
-        + $"address, or list the name in every node's cluster file: \"hosts\": [\"{host}\"].");
+        + "address, or the host name of a node. Nodes that have a cluster file also accept the names in it: "
+        + $"\"hosts\": [\"{host}\"].");
 
     public static Problem NoToken() => new(
         StatusCodes.Status401Unauthorized, "no-token", "The request has no token",

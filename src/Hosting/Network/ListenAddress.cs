@@ -109,7 +109,7 @@ public sealed record ListenAddress(string What, string Text)
 
     public StartException Unusable(Exception why) => new(
         $"cannot listen on the {What} address {Text} ({why.Message});"
-        + " free it, or change the cluster file"
+        + " free it, or configure another address"
         + (OutgoingPorts.Include(Port) && IsTaken(why) ? $". {OutgoingPorts.Warning(Port)}" : ""),
         why)
     {

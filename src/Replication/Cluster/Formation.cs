@@ -57,8 +57,8 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
             // The stored configuration was compared with the file at the start, so the other file is wrong.
             return Wrong(
                 mine is not null,
-                $"{theirs.Node}'s cluster file names the nodes {theirs.Configured}, this one's {configured}:"
-                + " give all nodes the same file");
+                $"{theirs.Node}'s configuration names the nodes {theirs.Configured}, this one's {configured}:"
+                + " give all of them the same list of nodes");
         }
         if (!configured.Split(',').Contains(theirs.Node.ToString())) return new FormationStep.Nothing();
         if (theirs.Configuration is not { } other)
@@ -87,8 +87,8 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
         if (mine.Names != configured)
         {
             return new FormationStep.Refuse(
-                $"the cluster file names the nodes {configured}, but the data folder belongs to a cluster of"
-                + $" {mine.Names}: use the file that it was formed with");
+                $"the configuration names the nodes {configured}, but the data folder belongs to a cluster of"
+                + $" {mine.Names}: use the list of nodes that it was formed with");
         }
         return mine.HasMember(self, diskId)
             ? new FormationStep.Nothing()
