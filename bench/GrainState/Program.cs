@@ -1,5 +1,7 @@
 // Writes of grain state: three silos in this process, and the same 64 busy grains on each storage provider in turn.
 //   GrainState FOLDER [--rounds 6] [--seconds 3] [--grains 64]
+// Last states at a stop, with the options of StopRun:
+//   GrainState FOLDER stop
 using System.Diagnostics;
 using System.Net;
 using Microsoft.Extensions.Configuration;
@@ -10,6 +12,11 @@ using StackExchange.Redis;
 
 const int Busy = 64;
 var settings = new ConfigurationBuilder().AddCommandLine(args[1..]).Build();
+if (args is [_, "stop" or "silo", ..])
+{
+    await (args[1] == "stop" ? StopRun.RunAsync(args[0], settings, args[2..]) : StopSilo.RunAsync(settings));
+    return;
+}
 var (rounds, grains) = (settings.GetValue("rounds", 6), settings.GetValue("grains", Busy));
 var turn = TimeSpan.FromSeconds(settings.GetValue("seconds", 3));
 await using var servers = await Servers.StartAsync(args[0]);

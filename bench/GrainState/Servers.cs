@@ -36,16 +36,18 @@ internal sealed class Servers : IAsyncDisposable
     /// <summary>Its address; null if it is not installed.</summary>
     public string? Redis { get; private set; }
 
+    public int RedisProcess { get; private set; }
+
     /// <summary>Its connection string; null if it is not installed.</summary>
     public string? PostgreSql { get; private set; }
 
-    public static async Task<Servers> StartAsync(string home)
+    public static async Task<Servers> StartAsync(string home, bool redis = true, bool postgreSql = true)
     {
         var servers = new Servers(Directory.CreateDirectory(Path.Combine(home, $"grains-{Guid.NewGuid():N}")).FullName);
         try
         {
-            await servers.StartRedisAsync();
-            await servers.StartPostgreSqlAsync();
+            if (redis) await servers.StartRedisAsync();
+            if (postgreSql) await servers.StartPostgreSqlAsync();
             return servers;
         }
         catch
@@ -85,7 +87,7 @@ internal sealed class Servers : IAsyncDisposable
         await ReadyAsync(Run(
             "redis-server", "--bind", "127.0.0.1", "--port", $"{port}", "--dir", Folder, "--save", "",
             "--appendonly", "yes", "--appendfsync", "always").StandardOutput);
-        Redis = $"127.0.0.1:{port}";
+        (Redis, RedisProcess) = ($"127.0.0.1:{port}", _processes[^1].Id);
     }
 
     private async Task StartPostgreSqlAsync()
@@ -111,10 +113,11 @@ internal sealed class Servers : IAsyncDisposable
         await command.ExecuteNonQueryAsync();
     }
 
-    private Process Run(params string[] words)
+    /// <summary>Starts a program, which is killed at the end.</summary>
+    public Process Run(params string[] words)
     {
         var start = new ProcessStartInfo(words[0], words[1..]) { WorkingDirectory = "/" };
-        start.RedirectStandardOutput = start.RedirectStandardError = true;
+        start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
         _processes.Add(Process.Start(start)!);
         return _processes[^1];
     }

@@ -1,9 +1,10 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using OrleansKv.Consensus;
 using OrleansKv.Providers;
-using OrleansKv.Providers.Membership;
 
 namespace OrleansKv.Embedded;
 
@@ -12,20 +13,22 @@ namespace OrleansKv.Embedded;
 /// before the other silos that still need its vote to write their last states.
 /// </summary>
 internal sealed class EmbeddedLifecycle(
-    EmbeddedNode node, IServiceProvider services, ILogger<EmbeddedNode> log, TimeProvider time)
-    : IHostedLifecycleService
+    EmbeddedNode node, IOptions<ClusterOptions> ids, IServiceProvider services, ILogger<EmbeddedNode> log,
+    TimeProvider time) : IHostedLifecycleService, IDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>How long the majority is kept for silos that are not stopping: their signals may be late.</summary>
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(3);
-
-    /// <summary>For the request that other silos deactivate their grains, which they finish later.</summary>
+    /// <summary>
+    /// For the request that other silos deactivate their grains. This silo then begins with its own, and has not
+    /// stopped before they are done: the grain that makes the request is one of its own.
+    /// </summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Silos that are stopped together have announced it by then.</summary>
     private static readonly TimeSpan AnnounceTime = TimeSpan.FromMilliseconds(200);
 
+    private readonly CancellationTokenSource _stopped = new();
+    private Task _watching = Task.CompletedTask;
     private bool _isSiloUp;
 
     /// <summary>The nodes that are up, have a vote and are not stopping.</summary>
@@ -42,7 +45,13 @@ internal sealed class EmbeddedLifecycle(
             .Where(silo => silo.Status != SiloStatus.Dead && !silo.SiloAddress.Equals(Self));
 
     /// <summary>Runs before any hosted service starts.</summary>
-    public Task StartingAsync(CancellationToken cancellationToken) => node.StartAsync(cancellationToken);
+    public Task StartingAsync(CancellationToken cancellationToken)
+    {
+        InterruptedStart.Watch(services.GetRequiredService<IHostApplicationLifetime>());
+        if (ids.Value.ServiceId == ClusterOptions.DefaultServiceId) Log.DefaultServiceId(log);
+        else if (ids.Value.ClusterId == ClusterOptions.DefaultClusterId) Log.DefaultClusterId(log);
+        return node.StartAsync(cancellationToken);
+    }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -57,9 +66,13 @@ internal sealed class EmbeddedLifecycle(
     /// <summary>Runs before the silo's, which Orleans registers before its builder is configured.</summary>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        await node.PrepareToStopAsync(_isSiloUp && !Others.Any(), cancellationToken);
-        if (_isSiloUp && node.HasReplica && node.HasMajority && !IsDispensable)
-            await DeactivateOthersAsync(cancellationToken);
+        if (node.IsClosed) return;
+        if (_watching.IsCompleted)
+            _watching = ActivatorUtilities.CreateInstance<StoreEnd>(services, time)
+                .WatchAsync(cancellationToken, _stopped.Token);
+        if (!node.HasReplica) return;
+        await node.Host.PrepareToStopAsync();
+        if (_isSiloUp && !IsDispensable) await DeactivateOthersAsync(cancellationToken);
     }
 
     /// <exception cref="IOException">The replica has failed, which is why the host stops.</exception>
@@ -67,10 +80,14 @@ internal sealed class EmbeddedLifecycle(
     {
         if (_isSiloUp && node.HasReplica && !node.HasFailed) await OutliveOthersAsync(cancellationToken);
         _isSiloUp = false;
+        await _stopped.CancelAsync();
+        await _watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await node.DisposeAsync();
         if (node.Failure is { } failure)
             throw new IOException($"The replica of this silo has failed: {failure.Message}", failure);
     }
+
+    public void Dispose() => _stopped.Cancel();
 
     /// <summary>
     /// The store ends with this node. Silos that are stopped later could not write any more, so their grains are
@@ -92,32 +109,29 @@ internal sealed class EmbeddedLifecycle(
 
     /// <summary>
     /// Every node has announced its stop before it looks at the others, so two never count on each other. A silo that
-    /// is stopping is waited for as long as the host allows.
+    /// is stopping or stalled is waited for as long as the host allows, also while no majority answers.
     /// </summary>
-    private async Task OutliveOthersAsync(CancellationToken cancellation)
+    private async Task OutliveOthersAsync(CancellationToken timeout)
     {
-        // Not the silo's own table, which hides failures while it stops.
-        var table = new ApplicationMembershipTable(
-            services.GetRequiredKeyedService<ProviderStore>(OrleansKvProviders.Clustering));
-        var since = time.GetTimestamp();
+        var others = new OtherSilos(
+            node.ClientOf(ProviderKeys.Application(ids.Value.ServiceId)), ProviderKeys.Cluster(ids.Value.ClusterId),
+            Self, time);
         try
         {
-            while (node.HasMajority && !IsDispensable)
+            while (!IsDispensable && !node.IsStranded)
             {
-                var others = (await table.ReadAllAsync(cancellation)).Members.Select(member => member.Item1)
-                    .Where(silo => silo.Status != SiloStatus.Dead && !silo.SiloAddress.Equals(Self)).ToArray();
-                if (others.Length == 0) return;
-                if (time.GetElapsedTime(since) >= MaxWait && !others.Any(silo => silo.Status.IsTerminating()))
+                var (awaited, running) = await others.CountAsync(timeout);
+                if (awaited == 0)
                 {
-                    Log.EndsMajority(log, others.Length);
+                    if (running > 0) Log.EndsMajority(log, running);
                     return;
                 }
-                await Task.Delay(Pause, time, cancellation);
+                await Task.Delay(Pause, time, timeout);
             }
         }
-        catch (Exception e) when (e is OrleansException or OperationCanceledException)
+        catch (OperationCanceledException)
         {
-            // The majority has ended, or the host's time has.
+            Log.LeavesOthers(log);
         }
     }
 }

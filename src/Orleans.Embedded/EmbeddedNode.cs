@@ -10,6 +10,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Engine;
 using OrleansKv.Hosting;
 using OrleansKv.Hosting.Options;
+using OrleansKv.Providers;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
@@ -20,7 +21,8 @@ namespace OrleansKv.Embedded;
 /// <summary>The node in a silo's process, if it has one, and the providers' client of the store.</summary>
 internal sealed class EmbeddedNode(
     IOptions<OrleansKvEmbeddedOptions> given, ILoggerFactory logs, IHostApplicationLifetime life,
-    IOptions<HostOptions> hosting, TimeProvider time, IMeterFactory? meters = null) : ILocalEngine, IAsyncDisposable
+    IOptions<HostOptions> hosting, SiloStop siloStop, TimeProvider time, IMeterFactory? meters = null)
+    : ILocalEngine, IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
@@ -29,11 +31,11 @@ internal sealed class EmbeddedNode(
 
     private static readonly TimeSpan NoticePause = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long a stopping silo waits for a majority: a broken stream is usually back sooner.</summary>
-    private static readonly TimeSpan MajorityTimeout = TimeSpan.FromSeconds(1);
+    /// <summary>How long a token may be refused: the nodes of a new cluster store theirs within seconds.</summary>
+    private static readonly TimeSpan TokenTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long after the host's timeout a silo may still try to record its stop.</summary>
-    private static readonly TimeSpan Overtime = TimeSpan.FromSeconds(3);
+    /// <summary>A node that is down must not delay the answers of the others.</summary>
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>HTTP clients get 4 s of it. A disk that hangs would never let the replica close.</summary>
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(10);
@@ -44,8 +46,7 @@ internal sealed class EmbeddedNode(
     private IKeyValueClient? _client;
     private HostedNode? _node;
     private Exception? _failure;
-    private ITimer? _majorityWatch;
-    private volatile bool _isStranded;
+    private long? _refusedSince;
     private int _disposed;
 
     /// <summary>False before the start, and for a silo that uses the replicas of others.</summary>
@@ -58,10 +59,12 @@ internal sealed class EmbeddedNode(
     public ClusterStatus Status => Host.Status;
 
     private HostedNode Node => _node ?? throw new InvalidOperationException(
-        "The replica of this silo has not started: it starts with the host.");
+        "The replica of this silo has not started: start the host before you use a provider or the client.");
 
     /// <summary>The silo is stopping, and no majority or no time is left: a request would only delay it.</summary>
-    public bool IsStranded => _isStranded;
+    public bool IsStranded => siloStop.IsStoreGone;
+
+    public bool IsClosed => Volatile.Read(ref _disposed) != 0;
 
     /// <summary>The replica stores nothing more, although its link still counts as voting.</summary>
     public bool HasFailed => Volatile.Read(ref _failure) is not null;
@@ -112,39 +115,10 @@ internal sealed class EmbeddedNode(
         }
     }
 
-    /// <summary>Announces to the other nodes that this one is about to stop. It still serves.</summary>
-    /// <param name="isLast">All other silos have left, so a majority that is missing will not be back.</param>
-    /// <param name="timeout">
-    /// The host's shutdown timeout. Orleans ignores it while it waits for the store, whose disk may hang.
-    /// </param>
-    public Task PrepareToStopAsync(bool isLast, CancellationToken timeout)
-    {
-        if (!HasReplica || Volatile.Read(ref _disposed) != 0)
-        {
-            _isStranded = true; // whenever its client gives up, which has tried all nodes by then
-            return Task.CompletedTask;
-        }
-        var (reached, inTime) = (time.GetTimestamp(), time.GetTimestamp());
-        var allowed = isLast && !HasMajority ? TimeSpan.Zero : MajorityTimeout;
-        _majorityWatch ??= time.CreateTimer(_ => Check(), null, TimeSpan.Zero, 2 * Pause);
-        return Host.PrepareToStopAsync();
-
-        void Check()
-        {
-            if (HasMajority) reached = time.GetTimestamp();
-            if (!timeout.IsCancellationRequested) inTime = time.GetTimestamp();
-            var isStranded =
-                (!HasMajority && time.GetElapsedTime(reached) >= allowed) || time.GetElapsedTime(inTime) >= Overtime;
-            if (isStranded && !_isStranded) Log.Stranded(_log);
-            _isStranded = isStranded;
-        }
-    }
-
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0) return;
-        if (_majorityWatch is not null) await _majorityWatch.DisposeAsync();
-        _isStranded = true;
+        siloStop.IsStoreGone = true;
         try
         {
             await Task.Run(CloseAsync).WaitAsync(CloseTimeout, time); // it blocks while it waits for the disk
@@ -227,18 +201,42 @@ internal sealed class EmbeddedNode(
         return absent.Length == 0 ? "" : $"; no answer from {string.Join(", ", absent)}";
     }
 
-    /// <summary>A refusal, as of a wrong token, is left to the providers, which fail the start with it.</summary>
+    /// <summary>
+    /// Asks every node, because each learns of a new cluster's token at its own time. A refusal that lasts is left to
+    /// the providers, which fail the start with it.
+    /// </summary>
     private async Task<string?> AskNodesAsync(CancellationToken cancellation)
     {
-        using var client = new HttpKeyValueClient(_options.ToClient(null));
+        var answers = await Task.WhenAll(_options.ToClient(null).Nodes.Select(node => AskAsync(node, cancellation)));
+        _refusedSince = answers.Any(answer => answer.IsUnknownToken) ? _refusedSince ?? time.GetTimestamp() : null;
+        if (_refusedSince is { } since)
+            return time.GetElapsedTime(since) < TokenTime ? "the nodes do not know its Token" : null;
+        return answers.Any(answer => answer.Missing is null)
+            ? null
+            : string.Join("; ", answers.Select(answer => answer.Missing));
+    }
+
+    private async Task<(string? Missing, bool IsUnknownToken)> AskAsync(string node, CancellationToken cancellation)
+    {
+        var options = _options.ToClient(null);
+        options.Nodes.Clear();
+        options.Nodes.Add(node);
+        (options.Retry.Deadline, options.Retry.RefusedPatience) = (AskTimeout, TimeSpan.Zero);
+        using var client = new HttpKeyValueClient(options);
         try
         {
             var status = await client.GetStatusAsync(cancellation);
-            return status.Ready ? null : status.Problem ?? $"{status.Node} is not ready";
+            return (!status.Ready ? status.Problem ?? $"{status.Node} is not ready"
+                : status.FeatureLevel < FeatureLevel.Applications ? "a new cluster needs all nodes"
+                : null, false);
+        }
+        catch (StoreUnavailableException e)
+        {
+            return (e.Message.TrimEnd('.'), false);
         }
         catch (KeyValueException e)
         {
-            return e is StoreUnavailableException ? e.Message.TrimEnd('.') : null;
+            return (null, e is RequestRefusedException { Status: 401 } && _options.Token is not null);
         }
     }
 

@@ -36,4 +36,19 @@ internal static partial class Log
     [LoggerMessage(757, LogLevel.Warning,
         "The replica of this silo has not closed within {Seconds} s, and the host stops without it: check its disk")]
     public static partial void NotClosed(ILogger log, int seconds);
+
+    [LoggerMessage(758, LogLevel.Warning,
+        "The host's ShutdownTimeout is over, and this replica stops although other silos may still need it")]
+    public static partial void LeavesOthers(ILogger log);
+
+    [LoggerMessage(759, LogLevel.Warning,
+        "The ServiceId is 'default', which Orleans clients of this store refuse. Set ServiceId and ClusterId in"
+        + " ClusterOptions before you store data: it is kept under the ServiceId, and another one starts empty. To keep"
+        + " data that exists, back it up, and run 'kv restore FILE --application default --as NAME'")]
+    public static partial void DefaultServiceId(ILogger log);
+
+    [LoggerMessage(760, LogLevel.Warning,
+        "The ClusterId is 'default', which Orleans clients of this store refuse. Set it in ClusterOptions, while all"
+        + " silos are stopped: states and reminders are kept")]
+    public static partial void DefaultClusterId(ILogger log);
 }

@@ -116,6 +116,11 @@ public sealed class OrleansKvEmbeddedOptions
         return options;
     }
 
+    /// <param name="ofReplicas">The ports in <see cref="Nodes"/>, or else those of the HTTP API.</param>
+    internal Dictionary<NodeId, DnsEndPoint> Endpoints(bool ofReplicas) => Addresses()
+        .Select(node => (node.Key, At: ofReplicas ? node.Value.PeerListener : node.Value.HttpListener))
+        .ToDictionary(node => node.Key, node => new DnsEndPoint(node.At.Host.Trim('[', ']'), node.At.Port));
+
     /// <summary>The nodes are called A, B, C and so on, in the order of the list.</summary>
     private Dictionary<NodeId, NodeAddress> Addresses()
     {

@@ -26,7 +26,18 @@ public static class OrleansKvEmbedding
     /// Invalid options and a data folder that cannot be used fail the start of the host.
     /// </remarks>
     /// <exception cref="InvalidOperationException">It was called before for this silo.</exception>
-    public static ISiloBuilder UseOrleansKv(this ISiloBuilder silo, Action<OrleansKvEmbeddedOptions> configure)
+    public static ISiloBuilder UseOrleansKv(this ISiloBuilder silo, Action<OrleansKvEmbeddedOptions> configure) =>
+        silo.UseOrleansKv(configure, useGrainDirectory: true);
+
+    /// <inheritdoc cref="UseOrleansKv(ISiloBuilder, Action{OrleansKvEmbeddedOptions})"/>
+    /// <param name="silo">The silo.</param>
+    /// <param name="configure">Sets the options.</param>
+    /// <param name="useGrainDirectory">
+    /// False keeps Orleans' own directory, in memory: activations are faster, but a grain may be activated twice while
+    /// silos come and go. All silos of a cluster need the same value.
+    /// </param>
+    public static ISiloBuilder UseOrleansKv(
+        this ISiloBuilder silo, Action<OrleansKvEmbeddedOptions> configure, bool useGrainDirectory)
     {
         ArgumentNullException.ThrowIfNull(silo);
         ArgumentNullException.ThrowIfNull(configure);
@@ -46,9 +57,11 @@ public static class OrleansKvEmbedding
         Connect<OrleansKvTransactionalStateOptions>(services);
         Connect<OrleansKvReminderOptions>(services);
         Connect<OrleansKvDirectoryOptions>(services);
-        silo.UseOrleansKvClustering().AddOrleansKvGrainStorageAsDefault().UseOrleansKvReminderService()
-            .UseOrleansKvGrainDirectoryAsDefault();
-        return silo;
+        silo.UseOrleansKvClustering().AddOrleansKvGrainStorageAsDefault().UseOrleansKvReminderService();
+        // Under a name that no grain uses, it still removes the entries from the time when it was the default.
+        return useGrainDirectory
+            ? silo.UseOrleansKvGrainDirectoryAsDefault()
+            : silo.AddOrleansKvGrainDirectory(ClientName);
     }
 
     private static void Connect<TOptions>(IServiceCollection services) where TOptions : OrleansKvProviderOptions =>

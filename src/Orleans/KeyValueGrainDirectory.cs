@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.GrainDirectory;
 using OrleansKv.Client;
@@ -5,18 +7,37 @@ using OrleansKv.Client;
 namespace OrleansKv.Providers;
 
 /// <summary>One key for each active grain, changed only by compare-and-set.</summary>
-internal sealed class KeyValueGrainDirectory(ProviderStore store, ILogger<KeyValueGrainDirectory> logger)
-    : IGrainDirectory
+/// <remarks>
+/// A stopping silo leaves its entries to the sweep: a read and a delete for each grain would take the time that their
+/// last writes need.
+/// </remarks>
+internal sealed class KeyValueGrainDirectory(
+    ProviderStore store, IServiceProvider services, ILogger<KeyValueGrainDirectory> logger)
+    : IGrainDirectory, ILifecycleParticipant<ISiloLifecycle>
 {
-    /// <summary>Concurrent deletes of a sweep: enough to share commits, and few beside the application's.</summary>
-    private const int SweepDeletes = 16;
-
-    /// <summary>A claim expires, in case its silo dies during the sweep.</summary>
-    private static readonly WriteOptions Claim = WriteOptions.IfAbsent with { TimeToLive = TimeSpan.FromMinutes(1) };
-
     private readonly string _cluster = ProviderKeys.Cluster(store.ClusterId);
 
-    private string Entries => $"{_cluster}directory/";
+    /// <summary>The grains that this silo has deactivated during its stop, and that still have their entries.</summary>
+    private readonly ConcurrentDictionary<GrainId, GrainAddress> _left = new();
+
+    private SiloAddress Self => field ??= services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+
+    /// <summary>
+    /// Orleans reports only the deaths that it sees. The entries of silos that stopped or crashed together are removed
+    /// when the next one has started.
+    /// </summary>
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe(nameof(KeyValueGrainDirectory), ServiceLifecycleStage.Active, _ =>
+        {
+            var members = services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot;
+            var last = members.Members.Values.Where(silo => silo.Status == SiloStatus.Dead)
+                .Select(silo => silo.SiloAddress.Generation).DefaultIfEmpty().Max();
+            store.Stop.RunUntilStop(stop => SweepAsync(
+                [$"until-{last}"],
+                (silo, version) => version < members.Version && members.GetSiloStatus(silo, version) == SiloStatus.Dead,
+                stop));
+            return Task.CompletedTask;
+        });
 
     public Task<GrainAddress?> Register(GrainAddress address) => Register(address, null, CancellationToken.None);
 
@@ -36,7 +57,7 @@ internal sealed class KeyValueGrainDirectory(ProviderStore store, ILogger<KeyVal
     public async Task<GrainAddress?> Register(
         GrainAddress address, GrainAddress? previousAddress, CancellationToken cancellationToken)
     {
-        var (key, value) = (KeyOf(address.GrainId), JsonRows.Encode(Row.Of(address)));
+        var (key, value) = (KeyOf(address.GrainId), JsonRows.Encode(DirectoryRow.Of(address)));
         var condition = WriteOptions.IfAbsent;
         while (await store.SetAsync(key, value, condition, cancellationToken) is null)
         {
@@ -49,67 +70,63 @@ internal sealed class KeyValueGrainDirectory(ProviderStore store, ILogger<KeyVal
 
     public async Task Unregister(GrainAddress address, CancellationToken cancellationToken)
     {
-        var key = KeyOf(address.GrainId);
-        ReadResult.Found? found;
-        do found = await store.GetAsync(key, cancellationToken);
-        while (address.Equals(Show(address.GrainId, found))
-            && !await store.DeleteAsync(key, found!.Revision, cancellationToken));
+        if (store.Stop.HasBegun && Self.Equals(address.SiloAddress)) _left[address.GrainId] = address;
+        else await RemoveAsync(address, cancellationToken);
     }
 
-    public async Task<GrainAddress?> Lookup(GrainId grainId, CancellationToken cancellationToken) =>
-        Show(grainId, await store.GetAsync(KeyOf(grainId), cancellationToken));
+    /// <remarks>
+    /// A stopping silo looks up a grain that it has deactivated when it gets a call for it. Then the entry must go, so
+    /// that the call is forwarded to a new activation.
+    /// </remarks>
+    public async Task<GrainAddress?> Lookup(GrainId grainId, CancellationToken cancellationToken)
+    {
+        if (_left.TryGetValue(grainId, out var left))
+        {
+            await RemoveAsync(left, cancellationToken);
+            _left.TryRemove(grainId, out _);
+        }
+        return Show(grainId, await store.GetAsync(KeyOf(grainId), cancellationToken));
+    }
 
-    /// <summary>
-    /// Every silo calls this for every death, and it reads the whole directory. So a silo claims the sweep, and the
-    /// others skip it meanwhile.
-    /// </summary>
+    /// <summary>Every silo calls this for every death. One claims the sweep, and the others skip it.</summary>
+    public Task UnregisterSilos(List<SiloAddress> siloAddresses, CancellationToken cancellationToken) => SweepAsync(
+        siloAddresses.Select(silo => silo.ToParsableString()), (silo, _) => siloAddresses.Contains(silo),
+        cancellationToken);
+
+    private static GrainAddress? Show(GrainId grain, ReadResult.Found? found) =>
+        found is null ? null : JsonRows.Decode<DirectoryRow>(found.Value).ToAddress(grain);
+
+    private string KeyOf(GrainId grain) => ProviderKeys.Directory(_cluster) + ProviderKeys.Of(grain);
+
+    private async Task RemoveAsync(GrainAddress address, CancellationToken cancellation)
+    {
+        var key = KeyOf(address.GrainId);
+        ReadResult.Found? found;
+        do found = await store.GetAsync(key, cancellation);
+        while (address.Equals(Show(address.GrainId, found))
+            && !await store.DeleteAsync(key, found!.Revision, cancellation));
+    }
+
     /// <remarks>
     /// A failure is only logged: after an exception Orleans would never call again. It replaces an entry of a dead silo
     /// whenever it finds one, so those that are left only take space.
     /// </remarks>
-    public async Task UnregisterSilos(List<SiloAddress> siloAddresses, CancellationToken cancellationToken)
+    private async Task SweepAsync(
+        IEnumerable<string> reasons, Func<SiloAddress, MembershipVersion, bool> isDead, CancellationToken cancellation)
     {
+        if (store.Stop.HasBegun) return;
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation, store.Stop.Begun);
         try
         {
-            var claims = new Dictionary<string, long>();
-            foreach (var silo in siloAddresses.Select(silo => silo.ToParsableString()))
-                if (await store.SetAsync(ClaimOf(silo), Value.FromText(""), Claim, cancellationToken) is { } revision)
-                    claims[silo] = revision;
-            if (claims.Count == 0) return;
-            await Parallel.ForEachAsync(
-                store.ListAsync(Entries, cancellationToken)
-                    .Where(entry => claims.ContainsKey(JsonRows.Decode<Row>(entry.Value!).Silo)),
-                new ParallelOptions { MaxDegreeOfParallelism = SweepDeletes, CancellationToken = cancellationToken },
-                async (entry, cancellation) => await store.DeleteAsync(entry.Key, entry.Revision, cancellation));
-            foreach (var (silo, revision) in claims)
-                await store.DeleteAsync(ClaimOf(silo), revision, cancellationToken);
+            await DirectorySweep.RunAsync(store, _cluster, reasons, isDead, stop.Token);
         }
         catch (OrleansException e)
         {
             logger.SweepFailed(e.Message);
         }
-    }
-
-    private static GrainAddress? Show(GrainId grain, ReadResult.Found? found) =>
-        found is null ? null : JsonRows.Decode<Row>(found.Value).ToAddress(grain);
-
-    private string KeyOf(GrainId grain) => Entries + ProviderKeys.Of(grain);
-
-    private string ClaimOf(string silo) => $"{_cluster}sweeps/{silo}";
-
-    private sealed record Row(string Silo, string Activation, long MembershipVersion)
-    {
-        public static Row Of(GrainAddress address) => new(
-            address.SiloAddress?.ToParsableString()
-            ?? throw new ArgumentException("The address of a grain must name its silo.", nameof(address)),
-            address.ActivationId.ToParsableString(), address.MembershipVersion.Value);
-
-        public GrainAddress ToAddress(GrainId grain) => new()
+        catch (OperationCanceledException) when (store.Stop.HasBegun)
         {
-            GrainId = grain,
-            SiloAddress = SiloAddress.FromParsableString(Silo),
-            ActivationId = ActivationId.FromParsableString(Activation),
-            MembershipVersion = new(MembershipVersion),
-        };
+            // The next silo that starts does the rest.
+        }
     }
 }

@@ -27,40 +27,76 @@ internal sealed class KeyValueGrainStorage(
     public async Task ReadStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
-        if (await store.GetAsync(ProviderKeys.State(grainId, stateName), cancellationToken) is not { } found)
+        var key = ProviderKeys.State(grainId, stateName);
+        try
         {
-            Reset(grainState);
-            return;
+            if (await store.GetAsync(key, cancellationToken) is not { } found)
+            {
+                Reset(grainState);
+                return;
+            }
+            grainState.State = serializer.Deserialize<T>(new BinaryData(found.Value.Bytes)) ?? Create<T>();
+            (grainState.ETag, grainState.RecordExists) = (ProviderKeys.ETag(found.Revision), true);
         }
-        grainState.State = serializer.Deserialize<T>(new BinaryData(found.Value.Bytes)) ?? Create<T>();
-        (grainState.ETag, grainState.RecordExists) = (ProviderKeys.ETag(found.Revision), true);
+        catch (Exception e) when (IsFault(e))
+        {
+            await store.Failures.NoteAsync(key, e, cancellationToken);
+            throw;
+        }
     }
 
-    public async Task WriteStateAsync<T>(
-        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
+    public Task WriteStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken) =>
+        ChangeAsync(new(stateName, grainId, grainState.ETag), grainState, isClear: false, cancellationToken);
+
+    public Task ClearStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken) =>
+        ChangeAsync(new(stateName, grainId, grainState.ETag), grainState, isClear: true, cancellationToken);
+
+    /// <summary>Conflicts and cancellations are part of normal operation.</summary>
+    private static bool IsFault(Exception e) => e is not (InconsistentStateException or OperationCanceledException);
+
+    private async Task ChangeAsync<T>(Row row, IGrainState<T> state, bool isClear, CancellationToken cancellation)
     {
-        var row = new Row(stateName, grainId, grainState.ETag);
-        var bytes = serializer.Serialize(grainState.State).ToMemory();
+        Exception? failure = null;
+        store.Stop.BeginWrite();
+        try
+        {
+            await (isClear ? ClearAsync(row, state, cancellation) : WriteAsync(row, state, cancellation));
+        }
+        catch (Exception e)
+        {
+            failure = e;
+            if (IsFault(e)) await store.Failures.NoteAsync(row.Key, e, cancellation);
+            throw;
+        }
+        finally
+        {
+            store.Stop.EndWrite(row.Key, failure);
+        }
+    }
+
+    private async Task WriteAsync<T>(Row row, IGrainState<T> state, CancellationToken cancellation)
+    {
+        var bytes = serializer.Serialize(state.State).ToMemory();
         if (bytes.Length > Limits.ValueBytes)
             throw new OrleansException(
                 $"The {row} has {bytes.Length} bytes, and the limit is {Limits.ValueBytes}. Nothing was written. "
                 + "Split it into several states or grains, or use a more compact serializer.");
         var value = new Value(bytes, IsJson(bytes.Span) ? Value.Json : Value.Binary);
         var options = new WriteOptions { Condition = row.Condition, TimeToLive = timeToLive };
-        var revision = row.Check(await store.TryChangeAsync(row.Key, value, options, cancellationToken));
-        (grainState.ETag, grainState.RecordExists) = (ProviderKeys.ETag(revision), true);
+        var revision = row.Check(await store.TryChangeAsync(row.Key, value, options, cancellation));
+        (state.ETag, state.RecordExists) = (ProviderKeys.ETag(revision), true);
     }
 
-    public async Task ClearStateAsync<T>(
-        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
+    private async Task ClearAsync<T>(Row row, IGrainState<T> state, CancellationToken cancellation)
     {
-        var row = new Row(stateName, grainId, grainState.ETag);
         var options = new WriteOptions { Condition = row.Condition };
         if (options.Condition != Condition.Absent)
-            row.Check(await store.TryChangeAsync(row.Key, null, options, cancellationToken));
-        else if (await store.GetAsync(row.Key, cancellationToken) is { } found)
+            row.Check(await store.TryChangeAsync(row.Key, null, options, cancellation));
+        else if (await store.GetAsync(row.Key, cancellation) is { } found)
             throw row.Conflict(found.Revision);
-        Reset(grainState);
+        Reset(state);
     }
 
     /// <summary>
@@ -89,7 +125,7 @@ internal sealed class KeyValueGrainStorage(
     /// <summary>A state as its grain last read or wrote it.</summary>
     private readonly record struct Row(string Name, GrainId Grain, string? ETag)
     {
-        public string Key => ProviderKeys.State(Grain, Name);
+        public string Key { get; } = ProviderKeys.State(Grain, Name);
 
         public Condition Condition => string.IsNullOrEmpty(ETag)
             ? Condition.Absent

@@ -17,4 +17,22 @@ internal static partial class Log
 
     [LoggerMessage(704, LogLevel.Warning, "The silo stops without recording that it is {Status}. {Reason}")]
     public static partial void StopNotRecorded(this ILogger logger, SiloStatus status, string? reason);
+
+    [LoggerMessage(
+        705, LogLevel.Error,
+        "{Count} writes of grain state failed while the silo stopped{Keys}: those changes may be lost. {Reason}")]
+    public static partial void StatesNotWritten(this ILogger logger, int count, string keys, string reason);
+
+    [LoggerMessage(
+        706, LogLevel.Error,
+        "The host's ShutdownTimeout ended before the silo had deactivated its grains, so some may not have written"
+        + " their state. If the store was available, raise HostOptions.ShutdownTimeout.")]
+    public static partial void StopCutShort(this ILogger logger);
+
+    [LoggerMessage(
+        707, LogLevel.Warning, "Grain storage failed for {Key} (failures since the last such line: {Count}). {Reason}")]
+    public static partial void StorageFailed(this ILogger logger, string key, int count, string reason);
+
+    [LoggerMessage(708, LogLevel.Warning, "The keys of unused clusters were not removed this time. {Reason}")]
+    public static partial void CleanupFailed(this ILogger logger, string reason);
 }

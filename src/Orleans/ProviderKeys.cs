@@ -43,6 +43,15 @@ internal static class ProviderKeys
     /// <summary>Everything below it describes running silos, and a restore leaves it out.</summary>
     public static string Cluster(string clusterId) => $"{Applications.Transient}{Part(clusterId)}/";
 
+    /// <param name="cluster">From <see cref="Cluster"/>, as for the next three.</param>
+    public static string Members(string cluster) => $"{cluster}members";
+
+    public static string Leases(string cluster) => $"{cluster}leases/";
+
+    public static string Lease(string cluster, SiloAddress silo) => Leases(cluster) + silo.ToParsableString();
+
+    public static string Directory(string cluster) => $"{cluster}directory/";
+
     public static string Of(GrainId grain) => $"{Part(grain.Type.AsSpan())}/{Part(grain.Key.AsSpan())}";
 
     /// <summary>Text stays readable; '/', '%', control characters and bytes that are not UTF-8 become %XX.</summary>

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using OrleansKv.Client;
+using OrleansKv.Providers.Membership;
 
 namespace OrleansKv.Providers;
 
@@ -21,16 +22,26 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
     /// <summary>Null if the program supplies the client.</summary>
     private readonly HttpKeyValueClient? _own;
 
+    /// <summary>Grains keep their states or reminders here, which a stopping silo must not drop.</summary>
+    private readonly bool _holdsState;
+
     /// <param name="provider">For messages, such as "grain storage 'Default'".</param>
     /// <exception cref="OrleansConfigurationException">The options are not valid.</exception>
     public ProviderStore(string provider, OrleansKvProviderOptions options, IServiceProvider services)
     {
         (_provider, _ids) = ($"OrleansKv {provider}", services.GetRequiredService<IOptions<ClusterOptions>>().Value);
+        Stop = services.GetRequiredService<SiloStop>();
+        Failures = new(services.GetRequiredService<ILogger<StorageFailures>>(), SiloLeases.Time);
+        _holdsState = options is not (OrleansKvClusteringOptions or OrleansKvDirectoryOptions);
         var isShared = options.GetClient is null;
         var application = ProviderKeys.Application(Named(_ids.ServiceId, nameof(_ids.ServiceId), isShared));
         if (options.GetClient is { } get) _client = new(() => get(services, application));
         else _client = new(_own = Connect(options.Http, application, services));
     }
+
+    public SiloStop Stop { get; }
+
+    public StorageFailures Failures { get; }
 
     /// <exception cref="OrleansConfigurationException">The program has not set it.</exception>
     public string ClusterId => Named(_ids.ClusterId, nameof(_ids.ClusterId), isShared: _own is not null);
@@ -51,12 +62,17 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
     {
         try
         {
-            return (await _client.Value.TryGetAsync(key, null, cancellation).ConfigureAwait(false)).OrThrow();
+            var reading = _holdsState
+                ? Stop.PersistAsync(ReadAsync, result => result is ReadResult.Unavailable, cancellation)
+                : ReadAsync();
+            return (await reading.ConfigureAwait(false)).OrThrow();
         }
         catch (KeyValueException e)
         {
             throw Failed("read", key, e);
         }
+
+        Task<ReadResult> ReadAsync() => _client.Value.TryGetAsync(key, null, cancellation);
     }
 
     /// <summary>Sets a key, or deletes it if the value is null. The client repeats it under one id.</summary>
@@ -65,16 +81,34 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
     public async Task<WriteResult> TryChangeAsync(
         string key, Value? value, WriteOptions? options, CancellationToken cancellation)
     {
+        WriteResult.Unknown? unknown = null;
         try
         {
-            var result = await (value is null
-                ? _client.Value.TryDeleteAsync(key, options, cancellation)
-                : _client.Value.TrySetAsync(key, value, options, cancellation)).ConfigureAwait(false);
+            var result = await (_holdsState ? Stop.PersistAsync(AttemptAsync, IsOpen, cancellation) : AttemptAsync())
+                .ConfigureAwait(false);
+            // A repeat that fails says nothing about the attempt whose answer was lost.
+            if (result is not WriteResult.Committed && unknown is not null) return unknown;
             return result is WriteResult.ConditionFailed or WriteResult.Unknown ? result : result.OrThrow(key);
         }
         catch (KeyValueException e)
         {
-            throw Failed("change", key, e);
+            return unknown ?? throw Failed("change", key, e);
+        }
+
+        Task<WriteResult> AttemptAsync()
+        {
+            // The store recognizes a repeat by it, and does not mistake the first attempt for another writer's.
+            if (_holdsState && Stop.HasBegun && options?.IdempotencyKey is null)
+                options = (options ?? new()) with { IdempotencyKey = NewId() };
+            return value is null
+                ? _client.Value.TryDeleteAsync(key, options, cancellation)
+                : _client.Value.TrySetAsync(key, value, options, cancellation);
+        }
+
+        bool IsOpen(WriteResult result)
+        {
+            unknown ??= result as WriteResult.Unknown;
+            return result is WriteResult.NotApplied or WriteResult.Unknown { IsForgotten: false };
         }
     }
 
@@ -90,6 +124,20 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
     {
         var options = revision is { } known ? WriteOptions.IfRevision(known) : null;
         return Known(key, await TryChangeAsync(key, null, options, cancellation).ConfigureAwait(false)) is not null;
+    }
+
+    /// <returns>Null if the range is empty.</returns>
+    public async Task<string?> FirstKeyAsync(KeyRange range, CancellationToken cancellation)
+    {
+        try
+        {
+            return (await _client.Value.ListRangeAsync(range, values: false, limit: 1, cancellation)
+                .FirstOrDefaultAsync(cancellation).ConfigureAwait(false))?.Key;
+        }
+        catch (KeyValueException e)
+        {
+            throw Failed("list", range.Prefix, e);
+        }
     }
 
     /// <summary>The keys with their values, fetched page by page.</summary>
@@ -118,6 +166,10 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
     }
 
     public void Dispose() => _own?.Dispose();
+
+#pragma warning disable RS0030 // it must differ from those of all other silos
+    private static string NewId() => Guid.NewGuid().ToString("N");
+#pragma warning restore RS0030
 
     private HttpKeyValueClient Connect(OrleansKvHttpOptions given, string application, IServiceProvider services)
     {

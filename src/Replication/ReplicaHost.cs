@@ -100,6 +100,9 @@ public sealed class ReplicaHost : IAsyncDisposable
 
     internal SeenDisks Seen => _voters.Seen;
 
+    /// <inheritdoc cref="PeerLink.HasLeft"/>
+    public bool HasLeft(NodeId peer) => _links.Any(link => link.Node == peer && link.HasLeft);
+
     /// <summary>Measures the node from now on. Without this call nothing is measured.</summary>
     /// <param name="view">The status that the node reports.</param>
     public void AddMetrics(IMeterFactory meters, IClusterView view)

@@ -22,9 +22,7 @@ namespace Orleans.Hosting;
 /// </remarks>
 public static class OrleansKvProviders
 {
-    /// <summary>The service key of the store that holds the membership.</summary>
-    internal const string Clustering = "clustering";
-
+    private const string Clustering = "clustering";
     private const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
 
     /// <summary>Keeps the membership table of the cluster in the store.</summary>
@@ -36,8 +34,8 @@ public static class OrleansKvProviders
         silo.Services.TryAddSingleton(s => Create<SiloMembershipTable>(s, store(s)));
         silo.Services.AddSingleton<IMembershipTable>(s => s.GetRequiredService<SiloMembershipTable>());
         silo.Services.TryAddEnumerable(
-            ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, SiloMembershipTable>(
-                s => s.GetRequiredService<SiloMembershipTable>()));
+            ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, UnusedClusters>(
+                s => Create<UnusedClusters>(s, store(s))));
         silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, SiloLeases>(
             s => Create<SiloLeases>(s, store(s))));
         silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, TableLock>(
@@ -142,6 +140,9 @@ public static class OrleansKvProviders
         where TOptions : OrleansKvProviderOptions, new()
     {
         services.AddOptions<TOptions>(name).Configure(configure ?? (_ => { }));
+        services.TryAddSingleton<SiloStop>();
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, SiloStop>(
+            s => s.GetRequiredService<SiloStop>()));
         services.TryAddKeyedSingleton(
             provider, (s, _) => new ProviderStore(provider, s.GetOptionsByName<TOptions>(name), s));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(Get);

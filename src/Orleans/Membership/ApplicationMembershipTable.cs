@@ -7,7 +7,7 @@ namespace OrleansKv.Providers.Membership;
 /// <summary>The membership table of an application's cluster.</summary>
 internal class ApplicationMembershipTable(ProviderStore store) : KeyValueMembershipTable(store.ClusterId)
 {
-    protected override string KeyOf(string clusterId) => $"{ProviderKeys.Cluster(clusterId)}members";
+    protected override string KeyOf(string clusterId) => ProviderKeys.Members(ProviderKeys.Cluster(clusterId));
 
     protected override SiloRow RowOf(MembershipEntry entry, int version) =>
         SiloRow.Of(entry, version) with { Role = new(entry.RoleName, entry.UpdateZone, entry.FaultZone) };

@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -20,6 +18,12 @@ internal sealed class SiloLeases(
     ProviderStore store, IMembershipTable table, ILocalSiloDetails self, IOptions<ClusterMembershipOptions> options,
     ILogger<SiloLeases> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
+    /// <summary>
+    /// The value of a lease, instead of the name of its silo, once the host was asked to stop. The row of the silo says
+    /// so later, and not at all if the store was unavailable then.
+    /// </summary>
+    public static readonly Value Stopping = Value.FromText("(stopping)");
+
     private static readonly TimeSpan Renewal = TimeSpan.FromSeconds(1);
 
     /// <summary>Survives one lost renewal, and still lets a silo start within five seconds of a crash.</summary>
@@ -29,18 +33,15 @@ internal sealed class SiloLeases(
     private static readonly WriteOptions Renewed = Lease with { Deadline = 1.5 * Renewal };
 
     /// <summary>After an outage of the store all leases have expired: live silos get this long to renew.</summary>
-    private static readonly TimeSpan Grace = 1.5 * Renewal;
+    public static readonly TimeSpan Grace = 1.5 * Renewal;
 
     /// <summary>If the store is not steady by then, the other silos are left to Orleans.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
 
-    /// <summary>For a connection, whose first packet is sent again after a second.</summary>
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
-
     /// <summary>Between two looks at the leases.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    private readonly string _leases = $"{ProviderKeys.Cluster(store.ClusterId)}leases/";
+    private readonly string _cluster = ProviderKeys.Cluster(store.ClusterId);
     private readonly CancellationTokenSource _stop = new();
     private Task? _renewing;
     private volatile Streak _streak = new(0, 0);
@@ -82,31 +83,12 @@ internal sealed class SiloLeases(
 
     public void Dispose() => _stop.Cancel();
 
-    /// <summary>An error of this machine, such as a lack of sockets, says nothing about the address.</summary>
-    private static async Task<bool> IsClosedAsync(IPEndPoint address, CancellationToken cancellation)
-    {
-        try
-        {
-            using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            await socket.ConnectAsync(address, cancellation).AsTask().WaitAsync(MaxWait, Time, cancellation);
-            return false;
-        }
-        catch (SocketException e)
-        {
-            return e.SocketErrorCode is SocketError.ConnectionRefused or SocketError.TimedOut
-                or SocketError.HostUnreachable or SocketError.HostDown or SocketError.NetworkUnreachable;
-        }
-        catch (TimeoutException)
-        {
-            return true;
-        }
-    }
-
-    private string KeyOf(SiloAddress silo) => _leases + silo.ToParsableString();
+    private string KeyOf(SiloAddress silo) => ProviderKeys.Lease(_cluster, silo);
 
     private async Task RenewAsync(WriteOptions options, CancellationToken cancellation)
     {
-        await store.SetAsync(KeyOf(self.SiloAddress), Value.FromText(self.Name), options, cancellation);
+        var value = store.Stop.IsRequested ? Stopping : Value.FromText(self.Name);
+        await store.SetAsync(KeyOf(self.SiloAddress), value, options, cancellation);
         var now = Time.GetTimestamp();
         _streak = new(_streak.LastsUntil(now) ? _streak.First : now, now);
     }
@@ -144,7 +126,7 @@ internal sealed class SiloLeases(
         await DeclareDeadAsync([.. silos[true].Where(self.SiloAddress.IsSuccessorOf)], cancellation);
         var expired = await FindExpiredAsync([.. silos[false]], cancellation);
         var crashed = await Task.WhenAll(expired.Select(async silo =>
-            await IsClosedAsync(silo.Endpoint, cancellation)
+            await Ports.ProbeAsync(silo.Endpoint, cancellation) != PortState.Open
             && await store.GetAsync(KeyOf(silo), cancellation) is null));
         foreach (var silo in await DeclareDeadAsync([.. expired.Where((_, i) => crashed[i])], cancellation))
             logger.DeclaredDead(silo);
@@ -172,7 +154,7 @@ internal sealed class SiloLeases(
 
     /// <returns>The revision of each key.</returns>
     private ValueTask<Dictionary<string, long>> ReadLeasesAsync(CancellationToken cancellation) =>
-        store.ListAsync(_leases, cancellation)
+        store.ListAsync(ProviderKeys.Leases(_cluster), cancellation)
             .ToDictionaryAsync(lease => lease.Key, lease => lease.Revision, null, cancellation);
 
     /// <returns>Those that no other silo had declared dead.</returns>

@@ -12,24 +12,16 @@ namespace OrleansKv.Providers.Membership;
 /// </remarks>
 internal sealed class SiloMembershipTable(
     ProviderStore store, ILocalSiloDetails self, ILogger<SiloMembershipTable> logger)
-    : ApplicationMembershipTable(store), ILifecycleParticipant<ISiloLifecycle>
+    : ApplicationMembershipTable(store)
 {
     /// <summary>The ETag of a table that was not read from the store.</summary>
     private const string Remembered = "";
 
+    private readonly SiloStop _stop = store.Stop;
     private volatile MembershipTableData? _last;
-    private volatile bool _isStopping;
 
     /// <summary>Why the stop could not be recorded, until Orleans has repeated that change of status.</summary>
     private volatile string? _failure;
-
-    /// <summary>Stages stop in descending order: this one before Orleans writes ShuttingDown.</summary>
-    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
-        nameof(SiloMembershipTable), ServiceLifecycleStage.Active, _ => Task.CompletedTask, _ =>
-        {
-            _isStopping = true;
-            return Task.CompletedTask;
-        });
 
     /// <remarks>
     /// The last table is returned with the version before its own. Orleans adds one when it changes its row, so it
@@ -41,7 +33,7 @@ internal sealed class SiloMembershipTable(
         {
             if (_failure is null) return _last = await base.ReadAllAsync(cancellationToken);
         }
-        catch (OrleansException e) when (_isStopping && _last is not null)
+        catch (OrleansException e) when (_stop.HasBegun && _last is not null)
         {
             _failure = e.Message;
         }

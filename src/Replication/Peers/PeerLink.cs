@@ -43,6 +43,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     /// <summary>From the last status on this stream; unlike <see cref="Status"/>, not of an earlier one.</summary>
     private volatile bool _hasVote;
     private volatile bool _isYielding;
+    private volatile bool _hasLeft;
     private volatile bool _takesTraces;
     private volatile bool _takesShareTerms;
     private volatile int _level;
@@ -83,6 +84,9 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
 
     /// <summary>The peer has asked that others own its keys, on the stream that is open now.</summary>
     public bool IsYielding => IsConnected && _isYielding;
+
+    /// <summary>The peer announced its stop and then closed the stream, without having fallen silent.</summary>
+    public bool HasLeft => _hasLeft && !IsConnected;
 
     public ClockReading? Clock => _clock.Read(IsReachable);
 
@@ -222,6 +226,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
         }
         finally
         {
+            _hasLeft = _isYielding && IsReachable;
             lock (_gate) _stream = null;
         }
     }

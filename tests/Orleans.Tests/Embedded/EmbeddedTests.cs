@@ -53,6 +53,73 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
     }
 
     [Fact]
+    public async Task Errors_do_not_speak_of_a_cluster_file()
+    {
+        var silo = Build(0, 1, o => o.HttpPort = _ports + 3);
+        await silo.StartAsync().Soon();
+        using var http = new HttpClient { BaseAddress = new($"http://127.0.0.1:{_ports + 3}") };
+        Assert.DoesNotContain("cluster file", await (await http.GetAsync("/_/tokens")).Content.ReadAsStringAsync());
+        Assert.Matches("cannot listen.*another address", await FailureAsync(Build(0, 1)));
+        await silo.StopAsync().Soon();
+        Assert.Matches("configuration names the nodes A,B,C, but .* cluster of A:", await FailureAsync(Build(0, 3)));
+
+        static async Task<string> FailureAsync(IHost host) =>
+            (await Assert.ThrowsAsync<OrleansConfigurationException>(() => host.StartAsync().Soon())).Message;
+    }
+
+    [Fact]
+    public async Task A_silo_warns_of_default_ids_and_can_keep_the_directory_of_Orleans()
+    {
+        var silo = Build(0, 1, serviceId: "default", useGrainDirectory: false);
+        await silo.StartAsync().Soon();
+        await LoggedAsync("'kv restore FILE --application default --as NAME'");
+        await Savings(silo, "ada").AddAsync(1);
+        var keys = await NodeOf(silo).ClientOf("default").ListAsync().Select(entry => entry.Key).ToListAsync();
+        Assert.Contains("state/savings/ada/balance", keys);
+        Assert.DoesNotContain(keys, key => key.Contains("/directory/"));
+    }
+
+    [Fact]
+    public async Task A_silo_without_a_replica_waits_until_a_new_cluster_has_stored_its_token()
+    {
+        Certificates.Create(_folder.Path, "shop");
+        var (token, early) = (new string('t', 32), Build(0, 1, o => Secured(o)));
+        await early.StartAsync().Soon(); // it has no token, as in the first moments of a cluster
+        var further = Build(0, 1, o => (Secured(o).Self, o.DataFolder, o.Token) = (null, null, token)).StartAsync();
+        await LoggedAsync("the nodes do not know its Token");
+        await early.StopAsync().Soon();
+        await Task.WhenAll(Build(0, 1, o => Secured(o).Token = token).StartAsync(), further).Soon();
+
+        OrleansKvEmbeddedOptions Secured(OrleansKvEmbeddedOptions o)
+        {
+            (o.CertificateFolder, o.CertificateCluster, o.HttpPort) = (_folder.Path, "shop", _ports + 3);
+            return o;
+        }
+    }
+
+    /// <summary>docs/orleans-apps.md, Migrating from Redis or ADO.NET.</summary>
+    [Fact]
+    public async Task Reminders_that_are_copied_into_a_running_silo_fire_after_its_restart()
+    {
+        var (silo, key) = (Build(0, 1), $"{Guid.NewGuid()}");
+        var reminder = new ReminderEntry
+        {
+            GrainId = GrainId.Create("savings", key),
+            ReminderName = "interest",
+            StartAt = DateTime.UtcNow,
+            Period = TimeSpan.FromSeconds(0.2),
+        };
+        var kv = silo.Services.GetRequiredService<IReminderTable>();
+        var early = await Assert.ThrowsAsync<InvalidOperationException>(() => kv.UpsertRow(reminder));
+        Assert.Contains("start the host before", early.Message);
+        await silo.StartAsync().Soon();
+        await kv.UpsertRow(reminder);
+        await silo.StopAsync().Soon();
+        await Build(0, 1).StartAsync().Soon();
+        await Poll.UntilAsync("it fires", () => SavingsGrain.Reminded.Contains(key));
+    }
+
+    [Fact]
     public async Task State_is_readable_over_http_survives_a_clear_and_is_shared_with_a_silo_without_a_replica()
     {
         var further = Build(0, 1, o => (o.Self, o.DataFolder, o.HttpPort) = (null, null, _ports + 3));
@@ -64,6 +131,9 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         using var own = new HttpKeyValueClient(new() { Nodes = { $"127.0.0.1:{_ports + 3}" }, Application = "shop" });
         Assert.IsType<WriteResult.Committed>(await plain.TryClearAsync());
         Assert.Equal(10, await own.ListAsync("state/").CountAsync());
+        var status = await plain.GetStatusAsync();
+        Assert.Equal(0, Assert.Single(status.Nodes).Keys);
+        Assert.True(status.ApplicationKeys >= 20); // the states and their directory entries
         await further.StopAsync().Soon();
         for (var i = 0; i < 10; i++) Assert.Equal(6, await Savings(voter, $"{i}").AddAsync(1));
 
@@ -258,13 +328,15 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         $"'{text}' is logged", () => _log.Lines.Any(line => line.Contains(text)),
         state: () => string.Join('\n', _log.Lines));
 
-    private IHost Build(int number, int nodes, Action<OrleansKvEmbeddedOptions>? configure = null)
+    private IHost Build(
+        int number, int nodes, Action<OrleansKvEmbeddedOptions>? configure = null, string serviceId = "shop",
+        bool useGrainDirectory = true)
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Logging.AddProvider(this).SetMinimumLevel(LogLevel.Warning)
             .AddFilter("OrleansKv", LogLevel.Information);
         builder.UseOrleans(silo => silo
-            .Configure<ClusterOptions>(o => o.ServiceId = "shop")
+            .Configure<ClusterOptions>(o => o.ServiceId = serviceId)
             .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
             .AddOrleansKvGrainStorage("archive")
             .UseOrleansKv(o =>
@@ -272,7 +344,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
                 for (var i = 0; i < nodes; i++) o.Nodes.Add($"127.0.0.1:{_ports + i}");
                 (o.Self, o.DataFolder) = (o.Nodes[number], _folder[$"{number}"]);
                 configure?.Invoke(o);
-            }));
+            }, useGrainDirectory));
         _hosts.Add(builder.Build());
         return _hosts[^1];
     }

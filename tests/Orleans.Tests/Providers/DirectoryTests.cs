@@ -89,8 +89,8 @@ public sealed class DirectoryTests(StoreCluster cluster) : ProviderTest(cluster)
         await Assert.ThrowsAsync<OrleansException>(() => directory.Lookup(Grain()));
     }
 
-    private static KeyValueGrainDirectory Open(ProviderStore store) =>
-        new(store, NullLogger<KeyValueGrainDirectory>.Instance);
+    internal static KeyValueGrainDirectory Open(ProviderStore store) =>
+        new(store, Serializers, NullLogger<KeyValueGrainDirectory>.Instance);
 
     private static GrainAddress Address(int silo, string key = "one", ActivationId? activation = null) => new()
     {

@@ -72,7 +72,8 @@ public sealed class OptionTests(StoreCluster cluster) : ProviderTest(cluster)
         var (http, names) = (new OrleansKvHttpOptions(), new List<string>());
         Connect(http);
         var client = Own(new HttpKeyValueClient(http));
-        await using var services = new ServiceCollection().AddOptions().BuildServiceProvider();
+        await using var services = new ServiceCollection().AddLogging().AddSingleton<SiloStop>()
+            .AddOptions().BuildServiceProvider();
         var options = new OrleansKvStorageOptions { GetClient = Get };
         using (var store = new ProviderStore("test", options, services))
         {

@@ -1,5 +1,6 @@
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Serialization;
 using Orleans.Storage;
 
@@ -221,6 +222,30 @@ public sealed class StorageTests(StoreCluster cluster) : ProviderTest(cluster)
         state.State += " ";
         var error = await Assert.ThrowsAsync<OrleansException>(() => storage.WriteStateAsync(Name, Grain(), state));
         Assert.StartsWith("The state 'balance' of grain account/one has 1048577 bytes", error.Message);
+    }
+
+    /// <summary>As Orleans' event sourcing does, which swallows the exception.</summary>
+    [Fact]
+    public async Task A_refusal_is_logged_once_and_a_grain_that_repeats_it_without_a_pause_is_slowed_down()
+    {
+        var (time, storage) = (new FakeTimeProvider(), Storage(serializer: new Verbatim()));
+        var state = new GrainState<string>(new('x', Limits.ValueBytes + 1));
+        for (var i = 0; i < 2; i++)
+            await Assert.ThrowsAsync<OrleansException>(() => storage.WriteStateAsync(Name, Grain(), state));
+        Assert.Matches("^Warning: .*state/account/one/balance.* has 1048577 bytes", Assert.Single(Log.Lines));
+
+        var failures = new StorageFailures(Log, time);
+        Assert.Equal([0, 50, 100, 200, 400, 800, 1600, 3200, 5000, 5000], [.. Enumerable.Range(0, 10).Select(Fail)]);
+        Assert.Contains("since the last such line: 9)", Log.Lines.Last());
+        time.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal(0, Fail(0));
+
+        int Fail(int _)
+        {
+            var pause = failures.Note("key", new OrleansException("refused"));
+            time.Advance(pause);
+            return (int)pause.TotalMilliseconds;
+        }
     }
 
     [Fact]

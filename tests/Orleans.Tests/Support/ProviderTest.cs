@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
@@ -10,7 +11,8 @@ namespace OrleansKv.Providers.Tests.Support;
 
 /// <summary>A test with an application of its own in the shared store.</summary>
 [Collection(StoreCluster.Name)]
-public abstract class ProviderTest(StoreCluster cluster) : IAsyncLifetime
+#pragma warning disable CA1033 // a test class needs neither of the methods of a logger provider
+public abstract class ProviderTest(StoreCluster cluster) : IAsyncLifetime, ILoggerProvider
 {
     /// <summary>The services of a silo that never starts, for its serializers.</summary>
     private static readonly Lazy<IServiceProvider> Idle = new(() =>
@@ -26,6 +28,9 @@ public abstract class ProviderTest(StoreCluster cluster) : IAsyncLifetime
 
     protected string Service { get; } = $"app-{Guid.NewGuid():N}";
 
+    /// <summary>The warnings and errors of the providers.</summary>
+    protected NotedLog Log { get; } = new();
+
     protected static IServiceProvider Serializers => Idle.Value;
 
     public Task InitializeAsync()
@@ -40,6 +45,10 @@ public abstract class ProviderTest(StoreCluster cluster) : IAsyncLifetime
         await Task.WhenAll(_started.Select(host => host.StopAsync())).Soon();
         foreach (var owned in _owned) owned.Dispose();
     }
+
+    void IDisposable.Dispose() => GC.SuppressFinalize(this);
+
+    ILogger ILoggerProvider.CreateLogger(string categoryName) => Log;
 
     protected static SiloAddress Silo(int number, int generation = 7) =>
         SiloAddress.New(IPAddress.Loopback, 2000 + number, generation);
@@ -69,6 +78,7 @@ public abstract class ProviderTest(StoreCluster cluster) : IAsyncLifetime
         builder.Configuration["Orleans:Endpoints:AdvertisedIPAddress"] = "127.0.0.1";
         builder.Configuration["Orleans:Endpoints:SiloPort"] = $"{FreePorts.Next()}";
         builder.Configuration["Orleans:Endpoints:GatewayPort"] = $"{FreePorts.Next()}";
+        Listen(builder.Logging);
         configure(builder);
         return Own(builder.Build());
     }
@@ -99,7 +109,7 @@ public abstract class ProviderTest(StoreCluster cluster) : IAsyncLifetime
         var options = new OrleansKvStorageOptions();
         Connect(options.Http);
         options.Http.Retry.Deadline = deadline ?? Poll.Patience;
-        var services = Own(new ServiceCollection()
+        var services = Own(new ServiceCollection().AddLogging(Listen).AddSingleton<SiloStop>()
             .Configure<ClusterOptions>(o => (o.ServiceId, o.ClusterId) = (service ?? Service, clusterId))
             .BuildServiceProvider());
         return Own(new ProviderStore("test", options, services));
@@ -112,4 +122,7 @@ public abstract class ProviderTest(StoreCluster cluster) : IAsyncLifetime
 
     protected async Task<List<KeyEntry>> KeysAsync(string prefix = "") =>
         await Store().ListAsync(prefix, CancellationToken.None).ToListAsync();
+
+    private void Listen(ILoggingBuilder logging) =>
+        logging.AddProvider(this).SetMinimumLevel(LogLevel.None).AddFilter("OrleansKv.Providers", LogLevel.Warning);
 }

@@ -1,0 +1,74 @@
+using System.Net;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
+using StackExchange.Redis;
+
+namespace OrleansKv.GrainState;
+
+/// <summary>
+/// One silo of <see cref="StopRun"/>, as a process with the host's defaults. For each line "ROUND FROM TO" of its input
+/// it sets those grains to the round, and prints how many did not have the round before. It logs to standard error.
+/// </summary>
+internal static class StopSilo
+{
+    /// <summary>The first three silos hold the store.</summary>
+    public const int Nodes = 3;
+
+    private const int Callers = 64;
+
+    public static async Task RunAsync(IConfiguration settings)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Logging.AddConsole(o => o.LogToStandardErrorThreshold = LogLevel.Trace)
+            .AddSimpleConsole(o => (o.SingleLine, o.TimestampFormat) = (true, "mm:ss.ff "))
+            .SetMinimumLevel(LogLevel.Warning).AddFilter("OrleansKv.Embedded", LogLevel.Information);
+        if (settings.GetValue<int?>("timeout") is { } seconds)
+            builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromSeconds(seconds));
+        builder.UseOrleans(silo => Configure(silo, settings));
+        var host = builder.Build();
+        var grains = host.Services.GetRequiredService<IGrainFactory>();
+        host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted
+            .Register(() => new Thread(() => Serve(grains)) { IsBackground = true }.Start());
+        await host.RunAsync();
+    }
+
+    private static void Configure(ISiloBuilder silo, IConfiguration settings)
+    {
+        var (number, ports) = (settings.GetValue<int>("silo"), settings.GetValue<int>("ports"));
+        silo.Configure<ClusterOptions>(o => (o.ServiceId, o.ClusterId) = ("bench", "stop"))
+            .ConfigureEndpoints(IPAddress.Loopback, ports + 2 * Nodes + number, gatewayPort: 0);
+        if (settings["redis"] is { } redis)
+        {
+            silo.UseRedisClustering(redis)
+                .AddRedisGrainStorageAsDefault(o => o.ConfigurationOptions = ConfigurationOptions.Parse(redis));
+            return;
+        }
+        silo.UseOrleansKv(
+            o =>
+            {
+                for (var i = 0; i < Nodes; i++) o.Nodes.Add($"127.0.0.1:{ports + i}");
+                o.HttpPort = ports + Nodes;
+                if (number < Nodes)
+                    (o.Self, o.DataFolder) = (o.Nodes[number], Path.Combine(settings["data"]!, $"silo-{number}"));
+            },
+            useGrainDirectory: settings.GetValue("directory", true));
+    }
+
+    private static void Serve(IGrainFactory grains)
+    {
+        Console.WriteLine("ready");
+        while (Console.ReadLine()?.Split(' ').Select(int.Parse).ToArray() is [var round, var from, var to])
+        {
+            var lost = 0;
+            Parallel.ForAsync(from, to, new ParallelOptions { MaxDegreeOfParallelism = Callers }, async (i, _) =>
+            {
+                if (await grains.GetGrain<ITally>(i).SetAsync(round) != round - 1) Interlocked.Increment(ref lost);
+            }).GetAwaiter().GetResult();
+            Console.WriteLine(lost);
+        }
+        Environment.Exit(1); // the program that started it has ended
+    }
+}

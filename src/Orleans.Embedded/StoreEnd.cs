@@ -1,0 +1,72 @@
+using System.Net;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using OrleansKv.Consensus;
+using OrleansKv.Providers;
+using OrleansKv.Providers.Membership;
+
+namespace OrleansKv.Embedded;
+
+/// <summary>
+/// Decides when a stopping silo gives up on the store: when the host's time is over, or when so many nodes are known to
+/// be gone that no majority is left. A node that merely does not answer may be stalled, overloaded or cut off, and is
+/// waited for.
+/// </summary>
+internal sealed class StoreEnd(
+    EmbeddedNode node, IOptions<OrleansKvEmbeddedOptions> options, SiloStop stop, ILogger<EmbeddedNode> log,
+    TimeProvider time)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>How long the port of a node that has crashed must refuse connections: it may be restarted.</summary>
+    private static readonly TimeSpan RestartTime = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long after the host's timeout a silo may still try to record its stop.</summary>
+    private static readonly TimeSpan Overtime = TimeSpan.FromSeconds(3);
+
+    private readonly Dictionary<NodeId, long> _refusingSince = [];
+
+    /// <summary>Keeps <see cref="SiloStop.IsStoreGone"/> current until it is canceled.</summary>
+    /// <param name="timeout">
+    /// The host's shutdown timeout. Orleans ignores it while it waits for the store, whose disk may hang.
+    /// </param>
+    public async Task WatchAsync(CancellationToken timeout, CancellationToken cancellation)
+    {
+        for (var inTime = time.GetTimestamp(); ; await Task.Delay(Pause, time, cancellation))
+        {
+            if (!timeout.IsCancellationRequested) inTime = time.GetTimestamp();
+            var isGone = time.GetElapsedTime(inTime) >= Overtime || await IsMajorityGoneAsync(cancellation);
+            if (isGone && !stop.IsStoreGone) Log.Stranded(log);
+            stop.IsStoreGone = isGone;
+        }
+    }
+
+    private async Task<bool> IsMajorityGoneAsync(CancellationToken cancellation)
+    {
+        if (node.HasReplica && node.HasMajority)
+        {
+            _refusingSince.Clear();
+            return false;
+        }
+        var nodes = options.Value.Endpoints(ofReplicas: node.HasReplica);
+        var ports = await Task.WhenAll(nodes.Select(async other =>
+            (other.Key, State: await ProbeAsync(other.Key, other.Value, cancellation))));
+        return nodes.Count - ports.Count(port => IsGone(port.Key, port.State)) < Tally.Quorum(nodes.Count);
+    }
+
+    /// <summary>A node that answers without a vote is of no more use than one that refuses connections.</summary>
+    private async Task<PortState> ProbeAsync(NodeId other, EndPoint address, CancellationToken cancellation) =>
+        node.HasReplica && node.Host.Cluster.Links.First(each => each.Node == other) is { IsReachable: true } link
+            ? link.IsVoting ? PortState.Open : PortState.Refused
+            : await Ports.ProbeAsync(address, cancellation);
+
+    private bool IsGone(NodeId other, PortState port)
+    {
+        if (port == PortState.Refused) _refusingSince.TryAdd(other, time.GetTimestamp());
+        else _refusingSince.Remove(other);
+        if (node.HasReplica && other == node.Host.Cluster.Self) return node.HasFailed;
+        if (node.HasReplica && port != PortState.Open && node.Host.HasLeft(other)) return true;
+        return _refusingSince.TryGetValue(other, out var since) && time.GetElapsedTime(since) >= RestartTime;
+    }
+}

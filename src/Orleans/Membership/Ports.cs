@@ -1,0 +1,48 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace OrleansKv.Providers.Membership;
+
+/// <summary>What an attempt to connect says about a process.</summary>
+internal enum PortState
+{
+    /// <summary>It may be running, even if it hangs. Also after an error of this machine.</summary>
+    Open,
+
+    /// <summary>Its machine answers that nothing listens there.</summary>
+    Refused,
+
+    /// <summary>Its machine is down, or the network is.</summary>
+    Unreachable,
+}
+
+internal static class Ports
+{
+    /// <summary>For a connection, whose first packet is sent again after a second.</summary>
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
+
+    public static async Task<PortState> ProbeAsync(EndPoint address, CancellationToken cancellation)
+    {
+        try
+        {
+            using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+            await socket.ConnectAsync(address, cancellation).AsTask().WaitAsync(MaxWait, SiloLeases.Time, cancellation);
+            return PortState.Open;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode switch
+            {
+                SocketError.ConnectionRefused => PortState.Refused,
+                SocketError.TimedOut or SocketError.HostUnreachable or SocketError.HostDown
+                    or SocketError.NetworkUnreachable or SocketError.HostNotFound or SocketError.NoData
+                    or SocketError.TryAgain => PortState.Unreachable,
+                _ => PortState.Open,
+            };
+        }
+        catch (TimeoutException)
+        {
+            return PortState.Unreachable;
+        }
+    }
+}

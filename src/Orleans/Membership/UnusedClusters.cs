@@ -1,0 +1,127 @@
+using System.Text.Json;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+
+namespace OrleansKv.Providers.Membership;
+
+/// <summary>
+/// Cleans up after the other clusters of the service that have no silo left, such as those of earlier deployments.
+/// </summary>
+/// <remarks>
+/// It does only what a silo of that cluster would do, each step by compare-and-set: it removes the directory entries of
+/// dead silos, and later their rows. So the cluster may start again at any moment. The empty table stays: Orleans
+/// relies on a version that never goes back.
+/// </remarks>
+internal sealed class UnusedClusters(
+    ProviderStore store, IOptions<ClusterMembershipOptions> options, ILogger<UnusedClusters> logger)
+    : ILifecycleParticipant<ISiloLifecycle>
+{
+    /// <summary>A silo of another cluster is not declared dead sooner, whatever the options of this one say.</summary>
+    private static readonly TimeSpan ShortestSilence = TimeSpan.FromDays(1);
+
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe(nameof(UnusedClusters), ServiceLifecycleStage.Active, _ =>
+        {
+            if (options.Value.DefunctSiloCleanupPeriod is { } period)
+                store.Stop.RunUntilStop(stop => KeepCleaningAsync(period, stop));
+            return Task.CompletedTask;
+        });
+
+    public async Task CleanAsync(CancellationToken cancellation)
+    {
+        var range = new KeyRange { Prefix = Applications.Transient };
+        while (await store.FirstKeyAsync(range, cancellation) is { } key)
+        {
+            var cluster = key[..(key.IndexOf('/', range.Prefix.Length) + 1)];
+            if (cluster.Length > 0 && cluster != ProviderKeys.Cluster(store.ClusterId))
+                try
+                {
+                    await CleanAsync(cluster, cancellation);
+                }
+                catch (JsonException)
+                {
+                    // These keys are the application's own.
+                }
+            // '0' follows '/', so this skips the other keys of the cluster.
+            range = range with { From = cluster.Length > 0 ? $"{cluster[..^1]}0" : $"{key}!" };
+        }
+    }
+
+    private async Task KeepCleaningAsync(TimeSpan period, CancellationToken stop)
+    {
+        while (true)
+        {
+            try
+            {
+                await CleanAsync(stop);
+            }
+            catch (OrleansException e)
+            {
+                logger.CleanupFailed(e.Message);
+            }
+            await Task.Delay(period < ShortestSilence ? period : ShortestSilence, SiloLeases.Time, stop);
+        }
+    }
+
+    /// <param name="cluster">What its keys begin with.</param>
+    private async Task CleanAsync(string cluster, CancellationToken cancellation)
+    {
+        if (await HasLeaseAsync(cluster, cancellation)) return;
+        var table = new OtherTable(store, cluster);
+        if (await ReadSilosAsync(table, cancellation) is not { Length: > 0 } silos) return;
+        var (now, expiration) = (SiloLeases.Time.GetUtcNow(), options.Value.DefunctSiloExpiration);
+        var crashed = silos.Where(silo => silo.Status != SiloStatus.Dead).ToArray();
+        if (crashed.Length > 0)
+        {
+            var silence = expiration > ShortestSilence ? expiration : ShortestSilence;
+            if (crashed.Any(silo => now.UtcDateTime - silo.IAmAliveTime < silence)) return;
+            if (!await AreGoneAsync(cluster, crashed, cancellation)) return;
+            foreach (var silo in crashed)
+                if (!await TryDeclareDeadAsync(table, silo, cancellation))
+                    return;
+        }
+        // Also those whose rows are gone: they started before one that the table still has.
+        var dead = silos.Select(silo => silo.SiloAddress).ToHashSet();
+        var oldest = dead.Min(silo => silo.Generation);
+        await DirectorySweep.RunAsync(
+            store, cluster, ["unused"], (silo, _) => dead.Contains(silo) || silo.Generation < oldest, cancellation);
+        if (expiration < now - DateTimeOffset.UnixEpoch)
+            await table.CleanupDefunctSiloEntriesAsync(now - expiration, cancellation);
+    }
+
+    private static async Task<MembershipEntry[]> ReadSilosAsync(
+        IMembershipTable table, CancellationToken cancellation) =>
+        [.. (await table.ReadAllAsync(cancellation)).Members.Select(row => row.Item1)];
+
+    /// <summary>Without a vote, whose time would keep the row for another expiration.</summary>
+    private static async Task<bool> TryDeclareDeadAsync(
+        OtherTable table, MembershipEntry silo, CancellationToken cancellation)
+    {
+        var read = await table.ReadRowAsync(silo.SiloAddress, cancellation);
+        if (read.Members is not [var (row, etag)] || row.IAmAliveTime != silo.IAmAliveTime) return false;
+        row.Status = SiloStatus.Dead;
+        return await table.UpdateRowAsync(row, etag, read.Version.Next(), cancellation);
+    }
+
+    /// <summary>As <see cref="SiloLeases"/> decides it. A silo of this cluster may have the address now.</summary>
+    private async Task<bool> AreGoneAsync(string cluster, MembershipEntry[] silos, CancellationToken cancellation)
+    {
+        var own = (await ReadSilosAsync(new ApplicationMembershipTable(store), cancellation))
+            .Where(silo => silo.Status != SiloStatus.Dead).Select(silo => silo.SiloAddress.Endpoint);
+        var ports = await Task.WhenAll(silos.Select(silo => silo.SiloAddress.Endpoint).Except(own)
+            .Select(address => Ports.ProbeAsync(address, cancellation)));
+        if (ports.Contains(PortState.Open)) return false;
+        await Task.Delay(SiloLeases.Grace, SiloLeases.Time, cancellation);
+        return !await HasLeaseAsync(cluster, cancellation);
+    }
+
+    private async Task<bool> HasLeaseAsync(string cluster, CancellationToken cancellation) =>
+        await store.FirstKeyAsync(new() { Prefix = ProviderKeys.Leases(cluster) }, cancellation) is not null;
+
+    /// <summary>The id of the cluster cannot be derived from its keys, which may have shortened it.</summary>
+    private sealed class OtherTable(ProviderStore store, string cluster) : ApplicationMembershipTable(store)
+    {
+        protected override string KeyOf(string clusterId) => ProviderKeys.Members(cluster);
+    }
+}
