@@ -57,6 +57,17 @@ public class CopyTargets
     }
 
     [Fact]
+    public async Task A_value_that_a_script_saves_to_standard_output_is_not_followed_by_its_size()
+    {
+        if (OperatingSystem.IsWindows()) return;
+        await using var cluster = await FakeCluster.StartAsync();
+        cluster.Store.Put("k", "1"u8.ToArray(), "text/plain");
+        using var kv = Pipes.Start(cluster, "echo 'GET k > /dev/stdout' | \"$0\" \"$1\" --server A > f; cat f");
+        Assert.Equal("1", await kv.StandardOutput.ReadToEndAsync());
+        Assert.Contains("written to /dev/stdout", await kv.StandardError.ReadToEndAsync());
+    }
+
+    [Fact]
     public async Task An_export_that_shares_its_file_with_errors_writes_nothing_but_the_error_if_it_fails()
     {
         await using var cluster = await StoreCluster.StartAsync();

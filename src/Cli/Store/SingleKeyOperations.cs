@@ -88,8 +88,9 @@ internal sealed class SingleKeyOperations(CommandContext context)
     private async Task SaveAsync(string key, KvReply reply, string file, CancellationToken cancellation)
     {
         await FileValue.WriteAsync(file, reply.Body, cancellation);
-        if (context.Json) Print.Saved(context.Out, key, file, reply.Body.Length);
-        else context.Out.WriteLine($"{reply.Body.Length} bytes written to {Print.Visible(file)}");
+        var output = Devices.Has(file) ? Devices.KeepMessagesOut(context.Terminal, file).Out : context.Out;
+        if (context.Json) Print.Saved(output, key, file, reply.Body.Length);
+        else output.WriteLine($"{reply.Body.Length} bytes written to {Print.Visible(file)}");
     }
 
     private void WriteRaw(ReadOnlyMemory<byte> bytes)
