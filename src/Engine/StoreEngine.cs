@@ -79,7 +79,7 @@ public sealed class StoreEngine(
     /// <summary>One page, as the store returns it.</summary>
     public async ValueTask<Result<ListResult>> ListAsync(Caller caller, ListQuery query, CancellationToken cancellation)
     {
-        if (caller.Lacks(Role.Read, query.Prefix) is { } refusal) return refusal;
+        if (RefusalOfPrefix(caller, query.Prefix) is { } refusal) return refusal;
         // One key takes what a read takes, so all workers of a queue may ask at the same time.
         if (query.Limit > 1 && caller.Reservation?.TryList() == false) return Overloaded;
         if (caller.Rules.WaitsForRoom && !await Admission.WaitForRoomAsync(Admission.TryList)) return Overloaded;
@@ -99,7 +99,7 @@ public sealed class StoreEngine(
     public async ValueTask<Result<WatchOpening>> WatchAsync(
         Caller caller, WatchQuery query, CancellationToken cancellation)
     {
-        if (caller.Lacks(Role.Read, query.Prefix) is { } refusal) return refusal;
+        if (RefusalOfPrefix(caller, query.Prefix) is { } refusal) return refusal;
         if (caller.Application is null) return await watches.WatchAsync(query, cancellation);
         var opening = await watches.WatchAsync(new ApplicationRange(caller.Application).Stored(query), cancellation);
         return opening is WatchOpening.Opened(var events)
@@ -111,6 +111,12 @@ public sealed class StoreEngine(
 
     internal static Key Stored(Caller caller, Key key) =>
         caller.Application is { } name ? Applications.Stored(name, key) : key;
+
+    /// <summary>The store lists and watches system keys for a prefix that is one of theirs (rule R51).</summary>
+    private static Refusal? RefusalOfPrefix(Caller caller, string prefix) => caller.Lacks(Role.Read, prefix)
+        ?? (prefix.Length == 0 || Key.TryCreateExisting(prefix, out _, out var error)
+            ? null
+            : new Refusal.NotAPrefix(error));
 
     private static Refusal? RefusalOfClear(Caller caller) =>
         caller.Lacks(Role.Admin) ?? (caller.Application is null ? null : new Refusal.Invalid(Applications.NoClear));

@@ -55,7 +55,7 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     public Task<WatchPage> WatchAsync(KeyWatch watch, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(watch);
-        Key.CheckPrefix(watch.Prefix);
+        ArgumentNullException.ThrowIfNull(watch.Prefix);
         return watches.NextAsync(watch, cancellationToken);
     }
 

@@ -22,7 +22,7 @@ internal sealed class WatchPages(StoreEngine engine)
     public async Task<WatchPage> NextAsync(KeyWatch ask, CancellationToken cancellationToken)
     {
         var opening = await engine.WatchAsync(StoreGrain.Client, ask.ToQuery(Heartbeat), cancellationToken);
-        return opening.OrThrow() switch
+        return opening.OrThrow("prefix") switch
         {
             WatchOpening.Opened opened => await ReadAsync(opened.Events, ask.WithValues, cancellationToken),
             WatchOpening.Gone gone => new() { Gone = gone.Reason },

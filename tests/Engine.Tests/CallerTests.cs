@@ -47,6 +47,29 @@ public sealed class CallerTests : IDisposable
         Assert.All(refusals, refusal => Assert.IsType<Refusal.Forbidden>(refusal));
     }
 
+    [Theory]
+    [InlineData("_/tokens")]
+    [InlineData("_/apps/shop/")]
+    [InlineData("_/membership/")]
+    public async Task No_grant_lists_or_watches_the_keys_of_the_store(string prefix)
+    {
+        var caller = new Caller(Grant.Everything("a test"), DoorRules.Default);
+        Assert.IsType<Refusal.NotAPrefix>((await _engine.ListAsync(caller, new(prefix, null, 1), default)).Refusal);
+        Assert.IsType<Refusal.NotAPrefix>((await _engine.WatchAsync(caller, new(prefix), default)).Refusal);
+    }
+
+    [Fact]
+    public async Task A_take_gets_a_key_that_is_longer_than_its_caller_may_name()
+    {
+        var time = TimeProvider.System;
+        using var engine = TestEngine.Over(new MemoryStore(time), time, new() { MaxKeyBytes = 6 });
+        var caller = new Caller(Grant.Everything("a test"), DoorRules.Default);
+        await engine.ChangeAsync(caller, Other, Put, default);
+        var limited = caller with { Rules = new() { HasNodeLimits = true } };
+        var taken = (await engine.TakeAsync(limited, new("other/", null, 1), _ => 0, default)).OrThrow();
+        Assert.Equal((true, Other), (taken!.Outcome is WriteResult.Committed, taken.Entry!.Key));
+    }
+
     [Fact]
     public async Task A_grant_for_one_application_does_not_list_the_others()
     {

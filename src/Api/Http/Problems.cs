@@ -97,9 +97,6 @@ internal static class Problems
         $"{method} is not supported for this target: use {allow}.{CaseHint(method)}")
     { Allow = allow };
 
-    public static Problem NotAPrefix(KeyError error) => BadRequest(
-        error == KeyError.Reserved ? error.Message() : "The prefix is longer than any key.");
-
     public static Problem TooManyRequests() => new(
         StatusCodes.Status429TooManyRequests, "too-many-requests", "Too many requests from this address",
         "The request was not carried out.")

@@ -36,8 +36,6 @@ internal sealed record ListRequest(ListQuery Query, bool WithValues)
         var (prefix, from, to) = (query.Find("prefix"), BoundOf(query, "from"), BoundOf(query, "to"));
         var reverse = query.Flag("reverse");
         if ((prefix.Problem ?? from.Problem ?? to.Problem ?? reverse.Problem) is { } problem) return problem;
-        if (prefix.Value?.Length > 0 && !Key.TryCreateExisting(prefix.Value, out _, out var error))
-            return Problems.NotAPrefix(error);
         var range = new ListQuery(prefix.Value ?? "", null, 1)
         {
             From = from.Value,

@@ -114,8 +114,6 @@ internal sealed record WatchRequest(WatchQuery Query, bool WithValues)
     {
         var prefix = query.Find("prefix");
         if (prefix.Problem is { } noPrefix) return noPrefix;
-        if (prefix.Value?.Length > 0 && !Key.TryCreateExisting(prefix.Value, out _, out var error))
-            return Problems.NotAPrefix(error);
         var values = query.Find("values") is { Problem: null, Value: null } ? true : query.Flag("values");
         if (values.Problem is { } noValues) return noValues;
         var snapshot = query.Flag("snapshot");

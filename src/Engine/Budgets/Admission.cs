@@ -4,8 +4,8 @@ using System.Threading.RateLimiting;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Admits requests while there is room, and otherwise refuses them immediately: a queue in memory would only add to
-/// the load. A refused request was not carried out.
+/// Admits requests while there is room. There is no queue, which would only add to the load: a request is refused
+/// immediately, or its door tries again for a short while. A refused request was not carried out.
 /// </summary>
 public sealed class Admission : IDisposable
 {

@@ -29,6 +29,9 @@ public abstract record Refusal(string Message)
 
     public sealed record NotAKey(string Name, KeyError Error) : Refusal(Error.Message());
 
+    public sealed record NotAPrefix(KeyError Error)
+        : Refusal(Error == KeyError.TooLong ? "The prefix is longer than any key." : Error.Message());
+
     public sealed record KeyTooLong(int Limit) : Refusal($"A key may have at most {Limit:N0} bytes of UTF-8.");
 
     public sealed record ValueTooLong(int Limit)

@@ -15,10 +15,14 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
     public Task<OperationResult[]> RunAsync(IReadOnlyList<KeyOperation> operations, CancellationToken cancellation) =>
         BatchSchedule.RunAsync(
             operations, operation => operation.Key, EngineLimits.BatchTime, engine.Time,
-            (operation, _, stop) => operation.Change is { } change
-                ? ChangeAsync(operation.Key, change, stop)
+            (operation, _, stop) => Forbidden(operation) is { } refusal ? new(new OperationResult(refusal))
+                : operation.Change is { } change ? ChangeAsync(operation.Key, change, stop)
                 : ReadAsync(operation.Key, stop),
-            _ => new OperationResult(new Refusal.NotBegun()), cancellation);
+            operation => new OperationResult(Forbidden(operation) ?? new Refusal.NotBegun()), cancellation);
+
+    /// <summary>It comes before the refusals of a batch, which advise sending the operation again.</summary>
+    private Refusal? Forbidden(KeyOperation operation) =>
+        caller.Lacks(operation.Change is null ? Role.Read : Role.Write, operation.Key.Text);
 
     private async ValueTask<OperationResult> ReadAsync(Key key, CancellationToken cancellation)
     {

@@ -93,6 +93,8 @@ public static class Listings
         StoreEngine engine, Caller caller, ListedKey listed, CancellationToken cancellation)
     {
         var delete = Change.Delete(engine.Ids.Next(), listed.Entry.Revision);
+        // The caller did not name the key, and a longer one than it may name must not block the queue.
+        caller = caller with { Rules = caller.Rules with { HasNodeLimits = false } };
         var first = await engine.ChangeAsync(caller, listed.Key, delete, cancellation);
         if (first.Value is not WriteResult.Unknown) return first;
         var again = await engine.ChangeAsync(caller, listed.Key, delete, cancellation);

@@ -78,11 +78,8 @@ internal static class ScanCommands
     private static async ValueTask<ListResult> PageAsync(RedisCall call, ListQuery query)
     {
         call.Node.Admission.CountServed();
-        var mayBeginKeys = query.Prefix.Length == 0 || Key.TryCreateExisting(query.Prefix, out _, out _);
-        var page = CommandException.Checked(
-            mayBeginKeys ? await call.Node.Engine.ListAsync(call.Caller, query, CancellationToken.None)
-            : call.Caller.Lacks(Role.Read, query.Prefix) is { } refusal ? refusal
-            : new ListResult([], null));
+        var listed = await call.Node.Engine.ListAsync(call.Caller, query, CancellationToken.None);
+        var page = listed.Refusal is Refusal.NotAPrefix ? new([], null) : CommandException.Checked(listed);
         return page.Error is { } error ? throw CommandException.NotDone(error) : page;
     }
 }
