@@ -19,7 +19,7 @@ internal sealed record Terminal
     public bool OutputIsTerminal { get; init; }
     public bool ErrorIsTerminal { get; init; }
 
-    /// <inheritdoc cref="OpenFiles.AreSame"/>
+    /// <inheritdoc cref="FileIdentity.AreSame"/>
     public Func<string?, int, bool> IsSameFile { get; init; } = (_, _) => false;
 
     /// <summary>After <c>>&amp;-</c>: what is written to <see cref="Out"/> is dropped.</summary>
@@ -63,7 +63,7 @@ internal sealed record Terminal
             InputIsTerminal = !Console.IsInputRedirected,
             OutputIsTerminal = !Console.IsOutputRedirected,
             ErrorIsTerminal = !Console.IsErrorRedirected,
-            IsSameFile = OpenFiles.AreSame,
+            IsSameFile = FileIdentity.AreSame,
             IsOutputClosed = !hasOutput,
         };
     }

@@ -123,10 +123,3 @@ public sealed class BankTests(ITestOutputHelper output)
         foreach (var depositor in depositors) depositor.Check((await bank.ViewAsync(2, depositor.Account)).Balance);
     }
 }
-
-/// <summary>A test that starts many processes: only with `./test.sh --long`.</summary>
-public sealed class LongFactAttribute : FactAttribute
-{
-    public LongFactAttribute() =>
-        Skip = Environment.GetEnvironmentVariable("KV_LONG") is { Length: > 0 } ? null : "Only with KV_LONG=1.";
-}

@@ -82,7 +82,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
     [Fact]
     public async Task A_silo_without_a_replica_waits_until_a_new_cluster_has_stored_its_token()
     {
-        Certificates.Create(_folder.Path, "shop");
+        TestCertificates.Create(_folder.Path, "shop");
         var (token, early) = (new string('t', 32), Build(0, 1, o => Secured(o)));
         await early.StartAsync().Soon(); // it has no token, as in the first moments of a cluster
         var further = Build(0, 1, o => (Secured(o).Self, o.DataFolder, o.Token) = (null, null, token)).StartAsync();

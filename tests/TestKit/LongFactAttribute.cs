@@ -1,4 +1,4 @@
-namespace OrleansKv.Processes;
+namespace OrleansKv.TestKit;
 
 /// <summary>A test that takes minutes, or much of the machine: only with `./test.sh --long`.</summary>
 public sealed class LongFactAttribute : FactAttribute

@@ -4,7 +4,7 @@ using System.Text;
 namespace OrleansKv.Cli.Shell;
 
 /// <summary>Tells whether two descriptors or paths lead to the same file, pipe or socket.</summary>
-internal static class OpenFiles
+internal static class FileIdentity
 {
     /// <summary>The layout of <c>struct stat</c> differs, but it begins with device and inode everywhere.</summary>
     private const int IdentityBytes = 16;
