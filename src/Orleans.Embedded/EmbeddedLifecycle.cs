@@ -72,7 +72,7 @@ internal sealed class EmbeddedLifecycle(
                 .WatchAsync(cancellationToken, _stopped.Token);
         if (!node.HasReplica) return;
         await node.Host.PrepareToStopAsync();
-        if (_isSiloUp && !IsDispensable) await DeactivateOthersAsync(cancellationToken);
+        if (_isSiloUp && node.HasMajority && !IsDispensable) await DeactivateOthersAsync(cancellationToken);
     }
 
     /// <exception cref="IOException">The replica has failed, which is why the host stops.</exception>

@@ -15,7 +15,10 @@ public sealed class LiveKeysTests : IDisposable
         var keys = Samples.Keys(4).Select(key => Applications.Stored("shop", key)).ToArray();
         using (var store = Open())
         {
-            store.PutAll([.. keys, Samples.Key(0)], 1, "x");
+            var row = Samples.Accepted(1, "x");
+            store.Put(Samples.Key(0), row);
+            foreach (var key in keys)
+                store.Put(key, row with { Entry = row.Entry! with { Epoch = ClearEpochs.OfSystemKeys } });
             store.Put(keys[0], Samples.Accepted(2, (string?)null));
             Assert.Equal((1, 3), (store.Keys, store.ApplicationKeys));
         }
