@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Storage.Tests;
