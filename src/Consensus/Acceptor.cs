@@ -12,6 +12,34 @@ public static class Acceptor
 {
     public static Step On(ReplicaState state, Register? row, Request request)
     {
+        var step = Decide(state, row, request);
+        Check(state, row, step);
+        return step;
+    }
+
+    /// <summary>What no step may do, whatever its request.</summary>
+    internal static void Check(ReplicaState state, Register? row, Step step)
+    {
+        var (floor, after) = (step.State.Floor, step.Row);
+        Invariant.Check(step.State.Epoch >= state.Epoch, "the clear epoch never falls (R22)");
+        Invariant.Check(
+            floor.Ballot >= state.Floor.Ballot && floor.Revision >= state.Floor.Revision, "a floor never falls (R27)");
+        if (ReferenceEquals(after, row)) return;
+        var promised = row?.Promised ?? state.Floor.Ballot;
+        Invariant.Check((after?.Promised ?? floor.Ballot) >= promised, "a promise is never lowered (R3, R27)");
+        if (after is null)
+        {
+            Invariant.Check(floor.Revision >= (row!.Entry?.Revision ?? 0), "an erased revision is in the floor (R27)");
+            return;
+        }
+        Invariant.Check(after.Accepted <= after.Promised, "what is accepted is promised (R4)");
+        Invariant.Check(
+            after.Accepted == (row?.Accepted ?? Ballot.None) || after.Accepted >= promised,
+            "nothing is accepted below a promise (R4)");
+    }
+
+    private static Step Decide(ReplicaState state, Register? row, Request request)
+    {
         if (request is Request.AskEpoch) return new(state, row, new Reply.CurrentEpoch(state.Epoch));
         if (request is Request.RaiseFloor raise) return Raise(state, row, raise.Revision);
         if (request is Request.OfKey { Key.IsSystem: true }) return OnSystemKey(state, row, request);

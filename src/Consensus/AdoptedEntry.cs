@@ -16,8 +16,12 @@ public sealed class AdoptedEntry
     /// </summary>
     public long HighestRevision { get; private set; }
 
+    /// <summary>How many promises had the entry: a majority proves it chosen (rule R20).</summary>
+    public int Holders { get; private set; }
+
     public void Clear()
     {
+        Holders = 0;
         _accepted = Ballot.None;
         Entry = null;
         HighestRevision = 0;
@@ -26,7 +30,9 @@ public sealed class AdoptedEntry
     public void Add(Reply.Promise promise)
     {
         HighestRevision = Math.Max(HighestRevision, promise.Revision);
+        if (promise.Accepted == _accepted) Holders++;
         if (promise.Accepted <= _accepted) return;
+        Holders = 1;
         _accepted = promise.Accepted;
         Entry = promise.Entry;
     }

@@ -26,8 +26,8 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
 
     private readonly ReadOnlyMemory<byte> _bytes;
 
-    private AppliedChanges(int count, long highestRevision, ReadOnlyMemory<byte> bytes, bool haveTimes = false) =>
-        (Count, HighestRevision, _bytes, HaveTimes) = (count, highestRevision, bytes, haveTimes);
+    private AppliedChanges(int count, long highestRevision, ReadOnlyMemory<byte> bytes, long latestTime = 0) =>
+        (Count, HighestRevision, _bytes, LatestTime) = (count, highestRevision, bytes, latestTime);
 
     public int Count { get; }
 
@@ -37,8 +37,8 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
     /// <summary>The highest revision among the changes, or 0 without changes.</summary>
     public long HighestRevision { get; }
 
-    /// <summary>At least one says when it was proposed.</summary>
-    public bool HaveTimes { get; }
+    /// <summary>The latest of their times, in Unix milliseconds; 0 if none has one.</summary>
+    public long LatestTime { get; }
 
     public static AppliedChanges Create(ReadOnlySpan<AppliedChange> changes)
     {
@@ -49,7 +49,7 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
 
     public AppliedChanges Add(AppliedChange change) =>
         new(Count + 1, Math.Max(HighestRevision, change.Revision), Join(_bytes.Span, change),
-            HaveTimes || change.SentBy != 0);
+            Math.Max(LatestTime, change.SentBy));
 
     /// <param name="change">Newer than all others.</param>
     /// <param name="pushedOut">The oldest change, which is dropped.</param>
@@ -58,7 +58,7 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
         var rest = new ByteReader(_bytes.Span);
         pushedOut = ReadOne(ref rest, withValue: false);
         return new(Count, change.Revision, Join(_bytes.Span[^rest.Remaining..], change),
-            HaveTimes || change.SentBy != 0);
+            Math.Max(LatestTime, change.SentBy));
     }
 
     public AppliedChange? Find(OperationId id)
@@ -71,6 +71,9 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
         }
         return null;
     }
+
+    /// <summary>Reads them one by one, oldest first, without the values that they returned.</summary>
+    internal Reader WithoutValues() => new(_bytes.Span);
 
     /// <summary>Trims the changes to the given size: the oldest lose the values that they returned.</summary>
     public AppliedChanges Within(int bytes)
@@ -100,14 +103,14 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
         if (count > Limits.AppliedChanges) throw new CodecException($"An entry has {count} operation ids.");
         if (count == 0) return None;
         var all = from;
-        var (highest, haveTimes) = (0L, false);
+        var (highest, latest) = (0L, 0L);
         for (var i = 0; i < count; i++)
         {
             var change = ReadOne(ref from, withValue: false);
             highest = Math.Max(highest, change.Revision);
-            haveTimes |= change.SentBy != 0;
+            latest = Math.Max(latest, change.SentBy);
         }
-        return new(count, highest, all.Take(all.Remaining - from.Remaining).ToArray(), haveTimes);
+        return new(count, highest, all.Take(all.Remaining - from.Remaining).ToArray(), latest);
     }
 
     public bool Equals(AppliedChanges? other) =>
@@ -174,5 +177,17 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
             ReturnedValue = (flags & ReturnedValue) != 0,
             Value = (flags & HasValue) != 0 && withValue ? from.Value() : null,
         };
+    }
+
+    internal ref struct Reader(ReadOnlySpan<byte> bytes)
+    {
+        private ByteReader _rest = new(bytes);
+
+        public bool TryNext(out AppliedChange change)
+        {
+            var hasNext = _rest.Remaining > 0;
+            change = hasNext ? ReadOne(ref _rest, withValue: false) : default;
+            return hasNext;
+        }
     }
 }

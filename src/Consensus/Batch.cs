@@ -14,11 +14,20 @@ public sealed class Batch
 
     private static readonly WriteResult Forgotten = OutcomeTable.Forgotten;
 
-    private readonly List<(Proposal Proposal, WriteResult Result, long Revision)> _items = [];
+    private readonly List<(Proposal Proposal, WriteResult Result, long Revision)> _items;
 
     private readonly int _remembered;
 
-    private Batch(Entry start, int remembered) => (Entry, _remembered) = (start, remembered);
+    /// <inheritdoc cref="Apply"/>
+    /// <param name="size">About how many operations will be added.</param>
+    internal Batch(Entry start, int remembered, int size)
+    {
+        (Entry, _remembered) = (start, remembered);
+        _items = new(size);
+    }
+
+    /// <summary>The counter of the term under which the batch is proposed: a fence may exclude it (rule R68).</summary>
+    internal long Counter { get; init; }
 
     /// <summary>The entry after the batch; the starting entry if nothing was altered.</summary>
     public Entry Entry { get; private set; }
@@ -34,7 +43,7 @@ public sealed class Batch
     public static Batch Apply(
         Entry start, IEnumerable<Proposal> proposals, int remembered = Limits.AppliedChanges)
     {
-        var batch = new Batch(start, remembered);
+        var batch = new Batch(start, remembered, 0);
         foreach (var proposal in proposals) batch.Add(proposal);
         return batch;
     }
@@ -55,7 +64,7 @@ public sealed class Batch
                 proposal.Refused();
     }
 
-    private void Add(Proposal proposal)
+    internal void Add(Proposal proposal)
     {
         if (proposal.Change is not { } change)
         {
@@ -75,6 +84,8 @@ public sealed class Batch
         var found = Entry.Find(change.Id);
         if (found is { } same && change.IsRequestOf(same)) return (same.Result ?? Forgotten, null);
         if (proposal.WasSent && Entry.Since >= proposal.LowestRevision) return (Forgotten, null);
+        if (change.Fence?.Admits(Counter, Entry.Epoch) is false)
+            return (new FenceReport(Counter, Entry.Epoch, Entry.Horizon).ToResult(), null);
         if (found is not null) return (new WriteResult.IdempotencyMismatch(), null);
         if (MayHaveDropped(change)) return (Forgotten, null);
         if (!change.Condition.Holds(Entry)) return (new WriteResult.ConditionFailed(Entry.RevisionOfValue), null);
@@ -88,25 +99,23 @@ public sealed class Batch
     /// Whether the first attempt of a repeat may have been applied although its id is missing (rule R60). An erased
     /// entry leaves no time, but only one that is older than any repeat whose time is known.
     /// </summary>
-    private bool MayHaveDropped(Change change) => change.SentAfter != 0
-        && (Entry.SinceTime >= change.SentAfter || (change.SentAfter == Change.LongAgo && Entry.Since > 0));
+    private bool MayHaveDropped(Change change) => change.FirstSentAfter is { IsNone: false } first
+        && (!Entry.Horizon.Covers(first) || (first == Change.SentLongAgo && Entry.Since > 0));
 
     private (WriteResult Result, Entry? After) Write(Change change, Update update)
     {
         var revision = Entry.Revision + 1;
         var applied = new AppliedChange(
-            change.Id, revision, Entry.IsTombstone, change.Fingerprint, update.Number, change.SentBy)
+            change.Id, revision, Entry.IsTombstone, change.Fingerprint, update.Number, change.LastSentBy.Milliseconds)
         {
             ReturnedValue = update.Returned is not null,
             Value = update.Returned,
         };
-        var remembering = Remember(Entry, applied);
-        var after = remembering with
+        var (kept, horizon) = Remember(Entry, applied);
+        kept = kept.Within(EntryBytes - (update.Value?.Bytes.Length ?? 0));
+        var after = new Entry(Entry.Epoch, revision, update.Value, update.Expiry.Milliseconds, horizon.Revision, kept)
         {
-            Revision = revision,
-            Value = update.Value,
-            ExpiresAt = update.ExpiresAt,
-            Applied = remembering.Applied.Within(EntryBytes - (update.Value?.Bytes.Length ?? 0)),
+            SinceTime = horizon.Time.Milliseconds,
         };
         return (applied.Result!, after);
     }
@@ -115,18 +124,13 @@ public sealed class Batch
     /// Adds an id. If that drops the oldest one, <see cref="Entry.Since"/> rises to its revision (rule R15), and
     /// <see cref="Entry.SinceTime"/> to its time (rule R60), or to that of the new one if it has none.
     /// </summary>
-    private Entry Remember(Entry before, AppliedChange applied)
+    private (AppliedChanges Kept, IdHorizon Horizon) Remember(Entry before, AppliedChange applied)
     {
-        if (before.Applied.Count < _remembered) return before with { Applied = before.Applied.Add(applied) };
+        if (before.Applied.Count < _remembered) return (before.Applied.Add(applied), before.Horizon);
         var kept = before.Applied.Replace(applied, out var pushedOut);
         // A time that was not recorded, or not known, was before the next one that is.
         var dropped = pushedOut.SentBy is 0 or long.MaxValue ? applied.SentBy : pushedOut.SentBy;
         var sinceTime = before.SinceTime == long.MaxValue ? applied.SentBy : before.SinceTime;
-        return before with
-        {
-            Applied = kept,
-            Since = Math.Max(before.Since, pushedOut.Revision),
-            SinceTime = Math.Max(sinceTime, dropped),
-        };
+        return (kept, new(Math.Max(before.Since, pushedOut.Revision), new(Math.Max(sinceTime, dropped))));
     }
 }

@@ -1,7 +1,3 @@
-using System.Buffers.Text;
-using System.Globalization;
-using System.Text;
-
 namespace OrleansKv.Consensus;
 
 /// <summary>What each operation does to an entry: docs/protocol.md, Computed changes.</summary>
@@ -11,12 +7,12 @@ public static class ChangeRules
     public static bool Holds(this Condition condition, Entry entry) => condition.HoldsFor(entry.Value, entry.Revision);
 
     /// <summary>Whether the applied change is this request, and not a different one with the same id.</summary>
-    public static bool IsRequestOf(this Change change, AppliedChange applied) => change.Id == applied.Id
-        && (change.Fingerprint == 0 || applied.Fingerprint == 0 || change.Fingerprint == applied.Fingerprint);
+    public static bool IsRequestOf(this Change change, AppliedChange applied) =>
+        applied.IsOf(change.Id, change.Fingerprint);
 
     /// <summary>Whether the change builds on an overdue value, which must expire first (rule R19).</summary>
     public static bool BuildsOnOverdueValue(this Change change, Entry entry) =>
-        change.BuildsOnValue && change.AsOf != 0 && entry.IsOverdue(change.AsOf);
+        change.BuildsOnValue && !change.ProposedAt.IsNone && entry.IsOverdue(change.ProposedAt.Milliseconds);
 
     /// <summary>
     /// Whether a change was refused only because the value was overdue, although its condition held. If a later change
@@ -27,11 +23,11 @@ public static class ChangeRules
     /// <param name="entry">The condition of the change holds for it, and its value is not overdue.</param>
     internal static Update Apply(Change change, Entry entry) => change.Kind switch
     {
-        ChangeKind.Write => new(change.Value, change.ExpiresAt), // the tombstone of an expiry keeps it (rule R26)
+        ChangeKind.Write => new(change.Value, change.Expiry), // the tombstone of an expiry keeps it (rule R26)
         ChangeKind.Increment => Increment(change, entry),
-        ChangeKind.Touch => new(entry.Value, change.ExpiresAt, Number: change.ExpiresAt),
+        ChangeKind.Touch => new(entry.Value, change.Expiry, Number: change.Expiry.Milliseconds),
         ChangeKind.GetAndDelete when entry.IsTombstone => Update.Refuse(new WriteResult.ConditionFailed(null)),
-        ChangeKind.GetAndDelete => new(null, 0, Returned: entry.Value),
+        ChangeKind.GetAndDelete => new(null, UnixTime.None, Returned: entry.Value),
         ChangeKind.Append => Append(change, change.Value!, entry),
         _ => throw new InvalidOperationException($"There is no rule for {change.Kind}."),
     };
@@ -69,15 +65,15 @@ public static class ChangeRules
         && (ValueJson.IsJson(bare) || bare.EndsWith("+json", StringComparison.OrdinalIgnoreCase));
 
     /// <summary>The expiry of the change counts only if it creates the key.</summary>
-    private static long KeptExpiry(Change change, Entry entry) =>
-        entry.IsTombstone ? change.ExpiresAt : entry.ExpiresAt;
+    private static UnixTime KeptExpiry(Change change, Entry entry) =>
+        entry.IsTombstone ? change.Expiry : new(entry.ExpiresAt);
 }
 
 /// <summary>How a change updates an entry, and what it returns, to a retry as well (rules R18 and R66).</summary>
 /// <param name="Value">Null: the key is deleted.</param>
 /// <param name="Refusal">Not null: nothing is changed.</param>
 internal readonly record struct Update(
-    Value? Value, long ExpiresAt, long? Number = null, Value? Returned = null, WriteResult? Refusal = null)
+    Value? Value, UnixTime Expiry, long? Number = null, Value? Returned = null, WriteResult? Refusal = null)
 {
-    public static Update Refuse(WriteResult why) => new(null, 0, Refusal: why);
+    public static Update Refuse(WriteResult why) => new(null, UnixTime.None, Refusal: why);
 }

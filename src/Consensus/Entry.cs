@@ -53,10 +53,13 @@ public sealed record Entry(
     public bool IsOverdue(long unixMilliseconds) =>
         !IsTombstone && ExpiresAt != 0 && ExpiresAt <= unixMilliseconds;
 
+    /// <summary>How far back its ids reach.</summary>
+    internal IdHorizon Horizon => new(Since, new(SinceTime));
+
     public AppliedChange? Find(OperationId id) => Applied.Find(id);
 
     /// <summary>Whether it contains what programs without <see cref="FeatureLevel.Times"/> cannot read.</summary>
-    public bool HasTimes => SinceTime != 0 || Applied.HaveTimes;
+    public bool HasTimes => SinceTime != 0 || Applied.LatestTime != 0;
 }
 
 /// <summary>A change whose id an entry keeps, with its result.</summary>
@@ -64,7 +67,7 @@ public sealed record Entry(
 /// What it returned, such as the sum of an increment. A retry gets this number, even if the value has changed since
 /// (rule R18).
 /// </param>
-/// <param name="SentBy">As <see cref="Change.SentBy"/>.</param>
+/// <param name="SentBy">Unix milliseconds by which it had been sent (rule R60); 0: not recorded.</param>
 public readonly record struct AppliedChange(
     OperationId Id, long Revision, bool Created, uint Fingerprint, long? Number = null, long SentBy = 0)
 {
@@ -72,6 +75,10 @@ public readonly record struct AppliedChange(
 
     /// <summary>The value that it returned, as long as the entry has room for it (rule R66).</summary>
     public Value? Value { get; init; }
+
+    /// <summary>Whether it is this request, and not a different one with the same id.</summary>
+    public bool IsOf(OperationId id, uint fingerprint) =>
+        Id == id && (fingerprint == 0 || Fingerprint == 0 || fingerprint == Fingerprint);
 
     /// <summary>Null if the value that it returned was dropped.</summary>
     public WriteResult.Committed? Result =>

@@ -29,8 +29,11 @@ public static class FeatureLevel
     /// <summary>The grain of a key answers its own node with a result that is not converted to a message.</summary>
     public const int OwnedWrites = 2;
 
+    /// <summary>Attempts carry fences, and replicas are asked for dropped ids (rules R68 to R70).</summary>
+    public const int Fences = 3;
+
     /// <summary>The highest level that this program knows.</summary>
-    public const int Latest = Times;
+    public const int Latest = 3;
 
     /// <summary>Whether the key is out of reach at this level, although it is no system key.</summary>
     public static bool Hides(int level, Key key) => level < LegacyKeys && key.IsLegacy;

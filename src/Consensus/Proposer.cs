@@ -19,7 +19,7 @@ public sealed class Proposer(
     int remembered = Limits.AppliedChanges)
 {
     private readonly LinkedList<Proposal> _queue = new();
-    private readonly List<Effect> _effects = [];
+    private readonly Queue<Effect> _effects = new();
     private readonly AdoptedEntry _adopted = new();
     private Phase _phase;
     private Tally _tally = new(voters);
@@ -63,6 +63,11 @@ public sealed class Proposer(
         BackingOff,
     }
 
+    /// <summary>Keeps the ids that the first accept of a term drops (rule R70); null: they are not kept.</summary>
+    public DroppedIds? DroppedIds { get; init; }
+
+    public bool HasEffects => _effects.Count > 0;
+
     /// <summary>When <see cref="Tick"/> is due, in milliseconds; MaxValue: never.</summary>
     public long WakeAt => Math.Min(_wakeAt, _queue.Count == 0 ? long.MaxValue : _earliestDeadline);
 
@@ -74,10 +79,12 @@ public sealed class Proposer(
     /// <summary>The number of operations without a result.</summary>
     public int Pending => _queue.Count;
 
-    /// <summary>The effects since the last call, in the order in which the shell carries them out.</summary>
+    /// <summary>The effect that the shell carries out next; null if there is none.</summary>
+    public Effect? TakeEffect() => _effects.TryDequeue(out var effect) ? effect : null;
+
+    /// <summary>All effects, in the order in which the shell carries them out.</summary>
     public IReadOnlyList<Effect> TakeEffects()
     {
-        if (_effects.Count == 0) return [];
         var effects = _effects.ToArray();
         _effects.Clear();
         return effects;
@@ -90,6 +97,7 @@ public sealed class Proposer(
             Complete(proposal, new WriteResult.NotApplied("Too many operations are waiting for this key."), null);
             return;
         }
+        if (proposal.Change?.Fence is { IsClosing: true } fence) Observe(new(fence.Counter + 1, default, 0, 0));
         _queue.AddLast(proposal);
         _earliestDeadline = Math.Min(_earliestDeadline, proposal.Deadline);
         if (_phase == Phase.Idle) Begin(now);
@@ -117,11 +125,18 @@ public sealed class Proposer(
     /// The entry that was accepted under that ballot; for a new key its starting state.
     /// </param>
     /// <param name="configuration">The configuration epoch of the term.</param>
-    public void Resume(Ballot last, Entry chosen, long configuration) =>
+    public void Resume(Ballot last, Entry chosen, long configuration)
+    {
+        Invariant.Check(IsIdle && _ballot.IsNone, "only a proposer without a term resumes one (R12)");
         (_ballot, _chosen, _epoch, _configuration) = (last, chosen, chosen.Epoch, configuration);
+    }
 
     /// <summary>A replica has promised this ballot: above the held term, the next round is a prepare (R11).</summary>
-    public void Observe(Ballot promised) => Learn(new Reply.Rejected(promised));
+    public void Observe(Ballot promised)
+    {
+        terms.Observe(promised);
+        _isContested |= promised > _ballot;
+    }
 
     public void Receive(NodeId from, long round, Reply reply, long now)
     {
@@ -170,11 +185,7 @@ public sealed class Proposer(
 
     private void Learn(Reply reply)
     {
-        if (reply is Reply.Rejected rejected)
-        {
-            terms.Observe(rejected.Promised);
-            _isContested |= rejected.Promised > _ballot;
-        }
+        if (reply is Reply.Rejected rejected) Observe(rejected.Promised);
         if (reply is Reply.StaleEpoch over) _newerEpoch = Math.Max(_newerEpoch, over.Epoch);
     }
 
@@ -210,7 +221,7 @@ public sealed class Proposer(
     /// </summary>
     private void Propose(Entry start, long now)
     {
-        _batch = Batch.Apply(start, NextProposals(), remembered);
+        _batch = NextBatch(start);
         _beginsKey = start.IsUnwritten;
         if (_batch.IsAltered) Accept(_batch.Entry, now);
         else if (start.IsUnwritten) Prepare(_epoch, now);
@@ -219,6 +230,11 @@ public sealed class Proposer(
 
     private void Accept(Entry entry, long now)
     {
+        Invariant.Check(_chosen is not null || (_phase == Phase.Preparing && _tally.IsWon),
+            "an accept follows a chosen entry or a majority of promises (R6, R9)");
+        Invariant.Check(!_ballot.IsNone && !_ballot.IsLastOfTerm, "an accept stays within its term (R1)");
+        Invariant.Check(entry.Epoch == _epoch, "an entry has the clear epoch of its term (R23)");
+        Invariant.Check(_chosen is null || entry.Revision > _chosen.Revision, "revisions grow under a term (R7)");
         _refused = null;
         _batch!.MarkSent();
         _chosen = null; // until this accept is resolved, nothing is known to be chosen under the term
@@ -231,10 +247,10 @@ public sealed class Proposer(
     {
         _phase = phase;
         _round++;
-        _tally = new(voters);
+        _tally.Clear();
         (_refusals, _isCleared) = (0, false);
         _wakeAt = now + timing.RoundTimeout;
-        _effects.Add(new Effect.Broadcast(_round, request, _configuration));
+        _effects.Enqueue(new Effect.Broadcast(_round, request, _configuration));
     }
 
     private void Won(long now)
@@ -246,7 +262,7 @@ public sealed class Proposer(
         }
         if (_phase == Phase.Accepting) _chosen = _accepting;
         _accepting = null;
-        _failures = 0;
+        if (_batch!.Items.Count > 0 || _queue.Count == 0) _failures = 0; // the identity alone is no progress
         CompleteBatch();
         Begin(now);
     }
@@ -260,10 +276,22 @@ public sealed class Proposer(
         DropOverdue(now);
         var adopted = _adopted.Entry;
         var start = adopted ?? Entry.Unwritten(_epoch, _adopted.HighestRevision);
-        _batch = Batch.Apply(start, NextProposals(), remembered);
+        _batch = KeepingIds(start, NextBatch(start));
         _beginsKey = adopted is null;
         var isFirst = _beginsKey && !_batch.IsAltered;
         Accept(isFirst ? start with { Revision = start.Revision + 1 } : _batch.Entry, now);
+    }
+
+    /// <summary>
+    /// A replica keeps the ids that an accept drops only within a term, where it knows that they are chosen. So the
+    /// proposer keeps those of the adopted entry, or, if that may not be chosen, writes the identity first (rule R70).
+    /// </summary>
+    private Batch KeepingIds(Entry adopted, Batch batch)
+    {
+        if (DroppedIds is null || batch.Entry.Since == adopted.Since || !DroppedIds.IsBusy(batch.Entry)) return batch;
+        if (_adopted.Holders < Tally.Quorum(voters)) return Batch.Apply(adopted, []);
+        DroppedIds.Add(key, adopted, batch.Entry);
+        return batch;
     }
 
     /// <summary>
@@ -275,7 +303,7 @@ public sealed class Proposer(
         // Usually the others have taken the key over: the last refusal is on its way, and arrives before the next
         // accept. After a clear, a message that was delivered twice could be refused although it was stored.
         if (_phase == Phase.Accepting && _refusals == _tally.Answers && !_isCleared)
-            _refused = new(_round, _batch!, _tally, voters);
+            (_refused, _tally) = (new(_round, _batch!, _tally, voters), new(voters));
         DropTerm();
         _batch = null;
         _accepting = null;
@@ -295,9 +323,10 @@ public sealed class Proposer(
     /// The operations of the next round, in order: as many changes as one entry keeps ids (rule R13), and the reads
     /// between them.
     /// </summary>
-    private List<Proposal> NextProposals()
+    private Batch NextBatch(Entry start)
     {
-        var next = new List<Proposal>();
+        var size = Math.Min(_queue.Count, Limits.BatchChanges);
+        var next = new Batch(start, remembered, size) { Counter = _ballot.Counter };
         var changes = 0;
         foreach (var proposal in _queue)
         {
@@ -309,8 +338,9 @@ public sealed class Proposer(
 
     private void CompleteBatch()
     {
-        foreach (var (proposal, result, _) in _batch!.Items)
+        for (var i = 0; i < _batch!.Items.Count; i++)
         {
+            var (proposal, result, _) = _batch.Items[i];
             if (proposal.IsDone) continue;
             _queue.Remove(proposal);
             Complete(proposal, result, _chosen);
@@ -320,8 +350,9 @@ public sealed class Proposer(
 
     private void Complete(Proposal proposal, WriteResult result, Entry? entry)
     {
+        Invariant.Check(!proposal.IsDone, "an operation has one result");
         proposal.Done();
-        _effects.Add(new Effect.Complete(proposal, result, entry));
+        _effects.Enqueue(new Effect.Complete(proposal, result, entry));
     }
 
     private void DropOverdue(long now)

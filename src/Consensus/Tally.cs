@@ -17,6 +17,9 @@ public sealed class Tally(int voters)
     /// <summary>A majority is no longer possible.</summary>
     public bool IsLost => voters - _no < Quorum(voters);
 
+    /// <summary>Forgets all answers, for the next round.</summary>
+    public void Clear() => (_answered, _yes, _no) = (0, 0, 0);
+
     /// <returns>False if this voter was already counted.</returns>
     public bool Add(NodeId from, bool yes)
     {

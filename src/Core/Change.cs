@@ -58,8 +58,11 @@ public sealed partial record Change
     /// <summary>It had been sent by this time, by the clocks of a majority (rule R60). None: not recorded.</summary>
     internal UnixTime LastSentBy { get; init; }
 
-    /// <summary>A change does not build on a value that is overdue by this time (rule R19). None: not checked.</summary>
+    /// <summary>It does not build on a value that is overdue by this time (rule R19). None: not checked.</summary>
     internal UnixTime ProposedAt { get; init; }
+
+    /// <summary>Where this attempt may be applied (rule R68); null: anywhere.</summary>
+    internal Fence? Fence { get; init; }
 
     /// <summary>A <see cref="FirstSentAfter"/> that says no more than that it was long ago.</summary>
     internal static UnixTime SentLongAgo => new(1);

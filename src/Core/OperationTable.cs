@@ -126,12 +126,12 @@ internal sealed record OperationInfo(string Name, ChangeKind Kind, Takes Takes, 
         Condition condition = default, Value? value = null, long by = 0, long ttl = 0, long expiresAt = 0) => new(
         default,
         Has(Takes.Value) ? value ?? throw new ArgumentNullException(nameof(value)) : null,
-        NeedsKey && condition.Kind == ConditionKind.Always ? Condition.Exists : condition,
-        Has(Takes.ExpiresAt) ? expiresAt : 0,
-        Kind: Kind,
-        By: Has(Takes.By) ? by : 0)
+        NeedsKey && condition.Kind == ConditionKind.Always ? Condition.Exists : condition)
         {
-            Ttl = Has(Takes.Ttl) ? ttl : 0,
+            Kind = Kind,
+            By = Has(Takes.By) ? by : 0,
+            Expiry = new(Has(Takes.ExpiresAt) ? expiresAt : 0),
+            TimeToLive = Durations.FromMilliseconds(Has(Takes.Ttl) ? ttl : 0),
         };
 }
 

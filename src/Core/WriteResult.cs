@@ -47,7 +47,11 @@ public abstract record WriteResult
     public sealed record IdempotencyMismatch : WriteResult;
 
     /// <summary>Definitely not applied, and will not be applied later. Safe to retry.</summary>
-    public sealed record NotApplied(string Reason) : WriteResult;
+    public sealed record NotApplied(string Reason) : WriteResult
+    {
+        /// <summary>Not null: the fence of the attempt kept it out, and another one may follow (rule R68).</summary>
+        internal FenceReport? Fenced { get; init; }
+    }
 
     /// <summary>
     /// Definitely not applied: too few replicas have room on their disks for another value. Deleting keys, or freeing

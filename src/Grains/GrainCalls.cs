@@ -39,9 +39,10 @@ internal sealed class GrainCalls(
     {
         PassTrace();
         var (grain, node, time) = (GrainOf(key), host.Cluster.Self.Number, host.Cluster.Time);
-        return host.Cluster.Level() >= FeatureLevel.OwnedWrites
-            ? (await grain.ProposeAsync(change, deadline, node, Cluster).WaitAsync(MaxWait, time)).Result
-            : (await grain.ChangeAsync(change, deadline, node, Cluster).WaitAsync(MaxWait, time)).ToResult();
+        if (host.Cluster.Level() < FeatureLevel.OwnedWrites)
+            return (await grain.ChangeAsync(change, deadline, node, Cluster).WaitAsync(MaxWait, time)).ToResult();
+        var begun = await grain.ProposeAsync(change, deadline, node, Cluster).AsTask().WaitAsync(MaxWait, time);
+        return await begun.Result;
     }
 
     public async Task<ReadResult> ReadAsync(Key key, long deadline)

@@ -35,6 +35,9 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
     private KeyOperations? _operations;
     private ActiveKeys.Place? _place;
 
+    /// <summary>The last change whose call has returned before its result.</summary>
+    private Task<WriteResult>? _lastChange;
+
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
         var text = this.GetPrimaryKeyString();
@@ -45,11 +48,13 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
         return Task.CompletedTask;
     }
 
-    /// <summary>Runs before Orleans starts the next activation, which may then resume the term.</summary>
-    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
+    /// <summary>
+    /// Runs before Orleans starts the next activation, which may then resume the term: only an idle proposer parks it.
+    /// </summary>
+    public override async Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
+        if (_lastChange is { IsCompleted: false } last) await Task.WhenAny(last);
         Dispose();
-        return Task.CompletedTask;
     }
 
     public void Dispose()
@@ -58,65 +63,52 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
         _place?.Dispose();
     }
 
-    public Task<KeyRead> GetAsync(CancellationToken cancellationToken)
+    public async Task<KeyRead> GetAsync(CancellationToken cancellationToken)
     {
         RefuseApplications();
-        return ReadEntryByProposingAsync(host.Cluster.Deadline, host.Store.Metrics, cancellationToken);
+        return KeyRead.From(await host.Store.GetAsync(_key, ProveAsync, cancellationToken));
     }
 
-    public Task<KeyRead> ReadAsync(long deadline, int node, Guid cluster) => cluster == host.ClusterId
-        ? ReadEntryByProposingAsync(LocalDeadline(deadline, node), null, default)
-        : Task.FromResult(KeyRead.From(new ReadResult.Unavailable(OtherStore)));
+    public async Task<KeyRead> ReadAsync(long deadline, int node, Guid cluster) => KeyRead.From(
+        cluster == host.ClusterId
+            ? await ProveAsync(_key, LocalDeadline(deadline, node))
+            : new ReadResult.Unavailable(OtherStore));
 
-    public Task<KeyWrite> ChangeAsync(KeyChange change, CancellationToken cancellationToken)
+    public async Task<KeyWrite> ChangeAsync(KeyChange change, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(change);
         RefuseApplications();
         var valid = change.ToChange();
         if (_key.IsLegacy && !valid.IsDelete) throw new ArgumentException(KeyError.Reserved.Message());
         cancellationToken.ThrowIfCancellationRequested();
-        if (host.Cluster.Pauses.HasResumed) return Task.FromResult(KeyWrite.From(NodeStore.Resumed));
-        if (host.Cluster.DeadlineBy(change.Deadline) is not { } deadline)
-            return Task.FromResult(KeyWrite.From(NodeStore.TooLate));
-        return ToMessageAsync(
-            ApplyAsync(host.Cluster.WithSentAfter(valid), deadline, host.Store.Metrics, cancellationToken));
+        var deadline = new UnixTime(change.Deadline);
+        return KeyWrite.From(await host.Store.ChangeAsync(_key, valid, deadline, ApplyAsync, cancellationToken));
     }
 
-    public Task<OwnedWrite> ProposeAsync(Change change, long deadline, int node, Guid cluster) =>
-        cluster == host.ClusterId
-            ? ApplyAsync(change, LocalDeadline(deadline, node), null, default)
-            : Task.FromResult(new OwnedWrite(new WriteResult.NotApplied(OtherStore)));
-
-    public Task<KeyWrite> ChangeAsync(Change change, long deadline, int node, Guid cluster) =>
-        ToMessageAsync(ProposeAsync(change, deadline, node, cluster));
-
-    private static async Task<KeyWrite> ToMessageAsync(Task<OwnedWrite> write) => KeyWrite.From((await write).Result);
-
-    /// <param name="metrics">Of a call by a client; null: the node has measured the operation already.</param>
-    private async Task<KeyRead> ReadEntryByProposingAsync(
-        long deadline, OperationMetrics? metrics, CancellationToken cancellationToken)
+    public async ValueTask<OwnedWrite> ProposeAsync(Change change, long deadline, int node, Guid cluster)
     {
-        using var span = EnterSpan();
-        var start = metrics?.Start() ?? 0;
-        _place!.MarkUsed();
-        DeactivateIfMoved();
-        var read = await _operations!.ReadAsync(_key, deadline).WaitAsync(cancellationToken);
-        _place.SetBytes(_proposer!.HeldBytes);
-        metrics?.Read(read, start);
-        return KeyRead.From(read);
+        if (cluster != host.ClusterId) return new(new WriteResult.NotApplied(OtherStore));
+        var applying = ApplyAsync(_key, change, LocalDeadline(deadline, node));
+        return node == host.Cluster.Self.Number ? new(_lastChange = applying) : new(await applying);
     }
 
-    private async Task<OwnedWrite> ApplyAsync(
-        Change change, long deadline, OperationMetrics? metrics, CancellationToken cancellationToken)
+    public async Task<KeyWrite> ChangeAsync(Change change, long deadline, int node, Guid cluster) =>
+        KeyWrite.From(await (await ProposeAsync(change, deadline, node, cluster)).Result);
+
+    private async Task<ReadResult> ProveAsync(Key key, long deadline)
     {
-        using var span = EnterSpan();
-        var start = metrics?.Start() ?? 0;
-        _place!.MarkUsed();
-        DeactivateIfMoved();
-        var write = await _operations!.ChangeAsync(_key, change, deadline).WaitAsync(cancellationToken);
-        _place.SetBytes(_proposer!.HeldBytes);
-        metrics?.Changed(change, write, start);
-        return new(write);
+        using var span = BeginCall();
+        var read = await _operations!.ReadAsync(key, deadline).OffScheduler();
+        _place!.SetBytes(_proposer!.HeldBytes);
+        return read;
+    }
+
+    private async Task<WriteResult> ApplyAsync(Key key, Change change, long deadline)
+    {
+        using var span = BeginCall();
+        var write = await _operations!.ChangeAsync(key, change, deadline).OffScheduler();
+        _place!.SetBytes(_proposer!.HeldBytes);
+        return write;
     }
 
     /// <summary>Only nodes call the grains of applications' keys: no client can name such a key (rule R51).</summary>
@@ -125,9 +117,15 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
         if (_key.IsOfApplication) throw new ArgumentException(KeyError.Reserved.Message());
     }
 
-    private Activity? EnterSpan() => NodeTraces.IsOn
-        ? NodeTraces.Enter("grain", RequestContext.Get(TraceParent) as string, host.Cluster.Self)
-        : null;
+    /// <returns>The span of the call, if it is traced.</returns>
+    private Activity? BeginCall()
+    {
+        _place!.MarkUsed();
+        DeactivateIfMoved();
+        return NodeTraces.IsOn
+            ? NodeTraces.Enter("grain", RequestContext.Get(TraceParent) as string, host.Cluster.Self)
+            : null;
+    }
 
     private long LocalDeadline(long deadline, int node) =>
         node == host.Cluster.Self.Number ? deadline : host.Cluster.Deadline;

@@ -1,14 +1,6 @@
-using System.Collections.Immutable;
-using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
-using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
-using OrleansKv.Replication.Watching;
-using OrleansKv.Storage;
 
 namespace OrleansKv.Replication;
 

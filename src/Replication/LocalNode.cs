@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
@@ -8,17 +9,18 @@ namespace OrleansKv.Replication;
 
 /// <summary>This node as its peers see it.</summary>
 internal sealed class LocalNode(
-    Voters voters, Replica replica, Func<NodeStore> store, Action<Action> offload,
-    Func<PeerStatus> status, Func<PeerReply.CopyPoint> copyPoint, Action<PeerRequest.News> news, NumberRange range,
-    Func<bool> isCaughtUp)
+    Voters voters, Replica replica, NodeStore store, ReplicaHealth health, BackgroundWork background,
+    INodeEnvironment machine, NumberRange range)
     : ILocalNode
 {
+    private static readonly PeerReply.Unreachable NoVote = new("The disk of this node has no vote.");
+
     /// <summary>It would refuse late records of new keys, and each of them would need a repair.</summary>
     private static readonly PeerReply.Unreachable CatchingUp = new("The replica is catching up.");
 
-    public FrameIdentity? Identity => voters.Configuration is { } mine ? FrameIdentity.Of(mine) : null;
+    public FrameIdentity? Identity => voters.Identity;
 
-    public int Level => replica.Store.Level;
+    public int Level => voters.Level;
 
     public Hello Hello => voters.Hello;
 
@@ -30,26 +32,42 @@ internal sealed class LocalNode(
 
     public FrameIdentity? IdentityFor(NodeId peer) => voters.IdentityFor(peer);
 
-    public NodeId? Saw(FrameStamp stamp) => voters.Seen.Saw(stamp);
+    public NodeId? Saw(FrameStamp stamp) => voters.Saw(stamp);
 
-    /// <summary>
-    /// Requests that scan the disk are answered on another thread, or pings on the same stream would have to wait. The
-    /// read of one key is answered here.
-    /// </summary>
+    /// <summary>The read of one key is answered on the thread of the stream.</summary>
+    public void Answer(PeerRequest.Protocol request, IReplyReceiver receiver)
+    {
+        if (RefusalOf(request) is { } refusal) receiver.Receive(replica.Node, refusal.ToReply());
+        else ReplicaRequestHandler.Answer(replica, request, receiver);
+    }
+
     public void Answer(PeerRequest request, Action<PeerReply> reply)
     {
-        if (range.ProblemOf(request) is { } problem) reply(new PeerReply.Unreachable(problem));
-        else if (request is PeerRequest.Ping) reply(new PeerReply.Pong(status()));
+        if (RefusalOf(request) is { } refusal) reply(refusal);
+        else if (request is PeerRequest.Ping) reply(new PeerReply.Pong(health.OwnStatus));
         else if (request is PeerRequest.News announced) Answer(announced, reply);
         else if (request is PeerRequest.Forward forward) Answer(forward, reply);
         else if (request is PeerRequest.Reconfigure reconfigure) _ = AnswerAsync(reconfigure, reply);
-        else if (!voters.HasVote) reply(new PeerReply.Unreachable("The disk of this node has no vote."));
-        else if (request is PeerRequest.Next next) offload(() => _ = AnswerAsync(next, reply));
-        else if (request is PeerRequest.AskCopyPoint) reply(copyPoint());
-        else if (request is PeerRequest.Protocol { Request: Request.PrepareShare } && !isCaughtUp()) reply(CatchingUp);
+        else if (request is PeerRequest.AskCopyPoint) reply(background.CopyPoint);
         else if (request is PeerRequest.Protocol) ReplicaRequestHandler.Answer(replica, request, reply);
-        else offload(() => ReplicaRequestHandler.Answer(replica, request, reply));
+        else Offload(request, reply);
     }
+
+    private PeerReply.Unreachable? RefusalOf(PeerRequest request) => request switch
+    {
+        _ when range.ProblemOf(request) is { } problem => new(problem),
+        PeerRequest.Ping or PeerRequest.News or PeerRequest.Forward or PeerRequest.Reconfigure => null,
+        _ when !voters.HasVote => NoVote,
+        PeerRequest.Protocol { Request: Request.PrepareShare } when !background.CatchUp.IsCaughtUp => CatchingUp,
+        _ => null,
+    };
+
+    /// <summary>Scans are answered on another thread, or pings on the same stream would have to wait.</summary>
+    private void Offload(PeerRequest request, Action<PeerReply> reply) => machine.Offload(() =>
+    {
+        if (request is PeerRequest.Next next) _ = AnswerAsync(next, reply);
+        else ReplicaRequestHandler.Answer(replica, request, reply);
+    });
 
     private async Task AnswerAsync(PeerRequest.Reconfigure request, Action<PeerReply> reply) => reply(
         new PeerReply.Reconfigured(await (request.Disk == Guid.Empty
@@ -57,20 +75,20 @@ internal sealed class LocalNode(
             : voters.AdmitAsync(request.Node, request.Disk))));
 
     private async Task AnswerAsync(PeerRequest.Next request, Action<PeerReply> reply) =>
-        reply(new PeerReply.Next(await store().Next.OfferAsync(request.Keys)));
+        reply(new PeerReply.Next(await store.Next.OfferAsync(request.Keys)));
 
     private void Answer(PeerRequest.News announced, Action<PeerReply> reply)
     {
-        news(announced);
-        reply(new PeerReply.Pong(status()));
+        health.UpdatePeer(announced);
+        reply(new PeerReply.Pong(health.OwnStatus));
     }
 
     /// <summary>Without a vote the operation is not started, and the reply says so.</summary>
     private void Answer(PeerRequest.Forward request, Action<PeerReply> reply)
     {
-        const string NoVote = "The owner of the key is starting, or its disk has no vote.";
-        if (voters.HasVote) _ = store().AnswerAsync(request, reply);
-        else if (request.Change is null) reply(new PeerReply.Shown(new ReadResult.Unavailable(NoVote)));
-        else reply(new PeerReply.Written(new WriteResult.NotApplied(NoVote)));
+        const string Starting = "The owner of the key is starting, or its disk has no vote.";
+        if (voters.HasVote) _ = store.Owners.AnswerAsync(request, reply);
+        else if (request.Change is null) reply(new PeerReply.Shown(new ReadResult.Unavailable(Starting)));
+        else reply(new PeerReply.Written(new WriteResult.NotApplied(Starting)));
     }
 }

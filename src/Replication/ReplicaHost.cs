@@ -43,15 +43,11 @@ public sealed class ReplicaHost : IAsyncDisposable
         var log = logs.CreateLogger<ReplicaHost>();
         Ids = new(options.Node, disk.Identity.Starts.Current.Id);
         _commits = new(options.Node, time, TimeSpan.FromMilliseconds(options.Timing.Suspicion), log);
-        Replica = new(disk, fatal, machine.Thread) { Watch = _commits };
+        Replica = new(disk, fatal, machine.Thread, _commits);
         _voters = new(options, Replica, log, fatal, time, noVote);
-        var node = new LocalNode(
-            _voters, Replica, () => Store!, machine.Offload, () => _health!.OwnStatus, () => _background!.CopyPoint,
-            news => _health!.UpdatePeer(news), new(options.Node, time, log), () => _background!.CatchUp.IsCaughtUp);
         _links = [.. options.Nodes.Where(n => n.Key != options.Node).OrderBy(n => n.Key)
             .Select(n => new PeerLink(
-                n.Key, n.Value.Peer, machine.Transport(n.Key, n.Value.Peer), node, options.Timing, time, log))];
-        _server = machine.Server(node, logs);
+                n.Key, n.Value.Peer, machine.Transport(n.Key, n.Value.Peer), _voters, options.Timing, time, log))];
         Cluster = new(
             options.Node, [machine.Local(new LocalLink(options.Node, Replica, () => _voters.HasVote)), .. _links],
             new NodeTerms(options.Node, disk, _voters), Ids, options.Timing, time, Seeds(seed),
@@ -64,6 +60,8 @@ public sealed class ReplicaHost : IAsyncDisposable
         Watches = new(Replica, Store, Cluster, () => _voters.Voting, log);
         _background = new(options, Replica, _voters, _links, Cluster, Store, Watches, _commits, log, _stop.Token);
         _health = new(options, disk, _voters, _links, Cluster, _commits, _background, machine);
+        Local = new(_voters, Replica, Store, _health, _background, machine, new(options.Node, time, log));
+        _server = machine.Server(Local, logs);
     }
 
     public OperationIdAllocator Ids { get; }
@@ -98,6 +96,9 @@ public sealed class ReplicaHost : IAsyncDisposable
     /// <summary>The status as known to the replica, without the silo's.</summary>
     public ClusterStatus Status => _health.Status;
 
+    /// <summary>What answers the peers.</summary>
+    internal LocalNode Local { get; }
+
     internal SeenDisks Seen => _voters.Seen;
 
     /// <inheritdoc cref="PeerLink.HasLeft"/>
@@ -109,7 +110,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     {
         var meter = meters.Create(NodeMetrics.MeterName);
         var commits = new CommitMetrics(meter);
-        (Store.Metrics, Replica.Metrics, _commits.Metrics) = (new(meter, Cluster.Time), commits, commits);
+        (Store.Metrics, _commits.Metrics) = (new(meter, Cluster.Time), commits);
         NodeMetrics.Observe(meter, Cluster, Replica, Watches, _links);
         if (Replica.Store is RocksStore store)
         {

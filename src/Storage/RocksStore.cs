@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Text;
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
@@ -318,10 +317,14 @@ public sealed class RocksStore : IAcceptorStore
             var isCached = _cache.TryGet(key, out var row);
             if (!isCached) row = Find(key);
             if (!ReferenceEquals(_inFlight, inFlight)) continue;
-            if (!isCached) _cache.Install(key, row, () => ReferenceEquals(_inFlight, inFlight));
+            if (!isCached) Install(key, row, inFlight);
             return row;
         }
     }
+
+    /// <summary>A method of its own, so that a read from the cache allocates no closure.</summary>
+    private void Install(Key key, StoredRow? row, CommitInFlight inFlight) =>
+        _cache.Install(key, row, () => ReferenceEquals(_inFlight, inFlight));
 
     private DiskUse Measure()
     {

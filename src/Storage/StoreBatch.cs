@@ -40,6 +40,14 @@ public sealed class StoreBatch
     public bool IsEmpty => Rows.Count == 0 && State is null && Configuration is null && Progress.Count == 0
         && Peers.Count == 0 && Loss is null && Level == 0 && Survivors is null;
 
+    public bool HasPeer(NodeId node)
+    {
+        foreach (var peer in Peers)
+            if (peer.Node == node)
+                return true;
+        return false;
+    }
+
     /// <summary>The change number before the first row of this batch.</summary>
     /// <param name="last">The number assigned last before it.</param>
     public long NumberBeforeRows(long last) => State is null && Configuration is null ? last : last + 1;

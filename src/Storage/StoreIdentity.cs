@@ -1,5 +1,3 @@
-using OrleansKv.Consensus;
-
 namespace OrleansKv.Storage;
 
 /// <summary>The identity of a disk.</summary>

@@ -128,7 +128,7 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
 /// <param name="State">The state of the store after it.</param>
 /// <param name="Survivors">The rows that a sweep leaves; null: it is no sweep.</param>
 internal sealed record PreparedCommit(
-    IReadOnlyDictionary<Key, StoredRow?> Before, IReadOnlyList<StoredRow> After, StoreBatch Batch,
+    IReadOnlyDictionary<Key, StoredRow?> Before, List<StoredRow> After, StoreBatch Batch,
     CommittedState State, IReadOnlyList<StoredRow>? Survivors)
 {
     /// <summary>What it takes on disk, roughly.</summary>

@@ -80,7 +80,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             await clients.StopAsync();
             output.WriteLine($"{clients.Count} operations, {clients.Failures.Count} errors");
             Assert.Empty(clients.Failures);
-            Assert.Contains("feature level 2", await Today.KvAsync(home, "status"));
+            Assert.Contains("feature level 3", await Today.KvAsync(home, "status"));
             await UseAsync(released, home, cluster.Nodes.Select(node => node.Http));
             await Today.KvAsync(home, "clear --yes");
             await Today.KvAsync(home, $"restore {home}/old.backup");
@@ -174,7 +174,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     private static async Task RaisedAsync(LocalCluster cluster)
     {
         foreach (var node in cluster.Nodes)
-            await Poll.UntilAsync($"{node.Name} has raised its level", async () => await LevelAsync(node) > 1);
+            await Poll.UntilAsync($"{node.Name} has raised its level", async () => await LevelAsync(node) == 3);
     }
 
     private static async Task<int> LevelAsync(Node node) =>

@@ -36,7 +36,7 @@ public sealed class CommitMonitorTests
     {
         foreach (var turn in new[] { 1, 2 })
         {
-            _watch.Run(() =>
+            _watch.Run(_ =>
             {
                 Pass(999);
                 Assert.Null(_watch.HangsFor);
@@ -45,7 +45,7 @@ public sealed class CommitMonitorTests
                 _watch.Report();
                 Pass(500);
                 _watch.Report();
-            });
+            }, turn);
             Assert.Null(_watch.HangsFor);
             Assert.Equal(turn, _log.Lines.Count(line => line.StartsWith(
                 "Warning: The disk of A hangs: a commit has not completed for 1.0 s", StringComparison.Ordinal)));
@@ -53,7 +53,7 @@ public sealed class CommitMonitorTests
         }
     }
 
-    private void Commit(int milliseconds) => _watch.Run(() => Pass(milliseconds));
+    private void Commit(int milliseconds) => _watch.Run(Pass, milliseconds);
 
     private void Pass(int milliseconds) => _time.Advance(TimeSpan.FromMilliseconds(milliseconds));
 }

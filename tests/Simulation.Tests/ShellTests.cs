@@ -71,6 +71,18 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
             seed => new ShellRun(ShellPlan.FromSeed(seed, "repeats")),
             seed => ShellRun.Check(ShellPlan.FromSeed(seed, "repeats"))).Run(usually: 25, inLongRuns: 500);
 
+    /// <summary>Although its owner fails, and the key forgets its id (rules R68 to R70).</summary>
+    [Theory]
+    [InlineData("owners", 18)]
+    [InlineData("owners-and-clocks", 6)]
+    [InlineData("owners-and-clears", 6)]
+    [InlineData("owners-and-erasing", 6)]
+    public void Whole_hosts_apply_a_change_that_a_node_repeats_at_most_once(string theme, int seeds) =>
+        new Search(
+            $"whole hosts with {theme}",
+            seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: seeds, inLongRuns: 500);
+
     /// <summary>Although scans skip deleted keys, and clears sweep the stores (rules R63 to R65).</summary>
     [Theory]
     [InlineData("lists")]

@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using System.Text;
-
 namespace OrleansKv.Consensus.Binary;
 
 /// <summary>Bytes from a disk or a peer that are not in the format. The message is for the log.</summary>

@@ -3,14 +3,14 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Consensus.Codec;
 
 /// <summary>Changes as bytes, for forwarding to the owner of the key.</summary>
-/// <remarks>
-/// <see cref="Change.AsOf"/> and <see cref="Change.SentBy"/> are left out: the node that proposes the change sets
-/// them.
-/// </remarks>
+/// <remarks>The times that the node that proposes a change sets are left out.</remarks>
 public static class ChangeCodec
 {
     /// <summary>In the byte of the kind: the time of the first attempt follows.</summary>
     private const byte IsRepeat = 0x80;
+
+    /// <summary>In the byte of the kind: a fence follows.</summary>
+    private const byte IsFenced = 0x40;
 
     private const int LongestTag = 128;
 
@@ -18,15 +18,17 @@ public static class ChangeCodec
     {
         to.Number(change.Id.High);
         to.Number(change.Id.Low);
-        to.Byte((byte)((byte)change.Kind | (change.SentAfter == 0 ? 0 : IsRepeat)));
-        if (change.SentAfter != 0) to.Number(change.SentAfter);
+        var isRepeat = !change.FirstSentAfter.IsNone;
+        to.Byte((byte)((byte)change.Kind | (isRepeat ? IsRepeat : 0) | (change.Fence is null ? 0 : IsFenced)));
+        if (isRepeat) to.Number(change.FirstSentAfter.Milliseconds);
+        if (change.Fence is { } fence) Write(to, fence);
         to.Byte((byte)change.Condition.Kind);
         if (change.Condition.Tag is { } tag) to.Text(tag);
         else to.Number(change.Condition.Revision);
-        to.Number(change.ExpiresAt);
+        to.Number(change.Expiry.Milliseconds);
         to.UInt32(change.Fingerprint);
         to.Signed(change.By);
-        to.Number(change.Ttl);
+        to.Number(change.TimeToLive.WholeMilliseconds());
         to.Flag(change.Value is not null);
         if (change.Value is { } value) to.Value(value);
     }
@@ -35,18 +37,39 @@ public static class ChangeCodec
     {
         var id = new OperationId(from.UnsignedNumber(), from.UnsignedNumber());
         var first = from.Byte();
-        var kind = (ChangeKind)(first & ~IsRepeat);
+        var kind = (ChangeKind)(first & ~(IsRepeat | IsFenced));
         var operation = OperationTable.Find(kind, hasValue: false)
             ?? throw new CodecException($"Change kind {(byte)kind} is unknown.");
         var sentAfter = (first & IsRepeat) != 0 ? from.Number() : 0;
+        var fence = (first & IsFenced) != 0 ? ReadFence(ref from) : null;
         var condition = ReadCondition(ref from);
         var (expires, fingerprint, by, ttl) = (from.Number(), from.UInt32(), from.Signed(), from.Number());
         if (ttl > Limits.TimeToLive.TotalMilliseconds)
             throw new CodecException($"A time to live of {ttl} ms is too long.");
         var value = from.Flag() ? from.Value() : null;
         if (value is null && operation.Has(Takes.Value)) throw new CodecException($"'{operation.Name}' has no value.");
-        return new(id, value, condition, expires, fingerprint, kind, by) { Ttl = ttl, SentAfter = sentAfter };
+        return new(id, value, condition)
+        {
+            Kind = kind,
+            By = by,
+            Fingerprint = fingerprint,
+            Expiry = new(expires),
+            TimeToLive = TimeSpan.FromMilliseconds(ttl),
+            FirstSentAfter = new(sentAfter),
+            Fence = fence,
+        };
     }
+
+    private static void Write(ByteWriter to, Fence fence)
+    {
+        to.Number(fence.Counter);
+        to.Number(fence.Epoch);
+        to.Number(fence.Mark.Milliseconds);
+        to.Flag(fence.IsClosing);
+    }
+
+    private static Fence ReadFence(ref ByteReader from) =>
+        new(from.Number(), from.Number(), new(from.Number())) { IsClosing = from.Flag() };
 
     private static Condition ReadCondition(ref ByteReader from)
     {

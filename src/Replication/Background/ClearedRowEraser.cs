@@ -1,6 +1,4 @@
-using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Storage;
 

@@ -60,7 +60,7 @@ internal sealed class Expirer(
 
     public async Task RunAsync(CancellationToken cancellation)
     {
-        replica.Expiring = (key, at) => _announced.Enqueue((key, at));
+        replica.Committed += Announce;
         while (!cancellation.IsCancellationRequested)
         {
             try
@@ -84,7 +84,15 @@ internal sealed class Expirer(
             var isDueSoon = _expiries.EarliestDue <= Now + (2 * IdlePause);
             await cluster.PauseAsync(isDueSoon ? Pause : IdlePause, cancellation);
         }
-        replica.Expiring = null;
+        replica.Committed -= Announce;
+    }
+
+    /// <summary>On the thread of the writer. The same value may be announced more than once.</summary>
+    private void Announce(StoreBatch committed)
+    {
+        foreach (var (key, row) in committed.Rows)
+            if (row?.Entry is { ExpiresAt: > 0 and var at, Value: not null })
+                _announced.Enqueue((key, at));
     }
 
     /// <summary>Deletes the keys that are due, and walks the store when the known keys run out.</summary>

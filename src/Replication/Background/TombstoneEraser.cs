@@ -1,8 +1,5 @@
-using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations;
-using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Clocks;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Clocks;
 

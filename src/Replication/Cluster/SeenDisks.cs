@@ -22,7 +22,7 @@ internal sealed class SeenDisks
     {
         _replica = replica;
         _entries = [.. replica.Store.Peers.Select(peer => new Entry(peer) { IsStored = true })];
-        replica.BeforeCommit = AddTo;
+        replica.Committing += AddTo;
     }
 
     /// <summary>Some number is higher than what is on disk.</summary>
@@ -96,7 +96,7 @@ internal sealed class SeenDisks
     public void AddTo(StoreBatch batch)
     {
         foreach (var entry in _entries)
-            if (entry.IsDirty && batch.Peers.TrueForAll(other => other.Node != entry.Node))
+            if (entry.IsDirty && !batch.HasPeer(entry.Node))
                 batch.Peers.Add(entry.MarkStored());
     }
 
@@ -110,7 +110,13 @@ internal sealed class SeenDisks
         }
     }
 
-    private Entry? Find(NodeId peer) => _entries.FirstOrDefault(entry => entry.Node == peer);
+    private Entry? Find(NodeId peer)
+    {
+        foreach (var entry in _entries)
+            if (entry.Node == peer)
+                return entry;
+        return null;
+    }
 
     private sealed class Entry(PeerStart start)
     {

@@ -1,5 +1,3 @@
-using OrleansKv.Replication.Clocks;
-
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>

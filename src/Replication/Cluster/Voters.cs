@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Cluster;
 /// <summary>
 /// Who votes, as this node knows it: the configuration, its own vote, and the disks of its peers.
 /// </summary>
-internal sealed class Voters
+internal sealed class Voters : ILocalIdentity
 {
     private readonly ReplicaOptions _options;
     private readonly Replica _replica;
@@ -82,6 +82,10 @@ internal sealed class Voters
     /// </summary>
     public long BallotBoot => (Mine ?? new(_options.Node, Guid.Empty)).BallotBoot(_replica.Store.Identity.Boot);
 
+    public FrameIdentity? Identity => _configuration is { } mine ? FrameIdentity.Of(mine) : null;
+
+    public int Level => _replica.Store.Level;
+
     public bool IsServing => _isServing;
 
     public ClusterConfiguration? Configuration => _configuration;
@@ -116,6 +120,8 @@ internal sealed class Voters
             if (_configuration is null)
                 Apply(_formation.Form());
     }
+
+    public NodeId? Saw(FrameStamp stamp) => Seen.Saw(stamp);
 
     public Hello HelloTo(NodeId peer) => Hello with { Seen = Seen.Of(peer) };
 
@@ -158,7 +164,7 @@ internal sealed class Voters
     public Task<string?> AdmitAsync(NodeId node, Guid disk) =>
         ReconfigureAsync(mine => Reconfiguration.Admit(mine, node, disk));
 
-    /// <inheritdoc cref="ILocalNode.MeetAsync"/>
+    /// <inheritdoc cref="ILocalIdentity.MeetAsync"/>
     public async Task MeetAsync(Hello theirs, bool isAnswer)
     {
         bool isMember;

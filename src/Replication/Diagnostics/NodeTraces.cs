@@ -68,6 +68,13 @@ internal sealed class OpenSpan(Activity span, int answers)
 
     public TraceParent Context { get; } = new(span.TraceId, span.SpanId);
 
+    /// <summary>A callback that counts an answer before it calls this one.</summary>
+    public Action<T> EndingWith<T>(Action<T> callback) => answer =>
+    {
+        Answered();
+        callback(answer);
+    };
+
     public void Answered()
     {
         if (Interlocked.Decrement(ref _missing) != 0) return;

@@ -65,6 +65,12 @@ public sealed record ClusterContext(
         }
     }
 
+    /// <summary>Why this node must not propose; null if it may.</summary>
+    public WriteResult.NotApplied? NoVote =>
+        MayPropose() ? null : new($"{Self} is starting, or its disk has no vote.");
+
+    public WriteResult.NotApplied NoMajority => new($"{Self} reaches no majority of the replicas.");
+
     /// <summary>Why a value cannot be stored on a majority; null when it can, as far as this node knows.</summary>
     public WriteResult.InsufficientStorage? NoRoom
     {
@@ -105,24 +111,20 @@ public sealed record ClusterContext(
     /// <summary>The feature level of the cluster, as this node knows it (rule R59).</summary>
     public Func<int> Level { get; init; } = () => FeatureLevel.First;
 
-    /// <summary>Notes in a change that it has been sent by now (rule R60).</summary>
-    public Change WithSentBy(Change change) =>
-        Level() < FeatureLevel.Times ? change : change with { SentBy = Clock.Latest };
-
     /// <summary>
     /// Turns the age of a repeat that has just arrived into the time after which its first attempt was sent, by the
     /// clocks of a majority (rule R60). If it says when a node received that attempt, no delay has to be assumed.
     /// </summary>
     public Change WithSentAfter(Change change)
     {
-        if (change.Age == 0) return change;
-        if (Level() < FeatureLevel.Times) return change with { SentAfter = 0 };
-        var age = change.Age + AgeSlack;
+        if (change.RepeatAge == TimeSpan.Zero) return change;
+        if (Level() < FeatureLevel.Times) return change with { FirstSentAfter = UnixTime.None };
+        var age = change.RepeatAge.WholeMilliseconds() + AgeSlack;
         // The ids of an entry are lost with its tombstone, which is erased when it is that old.
         var sentAfter = age < Timing.Grace
-            ? Math.Max(Clock.Earliest - age, change.SentAfter - ClockSlack)
-            : Change.LongAgo;
-        return change with { SentAfter = Math.Max(sentAfter, Change.LongAgo) };
+            ? Math.Max(Clock.Earliest - age, change.FirstSentAfter.Milliseconds - ClockSlack)
+            : 0;
+        return change with { FirstSentAfter = sentAfter > 0 ? new(sentAfter) : Change.SentLongAgo };
     }
 
     /// <summary>Whether the entry has expired by the clocks of a majority (rule R48).</summary>

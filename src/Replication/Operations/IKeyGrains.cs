@@ -1,9 +1,3 @@
-using System.Diagnostics;
-using OrleansKv.Consensus;
-using OrleansKv.Replication.Diagnostics;
-using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Replicas;
-
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using OrleansKv.Consensus;
-
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>Proposes for one key, or for any.</summary>

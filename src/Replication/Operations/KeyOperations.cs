@@ -8,28 +8,28 @@ namespace OrleansKv.Replication.Operations;
 /// </summary>
 public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 {
-    private const string NoMajority = "No majority of the replicas answered in time.";
+    internal const string NoMajority = "No majority of the replicas answered in time.";
 
     /// <summary>In milliseconds.</summary>
     private const int ClockPause = 10;
     private const int MajorityTimeout = 80;
 
-    private static readonly WriteResult ClocksUnknown = new WriteResult.NotApplied(
-        "The clocks of a majority of the nodes are not known yet, and the change has a time to live.");
+    private static readonly WriteResult ClocksUnknown =
+        new WriteResult.NotApplied("The clocks of a majority of the nodes are not known yet.");
 
     public async Task<WriteResult> ChangeAsync(Key key, Change change, long deadline)
     {
         if (FeatureLevel.Refusal(cluster.Level(), change) is { } tooEarly) return tooEarly;
-        if (change.Ttl != 0)
+        if (change.TimeToLive != TimeSpan.Zero || IsTimed(change))
         {
-            if (await WaitForClocksAsync(deadline) is not { } now) return ClocksUnknown;
-            change = change.WithExpiryFrom(now);
+            if (await WaitForClocksAsync(deadline) is not { } now)
+                return cluster.NoVote ?? (cluster.ReachesMajority ? ClocksUnknown : cluster.NoMajority);
+            change = Stamped(change, now).ExpiringFrom(new(now));
         }
-        change = cluster.WithSentBy(change);
         while (true)
         {
-            var timed = change.BuildsOnValue ? change with { AsOf = cluster.Clock.Earliest } : change;
-            var proposed = await proposer.ProposeAsync(key, timed, deadline);
+            if (change.BuildsOnValue) change = change with { ProposedAt = new(cluster.Clock.Earliest) };
+            var proposed = await proposer.ProposeAsync(key, change, deadline).OffScheduler();
             if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
             else if (!proposed.Result.MetOverdue()) return proposed.Result;
         }
@@ -50,7 +50,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 
     /// <summary>The result of a read that found a chosen entry.</summary>
     /// <returns>Null if it was overdue, and another change came before its expiry: read again.</returns>
-    public async Task<ReadResult?> ResultOrExpireAsync(Key key, Entry? entry, long deadline)
+    public async ValueTask<ReadResult?> ResultOrExpireAsync(Key key, Entry? entry, long deadline)
     {
         if (entry is null || !cluster.IsDue(entry)) return ResultOf(entry, confirmed: true);
         return await ExpireAsync(key, entry, deadline) switch
@@ -63,7 +63,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 
     /// <summary>The tombstone keeps the expiry, by which a watcher distinguishes expiry from deletion.</summary>
     public static Change Expiry(ClusterContext cluster, Entry overdue) =>
-        Change.Delete(cluster.Ids.Next(), overdue.Revision) with { ExpiresAt = overdue.ExpiresAt };
+        Change.Delete(cluster.Ids.Next(), overdue.Revision) with { Expiry = new(overdue.ExpiresAt) };
 
     public static ReadResult ResultOf(Entry? entry, bool confirmed)
     {
@@ -74,12 +74,20 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         return new ReadResult.Found(value, entry.Revision, expires, confirmed);
     }
 
+    /// <summary>Whether its id is recorded with a time.</summary>
+    private bool IsTimed(Change change) => change.Fence is not null || cluster.Level() >= FeatureLevel.Times;
+
+    /// <summary>Notes that the change has been sent by now (rule R60), and not before its mark (rule R68).</summary>
+    private Change Stamped(Change change, long now) => IsTimed(change)
+        ? change with { LastSentBy = new(Math.Max(now, change.Fence?.Mark.Milliseconds ?? 0)) }
+        : change;
+
     /// <summary>
-    /// From when a time to live counts (rule R47). It is known once a majority has answered a ping, which is only a
-    /// moment after the first streams were opened, or after the clock of this node was set.
+    /// The latest time of the store (rules R47 and R60). It is known once a majority has answered a ping, which is only
+    /// a moment after the first streams were opened, or after the clock of this node was set.
     /// </summary>
     /// <returns>Null if it is not known in time, or no majority is reachable.</returns>
-    private async Task<long?> WaitForClocksAsync(long deadline)
+    private async ValueTask<long?> WaitForClocksAsync(long deadline)
     {
         for (var waited = 0; ; waited += ClockPause)
         {
@@ -101,5 +109,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             : null;
 
     private async Task<WriteResult> ExpireAsync(Key key, Entry overdue, long deadline) =>
-        (await proposer.ProposeAsync(key, cluster.WithSentBy(Expiry(cluster, overdue)), deadline)).Result;
+        await WaitForClocksAsync(deadline) is { } now
+            ? (await proposer.ProposeAsync(key, Stamped(Expiry(cluster, overdue), now), deadline)).Result
+            : ClocksUnknown;
 }

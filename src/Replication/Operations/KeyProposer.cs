@@ -22,7 +22,6 @@ public sealed class KeyProposer : IProposer, IDisposable
     private readonly InitialTerm? _initialTerm;
     private readonly Proposer _proposer;
     private readonly Lock _gate = new();
-    private readonly Queue<Effect> _effects = new();
     private readonly ITimer _timer;
     private long _timerAt = long.MaxValue;
     private bool _isExecuting;
@@ -40,7 +39,10 @@ public sealed class KeyProposer : IProposer, IDisposable
         (_cluster, _key) = (cluster, key);
         if (own is not null) _initialTerm = new(key, cluster, own);
         var timing = ProposerTiming.Default with { RoundTimeout = cluster.Timing.Round };
-        _proposer = new Proposer(key, cluster.Voters, cluster.Terms, new Random(cluster.Seed()), timing);
+        _proposer = new Proposer(key, cluster.Voters, cluster.Terms, new Random(cluster.Seed()), timing)
+        {
+            DroppedIds = own?.DroppedIds,
+        };
         _timer = cluster.Time.CreateTimer(OnTimer, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
@@ -48,11 +50,7 @@ public sealed class KeyProposer : IProposer, IDisposable
     /// <param name="deadline">On <see cref="ClusterContext.Now"/>; it ends by then.</param>
     public Task<Proposed> ProposeAsync(Change? change, long deadline)
     {
-        if (!_cluster.MayPropose())
-        {
-            var refused = new WriteResult.NotApplied($"{_cluster.Self} is starting, or its disk has no vote.");
-            return Task.FromResult(new Proposed(refused, null));
-        }
+        if (_cluster.NoVote is { } noVote) return Task.FromResult(new Proposed(noVote, null));
         if (FeatureLevel.Hides(_cluster.Level(), _key))
             return Task.FromResult(new Proposed(NodeStore.NoLegacyKeys, null));
         if (change is { IsDelete: false } && !_key.IsVital && _cluster.NoRoom is { } full)
@@ -116,7 +114,7 @@ public sealed class KeyProposer : IProposer, IDisposable
             await Task.Delay(TimeSpan.FromMilliseconds(MajorityPause), _cluster.Time);
             if (_cluster.ReachesMajority) return await SubmitAsync(change, deadline);
         }
-        return new(new WriteResult.NotApplied($"{_cluster.Self} reaches no majority of the replicas."), null);
+        return new(_cluster.NoMajority, null);
     }
 
     /// <summary>Once disposed, it has no timer left to end an operation by its deadline.</summary>
@@ -150,10 +148,8 @@ public sealed class KeyProposer : IProposer, IDisposable
     /// <returns>Whether the caller must execute them.</returns>
     private bool QueueEffects()
     {
-        var effects = _proposer.TakeEffects();
-        for (var i = 0; i < effects.Count; i++) _effects.Enqueue(effects[i]);
         ArmTimer();
-        if (_isExecuting || _effects.Count == 0) return false;
+        if (_isExecuting || !_proposer.HasEffects) return false;
         return _isExecuting = true;
     }
 
@@ -166,7 +162,7 @@ public sealed class KeyProposer : IProposer, IDisposable
     {
         lock (_gate)
         {
-            if (_effects.TryDequeue(out var effect)) return effect;
+            if (_proposer.TakeEffect() is { } effect) return effect;
             _isExecuting = false;
             return null;
         }
@@ -189,18 +185,13 @@ public sealed class KeyProposer : IProposer, IDisposable
 
     private void Send(Effect.Broadcast send, OpenSpan? span)
     {
-        var call = new ProtocolCall(send.Request, send.ConfigurationEpoch, span?.Context);
-        var claim = _initialTerm?.Claim; // this node may store the key before a peer refuses it
-        foreach (var link in _cluster.Links)
-            link.Send(call, reply =>
-            {
-                span?.Answered();
-                // A later request of the same term may have overtaken this one.
-                if (reply is Reply.Rejected { Promised: var promised }
-                    && promised.Term != (send.Request as Request.Accept)?.Ballot.Term)
-                    claim?.InvalidateShare();
-                Receive(link.Node, send.Round, reply);
-            });
+        var request = new PeerRequest.Protocol(send.Request)
+        {
+            ConfigurationEpoch = send.ConfigurationEpoch,
+            Trace = span?.Context,
+        };
+        var round = new Round(this, send, _initialTerm?.Claim, span);
+        foreach (var link in _cluster.Links) link.Send(request, round);
     }
 
     private OpenSpan? BeginSpan(Request request) => _traced is { } operation
@@ -232,6 +223,21 @@ public sealed class KeyProposer : IProposer, IDisposable
             if (!QueueEffects()) return;
         }
         ExecuteEffects();
+    }
+
+    /// <param name="claim">As it was at the start: this node may store the key before a peer refuses it.</param>
+    private sealed class Round(KeyProposer proposer, Effect.Broadcast sent, ShareClaim? claim, OpenSpan? span)
+        : IReplyReceiver
+    {
+        public void Receive(NodeId from, Reply reply)
+        {
+            span?.Answered();
+            // A later request of the same term may have overtaken this one.
+            if (reply is Reply.Rejected { Promised: var promised }
+                && promised.Term != (sent.Request as Request.Accept)?.Ballot.Term)
+                claim?.InvalidateShare();
+            proposer.Receive(from, sent.Round, reply);
+        }
     }
 
     private sealed class Operation(Change? change, long deadline, WaitingOperations waiting, TraceParent? trace)

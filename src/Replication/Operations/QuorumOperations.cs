@@ -11,7 +11,6 @@ namespace OrleansKv.Replication.Operations;
 public sealed class QuorumOperations
 {
     private readonly ClusterContext _cluster;
-    private readonly RegisterReader _reader;
     private readonly Clearing _clearing;
     private readonly ProposerPool _proposers;
     private readonly KeyOperations _operations;
@@ -19,21 +18,20 @@ public sealed class QuorumOperations
     internal QuorumOperations(ClusterContext cluster, Replica replica)
     {
         _cluster = cluster;
-        _reader = new(cluster);
         _clearing = new(cluster);
         _proposers = new(cluster, replica);
         _operations = new(cluster, _proposers);
     }
 
-    /// <summary>A quorum read, without a disk write.</summary>
-    /// <returns>Null if it proves nothing: use the key's grain, or propose the identity.</returns>
-    public async Task<ReadResult?> TryReadAsync(Key key, long deadline) =>
-        await _reader.TryReadAsync(key, deadline) is { } read
-            ? await _operations.ResultOrExpireAsync(key, read.Entry, deadline)
-            : null;
+    /// <summary>A quorum read, without a disk write; if it proves nothing, a read by proposing.</summary>
+    public Task<ReadResult> ReadAsync(Key key, long deadline) => ReadAsync(key, deadline, ReadByProposingAsync);
 
-    public async Task<ReadResult> ReadAsync(Key key, long deadline) =>
-        await TryReadAsync(key, deadline) ?? await ReadByProposingAsync(key, deadline);
+    /// <param name="otherwise">Reads with proof if the quorum proves nothing.</param>
+    internal async Task<ReadResult> ReadAsync(Key key, long deadline, Func<Key, long, Task<ReadResult>> otherwise) =>
+        await QuorumRead.RunAsync(_cluster, key, deadline) is { } read
+        && await _operations.ResultOrExpireAsync(key, read.Entry, deadline) is { } result
+            ? result
+            : await otherwise(key, deadline);
 
     /// <summary>Reads by proposing the identity if nothing else is proof.</summary>
     public Task<ReadResult> ReadByProposingAsync(Key key, long deadline) => _operations.ReadAsync(key, deadline);
@@ -46,17 +44,17 @@ public sealed class QuorumOperations
 
     /// <param name="revisionFloor">0: the floors of the replicas are left alone.</param>
     /// <param name="epoch">The epoch to clear; null: the highest.</param>
-    public Task<WriteResult> ClearAsync(long revisionFloor, long deadline, long? epoch = null) => _cluster.MayPropose()
-        ? _clearing.RunAsync(revisionFloor, epoch, deadline)
-        : Task.FromResult<WriteResult>(
-            new WriteResult.NotApplied($"{_cluster.Self} is starting, or its disk has no vote."));
+    public Task<WriteResult> ClearAsync(long revisionFloor, long deadline, long? epoch = null) =>
+        _cluster.NoVote is { } noVote
+            ? Task.FromResult<WriteResult>(noVote)
+            : _clearing.RunAsync(revisionFloor, epoch, deadline);
 
     /// <summary>
     /// The recorded result of a change that was sent and not answered, from the chosen entry. Null if it is not
     /// there, which proves nothing.
     /// </summary>
     public async Task<WriteResult.Committed?> FindAsync(Key key, Change change) =>
-        (await _reader.TryReadAsync(key, _cluster.Deadline))?.Entry?.Find(change.Id) is { } applied
+        (await TryReadEntryAsync(key))?.Entry?.Find(change.Id) is { } applied
         && change.IsRequestOf(applied)
             ? applied.Result
             : null;
@@ -77,7 +75,7 @@ public sealed class QuorumOperations
 
     /// <summary>The chosen entry, which may be a tombstone, without a disk write.</summary>
     /// <returns>Null if the answers prove nothing.</returns>
-    internal Task<ProvenEntry?> TryReadEntryAsync(Key key) => _reader.TryReadAsync(key, _cluster.Deadline);
+    internal Task<ProvenEntry?> TryReadEntryAsync(Key key) => QuorumRead.RunAsync(_cluster, key, _cluster.Deadline);
 
     /// <summary>The same through a proposer, which proposes the identity if nothing else is proof.</summary>
     /// <returns>Null if no majority answered in time.</returns>

@@ -4,93 +4,91 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <summary>How one quorum read ended.</summary>
-/// <param name="Verdict">Open if no majority answered in time.</param>
-/// <param name="Entry">If Chosen, the chosen entry; null if the key is proven absent.</param>
-/// <param name="StaleEpoch">The highest clear epoch that rejected the read; 0 if none did.</param>
-internal readonly record struct ReadOutcome(ReadVerdict Verdict, Entry? Entry, long StaleEpoch);
-
 /// <summary>
-/// One read of one key: first from this node's replica and one peer, then from the others if those disagree, fail or
-/// take long.
+/// One read of one key in one clear epoch, without a disk write: first from this node's replica and one peer, then from
+/// the others if those disagree, fail or take long.
 /// </summary>
-internal sealed class QuorumRead
+internal sealed class QuorumRead : IReplyReceiver
 {
+    /// <summary>A concurrent clear costs another read; more reads than this cannot be explained by clears.</summary>
+    private const int MaxEpochs = 8;
+
     private readonly ClusterContext _cluster;
     private readonly Key _key;
-    private readonly long _epoch;
     private readonly long _configuration;
     private readonly long _deadline;
-    private readonly TraceParent? _trace = NodeTraces.Current;
-    private readonly Lock _gate = new();
+    private readonly long _roundEnd;
+    private readonly TaskCompletionSource<ProvenEntry?> _done;
+
+    /// <summary>It is also the lock of the fields below it.</summary>
     private readonly ReadTally _tally;
-
-    /// <summary>Has a copy, because later answers still change the tally.</summary>
-    private readonly TaskCompletionSource<ReadOutcome> _done =
-        new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-    private readonly Queue<IReplicaLink> _notAsked;
+    private NodeSet _asked;
     private int _open;
+    private bool _isOver;
     private ITimer? _timer;
 
-    public QuorumRead(ClusterContext cluster, Key key, long epoch, long deadline)
+    private QuorumRead(ClusterContext cluster, Key key, long deadline, TaskCompletionSource<ProvenEntry?> done)
     {
-        (_cluster, _key, _epoch, _deadline) = (cluster, key, epoch, deadline);
+        (_cluster, _key, _deadline, _done) = (cluster, key, deadline, done);
         _configuration = cluster.Terms.ConfigurationEpoch;
+        _roundEnd = Math.Min(deadline, cluster.Now + cluster.Timing.Round); // a longer read leaves no time to propose
         _tally = new(cluster.Voters);
-        _notAsked = new(Order(cluster, key));
     }
 
-    /// <returns>The verdict of the answers received by the deadline.</returns>
-    public Task<ReadOutcome> RunAsync()
+    private long Epoch { get; init; }
+
+    private int Turn { get; init; }
+
+    private TraceParent? Trace { get; init; }
+
+    /// <param name="deadline">On <see cref="ClusterContext.Now"/>; it ends by then.</param>
+    /// <returns>Null if the answers prove nothing: use the key's grain, or propose the identity.</returns>
+    public static Task<ProvenEntry?> RunAsync(ClusterContext cluster, Key key, long deadline)
+    {
+        var done = new TaskCompletionSource<ProvenEntry?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var epoch = ClearEpochs.Of(key, cluster.Terms.Epoch);
+        new QuorumRead(cluster, key, deadline, done) { Epoch = epoch, Turn = 1, Trace = NodeTraces.Current }.Start();
+        return done.Task;
+    }
+
+    public void Receive(NodeId from, Reply reply)
+    {
+        bool isDecided;
+        lock (_tally)
+        {
+            if (_isOver) return;
+            _tally.Add(from, reply);
+            isDecided = _isOver = _tally.Verdict != ReadVerdict.Open;
+        }
+        if (isDecided) End();
+        else Settle();
+    }
+
+    private void Start()
     {
         Ask(Tally.Quorum(_cluster.Voters));
-        lock (_gate)
-        {
-            if (_done.Task.IsCompleted) return _done.Task;
-            var hedge = Wait(_cluster.Timing.Hedge);
-            _timer = _cluster.Time.CreateTimer(_ => OnTimer(), null, hedge, Timeout.InfiniteTimeSpan);
-        }
-        return _done.Task;
+        lock (_tally)
+            if (!_isOver)
+                _timer = _cluster.Time.CreateTimer(
+                    static read => ((QuorumRead)read!).OnTimer(), this, Wait(_cluster.Timing.Hedge),
+                    Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>
-    /// This node's replica first, because it is the nearest. Reachable peers next, rotated by key to share the load.
-    /// </summary>
-    private static IReplicaLink[] Order(ClusterContext cluster, Key key)
-    {
-        var turns = cluster.Voters + 1;
-        var turn = key.Text[^1] + key.Text.Length;
-        IReplicaLink[] links = [.. cluster.Links];
-        Span<int> ranks = stackalloc int[links.Length];
-        for (var i = 0; i < links.Length; i++) ranks[i] = Rank(links[i]);
-        ranks.Sort(links.AsSpan());
-        return links;
-
-        int Rank(IReplicaLink link)
-        {
-            if (link.Node == cluster.Self) return -1;
-            return (link.IsReachable ? 0 : turns) + ((link.Node.Number + turn) % turns);
-        }
-    }
-
-    /// <summary>At most until the deadline; at least a millisecond, the minimum of a timer.</summary>
+    /// <summary>At most until the end of the round; at least a millisecond, the minimum of a timer.</summary>
     private TimeSpan Wait(long milliseconds) =>
-        TimeSpan.FromMilliseconds(Math.Max(1, Math.Min(milliseconds, _deadline - _cluster.Now)));
+        TimeSpan.FromMilliseconds(Math.Max(1, Math.Min(milliseconds, _roundEnd - _cluster.Now)));
 
     private void OnTimer()
     {
-        lock (_gate)
+        bool isLate;
+        lock (_tally)
         {
-            if (_done.Task.IsCompleted) return;
-            if (_cluster.Now >= _deadline)
-            {
-                End();
-                return;
-            }
-            _timer?.Change(Wait(long.MaxValue), Timeout.InfiniteTimeSpan);
+            if (_isOver) return;
+            isLate = _isOver = _cluster.Now >= _roundEnd;
+            if (!isLate) _timer?.Change(Wait(long.MaxValue), Timeout.InfiniteTimeSpan);
         }
-        AskAll();
+        if (isLate) End();
+        else AskAll();
     }
 
     private void AskAll() => Ask(int.MaxValue);
@@ -98,32 +96,37 @@ internal sealed class QuorumRead
     private void Ask(int count)
     {
         Request.Read? asked = null;
-        lock (_gate) _open++; // counts this loop: an answer that arrives while it sends must not start the rest
+        lock (_tally) _open++; // counts this loop: an answer that arrives while it sends must not start the rest
         for (; count > 0; count--)
         {
             IReplicaLink? link;
-            Ballot known;
-            lock (_gate)
+            lock (_tally)
             {
-                if (_done.Task.IsCompleted || !_notAsked.TryDequeue(out link)) break;
-                _open++;
-                known = _tally.Known;
+                if (_isOver || (link = NextLink()) is null) break;
+                (_asked, _open) = (_asked.With(link.Node), _open + 1);
+                asked = new(_key, Epoch, _tally.Known);
             }
-            asked = new(_key, _epoch, known);
-            link.Send(new ProtocolCall(asked, _configuration, _trace), reply => Count(link.Node, reply));
+            link.Send(new(asked) { ConfigurationEpoch = _configuration, Trace = Trace }, this);
         }
         if (asked is not null) _cluster.Rounds.Count(asked);
         Settle();
     }
 
-    private void Count(NodeId from, Reply reply)
+    /// <summary>
+    /// This node's replica first, because it is the nearest. Reachable peers next, rotated by key to share the load.
+    /// </summary>
+    private IReplicaLink? NextLink()
     {
-        lock (_gate)
+        var (turns, turn) = (_cluster.Voters + 1, _key.Text[^1] + _key.Text.Length);
+        var (next, lowest) = ((IReplicaLink?)null, int.MaxValue);
+        foreach (var link in _cluster.Links)
         {
-            _tally.Add(from, reply);
-            if (_tally.Verdict != ReadVerdict.Open) End();
+            if (_asked.Contains(link.Node)) continue;
+            if (link.Node == _cluster.Self) return link;
+            var rank = (link.IsReachable ? 0 : turns) + ((link.Node.Number + turn) % turns);
+            if (rank < lowest) (next, lowest) = (link, rank);
         }
-        Settle();
+        return next;
     }
 
     /// <summary>
@@ -131,17 +134,28 @@ internal sealed class QuorumRead
     /// </summary>
     private void Settle()
     {
-        lock (_gate)
+        lock (_tally)
         {
-            if (--_open > 0 || _done.Task.IsCompleted || _notAsked.Count == 0) return;
+            if (--_open > 0 || _isOver || _asked.Count == _cluster.Voters) return;
         }
         AskAll();
     }
 
-    /// <summary>Under the lock.</summary>
+    /// <summary>Called once, when the tally no longer changes. A read that a clear overtook is repeated.</summary>
     private void End()
     {
         _timer?.Dispose();
-        _done.TrySetResult(new(_tally.Verdict, _tally.Entry, _tally.StaleEpoch));
+        if (_tally.Verdict == ReadVerdict.Chosen) _done.SetResult(new(_tally.Entry));
+        else if (_tally.StaleEpoch <= Epoch || Turn == MaxEpochs) _done.SetResult(null);
+        else
+            new QuorumRead(_cluster, _key, _deadline, _done)
+            {
+                Epoch = _tally.StaleEpoch,
+                Turn = Turn + 1,
+                Trace = Trace,
+            }.Start();
     }
 }
+
+/// <param name="Entry">The chosen entry; null if the key is proven to have none.</param>
+public sealed record ProvenEntry(Entry? Entry);

@@ -1,9 +1,3 @@
-using System.Collections.Immutable;
-using OrleansKv.Consensus;
-using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Diagnostics;
-using OrleansKv.Replication.Peers;
-
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>

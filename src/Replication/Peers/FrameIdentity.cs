@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 

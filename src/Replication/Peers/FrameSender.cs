@@ -100,9 +100,11 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
     /// <exception cref="IOException">The stream broke.</exception>
     public async Task RunAsync(Stream output, CancellationToken cancellation)
     {
+        // A wait that takes the token would allocate for every frame.
+        using var stop = cancellation.Register(() => _signal.Writer.TryComplete());
         try
         {
-            while (await _signal.Reader.WaitToReadAsync(cancellation))
+            while (await _signal.Reader.WaitToReadAsync(CancellationToken.None))
             {
                 _signal.Reader.TryRead(out _);
                 var large = Swap();
@@ -114,6 +116,7 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
                 Interlocked.Increment(ref _writes);
                 lock (_gate) Count(-_sending.Length - (large?.Length ?? 0));
             }
+            cancellation.ThrowIfCancellationRequested();
         }
         finally
         {

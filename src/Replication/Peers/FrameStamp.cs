@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Peers;

@@ -1,7 +1,3 @@
-using System.IO.Pipelines;
-using OrleansKv.Consensus;
-using OrleansKv.Consensus.Binary;
-
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>The server that peers connect to.</summary>

@@ -1,7 +1,4 @@
-using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Diagnostics;
-using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;
 
@@ -25,15 +22,7 @@ public interface IReplicaLink : IVoterClock
     /// </summary>
     void Send(PeerRequest request, Action<PeerReply> reply);
 
-    /// <summary>The same for a request of the protocol. Only a link to a peer makes a message of it.</summary>
-    internal void Send(ProtocolCall call, Action<Reply> reply) =>
-        Send(call.ToMessage(), answer => reply(answer.ToReply()));
-}
-
-/// <summary>A request of the protocol with what accompanies it to a replica.</summary>
-/// <param name="ConfigurationEpoch">A replica in another one refuses (rule R45).</param>
-internal readonly record struct ProtocolCall(Request Request, long ConfigurationEpoch, TraceParent? Trace = null)
-{
-    public PeerRequest ToMessage() =>
-        new PeerRequest.Protocol(Request) { ConfigurationEpoch = ConfigurationEpoch, Trace = Trace };
+    /// <summary>The same for a request of the protocol.</summary>
+    internal void Send(PeerRequest.Protocol request, IReplyReceiver receiver) =>
+        Send(request, answer => receiver.Receive(Node, answer.ToReply()));
 }

@@ -55,6 +55,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
             Check("change number", changed.Change, Limits.LastChange) ?? ProblemOf(changed.Accepted))
             .FirstOrDefault(problem => problem is not null),
         PeerReply.Rows m => Epoch(m.Epoch),
+        PeerReply.Written { Result: WriteResult.NotApplied { Fenced: { } m } } => Counter(m.Counter) ?? Epoch(m.Epoch),
         PeerReply.CopyPoint m => Epoch(m.Epoch) ?? Revision(m.Revision),
         _ => null,
     };
@@ -80,14 +81,17 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
 
     private string? ProblemOf(PeerRequest.Forward forward) =>
         Check("deadline", forward.Deadline, LastTime)
-        ?? Check("expiry", forward.Change?.ExpiresAt ?? 0, LastTime)
-        ?? Check("time to live", forward.Change?.Ttl ?? 0, LastTime);
+        ?? Check("expiry", forward.Change?.Expiry.Milliseconds ?? 0, LastTime)
+        ?? ProblemOf(forward.Change?.Fence);
+
+    private string? ProblemOf(Fence? fence) =>
+        fence is null ? null : Counter(fence.Counter) ?? Check("time", fence.Mark.Milliseconds, LastTime);
 
     private string? ProblemOf(PeerStatus status) => Epoch(status.Epoch)
         ?? Check("change number", status.LastChange, Limits.LastChange)
         ?? Check("time", status.UnixTime, LastTime);
 
-    private string? ProblemOf(Ballot ballot) => Check("ballot counter", ballot.Counter, Highest)
+    private string? ProblemOf(Ballot ballot) => Counter(ballot.Counter)
         ?? Check("ballot", ballot.Seq, Highest)
         ?? Check("boot number", ballot.Boot, LastBallotBoot);
 
@@ -97,6 +101,8 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
             ?? Revision(entry.Revision)
             ?? Check("revision", Math.Max(entry.Since, entry.Applied.HighestRevision), entry.Revision)
             ?? Check("expiry", entry.ExpiresAt, LastTime);
+
+    private string? Counter(long counter) => Check("ballot counter", counter, Highest);
 
     private string? Epoch(long epoch) => Check("clear epoch", epoch, Highest);
 

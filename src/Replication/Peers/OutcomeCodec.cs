@@ -14,6 +14,7 @@ internal static class OutcomeCodec
         Unavailable = 8,
         CommittedWithNumber = 11,
         CommittedWithValue = 13,
+        Fenced = 16,
     }
 
     public static void Write(ByteWriter to, WriteResult result)
@@ -29,6 +30,14 @@ internal static class OutcomeCodec
             else if (m.Number is { } number) to.Signed(number);
             return;
         }
+        if (result is WriteResult.NotApplied { Fenced: { } report })
+        {
+            to.Byte((byte)Kind.Fenced);
+            to.Number(report.Counter);
+            to.Number(report.Epoch);
+            Write(to, report.Horizon);
+            return;
+        }
         var (outcome, revision, reason) = OutcomeTable.Describe(result);
         to.Byte(outcome.Wire);
         if (outcome.Carries == Carries.Revision) to.Number(revision ?? 0);
@@ -40,8 +49,17 @@ internal static class OutcomeCodec
         Kind.Committed => new WriteResult.Committed(from.Number(), from.Flag()),
         Kind.CommittedWithNumber => new WriteResult.Committed(from.Number(), from.Flag(), from.Signed()),
         Kind.CommittedWithValue => new WriteResult.Committed(from.Number(), from.Flag()) { Value = from.Value() },
+        Kind.Fenced => new FenceReport(from.Number(), from.Number(), ReadHorizon(ref from)).ToResult(),
         var other => ReadFailure(ref from, (byte)other),
     };
+
+    public static void Write(ByteWriter to, IdHorizon horizon)
+    {
+        to.Number(horizon.Revision);
+        to.Number(horizon.Time.Milliseconds);
+    }
+
+    public static IdHorizon ReadHorizon(ref ByteReader from) => new(from.Number(), new(from.Number()));
 
     /// <summary>A forgotten id is recognized by its reason, which all versions send.</summary>
     private static WriteResult ReadFailure(ref ByteReader from, byte kind)

@@ -25,6 +25,7 @@ internal static class PeerCodec
         Rows = 22,
         Ballots = 23,
         Next = 24,
+        Recall = 25,
         Traced = 30,
     }
 
@@ -67,6 +68,10 @@ internal static class PeerCodec
                 EntryCodec.Write(to, m.Key);
                 to.Number(m.Deadline);
                 if (m.Change is { } change) ChangeCodec.Write(to, change);
+                break;
+            case PeerRequest.Recall m:
+                to.Byte((byte)Kind.Recall);
+                RecallCodec.Write(to, m.Query);
                 break;
             default:
                 WriteOfManyKeys(to, request);
@@ -149,6 +154,7 @@ internal static class PeerCodec
             Kind.ForwardedRead =>
                 new PeerRequest.Forward(EntryCodec.ReadKey(ref from), null, from.Number()),
             Kind.ForwardedChange => ReadForwardedChange(ref from),
+            Kind.Recall => new PeerRequest.Recall(RecallCodec.ReadQuery(ref from)),
             _ => throw new CodecException($"Peer request kind {(byte)kind} is unknown."),
         };
     }
@@ -177,6 +183,10 @@ internal static class PeerCodec
             case PeerReply.Shown m:
                 to.Byte((byte)Kind.ForwardedRead);
                 OutcomeCodec.Write(to, m.Result);
+                break;
+            case PeerReply.Recalled m:
+                to.Byte((byte)Kind.Recall);
+                RecallCodec.Write(to, m.Answer);
                 break;
             case PeerReply.CopyPoint m:
                 to.Byte((byte)Kind.CopyPoint);
@@ -236,7 +246,7 @@ internal static class PeerCodec
         var kind = (Kind)from.Byte();
         return kind switch
         {
-            Kind.Protocol => new PeerReply.Protocol(ReplyCodec.Read(ref from)),
+            Kind.Protocol => PeerReply.Protocol.Of(ReplyCodec.Read(ref from)),
             Kind.Ping => new PeerReply.Pong(ReadStatus(ref from)),
             Kind.Changes => ReadChanges(ref from),
             Kind.Scan => new PeerReply.Scan(ListingCodec.ReadKeys(ref from)),
@@ -247,6 +257,7 @@ internal static class PeerCodec
             Kind.Copies => ComparisonCodec.ReadCopies(ref from),
             Kind.ForwardedChange => new PeerReply.Written(OutcomeCodec.ReadWrite(ref from)),
             Kind.ForwardedRead => new PeerReply.Shown(OutcomeCodec.ReadRead(ref from)),
+            Kind.Recall => new PeerReply.Recalled(RecallCodec.ReadAnswer(ref from)),
             Kind.CopyPoint => new PeerReply.CopyPoint(from.Number(), from.Number(), from.Flag()),
             Kind.Reconfigure => ReadReconfigured(ref from),
             Kind.Unreachable => new PeerReply.Unreachable(from.Reason()),

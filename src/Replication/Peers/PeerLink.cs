@@ -18,7 +18,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     /// <summary>How long a request waits for its reply by default.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
-    private readonly ILocalNode _self;
+    private readonly ILocalIdentity _self;
     private readonly ReplicationTiming _timing;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
@@ -51,7 +51,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
 
     /// <param name="address">The address of the peer, for the log.</param>
     public PeerLink(
-        NodeId node, string address, IPeerTransport transport, ILocalNode self, ReplicationTiming timing,
+        NodeId node, string address, IPeerTransport transport, ILocalIdentity self, ReplicationTiming timing,
         TimeProvider time, ILogger log)
     {
         (_pending, _clock, _range) = (new(time), new(time), new(self.Hello.Node, time, log));
@@ -125,11 +125,10 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
 
     public void Start() => _running = Task.WhenAll(ConnectLoopAsync(), PingLoopAsync());
 
-    public void Send(PeerRequest request, Action<PeerReply> reply)
-    {
-        if (!TrySend(request, reply, MaxWait))
-            Deliver(reply, new PeerReply.Unreachable($"{Node} is not reachable.") { WasSent = false });
-    }
+    public void Send(PeerRequest request, Action<PeerReply> reply) => SendOrFail(request, new(reply));
+
+    void IReplicaLink.Send(PeerRequest.Protocol request, IReplyReceiver receiver) =>
+        SendOrFail(request, new(null, receiver));
 
     public async ValueTask DisposeAsync()
     {
@@ -144,15 +143,21 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     /// </summary>
     /// <param name="patience">How long to wait for the reply; then the request counts as lost.</param>
     public bool TrySend(PeerRequest request, Action<PeerReply> reply, TimeSpan patience) =>
-        IsReachable && Post(request, reply, patience);
+        IsReachable && Post(request, new(reply), patience);
 
-    private bool Post(PeerRequest request, Action<PeerReply> reply, TimeSpan patience)
+    private void SendOrFail(PeerRequest request, Waiter waiter)
+    {
+        if (!IsReachable || !Post(request, waiter, MaxWait))
+            Deliver(waiter, new PeerReply.Unreachable($"{Node} is not reachable.") { WasSent = false });
+    }
+
+    private bool Post(PeerRequest request, Waiter waiter, TimeSpan patience)
     {
         lock (_gate)
         {
             if (_sender is not { } sender || _pending.Count >= Limits.PeerQueue) return false;
             if (IsOfOtherEpoch(sender, request)) return false;
-            if (request is PeerRequest.Rows or PeerRequest.Ballots or PeerRequest.Next && !TakesRanges) return false;
+            if (IsTooNew(request)) return false;
             if (request.Trace is not null && !_takesTraces) request = request with { Trace = null };
             try
             {
@@ -163,12 +168,20 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
                 Log.RequestDropped(_log, e, Node);
                 return false;
             }
-            _pending.Add(_nextId, reply, patience); // a reply cannot overtake this: it needs the lock
+            _pending.Add(_nextId, waiter, patience); // a reply cannot overtake this: it needs the lock
             if (_askedAt == 0) Volatile.Write(ref _askedAt, _time.GetTimestamp());
             if (request is not PeerRequest.Ping) _isBusy = true;
             return true;
         }
     }
+
+    /// <summary>The program of the peer does not know the request, and would end the stream (rule R59).</summary>
+    private bool IsTooNew(PeerRequest request) => request switch
+    {
+        PeerRequest.Rows or PeerRequest.Ballots or PeerRequest.Next => !TakesRanges,
+        PeerRequest.Recall or PeerRequest.Forward { Change.Fence: not null } => Level < FeatureLevel.Fences,
+        _ => false,
+    };
 
     /// <summary>
     /// The peer would answer in the configuration of the stream, and the answer could not be counted (rule R45).
@@ -260,9 +273,9 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
         var reply = _range.Checked(PeerCodec.ReadReply(ref body));
         Heard();
         _report.Heard();
-        Action<PeerReply>? waiting;
+        Waiter? waiting;
         lock (_gate) waiting = _pending.Take(id);
-        if (waiting is not null) Deliver(waiting, reply);
+        if (waiting is { } waiter) Deliver(waiter, reply);
     }
 
     /// <summary>
@@ -286,7 +299,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     private void Ping()
     {
         var sent = _clock.Start();
-        Post(PeerRequest.Ping.Instance, reply => OnPong(reply, sent), MaxWait);
+        Post(PeerRequest.Ping.Instance, new(reply => OnPong(reply, sent)), MaxWait);
     }
 
     private void Suspect()
@@ -311,7 +324,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
 
     private void FailPending(string reason, bool forget)
     {
-        Action<PeerReply>[] lost;
+        Waiter[] lost;
         lock (_gate)
         {
             if (forget) _sender = null;
@@ -322,17 +335,17 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
 
     private void DropOverdue()
     {
-        Action<PeerReply>[] overdue;
+        Waiter[] overdue;
         lock (_gate) overdue = _pending.TakeOverdue();
         foreach (var waiting in overdue) Deliver(waiting, new PeerReply.Unreachable($"{Node} did not answer."));
     }
 
     /// <summary>A bug in one callback must not affect other requests or the loops of this link.</summary>
-    private void Deliver(Action<PeerReply> waiting, PeerReply reply)
+    private void Deliver(Waiter waiter, PeerReply reply)
     {
         try
         {
-            waiting(reply);
+            waiter.Take(Node, reply);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -1,6 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;
@@ -20,7 +18,16 @@ public abstract record PeerReply
         _ => new Reply.Unreachable($"{GetType().Name} is not an answer of the protocol."),
     };
 
-    public sealed record Protocol(Reply Reply) : PeerReply;
+    /// <summary>The answer of an acceptor as a reply to a peer.</summary>
+    public static PeerReply From(Reply answer) =>
+        answer is Reply.Unreachable lost ? new Unreachable(lost.Reason) : Protocol.Of(answer);
+
+    public sealed record Protocol(Reply Reply) : PeerReply
+    {
+        private static readonly Protocol Acceptance = new(Reply.Acceptance.Instance);
+
+        internal static Protocol Of(Reply reply) => reply is Reply.Acceptance ? Acceptance : new(reply);
+    }
 
     public sealed record Pong(PeerStatus Status) : PeerReply;
 
@@ -67,6 +74,8 @@ public abstract record PeerReply
 
     /// <summary>The result of a forwarded read.</summary>
     public sealed record Shown(ReadResult Result) : PeerReply;
+
+    internal sealed record Recalled(Recollection Answer) : PeerReply;
 
     /// <summary>No reply will arrive.</summary>
     public sealed record Unreachable(string Reason) : PeerReply

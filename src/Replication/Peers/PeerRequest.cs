@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Storage;
 
@@ -67,6 +66,9 @@ public abstract record PeerRequest
     /// <param name="Change">Null: a linearizable read.</param>
     /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
     public sealed record Forward(Key Key, Change? Change, long Deadline) : PeerRequest;
+
+    /// <summary>Asks for a change among the ids that its key has dropped (rule R70).</summary>
+    internal sealed record Recall(IdQuery Query) : PeerRequest;
 }
 
 /// <summary>The keys of a listing, and their order.</summary>

@@ -51,8 +51,10 @@ internal sealed class PeerSession(
     {
         var request = PeerCodec.ReadRequest(ref body, identity.ConfigurationEpoch);
         Volatile.Write(ref _heard, _heard + 1);
-        if (_mayPropose || !NeedsVote(request)) self.Answer(request, reply => Reply(id, reply));
-        else Reply(id, ReadsOnly);
+        var responder = new Responder(this, id);
+        if (!_mayPropose && NeedsVote(request)) responder.Respond(ReadsOnly);
+        else if (request is PeerRequest.Protocol protocol) self.Answer(protocol, responder);
+        else self.Answer(request, responder.Respond);
     }
 
     /// <summary>
@@ -97,5 +99,12 @@ internal sealed class PeerSession(
         {
             End(ended); // already canceled, or the peer closed the stream
         }
+    }
+
+    private sealed class Responder(PeerSession session, long id) : IReplyReceiver
+    {
+        public void Respond(PeerReply reply) => session.Reply(id, reply);
+
+        public void Receive(NodeId from, Reply reply) => Respond(PeerReply.From(reply));
     }
 }

@@ -1,8 +1,3 @@
-using OrleansKv.Consensus;
-using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Diagnostics;
-using OrleansKv.Storage;
-
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>The status of a node, in every pong.</summary>

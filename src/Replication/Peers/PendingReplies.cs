@@ -1,9 +1,3 @@
-using Microsoft.Extensions.Logging;
-using OrleansKv.Consensus;
-using OrleansKv.Consensus.Binary;
-using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Diagnostics;
-
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>The requests on a stream that wait for their replies. Not thread-safe.</summary>
@@ -11,30 +5,40 @@ internal sealed class PendingReplies(TimeProvider time)
 {
     private readonly Dictionary<long, Waiting> _waiting = [];
 
-    private readonly record struct Waiting(Action<PeerReply> Reply, long Since, TimeSpan MaxWait);
+    private readonly record struct Waiting(Waiter Waiter, long Since, TimeSpan MaxWait);
 
     public int Count => _waiting.Count;
 
     /// <param name="patience">
     /// Longest wait for the reply. A peer whose queue was full never replies, although the stream is open.
     /// </param>
-    public void Add(long id, Action<PeerReply> reply, TimeSpan patience) =>
-        _waiting.Add(id, new(reply, time.GetTimestamp(), patience));
+    public void Add(long id, Waiter waiter, TimeSpan patience) =>
+        _waiting.Add(id, new(waiter, time.GetTimestamp(), patience));
 
-    /// <returns>The callback; null when the request is no longer pending.</returns>
-    public Action<PeerReply>? Take(long id) => _waiting.Remove(id, out var waiting) ? waiting.Reply : null;
+    /// <returns>Null when the request is no longer pending.</returns>
+    public Waiter? Take(long id) => _waiting.Remove(id, out var waiting) ? waiting.Waiter : null;
 
-    public Action<PeerReply>[] TakeAll()
+    public Waiter[] TakeAll()
     {
-        Action<PeerReply>[] all = [.. _waiting.Values.Select(waiting => waiting.Reply)];
+        Waiter[] all = [.. _waiting.Values.Select(waiting => waiting.Waiter)];
         _waiting.Clear();
         return all;
     }
 
-    public Action<PeerReply>[] TakeOverdue()
+    public Waiter[] TakeOverdue()
     {
         var overdue = _waiting.Where(w => time.GetElapsedTime(w.Value.Since) >= w.Value.MaxWait).ToArray();
         foreach (var (id, _) in overdue) _waiting.Remove(id);
-        return [.. overdue.Select(w => w.Value.Reply)];
+        return [.. overdue.Select(w => w.Value.Waiter)];
+    }
+}
+
+/// <summary>What gets the reply to one request: a callback, or for a request of the protocol a receiver.</summary>
+internal readonly record struct Waiter(Action<PeerReply>? Callback, IReplyReceiver? Receiver = null)
+{
+    public void Take(NodeId from, PeerReply reply)
+    {
+        Callback?.Invoke(reply);
+        Receiver?.Receive(from, reply.ToReply());
     }
 }

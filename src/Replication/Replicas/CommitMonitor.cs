@@ -57,17 +57,20 @@ internal sealed class CommitMonitor(NodeId node, TimeProvider time, TimeSpan pat
     }
 
     /// <summary>Called by the thread of the writer around each commit.</summary>
-    public void Run(Action commit)
+    public void Run<T>(Action<T> commit, T state)
     {
         var began = time.GetTimestamp();
         Volatile.Write(ref _began, began);
-        commit();
+        commit(state);
         Volatile.Write(ref _began, 0);
         var took = time.GetElapsedTime(began);
         _metrics?.Committed(took);
         if (took < Slow) return;
         lock (_gate) (_count, _longest) = (_count + 1, took > _longest ? took : _longest);
     }
+
+    /// <summary>So many requests were answered after one commit.</summary>
+    public void Answered(int requests) => _metrics?.Answered(requests);
 
     /// <summary>Logs what was slow since the last call, and once that the disk hangs. Called once a second.</summary>
     public void Report()

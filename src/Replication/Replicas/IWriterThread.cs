@@ -1,6 +1,3 @@
-using OrleansKv.Consensus;
-using OrleansKv.Storage;
-
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>A thread that sleeps until there is work.</summary>

@@ -1,6 +1,3 @@
-using System.Diagnostics;
-using OrleansKv.Consensus;
-using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 
@@ -25,10 +22,9 @@ internal sealed class LocalLink(NodeId node, Replica replica, Func<bool> hasVote
         else ReplicaRequestHandler.Answer(replica, request, reply);
     }
 
-    void IReplicaLink.Send(ProtocolCall call, Action<Reply> reply)
+    void IReplicaLink.Send(PeerRequest.Protocol request, IReplyReceiver receiver)
     {
-        if (call.Trace is not null) Send(call.ToMessage(), answer => reply(answer.ToReply())); // it gets a span
-        else if (!hasVote()) reply(NoVote.ToReply());
-        else replica.Handle(call.Request, call.ConfigurationEpoch, reply);
+        if (!hasVote()) receiver.Receive(node, NoVote.ToReply());
+        else ReplicaRequestHandler.Answer(replica, request, receiver);
     }
 }

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Replicas;
@@ -22,6 +23,8 @@ public sealed class Replica : IDisposable
 
     private readonly IAcceptorStore _store;
     private readonly Action<Exception> _fatal;
+    private readonly CommitMonitor? _commits;
+    private readonly Action<StoreBatch> _commit;
     private readonly ReplicaQueue _queue;
     private readonly IWriterThread _writer;
 
@@ -30,11 +33,6 @@ public sealed class Replica : IDisposable
 
     /// <summary>The content of the current commit, with its replies, which are sent after the commit.</summary>
     private readonly List<(ReplicaWork Work, Reply Reply)> _replies = [];
-    private volatile Action? _committed;
-    private volatile Action<Key, long>? _expiring;
-    private volatile Action<StoreBatch>? _beforeCommit;
-    private volatile CommitMonitor? _watch;
-    private volatile CommitMetrics? _metrics;
     private int _failed;
     private int _disposed;
 
@@ -43,59 +41,36 @@ public sealed class Replica : IDisposable
     /// From then on every request is answered as unreachable.
     /// </param>
     public Replica(IAcceptorStore store, Action<Exception> fatal)
-        : this(store, fatal, name => new WriterThread(name))
+        : this(store, fatal, name => new WriterThread(name), commits: null)
     {
     }
 
-    internal Replica(IAcceptorStore store, Action<Exception> fatal, Func<string, IWriterThread> newThread)
+    /// <param name="commits">Null: commits are not timed.</param>
+    internal Replica(
+        IAcceptorStore store, Action<Exception> fatal, Func<string, IWriterThread> newThread, CommitMonitor? commits)
     {
-        _store = store;
-        _isLost = store.Loss is not null;
-        _fatal = fatal;
-        _writer = newThread($"store {store.Identity.Node}");
+        (_store, _commit, _fatal, _commits) = (store, store.Commit, fatal, commits);
+        (Node, _isLost) = (store.Identity.Node, store.Loss is not null);
+        _writer = newThread($"store {Node}");
         _queue = new(_writer);
         _writer.Start(Run);
     }
+
+    /// <summary>Before every commit, on the thread of the writer: adds what can wait for a commit.</summary>
+    internal event Action<StoreBatch>? Committing;
+
+    /// <summary>After every commit and its replies, on the thread of the writer.</summary>
+    internal event Action<StoreBatch>? Committed;
+
+    public NodeId Node { get; }
 
     public IAcceptorStore Store => _store;
 
     /// <summary>What scans of this replica skip.</summary>
     internal DeletedRuns Runs { get; } = new();
 
-    /// <summary>Called after every commit on the thread of the writer; null while there are no watchers.</summary>
-    internal Action? Committed
-    {
-        set => _committed = value;
-    }
-
-    /// <summary>
-    /// Called with each value that will expire and its expiry in Unix milliseconds, on the thread of the writer and
-    /// after the commit, so that the value can be read. The same value may be passed more than once.
-    /// </summary>
-    internal Action<Key, long>? Expiring
-    {
-        set => _expiring = value;
-    }
-
-    /// <summary>
-    /// Called on the thread of the writer before every commit, to add what may wait for one but need not cause it.
-    /// </summary>
-    internal Action<StoreBatch>? BeforeCommit
-    {
-        set => _beforeCommit = value;
-    }
-
-    /// <summary>Times the commits; null: they are not timed.</summary>
-    internal CommitMonitor? Watch
-    {
-        set => _watch = value;
-    }
-
-    /// <summary>Null: nothing is measured.</summary>
-    internal CommitMetrics? Metrics
-    {
-        set => _metrics = value;
-    }
+    /// <summary>The ids that the chosen entries of busy keys have lately dropped.</summary>
+    internal DroppedIds DroppedIds { get; } = new();
 
     /// <summary>Requests that wait for the next commit.</summary>
     internal int Waiting => _queue.Length;
@@ -109,9 +84,13 @@ public sealed class Replica : IDisposable
     /// <param name="configuration">
     /// The configuration epoch of the sender: a replica in another one refuses (rule R45).
     /// </param>
-    public void Handle(Request request, long configuration, Action<Reply> reply)
+    public void Handle(Request request, long configuration, Action<Reply> reply) =>
+        Handle(request, configuration, new ReplyCallback(reply));
+
+    /// <inheritdoc cref="Handle(Request, long, Action{Reply})"/>
+    internal void Handle(Request request, long configuration, IReplyReceiver receiver)
     {
-        if (AnswerOrEnqueue(request, configuration, reply) is { } answer) reply(answer);
+        if (AnswerOrEnqueue(request, configuration, receiver) is { } answer) receiver.Receive(Node, answer);
     }
 
     /// <summary>Adds something to the next commit.</summary>
@@ -122,7 +101,7 @@ public sealed class Replica : IDisposable
     public Task AmendAsync(Action<StoreBatch> amend)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        if (!_queue.TryAdd(new(null, 0, Settle, amend))) Settle(QueueFull);
+        if (!_queue.TryAdd(new(null, 0, new ReplyCallback(Settle), amend))) Settle(QueueFull);
         return done.Task;
 
         void Settle(Reply reply)
@@ -187,7 +166,7 @@ public sealed class Replica : IDisposable
         _store.Dispose();
     }
 
-    /// <summary><see cref="Handle"/>, for callers that wait.</summary>
+    /// <summary><see cref="Handle(Request, long, Action{Reply})"/>, for callers that wait.</summary>
     internal Task<Reply> HandleAsync(Request request, long configuration)
     {
         var done = new TaskCompletionSource<Reply>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -196,7 +175,7 @@ public sealed class Replica : IDisposable
     }
 
     /// <returns>The reply if it needs no commit; otherwise null, and the reply follows after the commit.</returns>
-    private Reply? AnswerOrEnqueue(Request request, long configuration, Action<Reply> reply)
+    private Reply? AnswerOrEnqueue(Request request, long configuration, IReplyReceiver receiver)
     {
         try
         {
@@ -210,7 +189,7 @@ public sealed class Replica : IDisposable
             Fail(e);
             return Stopped;
         }
-        return _queue.TryAdd(new(request, configuration, reply, null)) ? null : QueueFull;
+        return _queue.TryAdd(new(request, configuration, receiver, null)) ? null : QueueFull;
     }
 
     /// <summary>
@@ -254,13 +233,14 @@ public sealed class Replica : IDisposable
         {
             Fail(e);
         }
-        foreach (var (work, _) in _replies) work.Reply(Stopped);
-        foreach (var work in _queue.End()) work.Reply(Stopped);
+        foreach (var (work, _) in _replies) work.Receiver.Receive(Node, Stopped);
+        foreach (var work in _queue.End()) work.Receiver.Receive(Node, Stopped);
     }
 
     private void CommitBatch(Queue<ReplicaWork> taken)
     {
         var batch = new StoreBatch();
+        batch.Rows.EnsureCapacity(Math.Min(taken.Count, MaxBatch));
         var state = _store.State;
         var bytes = 0L;
         while (taken.Count > 0 && _replies.Count < MaxBatch && bytes < Limits.CommitBytes)
@@ -272,17 +252,16 @@ public sealed class Replica : IDisposable
             _replies[^1] = (work, work.Request is null ? Reply.Acceptance.Instance : Apply(work, work.Request));
         }
         if (state != _store.State) batch.State = state;
-        if (!batch.IsEmpty) _beforeCommit?.Invoke(batch);
+        if (!batch.IsEmpty) Committing?.Invoke(batch);
         var sweep = Sweep.Plan(_store, batch);
         if (!batch.IsEmpty) Commit(batch);
-        foreach (var (work, reply) in _replies) work.Reply(reply);
+        foreach (var (work, reply) in _replies) work.Receiver.Receive(Node, reply);
         Runs.Committed(batch);
-        AnnounceExpiries(batch);
-        _metrics?.Answered(_replies.Count);
+        _commits?.Answered(_replies.Count);
         _replies.Clear();
         _queue.Release(bytes);
         if (sweep is not null) Commit(sweep);
-        _committed?.Invoke();
+        Committed?.Invoke(batch);
 
         Reply Apply(ReplicaWork work, Request request)
         {
@@ -296,6 +275,7 @@ public sealed class Replica : IDisposable
             if (key is { } changed && !IsUnchanged(row, step.Row)) batch.Rows[changed] = step.Row;
             if (request is Request.Accept m && step.Row.HasValueIn(m.Epoch) && !row.HasValueIn(m.Epoch))
                 Runs.Storing(m.Key);
+            if (request is Request.Accept accept) DroppedIds.Add(row, accept);
             // Another node has raised the level: from now on no older program may read this disk.
             if (_store.Level < FeatureLevel.Times && step.Row?.Entry is { HasTimes: true })
                 batch.Level = FeatureLevel.Times;
@@ -303,18 +283,10 @@ public sealed class Replica : IDisposable
         }
     }
 
-    private void AnnounceExpiries(StoreBatch batch)
-    {
-        if (_expiring is not { } announce) return;
-        foreach (var (key, row) in batch.Rows)
-            if (row?.Entry is { ExpiresAt: > 0 and var at, Value: not null })
-                announce(key, at);
-    }
-
     private void Commit(StoreBatch batch)
     {
-        if (_watch is { } watch) watch.Run(() => _store.Commit(batch));
-        else _store.Commit(batch);
+        if (_commits is null) _commit(batch);
+        else _commits.Run(_commit, batch);
     }
 
     /// <summary>
@@ -329,11 +301,14 @@ public sealed class Replica : IDisposable
         return entry.IsTombstone ? DiskRoom.Exhausted : DiskRoom.Full;
     }
 
-    /// <summary>On a full disk the revision of the row decides whether an accept is refused, so it is read.</summary>
+    /// <summary>
+    /// On a full disk the revision of the row decides whether an accept is refused, so it is read. So is the row of a
+    /// busy key, for its ids: it is in the cache.
+    /// </summary>
     private Register? RowOf(StoreBatch batch, Request.OfKey request)
     {
         if (batch.Rows.TryGetValue(request.Key, out var row)) return row;
-        return request is Request.Accept accept && _store.Room == DiskRoom.Ample
+        return request is Request.Accept accept && _store.Room == DiskRoom.Ample && !DroppedIds.IsBusy(accept.Entry)
             ? _store.ReadToOverwrite(accept.Key, accept.Ballot.Previous(), accept.Epoch)
             : _store.Read(request.Key);
     }

@@ -1,14 +1,15 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>
-/// Work for the writer: a request, or an addition to the commit. Its reply is called exactly once.
+/// Work for the writer: a request, or an addition to the commit. It gets exactly one reply.
 /// </summary>
 /// <param name="ConfigurationEpoch">The configuration epoch of the sender of the request.</param>
 internal readonly record struct ReplicaWork(
-    Request? Request, long ConfigurationEpoch, Action<Reply> Reply, Action<StoreBatch>? Amend)
+    Request? Request, long ConfigurationEpoch, IReplyReceiver Receiver, Action<StoreBatch>? Amend)
 {
     private const int Envelope = 256;
 

@@ -9,13 +9,19 @@ namespace OrleansKv.Replication.Replicas;
 /// <summary>Answers requests to a replica, from its own node and from peers.</summary>
 internal static class ReplicaRequestHandler
 {
+    public static void Answer(Replica replica, PeerRequest.Protocol request, IReplyReceiver receiver) => replica.Handle(
+        request.Request, request.ConfigurationEpoch,
+        request.Trace is null ? receiver : Traced(replica, request, receiver));
+
     public static void Answer(Replica replica, PeerRequest request, Action<PeerReply> reply)
     {
         switch (request)
         {
             case PeerRequest.Protocol m:
-                if (m.Trace is not null) reply = Traced(reply, m, replica.Store.Identity.Node);
-                replica.Handle(m.Request, m.ConfigurationEpoch, answer => reply(Wrap(answer)));
+                Answer(replica, m, new ReplyCallback(answer => reply(PeerReply.From(answer))));
+                break;
+            case PeerRequest.Recall m:
+                reply(new PeerReply.Recalled(replica.DroppedIds.Recall(m.Query)));
                 break;
             case PeerRequest.Changes m:
                 reply(Page(replica, m, store => new PeerReply.Changes(store.Changes(m.Since, m.Limit))));
@@ -42,15 +48,12 @@ internal static class ReplicaRequestHandler
     }
 
     /// <summary>The span of a replica, from a request until its reply: a change is synced by then.</summary>
-    private static Action<PeerReply> Traced(Action<PeerReply> reply, PeerRequest request, NodeId node)
+    private static ReplyCallback Traced(Replica replica, PeerRequest.Protocol request, IReplyReceiver receiver)
     {
-        if (request is not PeerRequest.Protocol { Request: var asked, Trace: { } parent }) return reply;
-        if (NodeTraces.Begin(NodeTraces.NameOf(asked), ActivityKind.Server, parent, node) is not { } span) return reply;
-        return answer =>
-        {
-            span.Answered();
-            reply(answer);
-        };
+        var name = NodeTraces.NameOf(request.Request);
+        var span = NodeTraces.Begin(name, ActivityKind.Server, request.Trace, replica.Node);
+        Action<Reply> reply = answer => receiver.Receive(replica.Node, answer);
+        return new(span?.EndingWith(reply) ?? reply);
     }
 
     /// <summary>After a start no run of deleted keys is known: listings show where to look for them.</summary>
@@ -107,8 +110,4 @@ internal static class ReplicaRequestHandler
             return new(epoch, examined, [.. current]);
         }
     }
-
-    private static PeerReply Wrap(Reply answer) => answer is Reply.Unreachable lost
-        ? new PeerReply.Unreachable(lost.Reason)
-        : new PeerReply.Protocol(answer);
 }

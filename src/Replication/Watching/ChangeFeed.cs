@@ -80,7 +80,7 @@ internal sealed class ChangeFeed(
         lock (_gate)
         {
             if (_readers++ > 0) return;
-            replica.Committed = Wake; // first, or a commit could be missed
+            replica.Committed += Wake; // first, or a commit could be missed
             (_end, _epoch) = (Store.LastChange, Store.State.Epoch);
             _recent.Reset(_end);
             _watermarks.Clear();
@@ -93,7 +93,7 @@ internal sealed class ChangeFeed(
         lock (_gate)
         {
             if (--_readers > 0) return;
-            replica.Committed = null;
+            replica.Committed -= Wake;
             _recent.Reset(_end);
         }
     }
@@ -174,7 +174,7 @@ internal sealed class ChangeFeed(
     }
 
     /// <summary>Called on the thread of the writer.</summary>
-    private void Wake()
+    private void Wake(StoreBatch committed)
     {
         if (Interlocked.Exchange(ref _isAwake, 1) == 0) _wake.Release();
     }

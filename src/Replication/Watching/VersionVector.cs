@@ -1,6 +1,4 @@
-using System.Buffers.Text;
 using System.Collections.Immutable;
-using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Watching;
 

@@ -1,7 +1,4 @@
 using System.Buffers.Binary;
-using System.Text;
-using Microsoft.Data.Sqlite;
-using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Storage;
 

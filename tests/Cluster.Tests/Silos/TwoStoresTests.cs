@@ -49,14 +49,18 @@ public sealed class TwoStoresTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_call_that_reaches_another_silo_keeps_the_time_of_its_first_attempt_and_its_result()
+    public async Task A_call_that_reaches_another_silo_keeps_its_first_time_its_fence_and_its_result()
     {
         using var services = new ServiceCollection().AddSerializer().BuildServiceProvider();
         var wire = services.GetRequiredService<Serializer>();
         var repeat = Change.Set(StoreText.NewId(), StoreText.Of("v")) with { SentAfter = 12_345 };
         Assert.Equal(12_345, wire.Deserialize<Change>(wire.SerializeToArray(repeat))!.SentAfter);
-        var write = new OwnedWrite(new WriteResult.Committed(7, true));
-        Assert.Equal(write, wire.Deserialize<OwnedWrite>(wire.SerializeToArray(write)));
+        var attempt = repeat with { Fence = new(300, 2, new(12_000)) { IsClosing = true } };
+        Assert.Equal(attempt.Fence, wire.Deserialize<Change>(wire.SerializeToArray(attempt))!.Fence);
+        WriteResult[] results = [new WriteResult.Committed(7, true), new FenceReport(3, 2, new(7, new(9))).ToResult()];
+        foreach (var result in results)
+            Assert.Equal(
+                result, await wire.Deserialize<OwnedWrite>(wire.SerializeToArray(new OwnedWrite(result))).Result);
     }
 
     [Fact]
@@ -69,7 +73,7 @@ public sealed class TwoStoresTests : IAsyncLifetime
             var write = await grain.ChangeAsync(Change.Set(StoreText.NewId(), StoreText.Of("v")), 0, 0, cluster);
             Assert.IsType<WriteResult.NotApplied>(write.ToResult());
             var owned = await grain.ProposeAsync(Change.Set(StoreText.NewId(), StoreText.Of("v")), 0, 0, cluster);
-            Assert.IsType<WriteResult.NotApplied>(owned.Result);
+            Assert.IsType<WriteResult.NotApplied>(await owned.Result);
             Assert.IsType<ReadResult.Unavailable>((await grain.ReadAsync(0, 0, cluster)).ToResult());
         }
         Assert.Null(await mine.TextAsync("k"));

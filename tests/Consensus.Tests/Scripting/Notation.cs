@@ -82,6 +82,7 @@ public static class Notation
         WriteResult.NotANumber m => $"not a number at {m.Revision}",
         WriteResult.Overflow m => $"overflow at {m.Revision ?? 0}",
         WriteResult.IdempotencyMismatch => "idempotency mismatch",
+        WriteResult.NotApplied { Fenced: { } report } => $"fenced at {report.Counter}",
         WriteResult.NotApplied => "not applied",
         WriteResult.Unknown => "unknown",
         _ => throw new FormatException($"{result.GetType().Name} has no notation."),

@@ -109,7 +109,7 @@ public sealed class World
     {
         var (proposer, deadline) = (Proposer(c), c.Number("deadline", long.MaxValue));
         return Names(c.Word(1))
-            .SelectMany(name => proposer.Submit(name, Change(c, name), deadline, _now))
+            .SelectMany(name => proposer.Submit(name, Fenced(c, Change(c, name)), deadline, _now))
             .ToList();
     }
 
@@ -141,6 +141,14 @@ public sealed class World
             var word => throw new FormatException($"'{word}' is no operation."),
         };
     }
+
+    /// <summary>fence=N makes it an attempt up to counter N, and closing=N the closing of such an attempt.</summary>
+    private static Change? Fenced(Command c, Change? change) => (c.Number("fence", 0), c.Number("closing", 0)) switch
+    {
+        ( > 0 and var counter, _) => change! with { Fence = new(counter, 1, new(1)) },
+        (_, > 0 and var counter) => change! with { Fence = new(counter, 1, new(1)) { IsClosing = true } },
+        _ => change,
+    };
 
     private static Condition? If(string? text) => text switch
     {

@@ -127,18 +127,16 @@ public sealed class VotersTests : IDisposable
     }
 
     [Fact]
-    public void A_node_without_a_vote_answers_nothing_but_pings()
+    public async Task A_node_without_a_vote_answers_nothing_but_pings()
     {
-        var voters = Make("it is only in memory");
-        var node = new LocalNode(
-            voters, _replica, () => throw new InvalidOperationException("It has no vote."),
-            work => work(), () => new(false, 1, 2, 3, 4, 5, false), () => new(1, 0, true), _ => { },
-            new(A, _time, NullLogger.Instance), () => true);
+        await using var cluster = new Hosts.TestCluster("A", "B", "C");
+        await cluster.StartAsync("A", noVote: "it is only in memory");
+        var node = cluster["A"].Local;
         Assert.IsType<PeerReply.Pong>(Ask(PeerRequest.Ping.Instance));
         Assert.IsType<PeerReply.Unreachable>(Ask(new PeerRequest.Changes(0, 1)));
         Assert.IsType<PeerReply.Unreachable>(
             Ask(new PeerRequest.Protocol(new Request.InstallEpoch(9))));
-        Assert.Equal(1, _disk.State.Epoch);
+        Assert.Equal(1, cluster.Disks["A"].State.Epoch);
         var change = OrleansKv.Change.Delete(new(1, 2));
         var written = Assert.IsType<PeerReply.Written>(
             Ask(new PeerRequest.Forward(Key.From("k"), change, 1)));

@@ -1,4 +1,3 @@
-using System.IO.Pipelines;
 using OrleansKv.Consensus;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Replication.Peers;
@@ -14,8 +13,12 @@ public sealed class FeatureLevelTests
     [Fact]
     public async Task The_level_is_raised_once_all_nodes_run_a_program_that_knows_it()
     {
-        var machine = new MixedVersions { Old = NodeId.Parse("C") };
-        await using var cluster = new TestCluster("A", "B", "C") { Wire = machine.Transport };
+        NodeId? old = NodeId.Parse("C");
+        await using var cluster = new TestCluster("A", "B", "C")
+        {
+            Wire = (peer, real) =>
+                new AnnouncedLevel(real, () => peer == old ? FeatureLevel.First : FeatureLevel.Latest),
+        };
         foreach (var name in new[] { "A", "B", "C" }) await cluster.StartAsync(name);
         await cluster.ReadyAsync("A", "B", "C");
         // C itself sees two nodes that know the next level, so it shows when the others have decided as well.
@@ -25,7 +28,7 @@ public sealed class FeatureLevelTests
         await Poll.UntilAsync("A has stored it", () => cluster.Disks["A"].Read(Key.From("k"))?.Entry is not null);
         Assert.False(cluster.Disks["A"].Read(Key.From("k"))!.Entry!.HasTimes);
 
-        machine.Old = null;
+        old = null;
         foreach (var name in new[] { "A", "B", "C" }) await cluster.StopAsync(name);
         foreach (var name in new[] { "A", "B", "C" }) await cluster.StartAsync(name);
         await Poll.UntilAsync(
@@ -70,35 +73,5 @@ public sealed class FeatureLevelTests
         var bytes = rows.Value.ToArray();
         var refusal = Assert.Throws<StoreException>(() => RecordEnvelope.Open(bytes)); // what they do with every row
         Assert.Contains("start the program version that wrote it", refusal.Message, StringComparison.Ordinal);
-    }
-
-    /// <summary>A real environment, in which one peer announces no level.</summary>
-    private sealed class MixedVersions
-    {
-        public NodeId? Old { get; set; }
-
-        public IPeerTransport Transport(NodeId peer, IPeerTransport real) =>
-            new Wire(real, this, peer);
-
-        private sealed class Wire(IPeerTransport real, MixedVersions machine, NodeId peer) : IPeerTransport
-        {
-            public Task<Hello> IntroduceAsync(Hello mine, CancellationToken cancellation) =>
-                real.IntroduceAsync(mine, cancellation);
-
-            public async Task<IPeerStream> OpenAsync(FrameSender sender, CancellationToken cancellation)
-            {
-                var stream = await real.OpenAsync(sender, cancellation);
-                return machine.Old == peer ? new Unannounced(stream) : stream;
-            }
-
-            public void Dispose() => real.Dispose();
-        }
-
-        private sealed class Unannounced(IPeerStream stream) : IPeerStream
-        {
-            public PipeReader Input => stream.Input;
-
-            public ValueTask DisposeAsync() => stream.DisposeAsync();
-        }
     }
 }

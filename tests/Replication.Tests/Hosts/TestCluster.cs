@@ -62,6 +62,22 @@ internal sealed class TestCluster : IAsyncDisposable
         return cluster;
     }
 
+    /// <summary>Three serving nodes at this feature level, whose programs know no higher one.</summary>
+    public static async Task<TestCluster> AtLevelAsync(int level, ReplicationTiming? timing = null)
+    {
+        string[] names = ["A", "B", "C"];
+        var cluster = new TestCluster(names)
+        {
+            Timing = timing ?? Quick,
+            Wire = (_, transport) => new AnnouncedLevel(transport, () => level),
+        };
+        foreach (var disk in cluster.Disks.Values) disk.Commit(new() { Level = level });
+        foreach (var name in names) await cluster.StartAsync(name);
+        await Poll.UntilAsync(
+            "all vote", () => cluster.Hosts.Values.All(host => host.Cluster.Links.All(link => link.IsVoting)));
+        return cluster;
+    }
+
     public async Task StartAsync(string name, string? noVote = null)
     {
         var options = new NodeOptions(NodeId.Parse(name), "", _addresses, Timing, Disk);

@@ -67,7 +67,8 @@ public sealed class KeyOperationsTests : IDisposable
         var overdue = (await _proposer.ProposeAsync(null, _bench.Cluster.Deadline).Soon()).Entry;
         _bench.Pass(1000);
         await SetAsync("b", ttl: 0);
-        Assert.Null(await _operations.ResultOrExpireAsync(Key.From("k"), overdue, _bench.Cluster.Deadline).Soon());
+        Assert.Null(
+            await _operations.ResultOrExpireAsync(Key.From("k"), overdue, _bench.Cluster.Deadline).AsTask().Soon());
         Assert.IsType<ReadResult.Found>(await ReadAsync());
     }
 

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
+using OrleansKv.Consensus;
 using OrleansKv.Hosting;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Clocks;
@@ -11,7 +12,7 @@ using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <remarks>docs/architecture.md, One put.</remarks>
+/// <remarks>docs/architecture.md, One put. At level 2; <see cref="ChangeAttemptsTests"/> has level 3.</remarks>
 public sealed class NodeStoreTests
 {
     private static readonly Key K = Key.From("k");
@@ -22,7 +23,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task A_change_of_a_key_that_this_node_owns_goes_to_its_grain_with_its_deadline()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
         var (a, grains) = (cluster["A"], new FakeGrains(A));
         a.Store.Grains = grains;
         var change = Set(a);
@@ -37,7 +38,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task A_change_of_a_key_of_another_node_goes_to_its_grain_there()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
         var (a, b, grains) = (cluster["A"], cluster["B"], new FakeGrains(B));
         (a.Store.Grains, b.Store.Grains) = (new FakeGrains(B), grains);
         var change = Set(a);
@@ -76,7 +77,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task An_owner_without_grains_proposes_the_change_itself()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
         var a = cluster["A"];
         a.Store.Grains = new FakeGrains(B);
         Assert.Equal(new WriteResult.Committed(1, true), await ChangeAsync(a, Set(a)));
@@ -87,7 +88,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task A_forwarded_change_is_not_forwarded_again()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
         var (a, b) = (cluster["A"], cluster["B"]);
         (a.Store.Grains, b.Store.Grains) = (new FakeGrains(B), new FakeGrains(A));
         Assert.Equal(new WriteResult.Committed(1, true), await ChangeAsync(a, Set(a)));
@@ -98,7 +99,7 @@ public sealed class NodeStoreTests
     [InlineData("Z")]
     public async Task A_change_that_cannot_be_sent_to_its_owner_is_proposed_by_this_node(string owner)
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
         var a = cluster["A"];
         await cluster.StopAsync("B");
         await Poll.UntilAsync("the break is noticed", () => !a.Cluster.Links[1].IsReachable);
@@ -109,7 +110,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task A_change_whose_owner_is_lost_is_unknown_and_is_not_proposed_again()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
         var (a, grains) = (cluster["A"], new FakeGrains(B));
         (a.Store.Grains, cluster["B"].Store.Grains) = (new FakeGrains(B), grains);
         var changing = ChangeAsync(a, Set(a));
@@ -122,7 +123,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task A_grain_that_fails_leaves_the_change_unknown_unless_the_chosen_entry_has_it()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
         var (a, change) = (cluster["A"], Set(cluster["A"]));
         a.Store.Grains = new FakeGrains(A) { Result = Failed() };
         Assert.IsType<WriteResult.Unknown>(await ChangeAsync(a, change));
@@ -134,7 +135,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task A_failing_grain_of_an_owner_does_not_break_the_stream()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
         var a = cluster["A"];
         (a.Store.Grains, cluster["B"].Store.Grains) = (new FakeGrains(B), new FakeGrains(B) { Result = Failed() });
         Assert.IsType<WriteResult.Unknown>(await ChangeAsync(a, Set(a)));
@@ -145,12 +146,12 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task An_operation_that_arrives_after_its_deadline_is_not_started()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
         var b = cluster["B"];
         var late = b.Cluster.UnixNow - 5000;
         var (written, shown) = (Reply(), Reply());
-        await b.Store.AnswerAsync(new(K, Set(b), late), written.SetResult).Soon();
-        await b.Store.AnswerAsync(new(K, null, late), shown.SetResult).Soon();
+        await b.Store.Owners.AnswerAsync(new(K, Set(b), late), written.SetResult).Soon();
+        await b.Store.Owners.AnswerAsync(new(K, null, late), shown.SetResult).Soon();
         var result = Assert.IsType<PeerReply.Written>(await written.Task).Result;
         Assert.IsType<WriteResult.NotApplied>(result);
         Assert.IsType<ReadResult.Unavailable>(Assert.IsType<PeerReply.Shown>(await shown.Task).Result);
@@ -179,7 +180,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task Grains_that_were_replaced_do_not_detach_the_new_ones()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
         var (store, old, current) = (cluster["A"].Store, new FakeGrains(A), new FakeGrains(A));
         store.Grains = old;
         store.Grains = current;

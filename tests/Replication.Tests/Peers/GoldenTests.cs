@@ -64,6 +64,14 @@ public sealed class GoldenTests
         { new PeerRequest.Rows(new(new("a", "z"), true, false), 300), "16" + "0161" + "01017A" + "0100" + "AC02" },
         { new PeerRequest.Ballots([Name, Z]), "17" + "02" + KeyHex + "017A" },
         { new PeerRequest.Next(new(new("", null), false, true)), "18" + "00" + "00" + "0001" },
+        {
+            Forward(Change.Delete(Id) with { Fence = new(300, 3, new(Time)) { IsClosing = true } }),
+            Forwarded + "0102" + "40" + "AC0203" + TimeHex + "01" + "0100" + "00" + "00000000" + "00" + "00" + "00"
+        },
+        {
+            new PeerRequest.Recall(new(Name, Id, 0xdeadbeef, new(Time), new(300, new(5)))),
+            "19" + KeyHex + "0102" + "EFBEADDE" + TimeHex + "AC0205"
+        },
     };
 
     public static TheoryData<PeerReply, string> Replies() => new()
@@ -78,6 +86,8 @@ public sealed class GoldenTests
         { new PeerReply.Rows(3, [new(Z, true)], "z"), "16" + "03" + "01017A" + "01" + "017A01" },
         { new PeerReply.Ballots(3, [new(Second, true), default]), "17" + "03" + "02" + BallotHex + "01" + "0000" },
         { new PeerReply.Next(Z), "18" + "01" + "017A" },
+        { new PeerReply.Recalled(new(null, new(300, new(Time)))), "19" + "00" + "AC02" + TimeHex },
+        { new PeerReply.Recalled(new(new WriteResult.Committed(7, true), new(7, new(5)))), "1901" + "010701" + "0705" },
         { new PeerReply.Unreachable("gone"), "05" + GoneHex },
         { new PeerReply.CopyPoint(2, 300, true), "09" + "02" + "AC02" + "01" },
         { new PeerReply.Reconfigured(null), "0A" + "00" },
@@ -107,6 +117,7 @@ public sealed class GoldenTests
         { new PeerReply.Written(new WriteResult.Committed(300, false, -65)), "06" + "0B" + "AC02" + "00" + "8101" },
         { new PeerReply.Written(new WriteResult.InsufficientStorage("gone")), "06" + "0C" + GoneHex },
         { new PeerReply.Written(new WriteResult.Committed(300, false) { Value = Some }), "060DAC0200" + ValueHex },
+        { new PeerReply.Written(new FenceReport(300, 3, new(7, new(Time))).ToResult()), "0610" + "AC020307" + TimeHex },
         { new PeerReply.Written(new WriteResult.WrongType("gone")), "06" + "0E" + GoneHex },
         { new PeerReply.Written(new WriteResult.TooLong("gone")), "06" + "0F" + GoneHex },
         {

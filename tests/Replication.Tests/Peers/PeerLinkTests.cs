@@ -224,10 +224,10 @@ public sealed class PeerLinkTests : IAsyncDisposable
     {
         var time = new FakeTimeProvider();
         var pending = new PendingReplies(time);
-        pending.Add(1, _ => { }, TimeSpan.FromSeconds(30));
+        pending.Add(1, new(_ => { }), TimeSpan.FromSeconds(30));
         time.Advance(TimeSpan.FromSeconds(20));
-        pending.Add(2, _ => { }, TimeSpan.FromSeconds(30));
-        pending.Add(3, _ => { }, TimeSpan.FromSeconds(40));
+        pending.Add(2, new(_ => { }), TimeSpan.FromSeconds(30));
+        pending.Add(3, new(_ => { }), TimeSpan.FromSeconds(40));
         Assert.Empty(pending.TakeOverdue());
         time.Advance(TimeSpan.FromSeconds(10));
         Assert.Single(pending.TakeOverdue());

@@ -12,7 +12,7 @@ internal static class LostAnswer
     public static string? Check(int seed)
     {
         var refused = new Reply.Rejected(new(7, new(3), 1, 0));
-        var proposer = new Proposer(Key.From("k"), 3, new Terms(), new Random(seed), ProposerTiming.Default);
+        var proposer = new Proposer(Key.From("k"), 3, new CountedTerms(), new Random(seed), ProposerTiming.Default);
         proposer.Submit(new(Change.Set(new(1, 1), Attempt.ValueOf(1)), long.MaxValue), 0);
         Answer(Next(), new Reply.Promise(Ballot.None, null, 0));
         var first = Next();
@@ -34,20 +34,21 @@ internal static class LostAnswer
             proposer.Receive(new(2), asked.Round, reply, 0);
         }
     }
+}
 
-    private sealed class Terms : ITermSource
+/// <summary>The terms of node A, from counter 10 on.</summary>
+internal sealed class CountedTerms : ITermSource
+{
+    private uint _counter = 10;
+
+    public long Epoch => 1;
+
+    public long ConfigurationEpoch => 1;
+
+    public Ballot NewTerm() => new(_counter++, new(1), 1, 0);
+
+    public void Observe(Ballot ballot)
     {
-        private uint _counter = 10;
-
-        public long Epoch => 1;
-
-        public long ConfigurationEpoch => 1;
-
-        public Ballot NewTerm() => new(_counter++, new(1), 1, 0);
-
-        public void Observe(Ballot ballot)
-        {
-        }
     }
 }
 

@@ -20,7 +20,7 @@ internal static class ClockMutants
             Theme = "clocks",
         },
         new("a batch that expires and writes in one accept asks no other clock", 200,
-            new Edit(typeof(KeyOperations), "ChangeAsync", "AsOf = cluster.Clock.Earliest", "AsOf = cluster.UnixNow"),
+            new Edit(typeof(KeyOperations), "ChangeAsync", "new(cluster.Clock.Earliest)", "new(cluster.UnixNow)"),
             new Edit(
                 typeof(Batch), "Decide", "if (!change.Condition.Holds(Entry))",
                 """
@@ -62,7 +62,7 @@ internal static class RepeatMutants
             Theme = "repeats",
         },
         new("the age of a repeat has no slack", 1000, new Edit(
-            typeof(ClusterContext), "WithSentAfter", "change.Age + AgeSlack", "change.Age"))
+            typeof(ClusterContext), "WithSentAfter", "+ AgeSlack", ""))
         {
             Theme = "repeats",
         },

@@ -71,17 +71,17 @@ internal static class CoreMutants
             "")),
         new("promises of different epochs are counted together", 1,
             new Edit(
-                typeof(Acceptor), "On", "if (request.Epoch < state.Epoch)",
+                typeof(Acceptor), "Decide", "if (request.Epoch < state.Epoch)",
                 "if (request.Epoch < state.Epoch && request is not Request.Prepare)"),
-            new Edit(typeof(Acceptor), "On", "{ Epoch = request.Epoch }", NewerEpoch))
+            new Edit(typeof(Acceptor), "Decide", "{ Epoch = request.Epoch }", NewerEpoch))
         {
             Check = typeof(MixedEpochs).FullName!,
         },
         new("reads of different epochs are counted together", 1,
             new Edit(
-                typeof(Acceptor), "On", "if (request.Epoch < state.Epoch)",
+                typeof(Acceptor), "Decide", "if (request.Epoch < state.Epoch)",
                 "if (request.Epoch < state.Epoch && request is not Request.Read)"),
-            new Edit(typeof(Acceptor), "On", "{ Epoch = request.Epoch }", NewerEpoch))
+            new Edit(typeof(Acceptor), "Decide", "{ Epoch = request.Epoch }", NewerEpoch))
         {
             Check = typeof(MixedEpochs).FullName!,
         },
@@ -104,9 +104,9 @@ internal static class CoreMutants
             """)),
         new("an accept of an older epoch is stored", 5000,
             new Edit(
-                typeof(Acceptor), "On", "if (request.Epoch < state.Epoch)",
+                typeof(Acceptor), "Decide", "if (request.Epoch < state.Epoch)",
                 "if (request.Epoch < state.Epoch && request is not Request.Accept)"),
-            new Edit(typeof(Acceptor), "On", "{ Epoch = request.Epoch }", NewerEpoch)),
+            new Edit(typeof(Acceptor), "Decide", "{ Epoch = request.Epoch }", NewerEpoch)),
         new("an entry of an older epoch is current", 400,
             new Edit(typeof(Acceptor), "Current", "entry } held && entry.Epoch == state.Epoch", "entry } held"),
             new Edit(
@@ -144,7 +144,7 @@ internal static class CoreMutants
             isVoid = isVoid || _configuration
             """)),
         new("a higher promise at a minority is ignored", 2000, new Edit(
-            typeof(Proposer), "Learn", "_isContested |= rejected.Promised > _ballot;", "")),
+            typeof(Proposer), "Observe", "_isContested |= promised > _ballot;", "")),
         new("an accept whose answer is lost counts as refused", 1, new Edit(
             typeof(Proposer), "IsRefusal", "Reply.Unreachable { WasSent: false }", "Reply.Unreachable"))
         {

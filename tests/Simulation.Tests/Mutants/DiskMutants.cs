@@ -22,8 +22,8 @@ internal static class DiskMutants
         new("a disk votes though a peer saw more of it", 200, new Edit(
             typeof(StartHistory), "Contradicts", "if (later.Recovered < seen.Seen)", "if (later.Recovered < 0)")),
         new("the change number that was seen is not durable", 500, new Edit(
-            typeof(SeenDisks), "AddTo", "if (entry.IsDirty && batch.Peers",
-            "if (entry.IsDirty && entry.Value.Seen < 0 && batch.Peers")),
+            typeof(SeenDisks), "AddTo", "if (entry.IsDirty &&",
+            "if (entry.IsDirty && entry.Value.Seen < 0 &&")),
         new("a change number is compared with what the same start recovered", 50, new Edit(
             typeof(StartHistory), "Contradicts", "Newest.AsSpan()[..age]",
             "Newest.AsSpan()[..Math.Min(age + 1, Newest.Length)]")),

@@ -11,7 +11,7 @@ internal static class ReplicationMutants
     public static IReadOnlyList<Mutant> All { get; } =
     [
         .. Written.Concat(DiskMutants.All).Concat(ClockMutants.All).Concat(RepeatMutants.All)
-            .Concat(SystemKeyMutants.OfHosts).Concat(ListingMutants.All)
+            .Concat(SystemKeyMutants.OfHosts).Concat(ListingMutants.All).Concat(FenceMutants.OfHosts)
             .Select(mutant => mutant with { Check = typeof(Shells.ShellRun).FullName! }),
     ];
 
@@ -21,10 +21,10 @@ internal static class ReplicationMutants
             typeof(Replication.Replicas.Replica), "CommitBatch",
             """
             if (!batch.IsEmpty) Commit(batch);
-            foreach (var (work, reply) in _replies) work.Reply(reply);
+            foreach (var (work, reply) in _replies) work.Receiver.Receive(Node, reply);
             """,
             """
-            foreach (var (work, reply) in _replies) work.Reply(reply);
+            foreach (var (work, reply) in _replies) work.Receiver.Receive(Node, reply);
             if (!batch.IsEmpty) Commit(batch);
             """)),
         new("a clear or a listing asks one replica", 200, new Edit(
@@ -67,8 +67,8 @@ internal static class ReplicationMutants
             Theme = "impostors",
         },
         new("a change knows no deadline", 50, new Edit(
-            typeof(KeyOperations), "ChangeAsync", "var proposed = await proposer.ProposeAsync(key, timed, deadline);",
-            "var proposed = await proposer.ProposeAsync(key, timed, deadline + 3000);")),
+            typeof(KeyOperations), "ChangeAsync", "ProposeAsync(key, change, deadline)",
+            "ProposeAsync(key, change, deadline + 3000)")),
         new("a reader's clock expires a value by itself", 200, new Edit(
             typeof(KeyOperations), "ResultOrExpireAsync", "return await ExpireAsync(key, entry, deadline) switch",
             "return (await Task.FromResult<WriteResult>(new WriteResult.Committed(0, false))) switch")),

@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Watching;
 
 namespace OrleansKv.Simulation.Mutants;
@@ -27,6 +28,12 @@ internal static class Sources
             async Task ContinueHereAsync() => await more;
             """),
     ];
+
+    /// <summary>
+    /// The product's own checks would end many wrong readings at their first step. A control is to show that the
+    /// simulation notices the damage, so they are off here.
+    /// </summary>
+    private static Edit NoInvariants => new(typeof(Invariant), "Check", "if (!holds) Fail(rule);", "");
 
     /// <returns>Null when all code that the mutant changes is there.</returns>
     public static string? ProblemOf(Mutant mutant)
@@ -74,7 +81,7 @@ internal static class Sources
             using var reader = new StreamReader(assembly.GetManifestResourceStream(name)!);
             all[name[Prefix.Length..].Replace('\\', '/')] = reader.ReadToEnd();
         }
-        foreach (var (file, text) in With(new("the waits of the feed", 1, Waits), all)) all[file] = text;
+        foreach (var (file, text) in With(new("all controls", 1, [.. Waits, NoInvariants]), all)) all[file] = text;
         return all;
     }
 }

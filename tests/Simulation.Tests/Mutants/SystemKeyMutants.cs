@@ -12,7 +12,7 @@ internal static class SystemKeyMutants
     [
         new("a clear empties a system key", 200,
             new Edit(
-                typeof(Acceptor), "On",
+                typeof(Acceptor), "Decide",
                 "if (request is Request.OfKey { Key.IsSystem: true }) return OnSystemKey(state, row, request);",
                 ""),
             new Edit(typeof(ClearEpochs), "Of", "key.IsSystem ? OfSystemKeys : epoch", "epoch"))

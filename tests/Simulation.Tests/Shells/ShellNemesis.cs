@@ -71,8 +71,9 @@ internal sealed class ShellNemesis(ShellWorld world)
     private void TurnClock(ShellNode node) =>
         node.SetClock(world.Dice.Between(-Most(node), Most(node)));
 
-    /// <summary>The wrong clocks are always the same ones, and fewer than half.</summary>
-    private long Most(ShellNode node) => (node.Id.Number + world.Plan.Seed) % world.Plan.Voters > world.Quorum - 1
-        ? world.Plan.ClockError
-        : ShellPlan.ClockSkew;
+    /// <summary>The wrong clocks are always the same ones, and as a rule fewer than half.</summary>
+    private long Most(ShellNode node) =>
+        world.Plan.AllClocksAreWrong || (node.Id.Number + world.Plan.Seed) % world.Plan.Voters > world.Quorum - 1
+            ? world.Plan.ClockError
+            : ShellPlan.ClockSkew;
 }

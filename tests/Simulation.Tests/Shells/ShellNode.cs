@@ -141,9 +141,20 @@ internal sealed class ShellGrains(ShellWorld world, ShellNode node) : IKeyGrains
     public NodeId? OwnerOf(Key key) => world.OwnerOf(key).Id;
 
     public Task<WriteResult> ChangeAsync(Key key, Change change, long deadline) =>
-        Activation(key).ChangeAsync(change, deadline);
+        !world.IsCalm && world.Dice.Chance(world.Plan.GrainFails)
+            ? FailAsync(key, change, deadline)
+            : Activation(key).ChangeAsync(change, deadline);
 
     public Task<ReadResult> ReadAsync(Key key, long deadline) => Activation(key).ReadAsync(deadline);
+
+    private Task<WriteResult> FailAsync(Key key, Change change, long deadline)
+    {
+        var call = new TaskCompletionSource<WriteResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var (process, dice, most) = (node.Process!, world.Dice, world.Plan.Timing.Operation / 3);
+        process.Schedule(dice.Pick(0, dice.Around(most)), () => _ = Activation(key).ChangeAsync(change, deadline));
+        process.Schedule(dice.Pick(0, dice.Around(most)), () => call.SetException(new TimeoutException()));
+        return call.Task;
+    }
 
     private ShellGrain Activation(Key key) =>
         node.Grain(key, world.Dice.Chance(world.Plan.Duplicate) ? 1 : 0);

@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Simulation.Shells;
@@ -23,6 +24,16 @@ internal sealed record ShellPlan(int Seed)
 
     /// <summary>The cluster records times, and every repeat says how old it is: none is applied twice.</summary>
     public bool HasTimes { get; init; }
+
+    /// <summary>
+    /// The nodes know feature level 3, and repeat what an owner did not answer. Unless they also have times, they raise
+    /// their levels during the run, one after the other. Otherwise they are of a release that does not.
+    /// </summary>
+    public bool HasFences { get; init; }
+
+    /// <summary>The highest feature level that the nodes announce.</summary>
+    public int Level =>
+        HasFences ? FeatureLevel.Fences : HasTimes || HasRanges ? FeatureLevel.Times : FeatureLevel.First;
 
     /// <summary>
     /// Listings go by ranges, in both directions, and skip even one deleted key; every clear sweeps. Otherwise they are
@@ -55,6 +66,9 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>Longest error of the wrong clocks, which are fewer than half; they jump now and then.</summary>
     public long ClockError { get; init; }
 
+    /// <summary>Every clock is wrong. Nothing is then promised about expiry, or about the age of a repeat.</summary>
+    public bool AllClocksAreWrong { get; init; }
+
     /// <summary>Trouble does not wait until the cluster has formed.</summary>
     public bool TroubleAtOnce { get; init; }
 
@@ -76,6 +90,9 @@ internal sealed record ShellPlan(int Seed)
 
     /// <summary>The share of calls a while after which the activation is given up.</summary>
     public double GiveUp { get; init; }
+
+    /// <summary>The share of calls of a grain that fail, while their change is carried out earlier or later.</summary>
+    public double GrainFails { get; init; }
     public double Retry { get; init; }
     public double Hedge { get; init; }
     public double Impostor { get; init; }
@@ -113,7 +130,7 @@ internal sealed record ShellPlan(int Seed)
         var theme = dice.Pick<Func<ShellPlan, ShellPlan>>(
             p => p, p => p, p => p, ShellThemes.Restarts, ShellThemes.Fresh, ShellThemes.Sleepy, ShellThemes.Founding,
             ShellThemes.Clears);
-        return theme(Swarm(seed, dice));
+        return theme(Swarm(seed, dice)) with { HasFences = seed % 3 == 0 };
     }
 
     /// <param name="theme">One of <see cref="ShellThemes.All"/>; null: as the seed has it.</param>

@@ -40,6 +40,7 @@ internal sealed class ShellRequests(ShellWorld world)
                 ? new WriteResult.NotApplied("Another request.")
                 : result;
             world.History.End(attempt, told);
+            if (told is not (WriteResult.Committed or WriteResult.Unknown)) world.Witness.Refused(key, change, told);
             then(told);
         }
     }

@@ -21,6 +21,10 @@ internal static class ShellThemes
             ["replaced"] = Replaced,
             ["clocks"] = Clocks,
             ["repeats"] = Repeats,
+            ["owners"] = Owners,
+            ["owners-and-clocks"] = plan => Owners(plan) with { AllClocksAreWrong = true, ClockError = 7_200_000 },
+            ["owners-and-clears"] = plan => Owners(plan) with { Clear = 0.04, Clients = 4 },
+            ["owners-and-erasing"] = OwnersAndErasing,
             [ValueChanges.Theme] = plan => plan with { IsOnValues = true, HasTimes = true, Impostor = 0 },
             ["system-keys"] = SystemKeys,
             ["damaged"] = Damaged,
@@ -202,6 +206,42 @@ internal static class ShellThemes
         LosesDisk = false,
         GoesBackward = false,
         Timing = plan.Timing with { Grace = 60_000 },
+    };
+
+    /// <summary>
+    /// One busy key whose owner is killed, paused and cut off, and whose grain fails. No client repeats anything, so
+    /// nothing may be applied twice.
+    /// </summary>
+    internal static ShellPlan Owners(ShellPlan plan) => Repeats(plan) with
+    {
+        HasFences = true,
+        Clients = 8,
+        OperationsPerClient = 20,
+        ThinkTime = 5,
+        Patience = 4000,
+        Routed = 1,
+        GrainFails = 0.03,
+        Retry = 0,
+        Conditional = 0.1,
+        Expiring = 0,
+        List = 0,
+        CrashEvery = plan.Seed % 3 == 0 ? 300 : 0,
+        PauseEvery = plan.Seed % 3 == 1 ? 300 : 0,
+        PauseFor = 500,
+        PartitionEvery = plan.Seed % 3 == 2 ? 300 : 0,
+        Timing = plan.Timing with { Operation = 1500, Suspicion = 150, Grace = 60_000 },
+    };
+
+    /// <summary>Keys that are deleted, and their tombstones erased, while a node still waits for an answer.</summary>
+    internal static ShellPlan OwnersAndErasing(ShellPlan plan) => Owners(plan) with
+    {
+        Keys = 6,
+        Clients = 5,
+        ThinkTime = 300,
+        Delete = 0.5,
+        GrainFails = 0.3,
+        LateBy = 2000,
+        Timing = plan.Timing with { Operation = 5000, Suspicion = 3000, Grace = 50, CatchUp = 30 },
     };
 
     /// <summary>Clears all the time, and a key that they must leave alone, also on a new disk.</summary>

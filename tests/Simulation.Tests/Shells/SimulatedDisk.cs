@@ -83,7 +83,7 @@ internal sealed class SimulatedDisk(ShellWorld world, NodeId node)
     private static MemoryStore New(ShellWorld world, NodeId node)
     {
         var disk = new MemoryStore(node, world.NewGuid(), world.NewStart()) { Sweeps = world.Plan.HasRanges };
-        if (world.Plan.HasTimes) disk.Commit(new() { Level = FeatureLevel.Latest });
+        if (world.Plan.HasTimes) disk.Commit(new() { Level = world.Plan.Level });
         return disk;
     }
 

@@ -25,7 +25,7 @@ internal sealed class SimulatedWire(
         return new OpenStream(connection, process, sender)
         {
             TakesShareTerms = world.Plan.HasShareTerms,
-            Level = world.Plan.HasTimes || world.Plan.HasRanges ? FeatureLevel.Latest : FeatureLevel.First,
+            Level = world.Plan.Level,
         };
     }
 

@@ -12,6 +12,7 @@ internal sealed class Witness(ShellWorld world)
     private readonly Dictionary<(Key, long Revision), HashSet<Entry>> _seen = [];
     private readonly HashSet<(Key, OperationId)> _expired = [];
     private readonly Dictionary<OperationId, long> _livesUntil = [];
+    private readonly Dictionary<OperationId, int> _requests = [];
     private readonly List<Action> _atTheEnd = [];
     private readonly Dictionary<ClusterConfiguration, HashSet<NodeId>> _formed = [];
     private readonly Dictionary<long, ClusterConfiguration> _later = [];
@@ -27,8 +28,16 @@ internal sealed class Witness(ShellWorld world)
     /// <summary>From now on its time to live counts, if it has one.</summary>
     public void Asked(Change change)
     {
+        _requests[change.Id] = _requests.GetValueOrDefault(change.Id) + 1;
         if (change.Ttl != 0) _livesUntil.TryAdd(change.Id, world.EarliestClock + change.Ttl);
     }
+
+    /// <summary>A client was answered that its change did nothing. Unless it asks again, that must stay true.</summary>
+    public void Refused(Key key, Change change, WriteResult answer) => _atTheEnd.Add(() =>
+    {
+        if (_requests[change.Id] == 1 && Revisions(key, change) is [var revision, ..])
+            throw new Violation(key, $"{change.Id} was answered with {answer}, and applied at {revision}");
+    });
 
     public IReadOnlyList<long> Revisions(Key key, Change change) =>
     [

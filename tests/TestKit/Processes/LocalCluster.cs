@@ -66,9 +66,7 @@ public sealed class LocalCluster : IAsyncDisposable
 
     public IReadOnlyList<Node> AllBut(Node node) => [.. Nodes.Where(other => other != node)];
 
-    /// <summary>
-    /// The others know that this node is down. Until then they may forward a change to it, whose outcome is unknown.
-    /// </summary>
+    /// <summary>The others know that this node is down. Until then they may forward a change to it.</summary>
     public Task NoticeLossAsync(Node lost) => Task.WhenAll(AllBut(lost).Select(node => Poll.UntilAsync(
         $"{node.Name} notices that {lost.Name} is down",
         async () => (await node.Client.GetAsync("/_/cluster")).MustBe(200).Json().GetProperty("nodes").EnumerateArray()

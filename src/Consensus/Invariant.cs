@@ -1,0 +1,19 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace OrleansKv.Consensus;
+
+/// <summary>
+/// What safety rests on is checked where state changes, in every build: a bug must end a process before it reaches a
+/// disk or a peer.
+/// </summary>
+internal static class Invariant
+{
+    public static void Check(bool holds, string rule)
+    {
+        if (!holds) Fail(rule);
+    }
+
+    [DoesNotReturn]
+    private static void Fail(string rule) =>
+        throw new InvalidOperationException($"An invariant of the protocol is broken: {rule}.");
+}

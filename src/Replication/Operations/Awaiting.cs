@@ -1,0 +1,14 @@
+using System.Runtime.CompilerServices;
+
+namespace OrleansKv.Replication.Operations;
+
+public static class Awaiting
+{
+    /// <summary>
+    /// Continues without returning to the scheduler of a grain, which costs three allocations and which thread-safe
+    /// code does not need. Unlike <c>ConfigureAwait(false)</c> it keeps a synchronization context, by which the
+    /// simulation orders everything that runs.
+    /// </summary>
+    public static ConfiguredTaskAwaitable<T> OffScheduler<T>(this Task<T> task) =>
+        task.ConfigureAwait(SynchronizationContext.Current is not null);
+}

@@ -1,0 +1,160 @@
+using System.Diagnostics;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Takes an operation to a proposer of its key (rule R17): to the key's grain, here or on the node that owns the key.
+/// If no silo is up yet, this node proposes by itself, in one more round trip. Deadlines are on
+/// <see cref="ClusterContext.Now"/>.
+/// </summary>
+internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum, IEnumerable<PeerLink> links)
+{
+    /// <summary>
+    /// Milliseconds that this node waits for an owner beyond the deadline, because an answer is better than a timeout.
+    /// </summary>
+    private const int Margin = 200;
+
+    /// <summary>Milliseconds by which two clocks may drift apart between two pings.</summary>
+    private const int ClockSlack = 500;
+
+    private readonly Dictionary<NodeId, PeerLink> _links = links.ToDictionary(link => link.Node);
+    private volatile IKeyGrains? _grains;
+
+    /// <inheritdoc cref="NodeStore.Grains"/>
+    public IKeyGrains? Grains
+    {
+        get => _grains;
+        set => _grains = value;
+    }
+
+    /// <inheritdoc cref="NodeStore.Detach"/>
+    public void Detach(IKeyGrains grains) => Interlocked.CompareExchange(ref _grains, null, grains);
+
+    /// <param name="failed">Nodes that are not asked again.</param>
+    /// <returns>The node that is to propose a change; null: this one, without a grain.</returns>
+    public NodeId? ProposerOf(Key key, NodeSet failed)
+    {
+        if (_grains?.OwnerOf(key) is not { } owner) return null;
+        if (!failed.Contains(owner) && (owner == cluster.Self || _links.GetValueOrDefault(owner) is { IsVoting: true }))
+            return owner;
+        // Without a fence, one more node on the way would be one more cause of unknown outcomes.
+        return cluster.Level() >= FeatureLevel.Fences ? DeputyOf(key, failed) : null;
+    }
+
+    /// <param name="proposer">From <see cref="ProposerOf"/>.</param>
+    /// <exception cref="Exception">The key's grain on this node did not answer.</exception>
+    public Task<WriteResult> ChangeAsync(NodeId? proposer, Key key, Change change, long deadline)
+    {
+        if (proposer == cluster.Self) return ChangeHereAsync(key, change, deadline);
+        if (proposer is not { } peer) return quorum.ChangeAsync(key, change, deadline);
+        var sent = new ForwardedChange(peer);
+        return TryForward(peer, key, change, deadline, sent.Take)
+            ? sent.Task
+            : quorum.ChangeAsync(key, change, deadline);
+    }
+
+    /// <summary>Reads what a quorum could not prove: the key's grain can, by its term.</summary>
+    public async Task<ReadResult> ReadAsync(Key key, long deadline)
+    {
+        if (_grains?.OwnerOf(key) is not { } owner || owner == cluster.Self) return await ReadHereAsync(key, deadline);
+        var done = new TaskCompletionSource<PeerReply>(TaskCreationOptions.RunContinuationsAsynchronously);
+        return TryForward(owner, key, null, deadline, done.SetResult) && await done.Task is PeerReply.Shown shown
+            ? shown.Result
+            : await quorum.ReadByProposingAsync(key, deadline);
+    }
+
+    /// <summary>Carries out a forwarded operation, and calls back exactly once.</summary>
+    public async Task AnswerAsync(PeerRequest.Forward request, Action<PeerReply> reply)
+    {
+        using var span = NodeTraces.Enter("owner", request.Trace, cluster.Self);
+        PeerReply answer;
+        try
+        {
+            var (key, deadline) = (request.Key, DeadlineOf(request));
+            if (request.Change is { } change)
+                answer = new PeerReply.Written(
+                    deadline is null ? NodeStore.TooLate : await ChangeHereAsync(key, change, deadline.Value));
+            else
+                answer = new PeerReply.Shown(
+                    deadline is null ? NodeStore.TooLateToRead : await ReadHereAsync(key, deadline.Value));
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            answer = new PeerReply.Unreachable(e.GetType().Name);
+        }
+        reply(answer);
+    }
+
+    /// <summary>
+    /// The node that owns the key once its owner is evicted. All others choose the same one, so that they do not take
+    /// a busy key from each other meanwhile.
+    /// </summary>
+    /// <returns>Null if it is this node.</returns>
+    private NodeId? DeputyOf(Key key, NodeSet failed)
+    {
+        var able = default(NodeSet).With(cluster.Self);
+        foreach (var (node, link) in _links)
+            if (link is { IsVoting: true, IsYielding: false } && !failed.Contains(node))
+                able = able.With(node);
+        return Rendezvous.Owner(key.Text, able.ToArray()) is var deputy && deputy != cluster.Self ? deputy : null;
+    }
+
+    /// <summary>
+    /// Through the key's grain on this node. If in this node's view the key belongs elsewhere, by this node itself: two
+    /// nodes may see different silos for a moment, and a second hop would not help.
+    /// </summary>
+    private Task<WriteResult> ChangeHereAsync(Key key, Change change, long deadline) =>
+        _grains is { } grains && grains.OwnerOf(key) == cluster.Self
+            ? grains.ChangeAsync(key, change, deadline)
+            : quorum.ChangeAsync(key, change, deadline);
+
+    private async Task<ReadResult> ReadHereAsync(Key key, long deadline)
+    {
+        if (_grains is { } grains && grains.OwnerOf(key) == cluster.Self)
+        {
+            try
+            {
+                return await grains.ReadAsync(key, deadline);
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                // The silo is starting or stopping; the replicas still answer.
+            }
+        }
+        return await quorum.ReadByProposingAsync(key, deadline);
+    }
+
+    /// <summary>
+    /// Sends an operation in the stream that carries the protocol: request and answer travel in frames that are sent
+    /// anyway.
+    /// </summary>
+    /// <returns>False if nothing was sent, for example because the peer is suspected.</returns>
+    private bool TryForward(NodeId peer, Key key, Change? change, long deadline, Action<PeerReply> reply)
+    {
+        if (!_links.TryGetValue(peer, out var link)) return false;
+        var left = deadline - cluster.Now;
+        var span = NodeTraces.Begin("forward", ActivityKind.Client, NodeTraces.Current, peer);
+        var request = new PeerRequest.Forward(key, change, link.UnixNow + left) { Trace = span?.Context };
+        return link.TrySend(request, span?.EndingWith(reply) ?? reply, TimeSpan.FromMilliseconds(left + Margin));
+    }
+
+    /// <summary>
+    /// The sender's deadline on <see cref="ClusterContext.Now"/>, at most the timeout of an operation that starts now;
+    /// null if it has passed.
+    /// </summary>
+    private long? DeadlineOf(PeerRequest.Forward request)
+    {
+        var remaining = request.Deadline - cluster.UnixNow + ClockSlack;
+        return remaining <= 0 ? null : cluster.Now + Math.Min(remaining, cluster.Timing.Operation);
+    }
+
+    private sealed class ForwardedChange(NodeId peer)
+        : TaskCompletionSource<WriteResult>(TaskCreationOptions.RunContinuationsAsynchronously)
+    {
+        public void Take(PeerReply reply) => SetResult((reply as PeerReply.Written)?.Result
+            ?? new WriteResult.Unknown($"Node {peer}, which owns the key, did not answer."));
+    }
+}

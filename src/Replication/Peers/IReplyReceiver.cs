@@ -1,0 +1,19 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Peers;
+
+/// <summary>
+/// Waits for the replies of acceptors. One object serves a whole round, where callbacks would take two allocations for
+/// each replica and each layer.
+/// </summary>
+internal interface IReplyReceiver
+{
+    /// <summary>Called exactly once for each request, on any thread. Must not block.</summary>
+    void Receive(NodeId from, Reply reply);
+}
+
+/// <summary>For requests that are too rare to need a receiver of their own.</summary>
+internal sealed class ReplyCallback(Action<Reply> callback) : IReplyReceiver
+{
+    public void Receive(NodeId from, Reply reply) => callback(reply);
+}
