@@ -105,8 +105,8 @@ public sealed class Batch
     private (WriteResult Result, Entry? After) Write(Change change, Update update)
     {
         var revision = Entry.Revision + 1;
-        var applied = new AppliedChange(
-            change.Id, revision, Entry.IsTombstone, change.Fingerprint, update.Number, change.LastSentBy.Milliseconds)
+        var time = Math.Max(change.LastSentBy.Milliseconds, change.Fence?.Mark.Milliseconds ?? 0); // rule R68
+        var applied = new AppliedChange(change.Id, revision, Entry.IsTombstone, change.Fingerprint, update.Number, time)
         {
             ReturnedValue = update.Returned is not null,
             Value = update.Returned,

@@ -77,10 +77,8 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     /// <summary>Whether its id is recorded with a time.</summary>
     private bool IsTimed(Change change) => change.Fence is not null || cluster.Level() >= FeatureLevel.Times;
 
-    /// <summary>Notes that the change has been sent by now (rule R60), and not before its mark (rule R68).</summary>
-    private Change Stamped(Change change, long now) => IsTimed(change)
-        ? change with { LastSentBy = new(Math.Max(now, change.Fence?.Mark.Milliseconds ?? 0)) }
-        : change;
+    /// <summary>Notes that the change has been sent by now (rule R60).</summary>
+    private Change Stamped(Change change, long now) => IsTimed(change) ? change with { LastSentBy = new(now) } : change;
 
     /// <summary>
     /// The latest time of the store (rules R47 and R60). It is known once a majority has answered a ping, which is only

@@ -23,6 +23,22 @@ internal static class FencedEpoch
 }
 
 /// <summary>
+/// The sender of an attempt sees a time that is an hour ahead of the owner's. The owner applies it and sixteen more
+/// changes, and its answer is lost.
+/// </summary>
+internal static class SlowProposerClock
+{
+    /// <returns>Null when the entry shows that it may have dropped the change.</returns>
+    public static string? Check(int seed)
+    {
+        var attempt = BusyKey.Put(1) with { Fence = new(seed, 1, new(BusyKey.Time + 3_600_000)) };
+        var entry = BusyKey.After(Batch.Apply(Entry.Unwritten(1, 0), [new(attempt, long.MaxValue)]).Entry, 2, 16);
+        if (entry is not { Revision: 17, Since: 1 }) return "the scenario has changed";
+        return entry.Horizon.Covers(attempt.Fence.Mark) ? "a change that was applied counts as not applied" : null;
+    }
+}
+
+/// <summary>
 /// Change 1 is in an entry that only A holds. A proposer adopts it and adds changes, but its accept is lost as well.
 /// Then B and C choose other changes at the same revisions. No node may remember change 1 as applied.
 /// </summary>

@@ -33,11 +33,6 @@ internal static class FenceMutants
         {
             Theme = "owners",
         },
-        new("a change is recorded with the time of its proposer alone", 1000, new Edit(
-            typeof(KeyOperations), "Stamped", "change.Fence?.Mark.Milliseconds ?? 0", "0"))
-        {
-            Theme = "owners-and-clocks",
-        },
         new("a change is repeated although a clear took the ids", 300, new Edit(
             typeof(ChangeAttempts), "JudgeAsync", "report.Epoch != fence.Epoch", "report.Epoch < 0"))
         {
@@ -57,6 +52,11 @@ internal static class FenceMutants
             typeof(Fence), "Admits", "&& epoch == Epoch", ""))
         {
             Check = typeof(FencedEpoch).FullName!,
+        },
+        new("a change is recorded with the time of its proposer alone", 1, new Edit(
+            typeof(Batch), "Write", "change.Fence?.Mark.Milliseconds ?? 0", "0"))
+        {
+            Check = typeof(SlowProposerClock).FullName!,
         },
         new("a replica keeps the ids of an entry that another term overwrites", 1, new Edit(
             typeof(DroppedIds), "Add", "&& accept.Ballot.Term == row.Accepted.Term", ""))

@@ -212,7 +212,22 @@ internal static class ShellThemes
     /// One busy key whose owner is killed, paused and cut off, and whose grain fails. No client repeats anything, so
     /// nothing may be applied twice.
     /// </summary>
-    internal static ShellPlan Owners(ShellPlan plan) => Repeats(plan) with
+    internal static ShellPlan Owners(ShellPlan plan) => plan.Seed % 2 == 1 ? FailingOwners(plan) : FastOwners(plan);
+
+    /// <summary>So little else goes wrong that the key drops the id of a change while its sender waits.</summary>
+    private static ShellPlan FastOwners(ShellPlan plan) => FailingOwners(plan) with
+    {
+        SyncTime = 1,
+        SlowSync = 0,
+        SyncFails = 0,
+        Delay = 2,
+        Late = 0,
+        Loss = 0,
+        Duplicate = 0,
+        GrainFails = 0.06,
+    };
+
+    private static ShellPlan FailingOwners(ShellPlan plan) => Repeats(plan) with
     {
         HasFences = true,
         Clients = 8,
