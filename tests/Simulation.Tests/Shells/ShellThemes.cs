@@ -256,7 +256,7 @@ internal static class ShellThemes
         Delete = 0.5,
         GrainFails = 0.3,
         LateBy = 2000,
-        Timing = plan.Timing with { Operation = 5000, Suspicion = 3000, Grace = 50, CatchUp = 30 },
+        Timing = plan.Timing with { Operation = 5000, Suspicion = 1500, Grace = 50, CatchUp = 30 },
     };
 
     /// <summary>Clears all the time, and a key that they must leave alone, also on a new disk.</summary>
