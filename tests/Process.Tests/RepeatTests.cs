@@ -13,7 +13,7 @@ public sealed class RepeatTests(SharedCluster shared, ITestOutputHelper output) 
         var cluster = await WholeAsync(shared);
         foreach (var node in cluster.Nodes)
             await Poll.UntilAsync("it records times", async () => (await node.Client.GetAsync("/_/cluster"))
-                .MustBe(200).Body.Contains("\"featureLevel\":2", StringComparison.Ordinal));
+                .MustBe(200).Json().GetProperty("featureLevel").GetInt32() >= 2);
         var id = Guid.NewGuid();
         (await cluster.A.Client.IncrementAsync("counted", id)).MustBe(201);
         for (var i = 0; i < 16; i++) (await cluster.B.Client.IncrementAsync("counted", Guid.NewGuid())).MustBe(200);
