@@ -7,7 +7,7 @@ namespace OrleansKv.Consensus;
 /// <remarks>
 /// Thread-safe. In memory only, and evicted first in, first out. What is missing makes an outcome unknown, never wrong.
 /// </remarks>
-/// <param name="capacity">The most ids that are kept; each takes about 100 bytes.</param>
+/// <param name="capacity">The most ids that are kept; each takes about 100 bytes, and holds its key.</param>
 public sealed class DroppedIds(int capacity = 32_768)
 {
     /// <summary>Milliseconds for which a change may be looked for: twice the default timeout of an operation.</summary>

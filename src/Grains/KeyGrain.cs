@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Runtime;
+using OrleansKv.Engine;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Diagnostics;
@@ -17,7 +18,7 @@ namespace OrleansKv.Grains;
 [RendezvousPlacement]
 [GrainDirectory(ComputedDirectory.Name)]
 [GrainType(TypeName)]
-internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys active)
+internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, ActiveNodes nodes, ActiveKeys active)
     : Grain, IKeyGrain, IOwnedKeyGrain, IDisposable
 {
     public static readonly GrainType Type = GrainType.Create(TypeName);
@@ -65,7 +66,7 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
 
     public async Task<KeyRead> GetAsync(CancellationToken cancellationToken)
     {
-        RefuseApplications();
+        CheckKey(mustExist: true);
         return KeyRead.From(await host.Store.GetAsync(_key, ProveAsync, cancellationToken));
     }
 
@@ -77,9 +78,8 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
     public async Task<KeyWrite> ChangeAsync(KeyChange change, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(change);
-        RefuseApplications();
         var valid = change.ToChange();
-        if (_key.IsLegacy && !valid.IsDelete) throw new ArgumentException(KeyError.Reserved.Message());
+        CheckKey(mustExist: valid.IsDelete);
         cancellationToken.ThrowIfCancellationRequested();
         var deadline = new UnixTime(change.Deadline);
         return KeyWrite.From(await host.Store.ChangeAsync(_key, valid, deadline, ApplyAsync, cancellationToken));
@@ -111,11 +111,8 @@ internal sealed class KeyGrain(ReplicaHost host, ActiveNodes nodes, ActiveKeys a
         return write;
     }
 
-    /// <summary>Only nodes call the grains of applications' keys: no client can name such a key (rule R51).</summary>
-    private void RefuseApplications()
-    {
-        if (_key.IsOfApplication) throw new ArgumentException(KeyError.Reserved.Message());
-    }
+    /// <summary>Nodes also call the grains of keys that no client can name, such as those of applications.</summary>
+    private void CheckKey(bool mustExist) => engine.KeyOf(StoreGrain.Client, _key.Text, mustExist).OrThrow();
 
     /// <returns>The span of the call, if it is traced.</returns>
     private Activity? BeginCall()

@@ -62,9 +62,13 @@ internal sealed class ChangeAttempts(ClusterContext cluster, KeyOwners owners, Q
     private bool IsAnswerOfThisNode(NodeId? proposer, NodeSet failed) =>
         proposer is null || (proposer == cluster.Self && !failed.Contains(cluster.Self));
 
-    /// <summary>If a client's repeat is forgotten, that may concern an attempt at another node (rule R60).</summary>
-    private static bool CanSettle(Change change, WriteResult.Unknown unknown) =>
-        !unknown.IsForgotten || change is { Fence: not null, FirstSentAfter.IsNone: true };
+    /// <summary>
+    /// If a client's repeat is forgotten, that may concern an attempt at another node (rule R60), or one that was
+    /// applied and has lost the value that it returned (rule R66).
+    /// </summary>
+    private static bool CanSettle(Change change, WriteResult.Unknown unknown) => !unknown.IsForgotten
+        || (change is { Fence: not null, FirstSentAfter.IsNone: true }
+            && (change.Fingerprint == 0 || change.Operation.Returns != Returns.Value));
 
     /// <summary>Ends an attempt whose outcome is unknown, and finds out what became of it (rule R69).</summary>
     /// <returns>
