@@ -4,7 +4,6 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using OrleansKv.Client;
-using OrleansKv.Providers.Membership;
 
 namespace OrleansKv.Providers;
 
@@ -31,7 +30,7 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
     {
         (_provider, _ids) = ($"OrleansKv {provider}", services.GetRequiredService<IOptions<ClusterOptions>>().Value);
         Stop = services.GetRequiredService<SiloStop>();
-        Failures = new(services.GetRequiredService<ILogger<StorageFailures>>(), SiloLeases.Time);
+        Failures = new(services.GetRequiredService<ILogger<StorageFailures>>(), RealTime.Clock);
         _holdsState = options is not (OrleansKvClusteringOptions or OrleansKvDirectoryOptions);
         var isShared = options.GetClient is null;
         var application = ProviderKeys.Application(Named(_ids.ServiceId, nameof(_ids.ServiceId), isShared));

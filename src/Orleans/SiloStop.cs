@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using OrleansKv.Providers.Membership;
 
 namespace OrleansKv.Providers;
 
@@ -87,7 +86,7 @@ internal sealed class SiloStop(ILogger<SiloStop> logger, IHostApplicationLifetim
             {
                 var result = await call().ConfigureAwait(false);
                 if (!isOpen(result) || !MayRepeat) return result;
-                await Task.Delay(Pause, SiloLeases.Time, cancellation).ConfigureAwait(false);
+                await Task.Delay(Pause, RealTime.Clock, cancellation).ConfigureAwait(false);
             }
         }
         finally
@@ -113,7 +112,7 @@ internal sealed class SiloStop(ILogger<SiloStop> logger, IHostApplicationLifetim
     private async Task AwaitWritesAsync(CancellationToken timeout)
     {
         while (Volatile.Read(ref _writing) > 0 && !timeout.IsCancellationRequested)
-            await Task.Delay(Pause, SiloLeases.Time, CancellationToken.None);
+            await Task.Delay(Pause, RealTime.Clock, CancellationToken.None);
         _wasCutShort = timeout.IsCancellationRequested;
     }
 

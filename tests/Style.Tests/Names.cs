@@ -7,7 +7,9 @@ public partial class Names
     /// <summary>Each project has one, with its log messages.</summary>
     private const string Log = "Log";
 
-    /// <summary>A search for a type finds that type and no other.</summary>
+    /// <summary>
+    /// A search for a type finds that type and no other. Its members for older releases may stand in Compatibility.
+    /// </summary>
     [Fact]
     public void No_two_types_of_the_product_have_the_same_name()
     {
@@ -16,7 +18,7 @@ public partial class Names
                      select (Name: type.Groups[1].Value, file.Path)).ToList();
         Assert.InRange(types.Count, 300, 3000);
         Offenders.None(types.Where(type => type.Name != Log).GroupBy(type => type.Name)
-            .Where(same => same.Select(type => type.Path).Distinct().Count() > 1)
+            .Where(same => same.Select(type => type.Path.Replace("/Compatibility", "")).Distinct().Count() > 1)
             .Select(same => $"{same.Key}: {string.Join(", ", same.Select(type => type.Path))}"));
     }
 

@@ -8,12 +8,13 @@ public class Unused
     private static readonly string[] Programs =
     [
         "Common", "Consensus", "Storage", "Replication", "Api", "Hosting", "Redis", "Grains", "Silo", "Cli",
-        "Orleans.Membership",
+        "Engine", "Orleans.Membership",
     ];
 
     /// <summary>Members that only tests use, and why they need them.</summary>
     private static readonly Dictionary<string, string> Exceptions = new()
     {
+        ["OrleansKv.Consensus.Proposer.TakeEffects"] = "shows all effects of a step at once",
         ["OrleansKv.Engine.WorkLimit.Limit"] = "shows that the limit of the work in progress recovers",
         ["OrleansKv.Replication.Background.ExpiryQueue.Count"] = "shows that the queue stays within its bound",
         ["OrleansKv.Replication.Operations.ProposerPool.Count"] = "shows that idle proposers are removed",

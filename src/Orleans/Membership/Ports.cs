@@ -26,7 +26,7 @@ internal static class Ports
         try
         {
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-            await socket.ConnectAsync(address, cancellation).AsTask().WaitAsync(MaxWait, SiloLeases.Time, cancellation);
+            await socket.ConnectAsync(address, cancellation).AsTask().WaitAsync(MaxWait, RealTime.Clock, cancellation);
             return PortState.Open;
         }
         catch (SocketException e)

@@ -46,10 +46,7 @@ internal sealed class SiloLeases(
     private Task? _renewing;
     private volatile Streak _streak = new(0, 0);
 
-    /// <summary>Keys expire in real time, whichever clock the application has.</summary>
-#pragma warning disable RS0030 // as it says
-    public static TimeProvider Time => TimeProvider.System;
-#pragma warning restore RS0030
+    private static TimeProvider Time => RealTime.Clock;
 
     public void Participate(ISiloLifecycle lifecycle)
     {

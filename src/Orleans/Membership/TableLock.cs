@@ -47,11 +47,11 @@ internal sealed class TableLock(ProviderStore store) : ILifecycleParticipant<ISi
 
     private async Task AcquireAsync(CancellationToken cancellation)
     {
-        var start = SiloLeases.Time.GetTimestamp();
+        var start = RealTime.Clock.GetTimestamp();
         var result = await TryChangeAsync(Value.FromText(""), Acquire, cancellation);
-        while (result is WriteResult.ConditionFailed && SiloLeases.Time.GetElapsedTime(start) < MaxWait)
+        while (result is WriteResult.ConditionFailed && RealTime.Clock.GetElapsedTime(start) < MaxWait)
         {
-            await Task.Delay(Pause, SiloLeases.Time, CancellationToken.None);
+            await Task.Delay(Pause, RealTime.Clock, CancellationToken.None);
             result = await TryChangeAsync(Value.FromText(""), Acquire, cancellation);
         }
         _held = (result as WriteResult.Committed)?.Revision;

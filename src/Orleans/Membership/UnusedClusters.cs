@@ -60,7 +60,7 @@ internal sealed class UnusedClusters(
             {
                 logger.CleanupFailed(e.Message);
             }
-            await Task.Delay(period < ShortestSilence ? period : ShortestSilence, SiloLeases.Time, stop);
+            await Task.Delay(period < ShortestSilence ? period : ShortestSilence, RealTime.Clock, stop);
         }
     }
 
@@ -70,7 +70,7 @@ internal sealed class UnusedClusters(
         if (await HasLeaseAsync(cluster, cancellation)) return;
         var table = new OtherTable(store, cluster);
         if (await ReadSilosAsync(table, cancellation) is not { Length: > 0 } silos) return;
-        var (now, expiration) = (SiloLeases.Time.GetUtcNow(), options.Value.DefunctSiloExpiration);
+        var (now, expiration) = (RealTime.Clock.GetUtcNow(), options.Value.DefunctSiloExpiration);
         var crashed = silos.Where(silo => silo.Status != SiloStatus.Dead).ToArray();
         if (crashed.Length > 0)
         {
@@ -112,7 +112,7 @@ internal sealed class UnusedClusters(
         var ports = await Task.WhenAll(silos.Select(silo => silo.SiloAddress.Endpoint).Except(own)
             .Select(address => Ports.ProbeAsync(address, cancellation)));
         if (ports.Contains(PortState.Open)) return false;
-        await Task.Delay(SiloLeases.Grace, SiloLeases.Time, cancellation);
+        await Task.Delay(SiloLeases.Grace, RealTime.Clock, cancellation);
         return !await HasLeaseAsync(cluster, cancellation);
     }
 
