@@ -106,12 +106,7 @@ public sealed class GarbageTests(SharedCluster shared, ITestOutputHelper output)
     /// <summary>A stream that is opened as it should be, and then carries no frames.</summary>
     private static async Task UpgradeAsync(string address, byte[] bytes)
     {
-        byte[] opening =
-        [
-            .. "GET /peer/stream HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\n"u8,
-            .. "Upgrade: orleanskv-frames\r\nOrleansKv-Feature-Level: 2\r\n\r\n"u8,
-        ];
-        using var connection = await SendAsync(address, opening);
+        using var connection = await SendAsync(address, PeerOpening.Bytes);
         var stream = connection.GetStream();
         var answer = new byte["HTTP/1.1 101".Length];
         await stream.ReadExactlyAsync(answer);

@@ -42,15 +42,10 @@ public sealed class LongOverloadTests(SharedCluster shared, ITestOutputHelper ou
     {
         var node = (await WholeAsync(shared)).A;
         byte[] put = [.. "PUT /k HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nfffffff\r\n"u8];
-        byte[] upgrade =
-        [
-            .. "GET /peer/stream HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\n"u8,
-            .. "Upgrade: orleanskv-frames\r\nOrleansKv-Feature-Level: 2\r\n\r\n"u8,
-        ];
         (string Port, string Address, byte[] Begin)[] targets =
         [
             ("HTTP", node.Http, []), ("a body", node.Http, put), ("peer", node.Peer, []),
-            ("a stream", node.Peer, upgrade), ("silo", node.Silo, []), ("gateway", node.Gateway, []),
+            ("a stream", node.Peer, PeerOpening.Bytes), ("silo", node.Silo, []), ("gateway", node.Gateway, []),
         ];
         foreach (var (port, address, begin) in targets)
         {

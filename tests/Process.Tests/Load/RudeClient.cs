@@ -43,14 +43,9 @@ internal sealed class RudeClient : IDisposable
     /// <summary>A stream between nodes with the longest frame, which lacks its last byte.</summary>
     public static Task<RudeClient> BeginFrameAsync(string peerAddress)
     {
-        byte[] opening =
-        [
-            .. "GET /peer/stream HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\n"u8,
-            .. "Upgrade: orleanskv-frames\r\nOrleansKv-Feature-Level: 2\r\n\r\n"u8,
-        ];
         var frame = new byte[Limits.FrameBytes + 7];
         BinaryPrimitives.WriteInt32LittleEndian(frame, Limits.FrameBytes);
-        return StartAsync(peerAddress, (byte[])[.. opening, .. frame]);
+        return StartAsync(peerAddress, (byte[])[.. PeerOpening.Bytes, .. frame]);
     }
 
     /// <summary>It asks for more than any buffer on the way takes, and reads none of it.</summary>

@@ -132,7 +132,8 @@ public sealed class FormationTests
     {
         var step = new Formation(A, Disks[A], configured).OnStored(Ours);
         Assert.Contains(
-            "cluster file", Assert.IsType<FormationStep.Refuse>(step).Reason, StringComparison.Ordinal);
+            $"names the nodes {configured}, but the data folder belongs to a cluster of {Names}",
+            Assert.IsType<FormationStep.Refuse>(step).Reason, StringComparison.Ordinal);
     }
 
     [Fact]
