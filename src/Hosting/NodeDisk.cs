@@ -25,7 +25,7 @@ internal static class NodeDisk
         if (folder.Found is not { } found) return (folder.Open(options.Node), null);
         if (found.Identity.Node == options.Node)
         {
-            await StartupMembershipCheck.RunAsync(options, found.Identity, found.Configuration);
+            await StartupVotersCheck.RunAsync(options, found.Identity, found.Configuration);
             return (folder.Open(options.Node), null);
         }
         // Another node's disk is left unchanged. A store in memory must not vote, even among empty nodes.
@@ -48,7 +48,7 @@ internal static class NodeDisk
 /// Checks that a disk belongs to this cluster before it is opened for writing, by sending hellos to the running
 /// nodes. If it belongs to another one, not even its boot number is incremented.
 /// </summary>
-public static class StartupMembershipCheck
+public static class StartupVotersCheck
 {
     /// <exception cref="StartException">
     /// The disk belongs to another cluster than the file or a serving node.
