@@ -5,6 +5,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Messaging;
+using Orleans.Runtime.Messaging;
 using OrleansKv.Client;
 using OrleansKv.Cluster.Tests.Support;
 
@@ -101,7 +102,9 @@ public sealed class GatewayOrleansClientTests(QuorumProcesses processes)
         for (var i = 0; i < 3; i++) (await gateway.AcceptSocketAsync().Soon()).Dispose();
         Assert.False(starting.IsCompleted);
         await stop.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => starting.Soon());
+        // Canceled during an attempt to connect, Orleans throws the failure of that attempt.
+        var ended = await Record.ExceptionAsync(() => starting.Soon());
+        Assert.True(ended is OperationCanceledException or ConnectionFailedException, $"{ended}");
     }
 
     /// <summary>The system accepts connections for a process that hangs.</summary>
