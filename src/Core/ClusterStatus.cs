@@ -48,7 +48,32 @@ public sealed record ClusterStatus(
     /// leaves out. Null if it is not known.
     /// </summary>
     public long? ApplicationKeys { get; init; }
+
+    /// <summary>
+    /// The names of the voters, in order; during a <see cref="Change"/>, those from before it. Null if the cluster is
+    /// not formed yet, or the node runs an older release.
+    /// </summary>
+    public IReadOnlyList<string>? Voters { get; init; }
+
+    /// <summary>The change of nodes that is in progress; null if there is none.</summary>
+    public ChangeStatus? Change { get; init; }
+
+    /// <summary>The node that answers was removed from the cluster, and serves no keys.</summary>
+    public bool Removed { get; init; }
+
+    /// <summary>
+    /// Why the node that answers does not use its cluster file as it is now; null if nothing is wrong with the file.
+    /// </summary>
+    public string? FileProblem { get; init; }
 }
+
+/// <summary>A change of the voters. Until it ends, every operation needs a majority of both sets.</summary>
+/// <param name="To">The names of the voters after it, in order.</param>
+/// <param name="Joining">Those of them whose disks are new: nodes that are added, and replaced disks.</param>
+/// <param name="Step">"filling": the new disks copy the keys; "handover": every key is checked on both sets.</param>
+/// <param name="Progress">How much of the step is done, 0 to 1; null if the node that answers does not know.</param>
+public sealed record ChangeStatus(
+    IReadOnlyList<string> To, IReadOnlyList<string> Joining, string Step, double? Progress);
 
 /// <summary>How full a disk is, and how fast.</summary>
 /// <param name="FreeBytes">Free space on the disk of the store.</param>

@@ -15,7 +15,8 @@ public sealed class NodeTests : ApiTest
             + "'nodes':[{'node':'A','state':'self','voter':true,'http':'127.0.0.1:3000',"
             + "'lag':0,'caughtUp':true,'keys':5,'diskBytes':4096,'silentSeconds':null,'diskFull':null,"
             + "'clockOffsetSeconds':null}],'process':null,'scrub':null,'fill':null,'verification':null,"
-            + "'mode':'orleans','certificateExpires':null,'featureLevel':null,'disk':null,'applicationKeys':null}",
+            + "'mode':'orleans','certificateExpires':null,'featureLevel':null,'disk':null,'applicationKeys':null,"
+            + "'voters':null,'change':null,'removed':false,'fileProblem':null}",
             shown.Text.Replace('"', '\''));
     }
 
