@@ -50,6 +50,7 @@ internal static class Schema
                 .Where(member => !schema.GetProperty("properties").TryGetProperty(member.Name, out _))
                 .Select(member => $"{at} has an undocumented {member.Name}")
                 .FirstOrDefault(),
+            "items" when value.ValueKind == JsonValueKind.Null => null,
             "items" => value.EnumerateArray()
                 .Select((item, i) => ErrorOf(root, rule.Value, item, $"{at}[{i}]"))
                 .FirstOrDefault(error => error is not null),
