@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
+using OrleansKv.Backups;
 using OrleansKv.Cli.Commands;
 using OrleansKv.Cli.Locks;
 using OrleansKv.Cli.Prompt;
@@ -49,6 +50,11 @@ internal static class App
         {
             Print.Error(terminal, e, json);
             return e.Code;
+        }
+        catch (BadBackupException e)
+        {
+            Print.Error(terminal, CliException.Usage(e.Message), json);
+            return ExitCode.Usage;
         }
         catch (OperationCanceledException)
         {

@@ -32,6 +32,9 @@ public static class FeatureLevel
     /// <summary>Attempts carry fences, and replicas are asked for dropped ids (rules R68 to R70).</summary>
     public const int Fences = 3;
 
+    /// <summary>A store can be loaded from a backup before its cluster is formed (rule R86).</summary>
+    public const int LoadedStores = 3;
+
     /// <summary>The highest level that this program knows.</summary>
     public const int Latest = 3;
 

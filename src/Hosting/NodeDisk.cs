@@ -18,10 +18,11 @@ internal static class NodeDisk
     /// The folder belongs to another cluster; nothing in it was changed.
     /// </exception>
     public static async Task<(IAcceptorStore Store, string? NoVote)> OpenAsync(
-        NodeOptions options, Action<int>? converting = null)
+        NodeOptions options, FirstRestore restore, Action<int>? converting = null)
     {
         using var folder = LockedStore.Lock(
             options.DataFolder, StoreOptionsOf(options) with { Converting = converting });
+        await restore.RunAsync(folder);
         if (folder.Found is not { } found) return (folder.Open(options.Node), null);
         if (found.Identity.Node == options.Node)
         {
@@ -57,6 +58,14 @@ public static class StartupVotersCheck
     {
         var formation = new Formation(options.Node, disk.DiskId, options.Names);
         if (stored is not null) ThrowIfRefused(formation.OnStored(stored));
+        foreach (var theirs in await AskAllAsync(options, disk, stored))
+            ThrowIfRefused(formation.On(theirs, stored, iServe: false));
+    }
+
+    /// <returns>The hellos of the nodes that are running.</returns>
+    internal static async Task<IEnumerable<Hello>> AskAllAsync(
+        NodeOptions options, StoreIdentity disk, ClusterConfiguration? stored)
+    {
         var hello = new Hello(options.Node, disk.DiskId, options.Names, IsServing: false, stored)
         {
             Starts = disk.Starts,
@@ -64,7 +73,7 @@ public static class StartupVotersCheck
         var others = options.Nodes.Where(node => node.Key != options.Node);
         var answers = await Task.WhenAll(
             others.Select(n => AskAsync(n.Key, n.Value.Peer, hello, options.Certificates)));
-        foreach (var theirs in answers.OfType<Hello>()) ThrowIfRefused(formation.On(theirs, stored, iServe: false));
+        return answers.OfType<Hello>();
     }
 
     private static void ThrowIfRefused(FormationStep step)

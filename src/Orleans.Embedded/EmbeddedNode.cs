@@ -21,7 +21,8 @@ namespace OrleansKv.Embedded;
 /// <summary>The node in a silo's process, if it has one, and the providers' client of the store.</summary>
 internal sealed class EmbeddedNode(
     IOptions<OrleansKvEmbeddedOptions> given, ILoggerFactory logs, IHostApplicationLifetime life,
-    IOptions<HostOptions> hosting, SiloStop siloStop, TimeProvider time, IMeterFactory? meters = null)
+    IOptions<HostOptions> hosting, IOptions<ClusterOptions> cluster, SiloStop siloStop, TimeProvider time,
+    IMeterFactory? meters = null)
     : ILocalEngine, IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
@@ -144,7 +145,11 @@ internal sealed class EmbeddedNode(
         };
         _node = await HostedNode.OpenAsync(setup, async () =>
         {
-            var (disk, noVote) = await NodeDisk.OpenAsync(options);
+            var restore = new FirstRestore(options, _log, _ => { }, cancellation)
+            {
+                Application = ProviderKeys.Application(cluster.Value.ServiceId),
+            };
+            var (disk, noVote) = await NodeDisk.OpenAsync(options, restore);
             if (noVote is null) return (disk, null);
             // The store is one in memory. As a replacement it would never be filled, and the real disk would be void.
             disk.Dispose();

@@ -57,6 +57,12 @@ public sealed class OrleansKvEmbeddedOptions
     /// </summary>
     public bool ReplaceLostDisk { get; set; }
 
+    /// <summary>
+    /// A backup with which a new cluster begins: each node loads it before any grain or startup task runs. All nodes
+    /// need the same file. It is ignored, and need not exist, once the cluster has been formed. Null or empty: none.
+    /// </summary>
+    public string? RestoreFrom { get; set; }
+
     /// <returns>What is wrong, and what to do about it; null if nothing is.</returns>
     internal string? Problem() => this switch
     {
@@ -99,7 +105,11 @@ public sealed class OrleansKvEmbeddedOptions
                 $"other machines could read and change everything at {address.Http}: set CertificateFolder, or "
                 + "Insecure in a network that you trust");
         var tls = CertificateFolder is { } folder ? new ClusterTls(CertificateCluster, folder) : null;
-        return new(self, DataFolder!, nodes, new()) { Certificates = tls?.Open(self) };
+        return new(self, DataFolder!, nodes, new())
+        {
+            Certificates = tls?.Open(self),
+            Restore = RestoreFrom is { Length: > 0 } ? RestoreFrom : null,
+        };
     }
 
     /// <summary>How a silo without a replica reaches the nodes.</summary>

@@ -111,7 +111,7 @@ internal sealed class ReplicaHealth(
         if (hangsFor is { } time)
             return $"the disk of {node} hangs: a commit has not completed for {time.TotalSeconds:0.0} s";
         if (voters.Configuration is null)
-            return $"{node} has not met all of {options.Names} yet to form the cluster";
+            return voters.Disagreement ?? $"{node} has not met all of {options.Names} yet to form the cluster";
         if (1 + links.Count(link => link.IsReachable) < Tally.Quorum(options.Nodes.Count))
             return $"{node} does not reach a majority of {options.Names}";
         return voters.HasVote

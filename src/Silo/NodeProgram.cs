@@ -101,7 +101,7 @@ internal static class NodeProgram
             RedisPort.EnsureFree(options.Self);
             silo?.EnsurePortsFree();
             stop.ThrowIfCancellationRequested();
-            return ConversionNotice.OpenDiskAsync(options, log, stop);
+            return OpeningNotice.OpenDiskAsync(options, log, stop);
         });
         var (replica, http) = (node.Replica, node.Http!);
         await using var runner = new SiloRunner(replica, options, silo, logs, time, fatal);

@@ -9,6 +9,9 @@ public interface IAcceptorStore : IDisposable
 {
     StoreIdentity Identity { get; }
 
+    /// <summary>Null if the store began empty.</summary>
+    StoreOrigin? Origin => null;
+
     /// <summary>Null until this disk has joined a cluster.</summary>
     ClusterConfiguration? Configuration { get; }
 

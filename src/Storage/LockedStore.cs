@@ -1,3 +1,4 @@
+using OrleansKv.Backups;
 using OrleansKv.Consensus;
 
 namespace OrleansKv.Storage;
@@ -9,18 +10,17 @@ namespace OrleansKv.Storage;
 public sealed class LockedStore : IDisposable
 {
     private readonly StoreOptions _options;
-    private readonly bool _isDatabase;
+    private bool _isDatabase;
     private StoreFolder? _folder;
 
     private LockedStore(StoreFolder folder, StoreOptions options)
     {
         (_folder, _options) = (folder, options.On(folder.MeasureUse(withStore: false).DiskBytes));
-        (var found, _isDatabase) = Read(folder.Path, options);
-        Found = found is null ? null : new(found.Identity, found.State.Configuration);
+        Inspect();
     }
 
     /// <summary>Null when the folder has no store.</summary>
-    public StorePeek? Found { get; }
+    public StorePeek? Found { get; private set; }
 
     /// <summary>Takes the exclusive lock of the folder, which is created if it does not exist.</summary>
     /// <exception cref="StoreException">
@@ -65,8 +65,40 @@ public sealed class LockedStore : IDisposable
         return store;
     }
 
+    /// <summary>Creates the store from a backup, in place of a <see cref="StorePeek.IsUnused"/> one.</summary>
+    /// <param name="entries">All entries of the file. If they throw, the folder is left without a store.</param>
+    /// <exception cref="FormatException">The backup has a key twice.</exception>
+    /// <exception cref="StoreException">The store cannot be written.</exception>
+    public void Load(NodeId node, BackupHeader header, IEnumerable<BackupItem.Entry> entries)
+    {
+        Discard();
+        BackupLoad.Run(_folder!.Path, node, _options, header, entries);
+        Inspect();
+    }
+
+    /// <summary>Deletes the store, if there is one. It must be <see cref="StorePeek.IsUnused"/>.</summary>
+    public void Discard()
+    {
+        ObjectDisposedException.ThrowIf(_folder is null, this);
+        if (Found is null) return;
+        if (!Found.IsUnused) throw new InvalidOperationException("A store with data of its own is never deleted.");
+        StoreOpening.Delete(_folder.Path);
+        (Found, _isDatabase) = (null, false);
+    }
+
     /// <summary>Releases the lock, unless the store was opened.</summary>
     public void Dispose() => _folder?.Dispose();
+
+    private void Inspect()
+    {
+        (var found, _isDatabase) = Read(_folder!.Path, _options);
+        Found = found is not var (identity, state) ? null : new(identity, state.Configuration)
+        {
+            Origin = state.Origin,
+            IsUnused = _isDatabase && state is { Configuration: null, Loss: null }
+                && state.LastChange == (state.Origin?.Rows ?? 0),
+        };
+    }
 
     private static (StoredMeta? Found, bool IsDatabase) Read(string folder, StoreOptions options)
     {
@@ -78,4 +110,10 @@ public sealed class LockedStore : IDisposable
 }
 
 /// <summary>The content of a store that tells whose it is.</summary>
-public sealed record StorePeek(StoreIdentity Identity, ClusterConfiguration? Configuration);
+public sealed record StorePeek(StoreIdentity Identity, ClusterConfiguration? Configuration)
+{
+    public StoreOrigin? Origin { get; init; }
+
+    /// <summary>It belongs to no cluster, and has stored nothing since it was created or loaded.</summary>
+    public bool IsUnused { get; init; }
+}

@@ -13,6 +13,7 @@ internal static class MetaRow
     public const string Configuration = "configuration";
     public const string Shares = "shares";
     public const string Loss = "loss";
+    public const string Origin = "origin";
 
     /// <summary>The feature level, if it is above the first one.</summary>
     public const string Level = "level";
@@ -98,6 +99,7 @@ internal static class MetaRow
         if (name == Shares) return state with { State = state.State with { Shares = MetaCodec.ReadShares(ref from) } };
         if (name == Configuration) return state with { Configuration = ConfigurationCodec.Read(ref from) };
         if (name == Level) return state with { Level = ReadLevel(ref from) };
+        if (name == Origin) return state with { Origin = new(from.Guid(), from.Number()) };
         if (name == Loss) return state with { Loss = from.Text(LongestLoss) };
         if (name.StartsWith(ProgressPrefix, StringComparison.Ordinal))
         {
@@ -125,6 +127,12 @@ internal static class MetaCodec
 
     public static StoreIdentity ReadIdentity(ref ByteReader from) =>
         new(from.Guid(), from.Node(), StartCodec.Read(ref from));
+
+    public static void Write(ByteWriter to, StoreOrigin origin)
+    {
+        to.Guid(origin.Digest);
+        to.Number(origin.Rows);
+    }
 
     public static void Write(ByteWriter to, ReplicaState state)
     {

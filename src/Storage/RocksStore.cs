@@ -42,6 +42,8 @@ public sealed class RocksStore : IAcceptorStore
 
     public ClusterConfiguration? Configuration => _committed.Configuration;
 
+    public StoreOrigin? Origin => _committed.Origin;
+
     public int Level => _committed.Level;
 
     public ReplicaState State => _committed.State;

@@ -19,7 +19,7 @@ internal static class StoreOpening
         }
         else
         {
-            Create(folder.Path, node, options);
+            Create(folder.Path, options, (_, _) => new(NewIdentity(node), CommittedState.Nothing));
             return Start(folder.Path, options, isNew: true);
         }
         return Start(folder.Path, options, isNew: false);
@@ -38,31 +38,47 @@ internal static class StoreOpening
     /// Writes a new database beside the place of the store. It gets its name when it is complete, so that a database
     /// with that name is never half-written.
     /// </summary>
-    public static void Create(
-        string folder, StoreIdentity identity, CommittedState state, StoreOptions options,
-        Action<RocksDatabase, StoreWriter> fill)
+    /// <param name="fill">Writes the rows, and returns what the store has besides.</param>
+    public static void Create(string folder, StoreOptions options, Func<RocksDatabase, StoreWriter, StoredMeta> fill)
     {
         var path = StoreFolder.NewDatabaseIn(folder);
-        if (Directory.Exists(path)) Directory.Delete(path, recursive: true);
-        using (var database = new RocksDatabase(folder, path, options, readOnly: false))
-        using (var writer = new StoreWriter(database))
+        DeleteUnfinished(folder);
+        StoredMeta meta;
+        try
         {
-            fill(database, writer);
-            writer.Start(identity, state);
+            using var database = new RocksDatabase(folder, path, options, readOnly: false);
+            using var writer = new StoreWriter(database);
+            meta = fill(database, writer);
+            writer.Start(meta.Identity, meta.State);
         }
-        using (var mark = SyncMark.Open(folder, identity.DiskId))
+        catch
         {
-            mark.Begin(state.Commits, state.LastChange);
+            DeleteUnfinished(folder); // it may have filled the disk
+            throw;
+        }
+        using (var mark = SyncMark.Open(folder, meta.Identity.DiskId))
+        {
+            mark.Begin(meta.State.Commits, meta.State.LastChange);
         }
         DurableFile.Rename(path, StoreFolder.DatabaseIn(folder));
     }
 
-    private static void Create(string folder, NodeId node, StoreOptions options)
+    /// <summary>Deletes the database, in one step for whoever starts next.</summary>
+    public static void Delete(string folder)
     {
+        DeleteUnfinished(folder);
+        DurableFile.Rename(StoreFolder.DatabaseIn(folder), StoreFolder.NewDatabaseIn(folder));
+        DeleteUnfinished(folder);
+    }
+
 #pragma warning disable RS0030 // the identity of a new disk must be unique in the world
-        var identity = StoreIdentity.New(Guid.NewGuid(), node, Guid.NewGuid());
+    public static StoreIdentity NewIdentity(NodeId node) => StoreIdentity.New(Guid.NewGuid(), node, Guid.NewGuid());
 #pragma warning restore RS0030
-        Create(folder, identity, CommittedState.Nothing, options, (_, _) => { });
+
+    private static void DeleteUnfinished(string folder)
+    {
+        var path = StoreFolder.NewDatabaseIn(folder);
+        if (Directory.Exists(path)) Directory.Delete(path, recursive: true);
     }
 
     /// <param name="isNew">It was created by this start, which is in its history already.</param>

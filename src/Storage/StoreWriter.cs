@@ -80,6 +80,7 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
         all.Progress.AddRange(state.Progress.Values);
         all.Peers.AddRange(state.Peers.Values);
         Add(all);
+        if (state.Origin is { } origin) Meta(MetaRow.Origin, origin, MetaCodec.Write);
         database.Write(_write);
     }
 
@@ -158,6 +159,8 @@ internal sealed record CommittedState(
     /// <summary>See <see cref="IAcceptorStore.Level"/>.</summary>
     public int Level { get; init; } = FeatureLevel.First;
 
+    public StoreOrigin? Origin { get; init; }
+
     public CommittedState After(StoreBatch batch, long lastChange, long count, long erasedUpTo) => new(
         batch.State ?? State,
         batch.Configuration ?? Configuration,
@@ -170,6 +173,7 @@ internal sealed record CommittedState(
         batch.Loss ?? Loss)
     {
         Level = Math.Max(Level, batch.Level),
+        Origin = Origin,
     };
 }
 

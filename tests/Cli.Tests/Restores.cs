@@ -237,7 +237,7 @@ public class Restores
         var file = cluster.PathOf("backup");
         await cluster.RunAsync("backup", file);
         await cluster.RunAsync("clear", "--yes");
-        using (var reader = await BackupReader.OpenAsync(cluster.Terminal().Terminal, file, default))
+        using (var reader = await BackupInput.OpenAsync(cluster.Terminal().Terminal, file, "restore", default))
         {
             var digest = Convert.ToHexString(reader.Header.Digest.Span);
             var now = new RestoreProgress(digest, cluster.ClusterId, cluster.Store.Epoch, new(1, 1, 0, 0));

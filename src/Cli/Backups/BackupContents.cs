@@ -22,7 +22,7 @@ internal sealed record BackupContents(BackupHeader Header, long Expired, long Se
             var owner = Applications.NameOf(entry.Key);
             if (owner is not null) names.Add(owner);
             if (entry.ExpiresAt != 0 && entry.ExpiresAt <= limit) expired++;
-            else if ((application ?? owner) == owner && !IsTransient(entry.Key)) selected++;
+            else if ((application ?? owner) == owner && !entry.IsTransient) selected++;
         }
         if (application is null || names.Contains(application))
             return new(reader.Header, expired, selected, [.. names]);
@@ -30,9 +30,6 @@ internal sealed record BackupContents(BackupHeader Header, long Expired, long Se
             $"'{reader.Name}' has no keys of the application {application}. "
             + (names.Count == 0 ? "It has no applications." : $"It has: {string.Join(", ", names)}."));
     }
-
-    public static bool IsTransient(Key stored) =>
-        stored.IsOfApplication && Applications.IsTransient(Applications.Plain(stored));
 
     /// <param name="outlook">What a restore would do in the cluster as it is now.</param>
     public void Report(TextWriter output, string outlook, bool json)

@@ -179,7 +179,7 @@ internal sealed class Restore(
         foreach (var entry in Entries())
         {
             var owner = Applications.NameOf(entry.Key);
-            var isWanted = IsWanted(entry.Key, owner);
+            var isWanted = IsWanted(entry, owner);
             if (skip-- > 0) continue;
             if (isWanted && (owner, IsReminder(entry)) != kind && totals.Keys > 0) yield return End();
             entries++;
@@ -202,11 +202,11 @@ internal sealed class Restore(
     }
 
     /// <summary>A restore never changes an application that the cluster has, unless it is named.</summary>
-    private bool IsWanted(Key key, string? application)
+    private bool IsWanted(BackupItem.Entry entry, string? application)
     {
         if (Named is not null && application != options.Application) return false;
         if (application is null) return true;
-        if (BackupContents.IsTransient(key))
+        if (entry.IsTransient)
         {
             _transient++;
             return false;

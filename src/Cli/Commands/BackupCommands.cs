@@ -72,7 +72,8 @@ internal static class BackupCommands
         {
             var saved = ApplicationIn(parsed);
             var named = NameInCluster(saved, parsed.GetValue(rename));
-            using var reader = await BackupReader.OpenAsync(terminal, parsed.GetRequiredValue(file), cancellation);
+            using var reader =
+                await BackupInput.OpenAsync(terminal, parsed.GetRequiredValue(file), "restore", cancellation);
             var contents = BackupContents.Verify(reader, saved, terminal.Time.GetUtcNow(), cancellation);
             var chosen = new RestoreOptions(contents, saved, IsJson(parsed));
             if (!parsed.GetValue(dryRun)) return await WithAsync(RetryPolicy.Patient, r => r.RunAsync(cancellation));

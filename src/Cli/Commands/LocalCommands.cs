@@ -65,13 +65,21 @@ internal static class LocalCommands
         {
             Description = "Run the nodes without silos, until the next 'up' of a stopped cluster.",
         };
+        var restore = new Option<string?>("--restore")
+        {
+            Description = "Create the cluster with the keys of a backup; - is standard input.",
+            HelpName = "file",
+        };
         const string does = "Create the cluster if needed, and start the nodes on this machine.";
-        var up = new Command("up", does) { detach, ports, membership, standalone, NewJson() };
+        var up = new Command("up", does) { detach, ports, membership, standalone, restore, NewJson() };
         up.SetAction((parsed, cancellation) =>
         {
             var options = new UpOptions(
                 parsed.GetValue(detach), parsed.GetValue(ports), IsJson(parsed),
-                parsed.GetValue(membership) is { } word ? word == "sqlite" : null, parsed.GetValue(standalone));
+                parsed.GetValue(membership) is { } word ? word == "sqlite" : null, parsed.GetValue(standalone))
+            {
+                Restore = parsed.GetValue(restore),
+            };
             return new UpCommand(terminal, HomeOf(terminal, options.Json), options).RunAsync(cancellation);
         });
         return up;

@@ -26,7 +26,7 @@ internal sealed partial class NodeClient(TimeProvider time, Access? access = nul
         public string? Conversion => ConversionIn(NoAnswer);
     }
 
-    /// <returns>"converting, 40 %" if the node says that it converts its store; otherwise null.</returns>
+    /// <returns>"converting, 40 %" or "restoring, 40 %" if the node says so; otherwise null.</returns>
     public static string? ConversionIn(string? noAnswer) =>
         Converting().Match(noAnswer ?? "") is { Success: true } found ? found.Groups[1].Value : null;
 
@@ -90,6 +90,6 @@ internal sealed partial class NodeClient(TimeProvider time, Access? access = nul
     private Task<Attempt<KvReply>> TryAsync(Server server, string path, CancellationToken cancellation) =>
         _attempts.TryAsync(server, new(HttpMethod.Get, path), maxWait ?? MaxWait, cancellation);
 
-    [GeneratedRegex("^[A-Z] is (converting, [0-9]+ %)")]
+    [GeneratedRegex("^[A-Z] is ((?:converting|restoring), [0-9]+ %)")]
     private static partial Regex Converting();
 }

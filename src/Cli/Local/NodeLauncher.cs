@@ -5,10 +5,11 @@ using OrleansKv.Cli.Clusters;
 namespace OrleansKv.Cli.Local;
 
 /// <summary>The node's program and how it is started.</summary>
-internal sealed class NodeLauncher(string dll, Home home)
+/// <param name="restore">The backup with which a new cluster begins; null: none.</param>
+internal sealed class NodeLauncher(string dll, Home home, string? restore = null)
 {
-    public static NodeLauncher Of(Terminal terminal, Home home) =>
-        new(new Installation(terminal.Environment).NodeProgram, home);
+    public static NodeLauncher Of(Terminal terminal, Home home, string? restore = null) =>
+        new(new Installation(terminal.Environment).NodeProgram, home, restore);
 
     /// <returns>The process id, which is also in the pid file.</returns>
     public int StartDetached(string node)
@@ -53,6 +54,7 @@ internal sealed class NodeLauncher(string dll, Home home)
         LimitHeaps(start);
         if (Environment.ProcessorCount < 2 * home.Cluster().Nodes.Count) SkipProfiling(start);
         if (home.IsStandalone) start.Environment["ORLEANSKV_MEMBERSHIP"] = "none";
+        if (restore is not null) start.Environment["ORLEANSKV_RESTORE"] = restore;
     }
 
     /// <summary>

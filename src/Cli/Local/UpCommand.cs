@@ -1,3 +1,5 @@
+using OrleansKv.Backups;
+using OrleansKv.Cli.Backups;
 using OrleansKv.Cli.Clusters;
 using OrleansKv.Client.Retrying;
 
@@ -7,18 +9,26 @@ namespace OrleansKv.Cli.Local;
 /// <param name="HasMembershipFile">As in <see cref="Home.MakeCluster"/>.</param>
 /// <param name="IsStandalone">As in <see cref="Home.IsStandalone"/>; null: as before.</param>
 internal sealed record UpOptions(
-    bool Detach, int? BasePort, bool Json, bool? HasMembershipFile = null, bool? IsStandalone = null);
+    bool Detach, int? BasePort, bool Json, bool? HasMembershipFile = null, bool? IsStandalone = null)
+{
+    /// <summary>The backup with which a new cluster begins; null: none.</summary>
+    public string? Restore { get; init; }
+}
 
 /// <summary>'up': the whole local cluster, from nothing to ready.</summary>
 internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
 {
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
+        using var backup = options.Restore is { } path
+            ? await BackupInput.OpenAsync(terminal, path, "up --restore", cancellation)
+            : null;
         var file = home.MakeCluster(options.BasePort, options.HasMembershipFile, ThisMachine.IsFree);
         using var cluster = new LocalCluster(home, file, terminal.Time);
         try
         {
-            var code = await StartAllAsync(cluster, cancellation);
+            var code = await StartAllAsync(cluster, backup, cancellation);
+            backup?.Dispose(); // it may be a large temporary file
             if (code != ExitCode.Ok || options.Detach) return code;
             if (!options.Json) terminal.Out.WriteLine("Ctrl-C stops all nodes.");
             await new NodeStateReporter(terminal, cluster, options.Json).RunAsync(cancellation);
@@ -30,10 +40,11 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
         return ExitCode.Ok;
     }
 
-    private async Task<int> StartAllAsync(LocalCluster cluster, CancellationToken cancellation)
+    private async Task<int> StartAllAsync(LocalCluster cluster, BackupReader? backup, CancellationToken cancellation)
     {
         using var held = home.Lock();
-        var program = NodeLauncher.Of(terminal, home);
+        var program = NodeLauncher.Of(terminal, home, backup?.FullPath);
+        HomeRestore.Prepare(terminal, home, cluster.Names, backup);
         if (options.IsStandalone is { } isStandalone && cluster.Names.All(node => cluster.Pid(node) is null))
             home.IsStandalone = isStandalone;
         var started = new List<Started>();

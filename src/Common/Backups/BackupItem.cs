@@ -9,7 +9,11 @@ public abstract record BackupItem
 
     /// <summary>A key with its value, as one linearizable read found it.</summary>
     /// <param name="ExpiresAt">Unix milliseconds; 0: never.</param>
-    public sealed record Entry(Key Key, Value Value, long Revision, long ExpiresAt) : BackupItem;
+    public sealed record Entry(Key Key, Value Value, long Revision, long ExpiresAt) : BackupItem
+    {
+        /// <summary>It describes the silos that ran at the time, so no restore brings it back.</summary>
+        public bool IsTransient => Key.IsOfApplication && Applications.IsTransient(Applications.Plain(Key));
+    }
 
     /// <summary>The end of a page after which more keys follow.</summary>
     /// <param name="Cursor">Where to continue.</param>

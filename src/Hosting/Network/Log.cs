@@ -24,6 +24,17 @@ internal static partial class Log
         "The certificate of {Node} expires at {Expires:yyyy-MM-dd HH:mm}; './kv certs renew {Node}' creates a new one")]
     public static partial void CertificateExpires(ILogger log, NodeId node, DateTimeOffset expires);
 
+    [LoggerMessage(143, LogLevel.Information,
+        "{Node} restores {Keys} keys from {File}, a backup of {Taken:u}. If stopped, it begins again")]
+    public static partial void Restoring(ILogger log, NodeId node, long keys, string file, DateTimeOffset taken);
+
+    [LoggerMessage(144, LogLevel.Information, "{Node} restored {Keys} keys from {File}")]
+    public static partial void Restored(ILogger log, NodeId node, long keys, string file);
+
+    [LoggerMessage(145, LogLevel.Warning,
+        "{Node} does not restore {File}: {Reason}. A backup is restored only if all nodes start with empty folders")]
+    public static partial void NotRestored(ILogger log, NodeId node, string file, string reason);
+
     [LoggerMessage(116, LogLevel.Information, "The token '{Token}' was created from the configuration")]
     public static partial void FirstTokenCreated(ILogger log, string token);
 

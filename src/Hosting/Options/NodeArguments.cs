@@ -9,13 +9,19 @@ namespace OrleansKv.Hosting.Options;
 /// <param name="LogLimit">In MiB; null: the node does not limit its log.</param>
 public sealed record NodeArguments(ClusterSettings File, NodeId Node, string Data, int? LogLimit = null)
 {
+    /// <inheritdoc cref="NodeOptions.Restore"/>
+    public string? Restore { get; init; }
+
     /// <exception cref="StartException">An option is missing, unknown or wrong.</exception>
     public static NodeArguments Of(Settings given, Machine machine)
     {
         var file = ClusterSettings.Of(given);
         var node = given.Text("node") is { } name ? NodeId.Parse(name) : machine.NodeAmong(file.Nodes);
         var logLimit = (int?)given["log-limit"]?.Value.GetValue<long>();
-        return new(file, node, given.Text("data") ?? OptionTable.DefaultData, logLimit);
+        return new(file, node, given.Text("data") ?? OptionTable.DefaultData, logLimit)
+        {
+            Restore = given.Text("restore") is { Length: > 0 } backup ? backup : null,
+        };
     }
 
     /// <summary>The node name to show in an error about the arguments.</summary>
@@ -31,7 +37,7 @@ public sealed record NodeArguments(ClusterSettings File, NodeId Node, string Dat
     {
         var options = new NodeOptions(Node, Data, File.Nodes, File.Timing, File.Disk).Validated();
         Exposure.Check(options, File);
-        return options with { Certificates = File.Tls?.Open(Node) };
+        return options with { Certificates = File.Tls?.Open(Node), Restore = Restore };
     }
 }
 

@@ -15,6 +15,9 @@ public sealed record NodeOptions(
     /// <summary>Null: all ports are without TLS.</summary>
     public ClusterCertificates? Certificates { get; init; }
 
+    /// <summary>The backup with which a new cluster begins; null: it begins empty.</summary>
+    public string? Restore { get; init; }
+
     public NodeAddress Self => Nodes[Node];
 
     /// <summary>The names of all nodes in order, such as "A,B,C".</summary>

@@ -24,6 +24,7 @@ public sealed class OptionTable(object? limits = null)
             Words = [.. Enumerable.Range(1, NodeId.Last).Select(number => $"{new NodeId((byte)number)}")],
         },
         new("data", OptionKind.Text, "a folder", DefaultData) { Flag = "--data", IsInFile = false },
+        new("restore", OptionKind.Text, "a backup file", "none") { Flag = "--restore", IsInFile = false },
         new("log-limit", OptionKind.Number, LogLimit.Allowed, "no limit")
         {
             Flag = "--log-limit",

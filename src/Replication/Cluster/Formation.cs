@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Cluster;
 
@@ -23,7 +24,8 @@ public abstract record FormationStep
     public sealed record NoVote(string Reason, ClusterConfiguration In) : FormationStep;
 
     /// <summary>The node does not belong to this cluster and must stop.</summary>
-    public sealed record Refuse(string Reason) : FormationStep;
+    /// <param name="MayPass">Its next start may succeed.</param>
+    public sealed record Refuse(string Reason, bool MayPass = false) : FormationStep;
 }
 
 /// <summary>
@@ -39,6 +41,9 @@ public abstract record FormationStep
 public sealed class Formation(NodeId self, Guid diskId, string configured)
 {
     private readonly SortedDictionary<NodeId, Hello> _empty = [];
+
+    /// <summary>The backup on this disk. It is a part of the cluster id, so all voters need the same (R86).</summary>
+    public StoreOrigin? Origin { get; init; }
 
     /// <summary>
     /// The id of the cluster that the empty disks met so far would form; empty while one is missing.
@@ -68,7 +73,9 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
         }
         _empty.Remove(theirs.Node);
         if (mine is not null) return Compare(theirs, other, mine, iServe);
-        return Join(theirs.Node, other);
+        return Origin is null || RestoredDisks.IsFounder(other, self, diskId)
+            ? Join(theirs.Node, other)
+            : RestoredDisks.Refusal(theirs.Node);
     }
 
     /// <summary>
@@ -113,6 +120,7 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
         };
         if (string.Join(',', disks.Keys) != configured) return null;
         var text = string.Join(';', disks.Select(pair => $"{pair.Key}={pair.Value:N}"));
+        if (Origin is { } origin) text += $";{origin.Digest:N};{origin.Rows}";
         var id = new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16));
         return new(id, 1, [.. disks.Select(pair => new Voter(pair.Key, pair.Value))]);
     }

@@ -48,7 +48,7 @@ internal sealed class Voters : ILocalIdentity
         (_options, _replica, _log, _fatal, _time) = (options, replica, log, fatal, time);
         (Seen, _refused) = (new(replica), new(time));
         var identity = replica.Store.Identity;
-        _formation = new(options.Node, identity.DiskId, options.Names);
+        _formation = new(options.Node, identity.DiskId, options.Names) { Origin = replica.Store.Origin };
         _configuration = replica.Store.Configuration;
         if ((noVote ?? replica.Store.Loss) is { } reason) LoseVote(reason);
         if (_configuration is { } stored) Apply(_formation.OnStored(stored));
@@ -108,6 +108,15 @@ internal sealed class Voters : ILocalIdentity
                     IsLost = _replica.Store.Loss is not null,
                 };
             }
+        }
+    }
+
+    /// <inheritdoc cref="RestoredDisks.Disagreement"/>
+    public string? Disagreement
+    {
+        get
+        {
+            lock (_gate) return RestoredDisks.Disagreement(Hello, _met.Values);
         }
     }
 
@@ -285,8 +294,8 @@ internal sealed class Voters : ILocalIdentity
                 (_notNamed, _notNamedIn) = (reason, other);
                 Log.NoVote(_log, _options.Node, reason);
                 break;
-            case FormationStep.Refuse { Reason: var reason }:
-                _fatal(new StartException(reason));
+            case FormationStep.Refuse refuse:
+                _fatal(new StartException(refuse.Reason) { MayPass = refuse.MayPass });
                 break;
         }
     }
@@ -318,6 +327,7 @@ internal sealed class Voters : ILocalIdentity
             await _replica.AmendAsync(batch =>
             {
                 batch.Configuration = configuration;
+                batch.Progress.AddRange(RestoredDisks.Progress(_replica.Store, configuration));
                 Seen.AddAllTo(batch);
             });
             var isFirst = _configuration is null;

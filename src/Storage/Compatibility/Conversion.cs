@@ -17,11 +17,12 @@ internal static class Conversion
             options.Converting?.Invoke(0);
             var progress = new Steps(state.Count, options.Converting);
             legacy.Check();
-            StoreOpening.Create(folder, identity, state, options, (database, writer) =>
+            StoreOpening.Create(folder, options, (database, writer) =>
             {
                 foreach (var rows in progress.Count(legacy.Rows()).Chunk(BatchRows)) writer.Load(rows);
                 writer.LoadMeta(state);
                 Verify(folder, legacy, database, progress);
+                return legacy.Meta;
             });
         }
         LegacyStore.Delete(folder);

@@ -1,8 +1,7 @@
 using System.Buffers;
 using System.IO.Compression;
-using OrleansKv.Backups;
 
-namespace OrleansKv.Cli.Backups;
+namespace OrleansKv.Backups;
 
 /// <summary>
 /// Finds messages before and after a backup. They get there when standard error shares its file: nohup and wrapper

@@ -1,13 +1,13 @@
 using System.IO.Compression;
 using System.Security.Cryptography;
-using OrleansKv.Backups;
-using OrleansKv.Cli.Bulk;
 
-namespace OrleansKv.Cli.Backups;
+namespace OrleansKv.Backups;
 
 /// <summary>A backup file whose bytes are what was written: that is verified before anything is read from it.</summary>
-internal sealed class BackupReader : IDisposable
+public sealed class BackupReader : IDisposable
 {
+    private const int Piece = 64 * 1024;
+
     private readonly FileStream _file;
 
     /// <summary>Where the records begin.</summary>
@@ -19,68 +19,71 @@ internal sealed class BackupReader : IDisposable
     /// <summary>The path that the user gave.</summary>
     public string Name { get; }
 
+    /// <summary>Where another process can read the backup, as long as this reader is open.</summary>
+    public string FullPath => _file.Name;
+
     public BackupHeader Header { get; }
 
     /// <summary>It cannot be read again after this run.</summary>
     public bool IsPipe { get; private init; }
 
+    /// <summary>The bytes of text around the backup, which are ignored.</summary>
+    public (int Before, int After) Stray { get; private init; }
+
     /// <summary>Verifies header and digest: no byte of the backup was changed, removed or added.</summary>
-    /// <param name="path">A file, or a pipe; '-' is standard input.</param>
-    /// <exception cref="CliException">There is no such file, or it is damaged.</exception>
-    public static async Task<BackupReader> OpenAsync(Terminal terminal, string path, CancellationToken cancellation)
+    /// <param name="pipe">What the path stands for if it is no file; otherwise null.</param>
+    /// <param name="temporary">The folder for a copy of a pipe, or of the content of a gzip file.</param>
+    /// <exception cref="BadBackupException">The file is no backup, or it is damaged.</exception>
+    public static async Task<BackupReader> OpenAsync(
+        string path, Stream? pipe, string temporary, CancellationToken cancellation)
     {
-        if (Devices.IsStandardInput(path) && terminal.InputIsTerminal)
-            throw CliException.Usage("A backup cannot be typed: name a file, or redirect standard input from one.");
-        var pipe = Devices.OpenInput(terminal, path);
-        if (pipe is null && !File.Exists(path)) throw CliException.Usage($"There is no file '{path}'.");
         var file = pipe is null
             ? new FileStream(
-                path, FileMode.Open, FileAccess.Read, FileShare.Read, 64 * 1024, FileOptions.SequentialScan)
-            : await Spool.FillAsync(pipe, cancellation);
+                path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, Piece,
+                FileOptions.SequentialScan)
+            : await SpoolAsync(pipe, temporary, cancellation);
+        byte[] head = [];
         try
         {
-            var (head, before) = SkipText(file);
+            if (!file.CanSeek) file = await SpoolAsync(file, temporary, cancellation);
+            (head, var before) = SkipText(file);
             if (head is [0x1F, 0x8B, ..]) // gzip
             {
-                file = await Spool.FillAsync(new GZipStream(file, CompressionMode.Decompress), cancellation);
+                file = await SpoolAsync(new GZipStream(file, CompressionMode.Decompress), temporary, cancellation);
                 (head, var inside) = SkipText(file);
                 before += inside;
             }
-            if (ForeignFiles.Describe(head, "restore") is { } what) throw CliException.Usage($"'{path}' is {what}");
-            if (head is [(byte)'{' or (byte)'[', ..])
-                throw CliException.Usage($"'{path}' is not a backup: 'kv import' reads JSON.");
             var header = BackupHeader.Parse(head);
             var body = file.Position + BackupHeader.Bytes;
             var after = VerifyDigest(file, body, header, cancellation);
-            if (before + after > 0)
-                terminal.Error.WriteLine(
-                    $"'{path}' has {Print.Count(before, "byte")} of text before the backup and {after:N0} after it, "
-                    + "probably messages that were redirected into it. They are ignored; the backup is intact.");
-            return new(path, file, body, header) { IsPipe = pipe is not null };
+            return new(path, file, body, header) { IsPipe = pipe is not null, Stray = (before, after) };
         }
         catch (Exception e)
         {
             await file.DisposeAsync();
-            if (e is FormatException or InvalidDataException) throw Damaged(path, e.Message);
+            if (e is FormatException or InvalidDataException)
+                throw new BadBackupException(path, e.Message) { Head = head };
             throw;
         }
     }
 
     /// <summary>All entries, each with a checksum of its own. The end must have the totals of the header.</summary>
-    /// <exception cref="CliException">The file is not a backup, although its digest is right.</exception>
+    /// <exception cref="BadBackupException">The file is not a backup, although its digest is right.</exception>
     public IEnumerable<BackupItem.Entry> Entries()
     {
         _file.Position = _body;
-        using var body = new BrotliStream(_file, CompressionMode.Decompress, leaveOpen: true);
+        using var body = new BufferedStream(
+            new BrotliStream(_file, CompressionMode.Decompress, leaveOpen: true), Piece);
+        var record = new byte[BackupCodec.HeadBytes + BackupCodec.LongestRecord];
         var totals = new BackupTotals();
-        while (Next(body) is BackupItem.Entry entry)
+        while (Next(body, record) is BackupItem.Entry entry)
         {
             totals = totals.With(entry);
             yield return entry;
         }
         // The floor of the revisions may be higher than those of the keys in the file.
         if (totals.Keys != Header.Totals.Keys || totals.HighestRevision > Header.Totals.HighestRevision)
-            throw Damaged(Name, "it does not hold what its header says");
+            throw new BadBackupException(Name, "it does not hold what its header says");
     }
 
     public void Dispose() => _file.Dispose();
@@ -109,7 +112,7 @@ internal sealed class BackupReader : IDisposable
         bool MatchesUpTo(long end)
         {
             using var digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-            var piece = new byte[64 * 1024];
+            var piece = new byte[Piece];
             for (file.Position = body; file.Position < end; cancellation.ThrowIfCancellationRequested())
             {
                 var part = piece.AsSpan(0, (int)Math.Min(piece.Length, end - file.Position));
@@ -121,13 +124,13 @@ internal sealed class BackupReader : IDisposable
     }
 
     /// <returns>An entry or the end.</returns>
-    private BackupItem Next(BrotliStream body)
+    private BackupItem Next(Stream body, byte[] record)
     {
         try
         {
-            var head = new byte[BackupCodec.HeadBytes];
+            var head = record.AsSpan(0, BackupCodec.HeadBytes);
             body.ReadExactly(head);
-            var content = new byte[BackupCodec.LengthOf(head)];
+            var content = record.AsSpan(head.Length, BackupCodec.LengthOf(head));
             body.ReadExactly(content);
             var item = BackupCodec.Read(head, content);
             return item switch
@@ -141,26 +144,29 @@ internal sealed class BackupReader : IDisposable
         catch (Exception e) when (e is FormatException or InvalidDataException or InvalidOperationException
             or EndOfStreamException)
         {
-            throw Damaged(Name, e.Message);
+            throw new BadBackupException(Name, e.Message);
         }
     }
 
-    private static CliException Damaged(string path, string why) => CliException.Usage(
-        $"'{path}' cannot be restored: {why.TrimEnd('.')}. Use another backup.");
-}
-
-/// <summary>What comes from a pipe, in a temporary file: a backup is read twice.</summary>
-internal static class Spool
-{
+    /// <summary>Copies a stream to a temporary file, because a backup is read twice.</summary>
     /// <returns>The file, at its beginning; it is deleted when it is closed.</returns>
-    public static async Task<FileStream> FillAsync(Stream from, CancellationToken cancellation)
+    private static async Task<FileStream> SpoolAsync(Stream from, string folder, CancellationToken cancellation)
     {
-        var file = new FileStream(
-            Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, 64 * 1024,
-            FileOptions.DeleteOnClose);
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew,
+            Access = FileAccess.ReadWrite,
+            Share = FileShare.Read,
+            BufferSize = Piece,
+            Options = FileOptions.DeleteOnClose,
+        };
+        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        await using var source = from;
+        var file = new FileStream(Path.Combine(folder, Path.GetRandomFileName()), options);
         try
         {
-            await using (from) await from.CopyToAsync(file, cancellation);
+            await source.CopyToAsync(file, cancellation);
+            await file.FlushAsync(cancellation);
             file.Position = 0;
             return file;
         }
@@ -170,4 +176,12 @@ internal static class Spool
             throw;
         }
     }
+}
+
+/// <summary>A file cannot be restored. The message says why, and what to do.</summary>
+public sealed class BadBackupException(string path, string why)
+    : Exception($"'{path}' cannot be restored: {why.TrimEnd('.')}. Use another backup.")
+{
+    /// <summary>The first bytes of the file, which may show what else it is.</summary>
+    public ReadOnlyMemory<byte> Head { get; init; }
 }

@@ -14,10 +14,10 @@ using OrleansKv.Storage;
 namespace OrleansKv.Silo;
 
 /// <summary>
-/// Shows the conversion of an old store, which may take minutes: in the log, to systemd, and at the HTTP address. A
-/// node that did not listen meanwhile would look down, and an orchestrator would restart it.
+/// Shows the conversion of an old store or the load of a backup, which may take minutes: in the log, to systemd, and at
+/// the HTTP address. A node that did not listen meanwhile would look down, and an orchestrator would restart it.
 /// </summary>
-internal sealed class ConversionNotice(NodeOptions options, ILogger log, CancellationToken stop)
+internal sealed class OpeningNotice(NodeOptions options, ILogger log, CancellationToken stop)
 {
     private const int LogStep = 10;
 
@@ -28,19 +28,21 @@ internal sealed class ConversionNotice(NodeOptions options, ILogger log, Cancell
     private WebApplication? _app;
     private long _began;
     private volatile int _percent;
+    private volatile bool _isRestoring;
 
     /// <summary>The command line recognizes its first words.</summary>
-    private string Text => $"{options.Node} is converting, {_percent} %: its store has an older format. "
-        + "It serves when that is done.";
+    private string Text => _isRestoring
+        ? $"{options.Node} is restoring, {_percent} %: it loads a backup. It serves when that is done."
+        : $"{options.Node} is converting, {_percent} %: its store has an older format. It serves when that is done.";
 
     /// <inheritdoc cref="NodeDisk.OpenAsync"/>
     public static async Task<(IAcceptorStore Store, string? NoVote)> OpenDiskAsync(
         NodeOptions options, ILogger log, CancellationToken stop)
     {
-        var notice = new ConversionNotice(options, log, stop);
+        var notice = new OpeningNotice(options, log, stop);
         try
         {
-            return await NodeDisk.OpenAsync(options, notice.Report);
+            return await NodeDisk.OpenAsync(options, new(options, log, notice.Restoring, stop), notice.Converting);
         }
         finally
         {
@@ -55,7 +57,13 @@ internal sealed class ConversionNotice(NodeOptions options, ILogger log, Cancell
         await app.DisposeAsync();
     }
 
-    private void Report(int percent)
+    private void Restoring(int percent)
+    {
+        _isRestoring = true;
+        if (percent < 100) Show(percent);
+    }
+
+    private void Converting(int percent)
     {
         if (percent == 100)
         {
@@ -63,15 +71,20 @@ internal sealed class ConversionNotice(NodeOptions options, ILogger log, Cancell
             return;
         }
         stop.ThrowIfCancellationRequested();
-        if (percent == 0) Begin();
+        if (percent == 0) Log.ConversionStarts(log, options.Node);
         else if (percent / LogStep > _percent / LogStep) Log.Converting(log, options.Node, percent);
+        Show(percent);
+    }
+
+    private void Show(int percent)
+    {
+        if (percent == 0) Begin();
         _percent = percent;
         _systemd.Report(isReady: false, () => Text);
     }
 
     private void Begin()
     {
-        Log.ConversionStarts(log, options.Node);
         _began = TimeProvider.System.GetTimestamp();
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.Services.AddSingleton<IHostLifetime, NullLifetime>();

@@ -1,0 +1,40 @@
+using OrleansKv.Backups;
+using OrleansKv.Cli.Clusters;
+
+namespace OrleansKv.Cli.Local;
+
+/// <summary>
+/// 'up --restore'. The nodes ignore a backup once they have data, so that a service still starts. A person who asks for
+/// a restore must not take old data for it: the command is refused, unless it is the one that created the cluster.
+/// </summary>
+internal static class HomeRestore
+{
+    /// <summary>Notes with which backup a new cluster begins. Called under the lock of the home.</summary>
+    /// <param name="backup">Null: none was named.</param>
+    /// <exception cref="CliException">The nodes have other data.</exception>
+    public static void Prepare(Terminal terminal, Home home, IEnumerable<string> nodes, BackupReader? backup)
+    {
+        var note = Path.Combine(home.Folder, "restored");
+        var digest = backup is null ? null : Convert.ToHexString(backup.Header.Digest.Span);
+        if (!nodes.Select(home.DataFolder).Any(HasStore))
+        {
+            if (digest is null) File.Delete(note);
+            else File.WriteAllText(note, digest);
+        }
+        else if (backup is not null && File.Exists(note) && File.ReadAllText(note) == digest)
+        {
+            terminal.Error.WriteLine(
+                $"This cluster began with '{backup.Name}'. It is not restored again: later changes are kept.");
+        }
+        else if (backup is not null)
+        {
+            throw new CliException(
+                ExitCode.ConditionFailed,
+                $"--restore creates a cluster, and {home.Folder} already has one. Choose another home with KV_HOME, or "
+                + $"run 'kv down' and move its folders {string.Join(", ", nodes)} away.");
+        }
+    }
+
+    private static bool HasStore(string folder) =>
+        Directory.Exists(Path.Combine(folder, "store")) || File.Exists(Path.Combine(folder, "store.db"));
+}

@@ -1,0 +1,36 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Cluster;
+
+/// <summary>What rule R86 adds to the formation of a cluster, for disks that were loaded from a backup.</summary>
+public static class RestoredDisks
+{
+    /// <summary>
+    /// Whether the cluster was formed with this disk. A loaded disk must join no other: its rows would bring back keys
+    /// whose tombstones were erased, and the ballot of the load may stand for other entries there.
+    /// </summary>
+    public static bool IsFounder(ClusterConfiguration configuration, NodeId node, Guid disk) =>
+        configuration.Find(node) is { Joined: 1 } voter && voter.DiskId == disk;
+
+    internal static FormationStep.Refuse Refusal(NodeId peer) => new(
+        $"it has loaded a backup, but {peer} already belongs to a cluster. Start it again: it then drops the backup."
+        + " To restore the backup instead, start all nodes with empty folders",
+        MayPass: true);
+
+    /// <summary>The other founders have the same rows under the same change numbers: catch-up skips them.</summary>
+    internal static IEnumerable<PeerProgress> Progress(IAcceptorStore store, ClusterConfiguration first) =>
+        store is { Origin: { } origin, Configuration: null }
+            ? first.Voters.Where(voter => voter.Joined == 1 && voter.Node != store.Identity.Node)
+                .Select(voter => new PeerProgress(voter.Node, voter.DiskId, origin.Rows))
+            : [];
+
+    /// <returns>Why the cluster is not formed although all nodes have met; null if no node disagrees.</returns>
+    internal static string? Disagreement(Hello mine, IEnumerable<Hello> met) =>
+        mine.Forming != Guid.Empty
+        && met.FirstOrDefault(theirs => theirs.Forming != Guid.Empty && theirs.Forming != mine.Forming) is { } other
+            ? $"{mine.Node} and {other.Node} would form different clusters: start all nodes with the same backup to"
+                + " restore, or all with empty folders and without one"
+            : null;
+}

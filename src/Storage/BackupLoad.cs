@@ -1,0 +1,66 @@
+using OrleansKv.Backups;
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// Creates a store with the entries of a backup (rule R86). The rows depend on nothing but the file, neither on the
+/// node nor on the time: all replicas hold the same entry under the same ballot, so each entry is chosen.
+/// </summary>
+public static class BackupLoad
+{
+    /// <summary>Of one write. It bounds the memory, and is large enough for its sync not to matter.</summary>
+    private const int BatchBytes = 2 * 1024 * 1024;
+
+    /// <summary>Below the ballot of every proposer, because boots are counted from 1.</summary>
+    private static readonly Ballot Loaded = new(1, new(1), Boot: 0, Seq: 1);
+
+    /// <summary>The <see cref="StoreOrigin.Digest"/> of a store that was loaded from this backup.</summary>
+    public static Guid DigestOf(BackupHeader header) => new(header.Digest.Span[..16]);
+
+    /// <param name="entries">All entries of the file. If they throw, the folder is left without a store.</param>
+    internal static void Run(
+        string folder, NodeId node, StoreOptions options, BackupHeader header, IEnumerable<BackupItem.Entry> entries) =>
+        StoreOpening.Create(folder, options, (database, writer) =>
+        {
+            var floor = header.Totals.HighestRevision;
+            var (batch, bytes, rows) = (new List<StoredRow>(), 0, 0L);
+            foreach (var entry in entries.Where(entry => !entry.IsTransient))
+            {
+                batch.Add(new(entry.Key, RegisterOf(entry, floor + 1), ++rows));
+                if ((bytes += batch[^1].BytesOnDisk) < BatchBytes) continue;
+                writer.Load(batch);
+                batch.Clear();
+                bytes = 0;
+            }
+            writer.Load(batch);
+            if (CountRegisters(database) != rows) throw new FormatException("it has a key twice");
+            var state = CommittedState.Nothing with
+            {
+                State = ReplicaState.Initial with { Floor = new(Ballot.None, floor) },
+                LastChange = rows,
+                Count = rows,
+                Level = FeatureLevel.LoadedStores,
+                Origin = new(DigestOf(header), rows),
+            };
+            writer.LoadMeta(state);
+            database.Flush(); // or the start would replay the log
+            return new(StoreOpening.NewIdentity(node), state);
+        });
+
+    /// <summary>An overdue entry is loaded too: the nodes would disagree on which ones are.</summary>
+    private static Register RegisterOf(BackupItem.Entry entry, long revision)
+    {
+        var epoch = ClearEpochs.Of(entry.Key, ReplicaState.Initial.Epoch);
+        return new(Loaded, Loaded, new(epoch, revision, entry.Value, entry.ExpiresAt, Since: revision, []));
+    }
+
+    private static long CountRegisters(RocksDatabase database)
+    {
+        var count = 0L;
+        using var keys = database.Registers.Keys(KeySpan.All);
+        for (keys.Begin(descending: false); keys.IsValid; keys.Next()) count++;
+        database.Check(keys);
+        return count;
+    }
+}
