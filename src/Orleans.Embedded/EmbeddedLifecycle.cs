@@ -19,8 +19,8 @@ internal sealed class EmbeddedLifecycle(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// For the request that other silos deactivate their grains. This silo then begins with its own, and has not
-    /// stopped before they are done: the grain that makes the request is one of its own.
+    /// For the request that other silos deactivate their grains. This silo then begins with its own; the leases of
+    /// the others tell its replica when they are done.
     /// </summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMilliseconds(500);
 
@@ -103,6 +103,7 @@ internal sealed class EmbeddedLifecycle(
             return; // all are stopping
         if (others.Length == 0) return;
         var management = services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0);
+        RequestContext.Set(Deactivations.StoreEnds, true);
         await management.ForceActivationCollection(others, TimeSpan.Zero, cancellation)
             .WaitAsync(RequestTimeout, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

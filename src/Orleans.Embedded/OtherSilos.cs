@@ -56,7 +56,7 @@ internal sealed class OtherSilos(IKeyValueClient store, string cluster, SiloAddr
     private async Task<ReadResult.Found?> ReadAsync(string key, CancellationToken cancellation) =>
         await store.TryGetAsync(key, Local, cancellation) as ReadResult.Found;
 
-    /// <param name="Renewals">Since the last silence, by a silo that was not asked to stop.</param>
+    /// <param name="Renewals">Since the last silence, by a silo without last writes.</param>
     /// <param name="CheckedAt">The timestamp of the last renewal or probe.</param>
     private sealed record Lease(long Revision, int Renewals, long CheckedAt, bool HasCrashed);
 }

@@ -9,7 +9,7 @@ namespace OrleansKv.Providers;
 /// <summary>One key for each active grain, changed only by compare-and-set.</summary>
 /// <remarks>
 /// A stopping silo leaves its entries to the sweep: a read and a delete for each grain would take the time that their
-/// last writes need.
+/// last writes need. So does a silo whose grains are deactivated because the store ends.
 /// </remarks>
 internal sealed class KeyValueGrainDirectory(
     ProviderStore store, IServiceProvider services, ILogger<KeyValueGrainDirectory> logger)
@@ -17,7 +17,7 @@ internal sealed class KeyValueGrainDirectory(
 {
     private readonly string _cluster = ProviderKeys.Cluster(store.ClusterId);
 
-    /// <summary>The grains that this silo has deactivated during its stop, and that still have their entries.</summary>
+    /// <summary>The grains that this silo has deactivated for such an end, and that still have their entries.</summary>
     private readonly ConcurrentDictionary<GrainId, GrainAddress> _left = new();
 
     private SiloAddress Self => field ??= services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
@@ -70,7 +70,7 @@ internal sealed class KeyValueGrainDirectory(
 
     public async Task Unregister(GrainAddress address, CancellationToken cancellationToken)
     {
-        if (store.Stop.HasBegun && Self.Equals(address.SiloAddress)) _left[address.GrainId] = address;
+        if (store.Stop.Ends(address.ActivationId) && Self.Equals(address.SiloAddress)) _left[address.GrainId] = address;
         else await RemoveAsync(address, cancellationToken);
     }
 

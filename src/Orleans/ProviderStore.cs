@@ -62,7 +62,7 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
         try
         {
             var reading = _holdsState
-                ? Stop.PersistAsync(ReadAsync, result => result is ReadResult.Unavailable, cancellation)
+                ? Stop.PersistAsync(_ => ReadAsync(), result => result is ReadResult.Unavailable, cancellation)
                 : ReadAsync();
             return (await reading.ConfigureAwait(false)).OrThrow();
         }
@@ -83,8 +83,9 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
         WriteResult.Unknown? unknown = null;
         try
         {
-            var result = await (_holdsState ? Stop.PersistAsync(AttemptAsync, IsOpen, cancellation) : AttemptAsync())
-                .ConfigureAwait(false);
+            var result = await (_holdsState
+                ? Stop.PersistAsync(AttemptAsync, IsOpen, cancellation)
+                : AttemptAsync(isLast: false)).ConfigureAwait(false);
             // A repeat that fails says nothing about the attempt whose answer was lost.
             if (result is not WriteResult.Committed && unknown is not null) return unknown;
             return result is WriteResult.ConditionFailed or WriteResult.Unknown ? result : result.OrThrow(key);
@@ -94,10 +95,10 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
             return unknown ?? throw Failed("change", key, e);
         }
 
-        Task<WriteResult> AttemptAsync()
+        Task<WriteResult> AttemptAsync(bool isLast)
         {
             // The store recognizes a repeat by it, and does not mistake the first attempt for another writer's.
-            if (_holdsState && Stop.HasBegun && options?.IdempotencyKey is null)
+            if (isLast && options?.IdempotencyKey is null)
                 options = (options ?? new()) with { IdempotencyKey = NewId() };
             return value is null
                 ? _client.Value.TryDeleteAsync(key, options, cancellation)

@@ -7,8 +7,10 @@ namespace OrleansKv.Providers;
 /// <summary>
 /// The stop of a silo, as its providers see it. A grain that is deactivated then has no caller who could retry, and its
 /// state exists nowhere else: so its reads and writes are repeated until the host's timeout, and failures are reported.
+/// Those of a grain that a running silo deactivates are repeated too, for as long as Orleans waits for it.
 /// </summary>
-internal sealed class SiloStop(ILogger<SiloStop> logger, IHostApplicationLifetime? life = null)
+internal sealed class SiloStop(
+    ILogger<SiloStop> logger, Deactivations? deactivations = null, IHostApplicationLifetime? life = null)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>
@@ -36,8 +38,12 @@ internal sealed class SiloStop(ILogger<SiloStop> logger, IHostApplicationLifetim
 
     public bool HasBegun => _hasBegun;
 
-    /// <summary>The host may first stop other services, such as a web server, for as long as they take.</summary>
-    public bool IsRequested => HasBegun || life is { ApplicationStopping.IsCancellationRequested: true };
+    /// <summary>
+    /// Whether grains are about to write their last states, so that a stopping node must wait. The host may first stop
+    /// other services, such as a web server, for as long as they take.
+    /// </summary>
+    public bool HasLastWrites => HasBegun || life is { ApplicationStopping.IsCancellationRequested: true }
+        || deactivations is { NeedEndingStore: true };
 
     /// <summary>Ends background work, which would compete with the last writes.</summary>
     public CancellationToken Begun => _begun.Token;
@@ -49,7 +55,8 @@ internal sealed class SiloStop(ILogger<SiloStop> logger, IHostApplicationLifetim
         set => _isStoreGone = value;
     }
 
-    private bool MayRepeat => HasBegun && !_timeout.IsCancellationRequested && !IsStoreGone;
+    /// <summary>Whether the activation ends with this silo or with the store.</summary>
+    public bool Ends(ActivationId activation) => HasBegun || deactivations?.IsForStoreEnd(activation) == true;
 
     /// <summary>Stages stop in descending order.</summary>
     public void Participate(ISiloLifecycle lifecycle)
@@ -74,18 +81,21 @@ internal sealed class SiloStop(ILogger<SiloStop> logger, IHostApplicationLifetim
     /// <summary>Runs work in the background, and cancels it when the stop begins.</summary>
     public void RunUntilStop(Func<CancellationToken, Task> work) => Task.Run(() => work(Begun), Begun).Ignore();
 
-    /// <summary>Makes a call of the client; during the stop, again whenever its deadline has passed.</summary>
+    /// <summary>Makes a call of the client; a last one again whenever its deadline has passed.</summary>
+    /// <param name="call">Gets whether it is a last one.</param>
     /// <param name="isOpen">Whether the store gave no final answer.</param>
-    public async Task<T> PersistAsync<T>(Func<Task<T>> call, Func<T, bool> isOpen, CancellationToken cancellation)
+    public async Task<T> PersistAsync<T>(Func<bool, Task<T>> call, Func<T, bool> isOpen, CancellationToken cancellation)
     {
-        if (!HasBegun && await call().ConfigureAwait(false) is var first && !(isOpen(first) && MayRepeat)) return first;
+        var since = deactivations?.OfCaller;
+        if (!HasBegun && since is null && await call(false).ConfigureAwait(false) is var first
+            && !(isOpen(first) && MayRepeat())) return first;
         await _slots.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             while (true)
             {
-                var result = await call().ConfigureAwait(false);
-                if (!isOpen(result) || !MayRepeat) return result;
+                var result = await call(true).ConfigureAwait(false);
+                if (!isOpen(result) || !MayRepeat()) return result;
                 await Task.Delay(Pause, RealTime.Clock, cancellation).ConfigureAwait(false);
             }
         }
@@ -93,6 +103,10 @@ internal sealed class SiloStop(ILogger<SiloStop> logger, IHostApplicationLifetim
         {
             _slots.Release();
         }
+
+        bool MayRepeat() => HasBegun
+            ? !_timeout.IsCancellationRequested && !IsStoreGone
+            : since is { } began && deactivations!.HasTimeLeft(began);
     }
 
     /// <summary>A write of a state begins; <see cref="EndWrite"/> must follow.</summary>

@@ -140,6 +140,9 @@ public static class OrleansKvProviders
         where TOptions : OrleansKvProviderOptions, new()
     {
         services.AddOptions<TOptions>(name).Configure(configure ?? (_ => { }));
+        services.TryAddSingleton<Deactivations>();
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IActivationWorkingSetObserver, Deactivations>(
+            s => s.GetRequiredService<Deactivations>()));
         services.TryAddSingleton<SiloStop>();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, SiloStop>(
             s => s.GetRequiredService<SiloStop>()));

@@ -19,8 +19,8 @@ internal sealed class SiloLeases(
     ILogger<SiloLeases> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>
-    /// The value of a lease, instead of the name of its silo, once the host was asked to stop. The row of the silo says
-    /// so later, and not at all if the store was unavailable then.
+    /// The value of a lease, instead of the name of its silo, while <see cref="SiloStop.HasLastWrites"/>. The row of a
+    /// stopping silo says so later, and not at all if the store was unavailable then.
     /// </summary>
     public static readonly Value Stopping = Value.FromText("(stopping)");
 
@@ -84,7 +84,7 @@ internal sealed class SiloLeases(
 
     private async Task RenewAsync(WriteOptions options, CancellationToken cancellation)
     {
-        var value = store.Stop.IsRequested ? Stopping : Value.FromText(self.Name);
+        var value = store.Stop.HasLastWrites ? Stopping : Value.FromText(self.Name);
         await store.SetAsync(KeyOf(self.SiloAddress), value, options, cancellation);
         var now = Time.GetTimestamp();
         _streak = new(_streak.LastsUntil(now) ? _streak.First : now, now);

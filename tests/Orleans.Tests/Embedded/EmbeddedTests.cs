@@ -6,6 +6,7 @@ using Orleans.Configuration;
 using Orleans.Storage;
 using OrleansKv.Client;
 using OrleansKv.Embedded;
+using OrleansKv.Providers.Membership;
 
 namespace OrleansKv.Providers.Tests.Embedded;
 
@@ -153,6 +154,32 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         await voter.StopAsync().Soon();
         await LoggedAsync("1 other silos have not stopped");
         await further.StopAsync().WaitAsync(TimeSpan.FromSeconds(25)); // before the host's timeout
+    }
+
+    /// <summary>The grain writes only when its silo has renewed its lease more often than an idle one may.</summary>
+    [Fact]
+    public async Task The_last_replica_stays_until_a_silo_that_keeps_running_has_written_its_last_states()
+    {
+        var further = Build(0, 1, o => (o.Self, o.DataFolder, o.HttpPort) = (null, null, _ports + 3));
+        var (voter, key) = (Build(0, 1, o => o.HttpPort = _ports + 3), $"{Guid.NewGuid()}");
+        await Task.WhenAll(further.StartAsync(), voter.StartAsync()).Soon();
+        await Poll.UntilAsync("they have met", () => voter.Services.GetRequiredService<IClusterMembershipService>()
+            .CurrentSnapshot.Members.Values.Count(silo => silo.Status == SiloStatus.Active) == 2);
+        var gate = LastGrain.Gates[key] = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await further.Services.GetRequiredService<IGrainFactory>().GetGrain<ILastGrain>(key).AddAsync();
+        var client = NodeOf(voter).ClientOf("shop");
+        var lease = ProviderKeys.Lease(
+            ProviderKeys.Cluster("default"), further.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress);
+
+        var stopping = voter.StopAsync();
+        await client.WatchAsync(lease, new() { Values = true })
+            .Where(e => e is StoreEvent.Put put && SiloLeases.Stopping.Equals(put.Value)).Skip(4).FirstAsync().AsTask()
+            .Soon();
+        gate.SetResult();
+        await stopping.Soon();
+        var next = Build(0, 1, o => o.HttpPort = _ports + 3);
+        await next.StartAsync().Soon();
+        Assert.Single(await NodeOf(next).ClientOf("shop").ListAsync("state/last/").ToListAsync());
     }
 
     [LongFact]

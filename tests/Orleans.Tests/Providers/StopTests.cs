@@ -48,6 +48,25 @@ public sealed class StopTests(StoreCluster cluster) : ProviderTest(cluster)
     }
 
     [Fact]
+    public async Task The_last_write_of_a_grain_is_also_repeated_in_a_silo_that_keeps_running()
+    {
+        var (silo, faults) = (await StartSiloAsync(s => s.AddOrleansKvGrainStorageAsDefault()), 12);
+        await Last(silo, "idle").AddAsync();
+        Cluster.Fault = (context, next) => context.Request is not { Method: "PUT", Path.Value: { } path }
+            || !path.Contains("idle", StringComparison.Ordinal) || Interlocked.Decrement(ref faults) < 0 ? next()
+            : StoreCluster.LoseAnswerAsync(context, () => Task.CompletedTask);
+        await Poll.UntilAsync("it has written", async () =>
+        {
+            await silo.Services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0)
+                .ForceActivationCollection(TimeSpan.Zero);
+            return faults < 12;
+        });
+        Assert.Equal(2, await Last(silo, "idle").AddAsync());
+        Assert.Single(Cluster.Requests.Where(request => request.Method == "PUT" && request.Target.Contains("idle"))
+            .Select(put => put.Id).Distinct());
+    }
+
+    [Fact]
     public async Task A_silo_says_how_many_of_its_last_writes_failed()
     {
         var silo = await StartSiloAsync(s => s.AddOrleansKvGrainStorageAsDefault());

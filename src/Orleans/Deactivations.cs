@@ -1,0 +1,57 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+
+namespace OrleansKv.Providers;
+
+/// <summary>
+/// The grains that this silo is deactivating. Orleans deactivates any number of them together, also in a silo that
+/// keeps running, and drops their states whether or not their last writes succeed.
+/// </summary>
+internal sealed class Deactivations(IServiceProvider services, IOptions<GrainCollectionOptions> options)
+    : IActivationWorkingSetObserver
+{
+    /// <summary>In the request context of a silo that has grains deactivated because the store ends with it.</summary>
+    public const string StoreEnds = "OrleansKv.StoreEnds";
+
+    private readonly ConcurrentDictionary<ActivationId, (long Since, bool IsForStoreEnd)> _open = new();
+    private int _count;
+    private int _forStoreEnd;
+
+    /// <summary>Whether a stopping node must keep its replica for these grains.</summary>
+    public bool NeedEndingStore => Volatile.Read(ref _forStoreEnd) > 0;
+
+    /// <summary>The timestamp at which the deactivation of the calling grain began; null if it has not.</summary>
+    public long? OfCaller =>
+        Volatile.Read(ref _count) > 0 && Grains.GrainContext is { } grain
+        && _open.TryGetValue(grain.ActivationId, out var open)
+            ? open.Since
+            : null;
+
+    /// <summary>Resolved late: it depends on the catalog, which depends on this.</summary>
+    private IGrainContextAccessor Grains => field ??= services.GetRequiredService<IGrainContextAccessor>();
+
+    /// <summary>Whether Orleans still waits for a deactivation that began then.</summary>
+    public bool HasTimeLeft(long since) => RealTime.Clock.GetElapsedTime(since) < options.Value.DeactivationTimeout;
+
+    public bool IsForStoreEnd(ActivationId activation) =>
+        NeedEndingStore && _open.TryGetValue(activation, out var open) && open.IsForStoreEnd;
+
+    /// <summary>Orleans calls this within the request that causes the deactivation.</summary>
+    public void OnDeactivating(IActivationWorkingSetMember member)
+    {
+        var isForStoreEnd = RequestContext.Get(StoreEnds) is true;
+        if (member is not IGrainContext grain
+            || !_open.TryAdd(grain.ActivationId, (RealTime.Clock.GetTimestamp(), isForStoreEnd))) return;
+        Interlocked.Increment(ref _count);
+        if (isForStoreEnd) Interlocked.Increment(ref _forStoreEnd);
+    }
+
+    public void OnDeactivated(IActivationWorkingSetMember member)
+    {
+        if (member is not IGrainContext grain || !_open.TryRemove(grain.ActivationId, out var open)) return;
+        Interlocked.Decrement(ref _count);
+        if (open.IsForStoreEnd) Interlocked.Decrement(ref _forStoreEnd);
+    }
+}
