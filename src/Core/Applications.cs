@@ -27,6 +27,9 @@ internal static class Applications
         "The keys of an application cannot be cleared in one step: list and delete them, or run "
         + "'kv clear --application NAME'.";
 
+    /// <summary>With a number from 1 to 15, the application that is that database of the Redis port.</summary>
+    public const string RedisDatabase = "redis.db";
+
     private const int LongestName = 63;
 
     public static bool IsName([NotNullWhen(true)] string? text) =>
@@ -68,8 +71,10 @@ internal static class Applications
     /// Whether the key describes running processes, such as the membership of silos. A restore leaves it out: the new
     /// silos would wait for the old ones, or join them.
     /// </summary>
-    /// <param name="key">As its application knows it.</param>
-    public static bool IsTransient(Key key) => key.Text.StartsWith(Transient, StringComparison.Ordinal);
+    /// <remarks>A database of the Redis port has no such keys.</remarks>
+    public static bool IsTransient(Key stored) => TrySplit(stored.Text, out var name, out var rest)
+        && rest.StartsWith(Transient, StringComparison.Ordinal)
+        && !name.StartsWith(RedisDatabase, StringComparison.Ordinal);
 
     /// <summary>Whether the text is what an application can have stored.</summary>
     public static bool IsStoredKey(string text) =>

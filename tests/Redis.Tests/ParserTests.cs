@@ -80,7 +80,7 @@ public sealed class ParserTests
             var random = new Random(seed);
             var elements = Many(random, 4, () =>
                 Encoding.Latin1.GetBytes(string.Concat(Many(random, 3, () => pieces[random.Next(pieces.Length)]))));
-            var stored = CollectionJson.Write(elements.Select(CollectionJson.Spell).ToList());
+            var stored = CollectionJson.Write(elements.Select(CollectionJson.Spell).ToList()).Bytes;
             Assert.Equal(elements, CollectionJson.ReadList(new(stored, "")).Select(CollectionJson.BytesOf));
         }
     }

@@ -12,7 +12,7 @@ public abstract record BackupItem
     public sealed record Entry(Key Key, Value Value, long Revision, long ExpiresAt) : BackupItem
     {
         /// <summary>It describes the silos that ran at the time, so no restore brings it back.</summary>
-        public bool IsTransient => Key.IsOfApplication && Applications.IsTransient(Applications.Plain(Key));
+        public bool IsTransient => Applications.IsTransient(Key);
     }
 
     /// <summary>The end of a page after which more keys follow.</summary>

@@ -7,9 +7,12 @@ public enum ValueKind
     String,
     Hash,
     List,
+    Set,
+    SortedSet,
 }
 
 public static class ValueKinds
 {
-    public static string Name(this ValueKind kind) => kind.ToString().ToLowerInvariant();
+    public static string Name(this ValueKind kind) =>
+        kind == ValueKind.SortedSet ? "zset" : kind.ToString().ToLowerInvariant();
 }

@@ -7,13 +7,15 @@ using System.Text.Unicode;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// How hashes and lists are stored: a JSON object or array of strings, under a media type of its own. Text stands for
-/// itself; anything else is "base64:" and its bytes. The format is a promise: docs/redis.md.
+/// How hashes, lists, sets and sorted sets are stored: a JSON object or array of strings, under a media type of its
+/// own. Text stands for itself; anything else is "base64:" and its bytes. The format is a promise: docs/redis.md.
 /// </summary>
 public static class CollectionJson
 {
     public const string HashType = "application/vnd.orleanskv.hash+json";
     public const string ListType = "application/vnd.orleanskv.list+json";
+    public const string SetType = "application/vnd.orleanskv.set+json";
+    public const string SortedSetType = "application/vnd.orleanskv.zset+json";
 
     private const string Base64 = "base64:";
 
@@ -29,6 +31,8 @@ public static class CollectionJson
         null => ValueKind.None,
         HashType => ValueKind.Hash,
         ListType => ValueKind.List,
+        SetType => ValueKind.Set,
+        SortedSetType => ValueKind.SortedSet,
         _ => ValueKind.String,
     };
 
@@ -52,17 +56,38 @@ public static class CollectionJson
 
     public static List<string> ReadList(Value value) => Read(value, JsonTokenType.StartArray);
 
-    public static byte[] Write(OrderedDictionary<string, string> hash) => Write(json =>
+    public static ScoredMembers ReadSortedSet(Value value)
+    {
+        var members = new ScoredMembers();
+        foreach (var (member, text) in ReadHash(value))
+            members.Set(member, Scores.TryParse(text, out var score)
+                ? score
+                : throw new DraftException(new Refusal.Invalid(
+                    $"the value has the type {value.ContentType} but a score is not a number: delete it")));
+        return members;
+    }
+
+    /// <param name="collection">One of those of <see cref="KeyDraft"/>.</param>
+    public static (ReadOnlyMemory<byte> Bytes, string Type) Write(object collection) => collection switch
+    {
+        OrderedDictionary<string, string> hash => (WriteObject(hash.Select(one => (one.Key, one.Value))), HashType),
+        ScoredMembers members =>
+            (WriteObject(members.InOrder.Select(one => (one.Name, Scores.Format(one.Score)))), SortedSetType),
+        HashSet<string> set => (WriteArray(set), SetType),
+        _ => (WriteArray((List<string>)collection), ListType),
+    };
+
+    private static byte[] WriteObject(IEnumerable<(string, string)> fields) => Write(json =>
     {
         json.WriteStartObject();
-        foreach (var (field, value) in hash) json.WriteString(field, value);
+        foreach (var (field, value) in fields) json.WriteString(field, value);
         json.WriteEndObject();
     });
 
-    public static byte[] Write(List<string> list) => Write(json =>
+    private static byte[] WriteArray(IEnumerable<string> elements) => Write(json =>
     {
         json.WriteStartArray();
-        foreach (var element in list) json.WriteStringValue(element);
+        foreach (var element in elements) json.WriteStringValue(element);
         json.WriteEndArray();
     });
 
@@ -73,7 +98,7 @@ public static class CollectionJson
         return bytes.WrittenSpan.ToArray();
     }
 
-    /// <summary>Any door can store anything under the two media types.</summary>
+    /// <summary>Any door can store anything under these media types.</summary>
     private static List<string> Read(Value value, JsonTokenType start)
     {
         try

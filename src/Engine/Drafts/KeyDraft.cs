@@ -34,8 +34,9 @@ public sealed class DraftException(Refusal refusal) : Exception(refusal.Message)
 public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found? found)
 {
     private Value? _value = found?.Value;
-    private OrderedDictionary<string, string>? _hash;
-    private List<string>? _list;
+
+    /// <summary>Parsed from the value when it is needed; once it is altered, there is no value.</summary>
+    private object? _collection;
     private bool _isRewritten;
 
     public ValueKind Kind { get; private set; } = CollectionJson.KindOf(found?.Value);
@@ -48,11 +49,16 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     public Value? String => Is(ValueKind.String) ? _value : null;
 
     /// <summary>As <see cref="CollectionJson"/> spells them. Call <see cref="Altered"/> after a change.</summary>
-    public OrderedDictionary<string, string> Hash =>
-        _hash ??= Is(ValueKind.Hash) ? CollectionJson.ReadHash(_value!) : [];
+    public OrderedDictionary<string, string> Hash => Collection(ValueKind.Hash, CollectionJson.ReadHash);
 
     /// <inheritdoc cref="Hash"/>
-    public List<string> List => _list ??= Is(ValueKind.List) ? CollectionJson.ReadList(_value!) : [];
+    public List<string> List => Collection(ValueKind.List, CollectionJson.ReadList);
+
+    /// <inheritdoc cref="Hash"/>
+    public HashSet<string> Members => Collection(ValueKind.Set, value => CollectionJson.ReadList(value).ToHashSet());
+
+    /// <inheritdoc cref="Hash"/>
+    public ScoredMembers Scored => Collection(ValueKind.SortedSet, CollectionJson.ReadSortedSet);
 
     /// <summary>How often it was altered.</summary>
     internal int Edits { get; private set; }
@@ -68,12 +74,12 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     public void Set(Value value)
     {
         if (engine.RefusalOfLength(caller, value.Bytes.Length) is { } refusal) throw new DraftException(refusal);
-        Replace(ValueKind.String, value, null, null);
+        Replace(ValueKind.String, value, null);
     }
 
     public void Delete()
     {
-        Replace(ValueKind.None, null, null, null);
+        Replace(ValueKind.None, null, null);
         Expiry = default;
     }
 
@@ -91,12 +97,32 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         Value? Seen(Value? value) => asBytes && value is not null ? new(value.Bytes, Value.Binary) : value;
     }
 
-    /// <summary>Notes a change of the hash or the list. An empty one does not exist.</summary>
+    /// <summary>Notes a change of the collection. An empty one does not exist.</summary>
     public void Altered(ValueKind kind)
     {
-        if (kind == ValueKind.Hash && Hash.Count > 0) Replace(kind, null, _hash, null);
-        else if (kind == ValueKind.List && List.Count > 0) Replace(kind, null, null, _list);
+        var count = kind switch
+        {
+            ValueKind.Hash => Hash.Count,
+            ValueKind.List => List.Count,
+            ValueKind.Set => Members.Count,
+            _ => Scored.Count,
+        };
+        if (count > 0) Replace(kind, null, _collection);
         else Delete();
+    }
+
+    /// <summary>Takes the value and the expiry of another key.</summary>
+    public void CopyFrom(KeyDraft other)
+    {
+        Replace(other.Kind, other._value, other.CopyOfCollection());
+        Expiry = other.Expiry;
+    }
+
+    /// <returns>Undoes all later edits. It may be called once.</returns>
+    public Action Checkpoint()
+    {
+        var saved = (Kind, _value, CopyOfCollection(), _isRewritten, Edits, Expiry);
+        return () => (Kind, _value, _collection, _isRewritten, Edits, Expiry) = saved;
     }
 
     public void Expire(KeyExpiry expiry)
@@ -111,9 +137,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         if (Edits == 0) return (Change?)null;
         if (!Exists) return found is null ? null : Change.Delete(engine.Ids.Next(), found.Revision);
         if (!_isRewritten) return Expiry.On(Change.Touch(engine.Ids.Next(), 0, found!.Revision));
-        var (bytes, type) = _value is not null ? (_value.Bytes, _value.ContentType)
-            : Kind == ValueKind.Hash ? (CollectionJson.Write(Hash), CollectionJson.HashType)
-            : ((ReadOnlyMemory<byte>)CollectionJson.Write(List), CollectionJson.ListType);
+        var (bytes, type) = _value is null ? CollectionJson.Write(_collection!) : (_value.Bytes, _value.ContentType);
         if (engine.MaxValueBytes(caller) is var limit && bytes.Length > limit)
             return new Refusal.CollectionTooLong(Kind, bytes.Length, limit);
         var unchanged = found is null ? Condition.Absent : Condition.At(found.Revision);
@@ -125,7 +149,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     {
         var update = ChangeRules.Apply(change, Entry.Unwritten(0, 0) with { Value = current });
         if (update.Refusal is { } refusal) return refusal;
-        Replace(ValueKind.String, stored(update.Value!), null, null);
+        Replace(ValueKind.String, stored(update.Value!), null);
         return new WriteResult.Committed(0, current is null, update.Number);
     }
 
@@ -133,6 +157,22 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     private bool Is(ValueKind kind) =>
         Exists && (Kind == kind ? true : throw new DraftException(new Refusal.WrongKind()));
 
-    private void Replace(ValueKind kind, Value? value, OrderedDictionary<string, string>? hash, List<string>? list) =>
-        (Kind, _value, _hash, _list, _isRewritten, Edits) = (kind, value, hash, list, true, Edits + 1);
+    private T Collection<T>(ValueKind kind, Func<Value, T> read) where T : class, new()
+    {
+        var exists = Is(kind);
+        return _collection as T ?? (T)(_collection = exists ? read(_value!) : new T());
+    }
+
+    /// <returns>Null if the value has the same.</returns>
+    private object? CopyOfCollection() => (_value is null ? _collection : null) switch
+    {
+        OrderedDictionary<string, string> hash => new OrderedDictionary<string, string>(hash),
+        List<string> list => new List<string>(list),
+        HashSet<string> set => new HashSet<string>(set),
+        ScoredMembers members => new ScoredMembers(members),
+        _ => null,
+    };
+
+    private void Replace(ValueKind kind, Value? value, object? collection) =>
+        (Kind, _value, _collection, _isRewritten, Edits) = (kind, value, collection, true, Edits + 1);
 }

@@ -36,12 +36,14 @@ public sealed class KeyEditor(StoreEngine engine)
     private readonly Win?[] _wins = new Win?[1024];
 
     /// <param name="apply">May be called several times, each time with a newer draft. It must not throw.</param>
+    /// <param name="attempts">After so many lost ones it ends as not applied.</param>
     /// <returns>Committed if what its last call saw and did is true, also if there was nothing to store.</returns>
-    public ValueTask<Result<WriteResult>> EditAsync(Caller caller, Key key, Action<KeyDraft> apply)
+    public ValueTask<Result<WriteResult>> EditAsync(
+        Caller caller, Key key, Action<KeyDraft> apply, int attempts = int.MaxValue)
     {
         if ((caller.Lacks(Role.Write, key.Text) ?? engine.RefusalOf(caller, key, mustExist: true)) is { } refusal)
             return new(refusal);
-        var (edit, stored) = (new Edit(caller, apply, _time.GetTimestamp()), StoreEngine.Stored(caller, key));
+        var (edit, stored) = (new Edit(caller, apply, _time.GetTimestamp(), attempts), StoreEngine.Stored(caller, key));
         Lane? started = null;
         lock (_gate)
         {
@@ -137,7 +139,8 @@ public sealed class KeyEditor(StoreEngine engine)
     }
 
     private bool EndIfLate(Edit edit) =>
-        _time.GetElapsedTime(edit.Since) > EngineLimits.EditTimeout && edit.TrySetResult(Starved);
+        (edit.AttemptsLeft == 0 || _time.GetElapsedTime(edit.Since) > EngineLimits.EditTimeout)
+        && edit.TrySetResult(Starved);
 
     private Win? LastWin(Key key) => _wins[SlotOf(key)] is { } win && win.Key == key ? win : null;
 
@@ -162,17 +165,20 @@ public sealed class KeyEditor(StoreEngine engine)
         public Task? Round { get; set; }
     }
 
-    private sealed class Edit(Caller caller, Action<KeyDraft> apply, long since)
+    private sealed class Edit(Caller caller, Action<KeyDraft> apply, long since, int attempts)
         : TaskCompletionSource<Result<WriteResult>>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public Caller Caller => caller;
 
         public long Since => since;
 
+        public int AttemptsLeft { get; private set; } = attempts;
+
         public bool HasAltered { get; private set; }
 
         public void Apply(KeyDraft draft)
         {
+            AttemptsLeft--;
             var before = draft.Edits;
             apply(draft);
             HasAltered = draft.Edits != before;

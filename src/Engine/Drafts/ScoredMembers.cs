@@ -1,0 +1,43 @@
+namespace OrleansKv.Engine;
+
+/// <param name="Name">As <see cref="CollectionJson"/> spells it.</param>
+public sealed record ScoredMember(string Name, double Score)
+{
+    public byte[] Bytes => field ??= CollectionJson.BytesOf(Name);
+}
+
+/// <summary>A sorted set. It is sorted when its order is asked for, so a change of many members sorts once.</summary>
+public sealed class ScoredMembers
+{
+    private readonly Dictionary<string, ScoredMember> _members;
+    private ScoredMember[]? _inOrder;
+
+    public ScoredMembers() => _members = [];
+
+    internal ScoredMembers(ScoredMembers other) => _members = new(other._members);
+
+    public int Count => _members.Count;
+
+    /// <summary>By score, then by the bytes of the name. Later changes do not alter the array.</summary>
+    public ScoredMember[] InOrder => _inOrder ??= Sorted([.. _members.Values]);
+
+    /// <returns>Null if it is no member.</returns>
+    public double? ScoreOf(string name) => _members.GetValueOrDefault(name)?.Score;
+
+    /// <remarks>Adding zero turns -0 into 0, so that equal scores are stored alike.</remarks>
+    public void Set(string name, double score) => (_members[name], _inOrder) = (new(name, score + 0.0), null);
+
+    public bool Remove(string name)
+    {
+        _inOrder = null;
+        return _members.Remove(name);
+    }
+
+    private static ScoredMember[] Sorted(ScoredMember[] members)
+    {
+        Array.Sort(members, (one, other) => one.Score != other.Score
+            ? one.Score.CompareTo(other.Score)
+            : one.Bytes.AsSpan().SequenceCompareTo(other.Bytes));
+        return members;
+    }
+}

@@ -1,0 +1,41 @@
+using System.Globalization;
+
+namespace OrleansKv.Engine;
+
+/// <summary>The scores of sorted sets as text: the fewest digits that give the number back, or "inf".</summary>
+public static class Scores
+{
+    private const NumberStyles Float =
+        NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
+
+    /// <returns>False also for NaN, and for digits that are too large for a score.</returns>
+    public static bool TryParse(string text, out double score)
+    {
+        if (text is [.., >= '0' and <= '9' or '.'])
+            return double.TryParse(text, Float, CultureInfo.InvariantCulture, out score) && double.IsFinite(score);
+        score = text.StartsWith('-') ? double.NegativeInfinity : double.PositiveInfinity;
+        return (text is ['+' or '-', .. var rest] ? rest : text).ToUpperInvariant() is "INF" or "INFINITY";
+    }
+
+    /// <summary>With an exponent where Redis prints one.</summary>
+    public static string Format(double score)
+    {
+        var (invariant, sign) = (CultureInfo.InvariantCulture, double.IsNegative(score) ? "-" : "");
+        if (!double.IsFinite(score)) return double.IsNaN(score) ? "nan" : sign + "inf";
+        if (double.IsInteger(score) && Math.Abs(score) <= long.MaxValue / 2)
+            return sign + ((long)Math.Abs(score)).ToString(invariant);
+        var parts = Math.Abs(score).ToString("R", invariant).Split('E');
+        var point = parts[0].IndexOf('.', StringComparison.Ordinal);
+        var all = parts[0].Replace(".", "", StringComparison.Ordinal);
+        var digits = all.Trim('0');
+        // Of the first digit, and of the last.
+        var first = (parts.Length > 1 ? int.Parse(parts[1], invariant) : 0) + (point < 0 ? all.Length : point) - 1
+            - (all.Length - all.TrimStart('0').Length);
+        var last = first - digits.Length + 1;
+        return sign + (last is >= 0 and <= 7 ? digits + new string('0', last)
+            : last >= 0 || (last <= -7 && Math.Abs(first) >= 4)
+                ? $"{digits[0]}{(digits.Length > 1 ? "." : "")}{digits[1..]}e{(first < 0 ? '-' : '+')}{Math.Abs(first)}"
+            : first < 0 ? $"0.{new string('0', -first - 1)}{digits}"
+            : digits.Insert(first + 1, "."));
+    }
+}
