@@ -12,6 +12,8 @@ usage() {
   million start                        1,000,000 keys: speed, memory, start of a node
   cold                                 seconds until a new cluster, and a restarted node, reach their rate
   lists                                listings, a queue, expiry and clears, with --many-keys and a tenth of them
+  bulk                                 import, range, count, export, backup and restore beside etcd, 100,000 keys
+  bulk-growth                          time and memory of the same, with --many-keys and a tenth of them
   resp                                 the Redis port beside HTTP, etcd and Redis, also with pipelines
   soak                                 memory under load: one reading per round, --rounds 120 --seconds 60
   grain-state [--grains N]             writes of grain state: embedded, Redis and PostgreSQL
@@ -100,6 +102,7 @@ for system in $(tr , ' ' <<<"${systems:-store,etcd,etcd-grpc,redis,redis-wait,na
 done
 build bench/Runner
 build src/Silo
+if [[ ${arguments[*]:-} == *bulk* ]]; then build src/Cli; fi
 if [[ $chosen == *ceiling* ]]; then build bench/Ceiling; fi
 
 # The generator shares the processors with the servers: one thread for its sockets, without switches to others.

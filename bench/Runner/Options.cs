@@ -20,6 +20,12 @@ internal sealed record Options
     /// <summary>Likewise: this store from its start.</summary>
     public const string Cold = "cold";
 
+    /// <summary>Likewise: imports, exports, backups and restores of a tenth of the many keys, beside etcd.</summary>
+    public const string Bulk = "bulk";
+
+    /// <summary>Likewise: what ten times the keys cost in this store.</summary>
+    public const string BulkGrowth = "bulk-growth";
+
     public IReadOnlyList<string> Parts { get; init; } = AllParts;
 
     public IReadOnlyList<string> Systems { get; init; } = ["store"];
@@ -68,7 +74,7 @@ internal sealed record Options
         if (rest.Contains("--quick")) options = options.Quick();
         while (rest.TryDequeue(out var word))
         {
-            if (word is Soak or Lists or Resp or Cold || AllParts.Contains(word)) parts.Add(word);
+            if (word is Soak or Lists or Resp or Cold or Bulk or BulkGrowth || AllParts.Contains(word)) parts.Add(word);
             else options = options.With(word, rest);
         }
         return parts.Count == 0 ? options : options with { Parts = parts };

@@ -20,7 +20,9 @@ try
     if (options.Has(Options.Lists)) await ListsPart.RunAsync(options);
     if (options.Has(Options.Resp)) await RespPart.RunAsync(options);
     if (options.Has(Options.Cold)) await ColdPart.RunAsync(options);
-    if (options.Parts.All(part => part is Options.Lists or Options.Resp or Options.Cold)) return 0;
+    if (options.Has(Options.Bulk)) await BulkPart.CompareAsync(options);
+    if (options.Has(Options.BulkGrowth)) await BulkPart.GrowAsync(options);
+    if (!options.Parts.Any(part => part == Options.Soak || Options.AllParts.Contains(part))) return 0;
     var book = new ResultBook(machine);
     await Turns.RunAsync(options, book);
     if (options.Has("kill")) await KillPart.RunAsync(options, book);

@@ -34,11 +34,13 @@ internal abstract class Cluster(string name, string home) : IDisposable
     protected HttpClient Http { get; } = new() { Timeout = TimeSpan.FromSeconds(5) };
 
     /// <summary>Starts all nodes on empty folders.</summary>
-    public async Task StartAsync()
+    /// <param name="fill">Puts something into the folders first.</param>
+    public async Task StartAsync(Func<Task>? fill = null)
     {
         if (Directory.Exists(Home)) Directory.Delete(Home, recursive: true);
         Directory.CreateDirectory(Home);
         Prepare();
+        if (fill is not null) await fill();
         for (var node = 0; node < Size; node++) Run(node);
         for (var node = 0; node < Size; node++) await ReadyAsync(node);
         await FormAsync();

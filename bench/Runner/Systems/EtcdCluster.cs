@@ -30,6 +30,12 @@ internal sealed class EtcdCluster(string name, Protocol protocol, Options option
         throw new BenchException("etcd has no leader");
     }
 
+    /// <summary>The commands that create the folders of the members from a snapshot.</summary>
+    public IEnumerable<string> Restores(string snapshot) => Enumerable.Range(0, Size).Select(node =>
+        $"$(command -v etcdutl || echo etcdctl) snapshot restore '{snapshot}' --name {NodeName(node)}"
+        + $" --data-dir '{Folder(node)}' --initial-advertise-peer-urls http://{Peer(node)}"
+        + $" --initial-cluster {Members} --initial-cluster-token bench");
+
     protected override string Command(int node) =>
         $"etcd --name {NodeName(node)} --data-dir '{Folder(node)}' --log-level error"
         + $" --listen-client-urls http://{Nodes[node]} --advertise-client-urls http://{Nodes[node]}"

@@ -13,6 +13,7 @@ internal sealed partial class Server : IDisposable
     private const int HundredthsPerSecond = 100; // USER_HZ, the unit of /proc/PID/stat
     private const int UserTimeAt = 11; // fields after the process name
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan MemoryPause = TimeSpan.FromMilliseconds(50);
     private static readonly HashSet<Server> Running = [];
 
     private readonly Process _process;
@@ -42,6 +43,26 @@ internal sealed partial class Server : IDisposable
 
     /// <summary>Resident memory, in MB of 2^20 bytes.</summary>
     public double MemoryMegabytes => Number(Line("status", "VmRSS:").Replace(" kB", "")) / 1024;
+
+    /// <summary>The most that was resident so far, in MB of 2^20 bytes; 0 once it has ended.</summary>
+    public double PeakMegabytes => StatusOrNothing($"/proc/{Id}")
+        .Where(line => line.StartsWith("VmHWM:", StringComparison.Ordinal))
+        .Sum(line => Number(line["VmHWM:".Length..^" kB".Length]) / 1024);
+
+    /// <summary>Runs a command to its end.</summary>
+    /// <returns>The time that it took, and the most memory that it was seen with.</returns>
+    /// <exception cref="BenchException">It failed.</exception>
+    public static async Task<(double Seconds, double Megabytes)> RunAsync(string command, string log)
+    {
+        var (start, peak) = (Stopwatch.GetTimestamp(), 0.0);
+        using var program = Start(command, log);
+        var ended = program._process.WaitForExitAsync();
+        while (await Task.WhenAny(ended, Task.Delay(MemoryPause)) != ended)
+            peak = Math.Max(peak, program.PeakMegabytes);
+        return program._process.ExitCode == 0
+            ? (Stopwatch.GetElapsedTime(start).TotalSeconds, peak)
+            : throw new BenchException($"{command} failed; see {log}");
+    }
 
     /// <param name="command">Run by exec: the process is the server itself.</param>
     /// <param name="log">Gets its output.</param>

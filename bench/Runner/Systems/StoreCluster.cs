@@ -26,6 +26,9 @@ internal sealed class StoreCluster(Options options) : Cluster("store", options.H
     /// <summary>Whether the runtime optimizes by profiles, as it does by default.</summary>
     public bool IsProfiled { get; init; } = true;
 
+    /// <summary>The backup with which the next start begins; null: none.</summary>
+    public string? Restore { get; set; }
+
     private string Config => Path.Combine(Home, "cluster.json");
 
     private string Program => Path.Combine(options.Root, "src/Silo/bin/Release/net10.0/publish/OrleansKv.Silo.dll");
@@ -56,7 +59,7 @@ internal sealed class StoreCluster(Options options) : Cluster("store", options.H
 
     protected override string Command(int node) =>
         $"env MALLOC_ARENA_MAX=2 {(IsProfiled ? "" : WithoutProfiles)} dotnet '{Program}' --config '{Config}'"
-        + $" --node {NodeName(node)} --data '{Folder(node)}'";
+        + $" --node {NodeName(node)} --data '{Folder(node)}'" + (Restore is null ? "" : $" --restore '{Restore}'");
 
     protected override async Task<bool> IsReadyAsync(int node)
     {
