@@ -18,7 +18,7 @@ public class ProtocolBenchmarks
     public void TakeTerm()
     {
         _accept = _accept with { Ballot = _row.Accepted.Next() };
-        _proposer = new(Samples.Key(1), Voters.Length, _terms, new(1), ProposerTiming.Default);
+        _proposer = new(Samples.Key(1), _terms, new(1), ProposerTiming.Default);
         Put(1);
     }
 
@@ -59,7 +59,7 @@ public class ProtocolBenchmarks
 
         public long Epoch => 1;
 
-        public long ConfigurationEpoch => 1;
+        public Quorum Quorum { get; } = Quorum.Of(NodeSet.First(3), 1);
 
         public Ballot NewTerm() => _allocator.NewTerm();
 

@@ -20,6 +20,8 @@ public sealed record ClusterConfiguration(
     /// <summary>The names of all nodes of the cluster, joined by commas.</summary>
     public string Names => string.Join(',', Members.Select(member => member.Node).Order());
 
+    public Quorum ToQuorum() => Quorum.Of(NodeSet.Of(Members.Select(member => member.Node)), ConfigurationEpoch);
+
     private IEnumerable<Voter> Members => Joining is null ? Voters : Voters.Append(Joining);
 
     public Voter? Find(NodeId node)

@@ -10,8 +10,8 @@ public abstract record Effect
     /// <summary>
     /// Sends a request to every voter; <see cref="Proposer.Receive"/> gets the replies with the round.
     /// </summary>
-    /// <param name="ConfigurationEpoch">Only answers of this configuration epoch may be counted (rule R45).</param>
-    public sealed record Broadcast(long Round, Request.OfKey Request, long ConfigurationEpoch) : Effect;
+    /// <param name="Quorum">Only answers of its configuration epoch may be counted (rule R45).</param>
+    public sealed record Broadcast(long Round, Request.OfKey Request, Quorum Quorum) : Effect;
 
     /// <summary>Completes an operation.</summary>
     /// <param name="Entry">The chosen entry that the operation saw; null when none is proven chosen.</param>

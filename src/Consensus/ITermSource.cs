@@ -15,6 +15,9 @@ public interface ITermSource
     /// <summary>The clear epoch of the replica of this process.</summary>
     long Epoch { get; }
 
-    /// <summary>The configuration epoch of the replica of this process; 0 while it has none.</summary>
-    long ConfigurationEpoch { get; }
+    /// <summary>That of the configuration of the replica of this process.</summary>
+    Quorum Quorum { get; }
+
+    /// <summary>The epoch of that configuration; 0 while there is none.</summary>
+    long ConfigurationEpoch => Quorum.ConfigurationEpoch;
 }

@@ -12,7 +12,6 @@ namespace OrleansKv.Consensus;
 /// </param>
 public sealed class Proposer(
     Key key,
-    int voters,
     ITermSource terms,
     Random random,
     ProposerTiming timing,
@@ -22,7 +21,7 @@ public sealed class Proposer(
     private readonly Queue<Effect> _effects = new();
     private readonly AdoptedEntry _adopted = new();
     private Phase _phase;
-    private Tally _tally = new(voters);
+    private Tally _tally = new(terms.Quorum);
     private int _refusals;
     private bool _isCleared;
     private RefusedAccept? _refused;
@@ -145,7 +144,7 @@ public sealed class Proposer(
         if (round != _round || _phase is Phase.Idle or Phase.BackingOff) return;
         var yes = IsYes(reply);
         if (!_tally.Add(from, yes)) return;
-        if (yes && reply is Reply.Promise promise) _adopted.Add(promise);
+        if (yes && reply is Reply.Promise promise) _adopted.Add(from, promise);
         if (IsRefusal(reply)) _refusals++;
         _isCleared |= reply is Reply.StaleEpoch;
         if (_tally.IsWon) Won(now);
@@ -159,8 +158,8 @@ public sealed class Proposer(
     private bool AwaitsLastRefusal()
     {
         if (_phase != Phase.Accepting || !_beginsKey || _refusals < _tally.Answers) return false;
-        if (_refusals == voters) _batch!.MarkRefused();
-        return _refusals < voters;
+        if (_tally.IsComplete) _batch!.MarkRefused();
+        return !_tally.IsComplete;
     }
 
     /// <summary>The replica has not stored the accept, and will not.</summary>
@@ -199,7 +198,8 @@ public sealed class Proposer(
         DropOverdue(now);
         if (_queue.Count == 0) return;
         var epoch = ClearEpochs.Of(key, Math.Max(terms.Epoch, _newerEpoch));
-        var isVoid = _chosen is null || _epoch != epoch || _configuration != terms.ConfigurationEpoch
+        _tally.Restart(terms.Quorum);
+        var isVoid = _chosen is null || _epoch != epoch || _configuration != _tally.Quorum.ConfigurationEpoch
             || _ballot.IsLastOfTerm || (_ballot.IsOfNewKey && _chosen.IsTombstone);
         if (isVoid || _isContested) Prepare(epoch, now);
         else Propose(_chosen!, now);
@@ -208,7 +208,7 @@ public sealed class Proposer(
     private void Prepare(long epoch, long now)
     {
         DropTerm();
-        (_epoch, _configuration) = (epoch, terms.ConfigurationEpoch);
+        (_epoch, _configuration) = (epoch, _tally.Quorum.ConfigurationEpoch);
         _isContested = false;
         _ballot = terms.NewTerm();
         _adopted.Clear();
@@ -247,10 +247,10 @@ public sealed class Proposer(
     {
         _phase = phase;
         _round++;
-        _tally.Clear();
+        _tally.Restart(_tally.Quorum);
         (_refusals, _isCleared) = (0, false);
         _wakeAt = now + timing.RoundTimeout;
-        _effects.Enqueue(new Effect.Broadcast(_round, request, _configuration));
+        _effects.Enqueue(new Effect.Broadcast(_round, request, _tally.Quorum));
     }
 
     private void Won(long now)
@@ -289,7 +289,7 @@ public sealed class Proposer(
     private Batch KeepingIds(Entry adopted, Batch batch)
     {
         if (DroppedIds is null || batch.Entry.Since == adopted.Since || !DroppedIds.IsBusy(batch.Entry)) return batch;
-        if (_adopted.Holders < Tally.Quorum(voters)) return Batch.Apply(adopted, []);
+        if (!_tally.Quorum.IsMet(_adopted.Holders)) return Batch.Apply(adopted, []);
         DroppedIds.Add(key, adopted, batch.Entry);
         return batch;
     }
@@ -303,7 +303,7 @@ public sealed class Proposer(
         // Usually the others have taken the key over: the last refusal is on its way, and arrives before the next
         // accept. After a clear, a message that was delivered twice could be refused although it was stored.
         if (_phase == Phase.Accepting && _refusals == _tally.Answers && !_isCleared)
-            (_refused, _tally) = (new(_round, _batch!, _tally, voters), new(voters));
+            (_refused, _tally) = (new(_round, _batch!, _tally), new(_tally.Quorum));
         DropTerm();
         _batch = null;
         _accepting = null;

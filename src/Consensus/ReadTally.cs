@@ -4,9 +4,9 @@ namespace OrleansKv.Consensus;
 /// Counts the answers of one quorum read (rules R20 and R21). A majority with the same accepted ballot proves its
 /// entry chosen; none equals only none; anything else proves nothing.
 /// </summary>
-public sealed class ReadTally(int voters)
+public sealed class ReadTally(Quorum quorum)
 {
-    private readonly List<(NodeId From, Ballot Accepted, Entry? Entry)> _answers = new(Tally.Quorum(voters));
+    private readonly List<(NodeId From, Ballot Accepted, Entry? Entry)> _answers = new(quorum.Fewest);
     private NodeSet _heard;
 
     public ReadVerdict Verdict { get; private set; }
@@ -25,7 +25,7 @@ public sealed class ReadTally(int voters)
     /// <summary>Counts the first reply of a voter, answer or failure; later ones are ignored.</summary>
     public void Add(NodeId from, Reply reply)
     {
-        if (Verdict == ReadVerdict.Chosen || _heard.Contains(from)) return;
+        if (Verdict == ReadVerdict.Chosen || !(quorum.Members - _heard).Contains(from)) return;
         _heard = _heard.With(from);
         if (reply is Reply.ReadAnswer answer) Count(from, answer);
         if (reply is Reply.StaleEpoch over) StaleEpoch = Math.Max(StaleEpoch, over.Epoch);
@@ -38,7 +38,7 @@ public sealed class ReadTally(int voters)
         if (entry is null && !answer.Accepted.IsNone) return; // its entry is unknown: it proves nothing
         if (answer.Accepted > Known) Known = answer.Accepted;
         _answers.Add((from, answer.Accepted, entry));
-        if (CountOf(answer.Accepted) < Tally.Quorum(voters)) return;
+        if (!quorum.IsMet(HoldersOf(answer.Accepted))) return;
         Verdict = ReadVerdict.Chosen;
         Entry = entry;
     }
@@ -55,21 +55,21 @@ public sealed class ReadTally(int voters)
         return null;
     }
 
-    private int CountOf(Ballot accepted)
+    private NodeSet HoldersOf(Ballot accepted)
     {
-        var same = 0;
+        var same = default(NodeSet);
         foreach (var answer in _answers)
             if (answer.Accepted == accepted)
-                same++;
+                same = same.With(answer.From);
         return same;
     }
 
     private bool CanStillAgree()
     {
-        var open = voters - _heard.Count;
-        if (open >= Tally.Quorum(voters)) return true;
+        var open = quorum.Members - _heard;
+        if (quorum.IsMet(open)) return true;
         foreach (var answer in _answers)
-            if (CountOf(answer.Accepted) + open >= Tally.Quorum(voters))
+            if (quorum.IsMet(HoldersOf(answer.Accepted) | open))
                 return true;
         return false;
     }

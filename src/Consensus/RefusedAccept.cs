@@ -3,7 +3,7 @@ namespace OrleansKv.Consensus;
 /// <summary>
 /// A lost accept that every replica has refused so far. Once all have, its changes count as never proposed (rule R16).
 /// </summary>
-internal sealed class RefusedAccept(long round, Batch batch, Tally answers, int voters)
+internal sealed class RefusedAccept(long round, Batch batch, Tally answers)
 {
     private bool _isStored;
 
@@ -13,6 +13,6 @@ internal sealed class RefusedAccept(long round, Batch batch, Tally answers, int 
     {
         if (!answers.Add(from, false)) return;
         _isStored |= !Proposer.IsRefusal(reply) || reply is Reply.StaleEpoch;
-        if (!_isStored && answers.Answers == voters) batch.MarkRefused();
+        if (!_isStored && answers.IsComplete) batch.MarkRefused();
     }
 }

@@ -1,33 +1,32 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>Counts the replies of one round, each voter once.</summary>
-public sealed class Tally(int voters)
+public sealed class Tally(Quorum quorum)
 {
-    private uint _answered;
-    private int _yes;
-    private int _no;
+    private NodeSet _yes;
+    private NodeSet _no;
 
-    /// <summary>The smallest majority.</summary>
-    public static int Quorum(int voters) => (voters / 2) + 1;
+    public Quorum Quorum { get; private set; } = quorum;
 
-    public bool IsWon => _yes >= Quorum(voters);
+    public bool IsWon => Quorum.IsMet(_yes);
 
-    public int Answers => _yes + _no;
+    public int Answers => (_yes | _no).Count;
 
-    /// <summary>A majority is no longer possible.</summary>
-    public bool IsLost => voters - _no < Quorum(voters);
+    /// <summary>Every voter has answered: in a joint configuration, those of both sets.</summary>
+    public bool IsComplete => (_yes | _no) == Quorum.Members;
+
+    /// <summary>A quorum is no longer possible.</summary>
+    public bool IsLost => !Quorum.IsMet(Quorum.Members - _no);
 
     /// <summary>Forgets all answers, for the next round.</summary>
-    public void Clear() => (_answered, _yes, _no) = (0, 0, 0);
+    public void Restart(Quorum next) => (Quorum, _yes, _no) = (next, default, default);
 
-    /// <returns>False if this voter was already counted.</returns>
+    /// <returns>False if the node is no voter, or was already counted.</returns>
     public bool Add(NodeId from, bool yes)
     {
-        var bit = 1u << from.Number;
-        if ((_answered & bit) != 0) return false;
-        _answered |= bit;
-        if (yes) _yes++;
-        else _no++;
+        if (!(Quorum.Members - _yes - _no).Contains(from)) return false;
+        if (yes) _yes = _yes.With(from);
+        else _no = _no.With(from);
         return true;
     }
 }

@@ -32,10 +32,9 @@ internal sealed class EmbeddedLifecycle(
     private bool _isSiloUp;
 
     /// <summary>The nodes that are up, have a vote and are not stopping.</summary>
-    private int RemainingVoters =>
-        node.Host.Cluster.Links.Count(link => link.IsVoting && !node.Host.Yielding.Contains(link.Node));
+    private NodeSet RemainingVoters => node.Host.Cluster.Where(link => link.IsVoting) - node.Host.Yielding;
 
-    private bool IsDispensable => RemainingVoters >= Tally.Quorum(node.Host.Cluster.Voters);
+    private bool IsDispensable => node.Host.Cluster.Quorum.IsMet(RemainingVoters);
 
     private SiloAddress Self => services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
 
@@ -96,10 +95,10 @@ internal sealed class EmbeddedLifecycle(
     private async Task DeactivateOthersAsync(CancellationToken cancellation)
     {
         var (cluster, since) = (node.Host.Cluster, time.GetTimestamp());
-        while (RemainingVoters > 0 && time.GetElapsedTime(since) < AnnounceTime)
+        while (!RemainingVoters.IsEmpty && time.GetElapsedTime(since) < AnnounceTime)
             await Task.Delay(Pause, time, CancellationToken.None);
         var others = Others.Where(silo => silo.Status == SiloStatus.Active).Select(silo => silo.SiloAddress).ToArray();
-        if (RemainingVoters == 0 && others.Length < cluster.Links.Count(link => link.IsVoting))
+        if (RemainingVoters.IsEmpty && others.Length < cluster.Links.Count(link => link.IsVoting))
             return; // all are stopping
         if (others.Length == 0) return;
         var management = services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0);

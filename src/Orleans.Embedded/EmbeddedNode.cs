@@ -72,8 +72,8 @@ internal sealed class EmbeddedNode(
 
     /// <summary>Whether the replicas that have a vote and work are a majority, as far as this node knows.</summary>
     public bool HasMajority =>
-        Host.Cluster.Links.Count(link => link.IsVoting && !(HasFailed && link.Node == Host.Cluster.Self))
-        >= Tally.Quorum(Host.Cluster.Voters);
+        Host.Cluster.Quorum.IsMet(
+            Host.Cluster.Where(link => link.IsVoting && !(HasFailed && link.Node == Host.Cluster.Self)));
 
     /// <summary>What ended the host; null if nothing did.</summary>
     public Exception? Failure => EndsHost ? Volatile.Read(ref _failure) : null;

@@ -52,7 +52,7 @@ internal sealed class StoreEnd(
         var nodes = options.Value.Endpoints(ofReplicas: node.HasReplica);
         var ports = await Task.WhenAll(nodes.Select(async other =>
             (other.Key, State: await ProbeAsync(other.Key, other.Value, cancellation))));
-        return nodes.Count - ports.Count(port => IsGone(port.Key, port.State)) < Tally.Quorum(nodes.Count);
+        return nodes.Count - ports.Count(port => IsGone(port.Key, port.State)) < Quorum.MajorityOf(nodes.Count);
     }
 
     /// <summary>A node that answers without a vote is of no more use than one that refuses connections.</summary>

@@ -20,7 +20,7 @@ internal sealed class ReplicaHealth(
 
     /// <summary>Whether this node has a vote, and so do enough reachable peers for a majority.</summary>
     public bool HasMajority =>
-        voters.HasVote && 1 + links.Count(link => link.IsVoting) >= Tally.Quorum(cluster.Voters);
+        voters.HasVote && cluster.Quorum.IsMet(cluster.Where(link => link.IsVoting));
 
     public NodeSet Yielding
     {
@@ -112,7 +112,7 @@ internal sealed class ReplicaHealth(
             return $"the disk of {node} hangs: a commit has not completed for {time.TotalSeconds:0.0} s";
         if (voters.Configuration is null)
             return voters.Disagreement ?? $"{node} has not met all of {options.Names} yet to form the cluster";
-        if (1 + links.Count(link => link.IsReachable) < Tally.Quorum(options.Nodes.Count))
+        if (!cluster.Quorum.IsMet(cluster.Where(link => link.IsReachable).With(node)))
             return $"{node} does not reach a majority of {options.Names}";
         return voters.HasVote
             ? $"{node} reaches a majority of {options.Names}, but too few of them have a vote yet"

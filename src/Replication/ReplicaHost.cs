@@ -48,8 +48,10 @@ public sealed class ReplicaHost : IAsyncDisposable
         _links = [.. options.Nodes.Where(n => n.Key != options.Node).OrderBy(n => n.Key)
             .Select(n => new PeerLink(
                 n.Key, n.Value.Peer, machine.Transport(n.Key, n.Value.Peer), _voters, options.Timing, time, log))];
+        ImmutableArray<IReplicaLink> listed =
+            [machine.Local(new LocalLink(options.Node, Replica, () => _voters.HasVote)), .. _links];
         Cluster = new(
-            options.Node, [machine.Local(new LocalLink(options.Node, Replica, () => _voters.HasVote)), .. _links],
+            options.Node, () => listed,
             new NodeTerms(options.Node, disk, _voters), Ids, options.Timing, time, Seeds(seed),
             () => _voters.HasVote)
         {
@@ -191,7 +193,7 @@ public sealed class ReplicaHost : IAsyncDisposable
 
         public long Epoch => disk.State.Epoch;
 
-        public long ConfigurationEpoch => voters.CountingEpoch;
+        public Quorum Quorum => voters.Quorum;
 
         public Ballot NewTerm() => _terms.NewTerm();
 

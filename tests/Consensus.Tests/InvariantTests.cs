@@ -49,13 +49,13 @@ public sealed class InvariantTests
         Assert.Null(proposer.TakeEffect());
     }
 
-    private static Proposer NewProposer() => new(Key.From("k"), 3, new Terms(), new Random(1), ProposerTiming.Default);
+    private static Proposer NewProposer() => new(Key.From("k"), new Terms(), new Random(1), ProposerTiming.Default);
 
     private sealed class Terms : ITermSource
     {
         public long Epoch => 2;
 
-        public long ConfigurationEpoch => 1;
+        public Quorum Quorum { get; } = Quorum.Of(NodeSet.First(3), 1);
 
         public Ballot NewTerm() => High.Term;
 

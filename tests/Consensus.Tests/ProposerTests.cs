@@ -64,7 +64,7 @@ public sealed class ProposerTests
     [Fact]
     public void A_single_voter_is_its_own_majority()
     {
-        var proposer = new Proposer(Key.From("k"), 1, new Terms(), new Random(1), ProposerTiming.Default);
+        var proposer = new Proposer(Key.From("k"), new Terms(1), new Random(1), ProposerTiming.Default);
         var change = new Proposal(Change.Set(new(0, 1), X), long.MaxValue);
         proposer.Submit(change, 0);
         var replica = new ScriptedReplica();
@@ -82,8 +82,8 @@ public sealed class ProposerTests
     [Fact]
     public void A_term_is_void_when_the_configuration_changes()
     {
-        var terms = new Terms();
-        var proposer = new Proposer(Key.From("k"), 1, terms, new Random(1), ProposerTiming.Default);
+        var terms = new Terms(1);
+        var proposer = new Proposer(Key.From("k"), terms, new Random(1), ProposerTiming.Default);
         var replica = new ScriptedReplica();
         Assert.Equal([("Prepare", 1), ("Accept", 1)], Write(1));
         Assert.Equal([("Accept", 1)], Write(2));
@@ -97,7 +97,7 @@ public sealed class ProposerTests
             for (var effects = proposer.TakeEffects(); effects.Count > 0; effects = proposer.TakeEffects())
                 foreach (var broadcast in effects.OfType<Effect.Broadcast>())
                 {
-                    sent.Add((broadcast.Request.GetType().Name, broadcast.ConfigurationEpoch));
+                    sent.Add((broadcast.Request.GetType().Name, broadcast.Quorum.ConfigurationEpoch));
                     proposer.Receive(new(1), broadcast.Round, replica.On(broadcast.Request), 0);
                 }
             return sent;
@@ -105,15 +105,17 @@ public sealed class ProposerTests
     }
 
     private static Proposer New(int seed, ProposerTiming? timing = null) =>
-        new(Key.From("k"), 3, new Terms(), new Random(seed), timing ?? ProposerTiming.Default);
+        new(Key.From("k"), new Terms(3), new Random(seed), timing ?? ProposerTiming.Default);
 
-    private sealed class Terms : ITermSource
+    private sealed class Terms(int voters) : ITermSource
     {
         private readonly TermAllocator _allocator = new(new(1), () => 1);
 
         public long Epoch => 1;
 
         public long ConfigurationEpoch { get; set; } = 1;
+
+        public Quorum Quorum => Quorum.Of(NodeSet.First(voters), ConfigurationEpoch);
 
         public Ballot NewTerm() => _allocator.NewTerm();
 

@@ -59,7 +59,7 @@ internal sealed class RandomRun
         for (var i = 0; i < _proposers.Length; i++) Collect(i);
     }
 
-    private Proposer New(Terms terms) => new(K, 3, terms, _random, new(40, 1, 20));
+    private Proposer New(Terms terms) => new(K, terms, _random, new(40, 1, 20));
 
     private void Submit(int proposer)
     {
@@ -109,7 +109,7 @@ internal sealed class RandomRun
 
         public long Epoch => replica.State.Epoch;
 
-        public long ConfigurationEpoch => 1;
+        public Quorum Quorum { get; } = Quorum.Of(NodeSet.First(3), 1);
 
         public Ballot NewTerm() => _allocator.NewTerm();
 

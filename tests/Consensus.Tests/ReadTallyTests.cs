@@ -12,7 +12,7 @@ public sealed class ReadTallyTests
     [Fact]
     public void A_ballot_without_a_known_entry_is_not_an_absent_key()
     {
-        var tally = new ReadTally(3);
+        var tally = new ReadTally(Quorum.Of(NodeSet.First(3), 1));
         tally.Add(new(1), new Reply.ReadAnswer(Low, null));
         tally.Add(new(2), new Reply.ReadAnswer(Low, null));
         Assert.Equal(ReadVerdict.Undecided, tally.Verdict);
@@ -22,7 +22,7 @@ public sealed class ReadTallyTests
     [Fact]
     public void Known_is_the_highest_ballot_whose_entry_was_seen()
     {
-        var tally = new ReadTally(5);
+        var tally = new ReadTally(Quorum.Of(NodeSet.First(5), 1));
         Assert.Equal(Ballot.None, tally.Known);
         tally.Add(new(1), new Reply.ReadAnswer(Low, X));
         Assert.Equal(Low, tally.Known);
@@ -34,7 +34,7 @@ public sealed class ReadTallyTests
     [Fact]
     public void Of_five_voters_three_must_agree()
     {
-        var tally = new ReadTally(5);
+        var tally = new ReadTally(Quorum.Of(NodeSet.First(5), 1));
         tally.Add(new(1), new Reply.ReadAnswer(Low, X));
         tally.Add(new(2), new Reply.ReadAnswer(High, X));
         tally.Add(new(3), new Reply.ReadAnswer(Low, null));
@@ -46,7 +46,7 @@ public sealed class ReadTallyTests
     [Fact]
     public void A_read_is_undecided_as_soon_as_no_majority_can_agree()
     {
-        var tally = new ReadTally(5);
+        var tally = new ReadTally(Quorum.Of(NodeSet.First(5), 1));
         tally.Add(new(1), new Reply.ReadAnswer(Low, X));
         tally.Add(new(2), new Reply.ReadAnswer(High, X));
         tally.Add(new(3), new Reply.Unreachable("gone"));
@@ -58,7 +58,7 @@ public sealed class ReadTallyTests
     [Fact]
     public void One_voter_is_its_own_majority()
     {
-        var tally = new ReadTally(1);
+        var tally = new ReadTally(Quorum.Of(NodeSet.First(1), 1));
         tally.Add(new(1), new Reply.ReadAnswer(Low, X));
         Assert.Equal(ReadVerdict.Chosen, tally.Verdict);
     }
@@ -66,7 +66,7 @@ public sealed class ReadTallyTests
     [Fact]
     public void A_voter_that_answers_twice_is_one_voter()
     {
-        var tally = new ReadTally(3);
+        var tally = new ReadTally(Quorum.Of(NodeSet.First(3), 1));
         tally.Add(new(1), new Reply.ReadAnswer(Low, X));
         tally.Add(new(1), new Reply.ReadAnswer(Low, X));
         Assert.Equal(ReadVerdict.Open, tally.Verdict);

@@ -97,6 +97,8 @@ public sealed class ShareTermTests
 
         public long ConfigurationEpoch { get; init; } = 1;
 
+        public Quorum Quorum => Quorum.Of(NodeSet.First(3), ConfigurationEpoch);
+
         public Ballot NewTerm() => throw new NotSupportedException();
 
         public void Observe(Ballot ballot) => throw new NotSupportedException();

@@ -81,7 +81,7 @@ internal sealed class KeyComparison(Key key)
     {
         var majority = held
             .Select(copy => held.Where(other => other.Copy.IsSameAs(copy.Copy)).ToArray())
-            .FirstOrDefault(same => same.Length >= Tally.Quorum(held.Length));
+            .FirstOrDefault(same => same.Length >= Quorum.MajorityOf(held.Length));
         if (majority is null) return [];
         var others = held.Except(majority).ToArray();
         var accepted = majority.Max(copy => copy.Copy.Accepted);

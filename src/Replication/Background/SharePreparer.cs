@@ -27,20 +27,20 @@ internal sealed class SharePreparer(
     }
 
     /// <summary>Each attempt writes a promise to this disk.</summary>
-    private bool IsPossible => links.Count(CanPromise) + 1 >= Tally.Quorum(cluster.Voters);
+    private bool IsPossible =>
+        cluster.Quorum.IsMet(NodeSet.Of(links.Where(CanPromise).Select(link => link.Node)).With(cluster.Self));
 
     private static bool CanPromise(PeerLink link) => link.IsVoting && link.TakesShareTerms;
 
     private async Task<ShareTerm?> TryPrepareAsync(CancellationToken cancellation)
     {
-        var (epoch, configuration) = (cluster.Terms.Epoch, cluster.Terms.ConfigurationEpoch);
-        var voters = NodeSet.Of(cluster.Links.Select(link => link.Node));
-        var request = new Request.PrepareShare(epoch, cluster.Terms.NewTerm(), voters);
+        var (epoch, quorum) = (cluster.Terms.Epoch, cluster.Quorum);
+        var request = new Request.PrepareShare(epoch, cluster.Terms.NewTerm(), quorum.Members);
         if (!await PromisesAsync(cluster.Links[0], request)) return null;
         var floors = await Task.WhenAll(links.Select(link => SettleAsync(link, request, cancellation)));
-        var settled = floors.OfType<long>().ToArray();
-        return settled.Length + 1 >= Tally.Quorum(cluster.Voters)
-            ? new(request.Ballot, voters, epoch, configuration, settled.DefaultIfEmpty().Max())
+        var settled = NodeSet.Of(links.Where((_, i) => floors[i] is not null).Select(link => link.Node));
+        return quorum.IsMet(settled.With(cluster.Self))
+            ? new(request.Ballot, quorum.Members, epoch, quorum.ConfigurationEpoch, floors.Max() ?? 0)
             : null;
     }
 

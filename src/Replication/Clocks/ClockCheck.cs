@@ -52,7 +52,7 @@ internal sealed class ClockCheck(NodeId self, StoreTime time, ILogger log)
         if (IsMeasuring) return null;
         var offsets = Offsets();
         var off = offsets.Where(o => Math.Abs(o.Lead) > Tolerance).ToArray();
-        if (off.Length > time.Voters.Length - Tally.Quorum(time.Voters.Length))
+        if (off.Length > time.Voters.Length - Quorum.MajorityOf(time.Voters.Length))
             return Alarm(
                 $"the clocks of {string.Join(" and ", off.Select(o => o.Node))} differ from each other and from the"
                 + " rest",

@@ -25,7 +25,7 @@ public readonly record struct ClockReading(long Earliest, long Latest)
     /// <param name="clocks">One for each voter. They are sorted in place.</param>
     public static ClockReading Median(Span<ClockReading> clocks)
     {
-        var quorum = Tally.Quorum(clocks.Length);
+        var quorum = Quorum.MajorityOf(clocks.Length);
         clocks.Sort((a, b) => b.Earliest.CompareTo(a.Earliest));
         var earliest = clocks[quorum - 1].Earliest;
         clocks.Sort((a, b) => a.Latest.CompareTo(b.Latest));

@@ -6,9 +6,9 @@ namespace OrleansKv.Replication.Clocks;
 /// The time of day by which keys expire: the median of the clocks of all voters (rule R46). Timers and timestamps are
 /// those of the machine.
 /// </summary>
-public sealed class StoreTime(TimeProvider machine, ImmutableArray<IVoterClock> voters) : TimeProvider
+public sealed class StoreTime(TimeProvider machine, Func<ImmutableArray<IVoterClock>> voters) : TimeProvider
 {
-    public ImmutableArray<IVoterClock> Voters => voters;
+    public ImmutableArray<IVoterClock> Voters => voters();
 
     /// <summary>By the clock of this node alone: it decides about no expiry. Never before 1970.</summary>
     public long OwnUnixNow => Math.Max(0, machine.GetUtcNow().ToUnixTimeMilliseconds());
@@ -17,9 +17,10 @@ public sealed class StoreTime(TimeProvider machine, ImmutableArray<IVoterClock> 
     {
         get
         {
-            Span<ClockReading> clocks = stackalloc ClockReading[voters.Length];
+            var all = Voters;
+            Span<ClockReading> clocks = stackalloc ClockReading[all.Length];
             for (var i = 0; i < clocks.Length; i++)
-                clocks[i] = voters[i].Clock ?? new(OwnUnixNow, OwnUnixNow);
+                clocks[i] = all[i].Clock ?? new(OwnUnixNow, OwnUnixNow);
             return ClockReading.Median(clocks);
         }
     }

@@ -35,6 +35,7 @@ internal sealed class Voters : ILocalIdentity
     private volatile string? _notNamed;
     private ClusterConfiguration? _notNamedIn;
     private volatile ClusterConfiguration? _known;
+    private volatile Counting? _counting;
     private volatile bool _isServing;
     private volatile bool _isChecked;
     private bool _isWaiting;
@@ -157,11 +158,19 @@ internal sealed class Voters : ILocalIdentity
         NoVoteReason is null ? _configuration ?? _known : _known ?? _configuration;
 
     /// <summary>
-    /// The configuration epoch in which this node counts answers. A node without a vote only reads, in that of its
-    /// peers.
+    /// By which this node counts answers. A node without a vote only reads, in the configuration of its peers.
     /// </summary>
-    public long CountingEpoch =>
-        (NoVoteReason is null ? _replica.Store.Configuration : _known)?.ConfigurationEpoch ?? 0;
+    public Quorum Quorum
+    {
+        get
+        {
+            var configuration = NoVoteReason is null ? _replica.Store.Configuration : _known;
+            if (_counting is not { } counting || !ReferenceEquals(counting.In, configuration))
+                _counting = counting = new(
+                    configuration, configuration?.ToQuorum() ?? Quorum.Of(NodeSet.Of(_options.Nodes.Keys), 0));
+            return counting.Quorum;
+        }
+    }
 
     /// <summary>Starts to replace the disk of a node. Called at the coordinator (rule R43).</summary>
     /// <returns>Why not; null when it has started.</returns>
@@ -272,7 +281,7 @@ internal sealed class Voters : ILocalIdentity
         var answered = 1 + configuration.Voters.Count(
             voter => _answered.TryGetValue(voter.Node, out var disk) && disk == voter.DiskId);
         if (answered >= voters) _isChecked = true;
-        else if (answered >= Tally.Quorum(voters) && !_isWaiting) _ = WaitForTheRestAsync();
+        else if (answered >= Quorum.MajorityOf(voters) && !_isWaiting) _ = WaitForTheRestAsync();
     }
 
     private async Task WaitForTheRestAsync()
@@ -372,4 +381,6 @@ internal sealed class Voters : ILocalIdentity
             Log.Filling(_log, _options.Node, configuration.ConfigurationEpoch, joining.Node, voters);
         else Log.Reconfigured(_log, _options.Node, configuration.ConfigurationEpoch, voters);
     }
+
+    private sealed record Counting(ClusterConfiguration? In, Quorum Quorum);
 }

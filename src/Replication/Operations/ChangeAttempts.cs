@@ -130,10 +130,11 @@ internal sealed class ChangeAttempts(ClusterContext cluster, KeyOwners owners, Q
     /// </summary>
     private async Task<Recollection> RecallAsync(IdQuery query, long deadline)
     {
-        for (var (turn, useless) = (0, 0); useless < cluster.Voters && !query.Horizon.Covers(query.Mark); turn++)
+        var links = cluster.Links;
+        for (var (turn, useless) = (0, 0); useless < links.Length && !query.Horizon.Covers(query.Mark); turn++)
         {
             useless++;
-            var link = cluster.Links[turn % cluster.Voters];
+            var link = links[turn % links.Length];
             if (cluster.Now >= deadline && link.Node != cluster.Self) continue;
             if (await link.AskAsync(new PeerRequest.Recall(query), cluster) is not PeerReply.Recalled(var answer))
                 continue;

@@ -9,13 +9,13 @@ namespace OrleansKv.Replication.Operations;
 /// <summary>
 /// What the proposers and readers of one process share: the links to all voters, the terms, the clock.
 /// </summary>
-/// <param name="Links">One for each voter; the link to the replica of this process comes first.</param>
+/// <param name="Listed">The links to all nodes with an address, that to the replica of this process first.</param>
 /// <param name="MayPropose">
 /// False while this disk has no vote: its boot numbers may have been used before (rule R36).
 /// </param>
 public sealed record ClusterContext(
     NodeId Self,
-    ImmutableArray<IReplicaLink> Links,
+    Func<ImmutableArray<IReplicaLink>> Listed,
     ITermSource Terms,
     OperationIdAllocator Ids,
     ReplicationTiming Timing,
@@ -32,6 +32,8 @@ public sealed record ClusterContext(
 
     private readonly long _started = Time.GetTimestamp();
     private volatile ShareTerm? _share;
+    private volatile VoterLinks? _voters;
+    private StoreTime? _storeTime;
 
     /// <summary>The operations that wait at the proposers of this process.</summary>
     public WaitingOperations Waiting { get; } = new();
@@ -50,19 +52,26 @@ public sealed record ClusterContext(
 
     public RoundCounts Rounds { get; } = new();
 
-    public int Voters => Links.Length;
+    /// <summary>That of the current configuration. A round must read it once only.</summary>
+    public Quorum Quorum => Terms.Quorum;
+
+    /// <summary>The link to the replica of this process, even if it has no vote; then those to all other voters.</summary>
+    public ImmutableArray<IReplicaLink> Links => LinksOf(Quorum);
 
     /// <summary>Whether a majority is reachable, as far as this node knows.</summary>
-    public bool ReachesMajority
+    public bool ReachesMajority => Quorum.IsMet(Where(link => link.IsReachable));
+
+    /// <summary><see cref="Links"/> for a round that counts by this quorum.</summary>
+    public ImmutableArray<IReplicaLink> LinksOf(Quorum quorum) => VotersOf(quorum).Links;
+
+    /// <summary>The nodes of those <see cref="Links"/> for which something holds.</summary>
+    public NodeSet Where(Func<IReplicaLink, bool> holds)
     {
-        get
-        {
-            var reachable = 0;
-            foreach (var link in Links)
-                if (link.IsReachable)
-                    reachable++;
-            return reachable >= Tally.Quorum(Voters);
-        }
+        var nodes = default(NodeSet);
+        foreach (var link in Links)
+            if (holds(link))
+                nodes = nodes.With(link.Node);
+        return nodes;
     }
 
     /// <summary>Why this node must not propose; null if it may.</summary>
@@ -76,11 +85,7 @@ public sealed record ClusterContext(
     {
         get
         {
-            var roomy = 0;
-            foreach (var link in Links)
-                if (link.IsReachable && link.HasRoom)
-                    roomy++;
-            if (roomy >= Tally.Quorum(Voters)) return null;
+            if (Quorum.IsMet(Where(link => link.IsReachable && link.HasRoom))) return null;
             var full = string.Join(", ", Links.Where(link => !link.HasRoom).Select(link => link.Node).Order());
             return full.Length == 0
                 ? null
@@ -100,7 +105,7 @@ public sealed record ClusterContext(
         : unixMilliseconds - UnixNow is > 0 and var left ? Now + Math.Min(left, Timing.Operation)
         : null;
 
-    public StoreTime StoreTime { get; } = new(Time, ImmutableArray<IVoterClock>.CastUp(Links));
+    public StoreTime StoreTime => _storeTime ??= new(Time, () => VotersOf(Quorum).Clocks);
 
     /// <inheritdoc cref="StoreTime.OwnUnixNow"/>
     public long UnixNow => StoreTime.OwnUnixNow;
@@ -142,4 +147,10 @@ public sealed record ClusterContext(
         .Delay(SharedTick.Align(milliseconds, Time), Time, cancellation)
         .ConfigureAwait(
             ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+    private VoterLinks VotersOf(Quorum quorum)
+    {
+        var listed = Listed();
+        return _voters is { } known && known.IsFor(quorum, listed) ? known : _voters = new(quorum, listed);
+    }
 }

@@ -39,7 +39,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         (_cluster, _key) = (cluster, key);
         if (own is not null) _initialTerm = new(key, cluster, own);
         var timing = ProposerTiming.Default with { RoundTimeout = cluster.Timing.Round };
-        _proposer = new Proposer(key, cluster.Voters, cluster.Terms, new Random(cluster.Seed()), timing)
+        _proposer = new Proposer(key, cluster.Terms, new Random(cluster.Seed()), timing)
         {
             DroppedIds = own?.DroppedIds,
         };
@@ -178,7 +178,7 @@ public sealed class KeyProposer : IProposer, IDisposable
                 break;
             case Effect.Broadcast send:
                 _cluster.Rounds.Count(send.Request);
-                Send(send, BeginSpan(send.Request));
+                Send(send, BeginSpan(send));
                 break;
         }
     }
@@ -187,17 +187,16 @@ public sealed class KeyProposer : IProposer, IDisposable
     {
         var request = new PeerRequest.Protocol(send.Request)
         {
-            ConfigurationEpoch = send.ConfigurationEpoch,
+            ConfigurationEpoch = send.Quorum.ConfigurationEpoch,
             Trace = span?.Context,
         };
         var round = new Round(this, send, _initialTerm?.Claim, span);
-        foreach (var link in _cluster.Links) link.Send(request, round);
+        foreach (var link in _cluster.LinksOf(send.Quorum)) link.Send(request, round);
     }
 
-    private OpenSpan? BeginSpan(Request request) => _traced is { } operation
+    private OpenSpan? BeginSpan(Effect.Broadcast send) => _traced is { } operation
         ? NodeTraces.Begin(
-            NodeTraces.NameOf(request), ActivityKind.Client, operation.Trace, _cluster.Self,
-            Tally.Quorum(_cluster.Voters))
+            NodeTraces.NameOf(send.Request), ActivityKind.Client, operation.Trace, _cluster.Self, send.Quorum.Fewest)
         : null;
 
     /// <summary>

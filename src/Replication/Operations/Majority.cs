@@ -8,18 +8,22 @@ internal static class Majority
 {
     /// <param name="pick">Returns the content of an answer; null if the answer does not count.</param>
     /// <param name="own">The answer of this node's replica, if the caller has it already.</param>
-    /// <returns>The answers of a majority; null if there can be none, or the time is up.</returns>
+    /// <returns>
+    /// The answers of a quorum; null if there can be none, the time is up, or the request is of another configuration.
+    /// </returns>
     public static async Task<IReadOnlyList<T>?> AskAsync<T>(
         ClusterContext cluster, PeerRequest request, Func<PeerReply, T?> pick, long deadline, T? own = null)
         where T : class
     {
+        var quorum = cluster.Quorum;
+        if (quorum.ConfigurationEpoch != request.ConfigurationEpoch) return null;
         var done = new TaskCompletionSource<IReadOnlyList<T>?>(
             TaskCreationOptions.RunContinuationsAsynchronously);
-        var (gate, tally, answers) = (new Lock(), new Tally(cluster.Voters), new List<T>());
+        var (gate, tally, answers) = (new Lock(), new Tally(quorum), new List<T>());
         var wait = TimeSpan.FromMilliseconds(Math.Max(1, deadline - cluster.Now));
         using var limit = cluster.Time.CreateTimer(
             _ => done.TrySetResult(null), null, wait, Timeout.InfiniteTimeSpan);
-        foreach (var link in cluster.Links)
+        foreach (var link in cluster.LinksOf(quorum))
             if (own is not null && link.Node == cluster.Self) Count(link.Node, own);
             else link.Send(request, reply => Count(link.Node, pick(reply)));
         return await done.Task;

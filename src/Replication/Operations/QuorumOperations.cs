@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
@@ -101,9 +102,9 @@ public sealed class QuorumOperations
     /// </summary>
     internal async Task<bool> RepairAsync(Key key, IReadOnlyList<NodeId> disputed)
     {
-        IReplicaLink[] links =
+        ImmutableArray<IReplicaLink> links =
             [.. _cluster.Links.Select(link => disputed.Contains(link.Node) ? new DisputedLink(link) : link)];
-        using var proposer = new KeyProposer(key, _cluster with { Links = [.. links] });
+        using var proposer = new KeyProposer(key, _cluster with { Listed = () => links });
         return (await proposer.ProposeAsync(null, _cluster.Deadline)).Result is WriteResult.Committed;
     }
 }

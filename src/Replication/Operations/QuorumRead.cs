@@ -15,7 +15,7 @@ internal sealed class QuorumRead : IReplyReceiver
 
     private readonly ClusterContext _cluster;
     private readonly Key _key;
-    private readonly long _configuration;
+    private readonly Quorum _quorum;
     private readonly long _deadline;
     private readonly long _roundEnd;
     private readonly TaskCompletionSource<ProvenEntry?> _done;
@@ -30,9 +30,9 @@ internal sealed class QuorumRead : IReplyReceiver
     private QuorumRead(ClusterContext cluster, Key key, long deadline, TaskCompletionSource<ProvenEntry?> done)
     {
         (_cluster, _key, _deadline, _done) = (cluster, key, deadline, done);
-        _configuration = cluster.Terms.ConfigurationEpoch;
+        _quorum = cluster.Quorum;
         _roundEnd = Math.Min(deadline, cluster.Now + cluster.Timing.Round); // a longer read leaves no time to propose
-        _tally = new(cluster.Voters);
+        _tally = new(_quorum);
     }
 
     private long Epoch { get; init; }
@@ -66,7 +66,7 @@ internal sealed class QuorumRead : IReplyReceiver
 
     private void Start()
     {
-        Ask(Tally.Quorum(_cluster.Voters));
+        Ask(_quorum.IsJoint ? int.MaxValue : _quorum.Fewest); // new disks may not have the key yet
         lock (_tally)
             if (!_isOver)
                 _timer = _cluster.Time.CreateTimer(
@@ -106,7 +106,7 @@ internal sealed class QuorumRead : IReplyReceiver
                 (_asked, _open) = (_asked.With(link.Node), _open + 1);
                 asked = new(_key, Epoch, _tally.Known);
             }
-            link.Send(new(asked) { ConfigurationEpoch = _configuration, Trace = Trace }, this);
+            link.Send(new(asked) { ConfigurationEpoch = _quorum.ConfigurationEpoch, Trace = Trace }, this);
         }
         if (asked is not null) _cluster.Rounds.Count(asked);
         Settle();
@@ -117,11 +117,11 @@ internal sealed class QuorumRead : IReplyReceiver
     /// </summary>
     private IReplicaLink? NextLink()
     {
-        var (turns, turn) = (_cluster.Voters + 1, _key.Text[^1] + _key.Text.Length);
+        var (turns, turn) = (_quorum.Members.Count + 1, _key.Text[^1] + _key.Text.Length);
         var (next, lowest) = ((IReplicaLink?)null, int.MaxValue);
-        foreach (var link in _cluster.Links)
+        foreach (var link in _cluster.LinksOf(_quorum))
         {
-            if (_asked.Contains(link.Node)) continue;
+            if (!(_quorum.Members - _asked).Contains(link.Node)) continue;
             if (link.Node == _cluster.Self) return link;
             var rank = (link.IsReachable ? 0 : turns) + ((link.Node.Number + turn) % turns);
             if (rank < lowest) (next, lowest) = (link, rank);
@@ -136,7 +136,7 @@ internal sealed class QuorumRead : IReplyReceiver
     {
         lock (_tally)
         {
-            if (--_open > 0 || _isOver || _asked.Count == _cluster.Voters) return;
+            if (--_open > 0 || _isOver || _asked == _quorum.Members) return;
         }
         AskAll();
     }

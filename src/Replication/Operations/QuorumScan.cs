@@ -11,7 +11,7 @@ internal sealed class QuorumScan(ClusterContext cluster)
     /// <summary>Only with the help of a node that runs an older program is there a majority.</summary>
     public bool NeedsOlderProgram =>
         cluster.Links.Any(link => link is { IsReachable: true, TakesRanges: false })
-        && cluster.Links.Count(link => link is { IsVoting: true, TakesRanges: true }) < Tally.Quorum(cluster.Voters);
+        && !cluster.Quorum.IsMet(cluster.Where(link => link is { IsVoting: true, TakesRanges: true }));
 
     /// <summary>The union of the next rows of a majority, as far as all of them have come.</summary>
     /// <param name="values">Each replica stops after so many rows with a value.</param>

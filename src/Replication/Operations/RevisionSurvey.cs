@@ -36,22 +36,22 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
 
     private async Task<long?> TryAsync(long deadline)
     {
-        var (highest, missing) = (0L, Tally.Quorum(cluster.Voters) - 1);
-        foreach (var peer in cluster.Links.Skip(1).Where(link => link.IsVoting))
-            if (missing > 0 && await OfPeerAsync(peer, deadline) is { } revision)
-                (highest, missing) = (Math.Max(highest, revision), missing - 1);
+        var (quorum, highest, heard) = (cluster.Quorum, 0L, NodeSet.Of(cluster.Self));
+        foreach (var peer in cluster.LinksOf(quorum).Skip(1).Where(link => link.IsVoting))
+            if (!quorum.IsMet(heard) && await OfPeerAsync(peer, quorum.ConfigurationEpoch, deadline) is { } revision)
+                (highest, heard) = (Math.Max(highest, revision), heard.With(peer.Node));
         // Last, so that it covers every row of a peer that was skipped because this replica had it.
-        return missing == 0 && replica.Store.HighestRevision is { } own ? Math.Max(highest, own) : null;
+        return quorum.IsMet(heard) && replica.Store.HighestRevision is { } own ? Math.Max(highest, own) : null;
     }
 
     /// <summary>
     /// Rows of older clear epochs cannot be read, so the peer must have erased them. Its floor is asked for last: what
     /// it erases meanwhile is in it.
     /// </summary>
-    private async Task<long?> OfPeerAsync(IReplicaLink peer, long deadline)
+    private async Task<long?> OfPeerAsync(IReplicaLink peer, long configuration, long deadline)
     {
-        var (store, configuration) = (replica.Store, cluster.Terms.ConfigurationEpoch);
-        var disk = store.Configuration?.Voters.FirstOrDefault(voter => voter.Node == peer.Node)?.DiskId;
+        var store = replica.Store;
+        var disk = store.Configuration?.DiskOf(peer.Node);
         var since = store.Progress(peer.Node, disk ?? Guid.Empty);
         if (await PointAsync(peer) is not { IsTidy: true } before || before.Epoch < store.State.Epoch) return null;
         for (var highest = 0L; cluster.Now < deadline;)

@@ -14,7 +14,7 @@ public sealed class ScriptedProposer(string name, Key key, ITermSource terms)
     public const long BackOff = 10;
 
     private readonly Proposer _proposer =
-        new(key, 3, terms, new Random(1), new(RoundTimeout, BackOff, BackOff));
+        new(key, terms, new Random(1), new(RoundTimeout, BackOff, BackOff));
 
     private readonly Dictionary<Proposal, string> _names = [];
     private readonly Dictionary<long, Request.OfKey> _broadcasts = [];

@@ -66,7 +66,8 @@ public sealed class World
     /// </summary>
     private List<string> Quorum(Command c)
     {
-        if (!_reads.TryGetValue(c.Word(0), out var tally)) _reads[c.Word(0)] = tally = new(3);
+        if (!_reads.TryGetValue(c.Word(0), out var tally))
+            _reads[c.Word(0)] = tally = new(Consensus.Quorum.Of(NodeSet.First(3), 1));
         var answers = new List<string>();
         foreach (var node in c.Nodes("unreachable", otherwise: ""))
             tally.Add(node, new Reply.Unreachable("the script says so"));
@@ -195,7 +196,7 @@ public sealed class World
 
         public long Epoch => replica.State.Epoch;
 
-        public long ConfigurationEpoch => 1;
+        public Quorum Quorum { get; } = Quorum.Of(NodeSet.First(3), 1);
 
         public Ballot NewTerm() => _allocator.NewTerm();
 

@@ -19,7 +19,8 @@ internal sealed class ThreeReplicas : ITermSource, IDisposable
     {
         _links = [.. Enumerable.Range(1, 3).Select(n => new Link(new((byte)n)))];
         Cluster = new(
-            new(1), [.. _links], this, new(new(1), Guid.NewGuid()), new(Grace: Grace), Time, () => 1, () => true);
+            new(1), () => [.. _links], this, new(new(1), Guid.NewGuid()), new(Grace: Grace), Time, () => 1,
+            () => true);
         Store = new(Cluster, _links[0].Replica);
     }
 
@@ -38,6 +39,8 @@ internal sealed class ThreeReplicas : ITermSource, IDisposable
     public long Epoch => Own.State.Epoch;
 
     public long ConfigurationEpoch => 0;
+
+    public Quorum Quorum { get; } = Quorum.Of(NodeSet.First(3), 0);
 
     public Ballot NewTerm() => _terms.NewTerm();
 

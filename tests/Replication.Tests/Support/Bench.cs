@@ -17,8 +17,10 @@ internal sealed class Bench : ITermSource
     public Bench(int voters = 3)
     {
         Links = [.. Enumerable.Range(1, voters).Select(number => new InstantLink(new((byte)number)))];
+        Quorum = Quorum.Of(NodeSet.First(voters), 0);
+        var links = ImmutableArray<IReplicaLink>.CastUp(Links);
         Cluster = new(
-            A, [.. Links.Cast<IReplicaLink>()], this, new(A, Guid.NewGuid()), new(), Time, () => 7, () => MayPropose);
+            A, () => links, this, new(A, Guid.NewGuid()), new(), Time, () => 7, () => MayPropose);
     }
 
     public static NodeId A { get; } = NodeId.Parse("A");
@@ -33,7 +35,7 @@ internal sealed class Bench : ITermSource
 
     public long Epoch => Links[0].Store.State.Epoch;
 
-    public long ConfigurationEpoch => 0;
+    public Quorum Quorum { get; }
 
     public static Value Text(string text) => new(System.Text.Encoding.UTF8.GetBytes(text), "text/plain");
 

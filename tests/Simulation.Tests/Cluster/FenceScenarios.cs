@@ -49,7 +49,7 @@ internal static class UnchosenIds
     {
         var (atA, unchosen) = (new DroppedIds(), BusyKey.After(Entry.Unwritten(1, 0), 1, 1));
         var row = new Register(new(1, new(1), 1, 1), new(1, new(1), 1, 1), unchosen);
-        var proposer = new Proposer(BusyKey.Key, 3, new CountedTerms(), new Random(seed), ProposerTiming.Default)
+        var proposer = new Proposer(BusyKey.Key, new CountedTerms(), new Random(seed), ProposerTiming.Default)
         {
             DroppedIds = atA,
         };

@@ -34,7 +34,7 @@ internal sealed class Life : ITermSource
     public long Epoch => Node.Disk.State.Epoch;
 
     /// <summary>Whole hosts have several: see the shells.</summary>
-    public long ConfigurationEpoch => 1;
+    public Quorum Quorum => _world.Plan.Quorum;
 
     /// <summary>Unix milliseconds by this machine's clock, which is never quite right.</summary>
     public long WallClock => World.Start + _world.Now + Node.ClockError;

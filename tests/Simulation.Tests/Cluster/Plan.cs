@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+
 namespace OrleansKv.Simulation;
 
 /// <summary>
@@ -12,6 +14,7 @@ internal sealed record Plan(int Seed)
     /// <summary>One of five voters never starts.</summary>
     public bool OneIsDead { get; init; }
 
+    internal Quorum Quorum => Quorum.Of(NodeSet.First(Voters), 1);
     public int Keys { get; init; } = 1;
 
     /// <summary>There is one more key, which belongs to the store: no clear touches it.</summary>

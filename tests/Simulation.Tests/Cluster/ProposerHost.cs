@@ -23,11 +23,11 @@ internal sealed class ProposerHost
     {
         (_world, _life, _key) = (world, life, key);
         var timing = new ProposerTiming(world.Plan.RoundTimeout, 1, world.Plan.RoundTimeout * 4);
-        _proposer = new(key, world.Plan.Voters, terms, world.Dice.Random, timing, world.Plan.Remembered);
+        _proposer = new(key, terms, world.Dice.Random, timing, world.Plan.Remembered);
         var disk = life.Node.Disk;
-        if (life.Parked.TryTake(disk.Read(key), life.Node.Id, life.ConfigurationEpoch) is not { } term) return;
+        if (life.Parked.TryTake(disk.Read(key), life.Node.Id, life.Quorum.ConfigurationEpoch) is not { } term) return;
         world.Note(key, $"{life.Node} goes on with {term.Last}");
-        _proposer.Resume(term.Last, term.Chosen, life.ConfigurationEpoch);
+        _proposer.Resume(term.Last, term.Chosen, life.Quorum.ConfigurationEpoch);
         _newest = term.Last;
     }
 

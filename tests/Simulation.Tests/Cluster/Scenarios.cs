@@ -12,7 +12,7 @@ internal static class LostAnswer
     public static string? Check(int seed)
     {
         var refused = new Reply.Rejected(new(7, new(3), 1, 0));
-        var proposer = new Proposer(Key.From("k"), 3, new CountedTerms(), new Random(seed), ProposerTiming.Default);
+        var proposer = new Proposer(Key.From("k"), new CountedTerms(), new Random(seed), ProposerTiming.Default);
         proposer.Submit(new(Change.Set(new(1, 1), Attempt.ValueOf(1)), long.MaxValue), 0);
         Answer(Next(), new Reply.Promise(Ballot.None, null, 0));
         var first = Next();
@@ -43,7 +43,7 @@ internal sealed class CountedTerms : ITermSource
 
     public long Epoch => 1;
 
-    public long ConfigurationEpoch => 1;
+    public Quorum Quorum { get; } = Quorum.Of(NodeSet.First(3), 1);
 
     public Ballot NewTerm() => new(_counter++, new(1), 1, 0);
 
@@ -106,7 +106,7 @@ internal static class MixedEpochs
         var held = Acceptor.On(ReplicaState.Initial, null, new Request.Accept(Key, 1, ballot, entry)).Row;
         var atC = Acceptor.On(ReplicaState.Initial, held, new Request.InstallEpoch(2)).State;
 
-        var tally = new ReadTally(3);
+        var tally = new ReadTally(Quorum.Of(NodeSet.First(3), 1));
         var read = new Request.Read(Key, 1, Ballot.None);
         tally.Add(new(2), Acceptor.On(atB, null, read).Reply);
         tally.Add(new(3), Acceptor.On(atC, held, read).Reply);

@@ -108,14 +108,14 @@ internal sealed class SimulatedStore(World world, Life life)
 internal sealed class QuorumRead(World world, Life life, Key key, Action<ReadTally> done)
 {
     private const int Epochs = 3;
-    private ReadTally _tally = new(world.Plan.Voters);
+    private ReadTally _tally = new(world.Plan.Quorum);
     private bool _isOver;
     private int _attempts;
 
     public void Start(long epoch)
     {
         _attempts++;
-        var tally = _tally = new(world.Plan.Voters);
+        var tally = _tally = new(world.Plan.Quorum);
         life.Post(world.Plan.RoundTimeout, () => End(tally));
         if (world.Dice.Chance(0.5))
         {
@@ -177,7 +177,7 @@ internal sealed class ClearRun(World world, Life life, long deadline, Action<Wri
     private void Round(Request request, Action won, Action again)
     {
         var round = ++_round;
-        var tally = new Tally(world.Plan.Voters);
+        var tally = new Tally(world.Plan.Quorum);
         foreach (var node in world.Nodes)
             life.Call(node.Id, request, reply =>
             {

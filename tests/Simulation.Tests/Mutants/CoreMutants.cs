@@ -10,7 +10,7 @@ internal static class CoreMutants
     public static IEnumerable<Mutant> All =>
     [
         new("a quorum of one", 50, new Edit(
-            typeof(Tally), "Quorum", "(voters / 2) + 1", "1")),
+            typeof(Quorum), "MajorityOf", "(voters / 2) + 1", "1")),
         new("an accept lowers the promise", 100, new Edit(
             typeof(Acceptor), "OnAccept",
             """
@@ -39,9 +39,10 @@ internal static class CoreMutants
             "if (!IsIdle || _isContested || _chosen is null || _chosen.Epoch != _epoch || _chosen.IsUnwritten)",
             "if (_ballot.IsNone || _phase == Phase.Preparing)")),
         new("a read trusts one replica", 100, new Edit(
-            typeof(ReadTally), "Count", "if (CountOf(answer.Accepted) < Tally.Quorum(voters)) return;", "")),
+            typeof(ReadTally), "Count", "if (!quorum.IsMet(HoldersOf(answer.Accepted))) return;", "")),
         new("a read takes the newest of a majority with unequal ballots", 400,
-            new Edit(typeof(ReadTally), "Count", "if (CountOf(answer.Accepted) <", "if (_answers.Count <"),
+            new Edit(
+                typeof(ReadTally), "Count", "HoldersOf(answer.Accepted)", "NodeSet.Of(_answers.Select(a => a.From))"),
             new Edit(typeof(ReadTally), "Count", "Entry = entry;", "Entry = _answers.MaxBy(a => a.Accepted).Entry;")),
         new("a tombstone and an erased row are equal", 5000,
             new Edit(

@@ -78,7 +78,8 @@ internal static class DiskMutants
             "if (request is PeerRequest.Protocol { Request: Request.Prepare }) reply(NotAsked);",
             "if (request is null) reply(NotAsked);")),
         new("a repair trusts one replica", 100, new Edit(
-            typeof(KeyComparison), "FindDisputed", "same.Length >= Tally.Quorum(held.Length)", "same.Length >= 1")),
+            typeof(KeyComparison), "FindDisputed", "same.Length >= Quorum.MajorityOf(held.Length)",
+            "same.Length >= 1")),
         new("a replica that is late counts as damaged", 300, new Edit(
             typeof(KeyComparison), "LacksWhatItExamined",
             "&& copy.Examined.GetValueOrDefault(newest.Node) >= newest.Copy.Change",

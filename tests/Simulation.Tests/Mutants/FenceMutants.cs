@@ -29,7 +29,7 @@ internal static class FenceMutants
         },
         new("a change that the ids do not reach back to is repeated", 300, new Edit(
             typeof(ChangeAttempts), "RecallAsync", "return new(null, query.Horizon);", "return new(null, default);"),
-            new Edit(typeof(ChangeAttempts), "RecallAsync", "useless < cluster.Voters", "useless < 0"))
+            new Edit(typeof(ChangeAttempts), "RecallAsync", "useless < links.Length", "useless < 0"))
         {
             Theme = "owners",
         },
@@ -64,7 +64,7 @@ internal static class FenceMutants
             Check = typeof(UnchosenIds).FullName!,
         },
         new("a proposer keeps the ids of an entry that may not be chosen", 1, new Edit(
-            typeof(Proposer), "KeepingIds", "_adopted.Holders < Tally.Quorum(voters)", "voters < 0"))
+            typeof(Proposer), "KeepingIds", "!_tally.Quorum.IsMet(_adopted.Holders)", "remembered < 0"))
         {
             Check = typeof(UnchosenIds).FullName!,
         },

@@ -28,10 +28,10 @@ internal static class ReplicationMutants
             if (!batch.IsEmpty) Commit(batch);
             """)),
         new("a clear or a listing asks one replica", 200, new Edit(
-            typeof(Majority), "AskAsync", "new Tally(cluster.Voters)", "new Tally(1)")),
+            typeof(Majority), "AskAsync", "new Tally(quorum)", "new Tally(Quorum.Of(NodeSet.Of(cluster.Self), 0))")),
         new("a quorum read believes one replica", 50, new Edit(
-            typeof(Replication.Operations.QuorumRead), "QuorumRead", "_tally = new(cluster.Voters);",
-            "_tally = new(1);")),
+            typeof(Replication.Operations.QuorumRead), "QuorumRead", "_tally = new(_quorum);",
+            "_tally = new(Quorum.Of(NodeSet.Of(cluster.Self), 0));")),
         new("a replica says that it has what its reader has, whatever it has", 50, new Edit(
             typeof(Replication.Replicas.Replica), "TryAnswerFromMemory",
             "&& _store.IsKnownToHold(read.Key, known, request.Epoch)",

@@ -37,7 +37,7 @@ internal sealed class ShareNode : ITermSource
 
     public long Epoch => _state.Epoch;
 
-    public long ConfigurationEpoch => 1;
+    public Quorum Quorum { get; } = Quorum.Of(NodeSet.First(3), 1);
 
     public long FloorRevision => _state.Floor.Revision;
 
@@ -162,7 +162,7 @@ internal sealed class ShareNode : ITermSource
         foreach (var (peer, isCopied) in promises)
         {
             if (!isCopied || peer.Epoch != Epoch || !peer.IsTidy) continue;
-            Share = new(request.Ballot, _walk.Voters, Epoch, ConfigurationEpoch, peer.FloorRevision);
+            Share = new(request.Ballot, _walk.Voters, Epoch, Quorum.ConfigurationEpoch, peer.FloorRevision);
             _preparing = null;
             _walk.Note($"{Id} uses {request.Ballot}, which {peer.Id} has promised");
             return;

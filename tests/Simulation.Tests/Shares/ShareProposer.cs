@@ -15,7 +15,7 @@ internal sealed class ShareProposer
     public ShareProposer(ShareWalk walk, ShareNode node, Key key, bool isRepair = false)
     {
         (_walk, _node, _boot, Key) = (walk, node, node.Boot, key);
-        _proposer = new(key, walk.Nodes.Count, node, walk.Dice.Random, Timing);
+        _proposer = new(key, node, walk.Dice.Random, Timing);
         if (isRepair || node.Share?.TryClaim(key, node) is not { } claim) return;
         if (node.Read(key) is not null)
         {

@@ -1,0 +1,37 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>
+/// Whose answers decide a round: a majority of the voters, and while the voters are changed, a majority of the old and
+/// one of the new voters (rule R71). A round takes it once, so it counts in one configuration only (rule R45).
+/// </summary>
+/// <param name="New">The same as <paramref name="Old"/> in a stable configuration.</param>
+public sealed record Quorum(long ConfigurationEpoch, VoterSet Old, VoterSet New)
+{
+    /// <summary>That of a stable configuration.</summary>
+    public static Quorum Of(NodeSet voters, long configurationEpoch) =>
+        new(configurationEpoch, new(voters), new(voters));
+
+    /// <summary>The size of the smallest majority.</summary>
+    public static int MajorityOf(int voters) => (voters / 2) + 1;
+
+    /// <summary>The nodes whose answers count.</summary>
+    public NodeSet Members => Old.Counted | New.Counted;
+
+    public bool IsJoint => Old != New;
+
+    /// <summary>No fewer answers can decide a round.</summary>
+    public int Fewest => MajorityOf(Math.Max(Old.Names.Count, New.Names.Count));
+
+    public bool IsMet(NodeSet yes) => Old.HasMajority(yes) && New.HasMajority(yes);
+}
+
+/// <summary>The voters before or after a change.</summary>
+/// <param name="Replaced">
+/// Names that now belong to another disk. They still add to the size of the set, but no answer counts for them.
+/// </param>
+public readonly record struct VoterSet(NodeSet Names, NodeSet Replaced = default)
+{
+    public NodeSet Counted => Names - Replaced;
+
+    public bool HasMajority(NodeSet yes) => (yes & Counted).Count >= Quorum.MajorityOf(Names.Count);
+}

@@ -1,0 +1,46 @@
+using System.Collections.Immutable;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>The links that one quorum needs, out of those to all nodes of the cluster file.</summary>
+internal sealed class VoterLinks
+{
+    private readonly ImmutableArray<IReplicaLink> _listed;
+
+    /// <param name="listed">The link to the replica of this process comes first.</param>
+    public VoterLinks(Quorum quorum, ImmutableArray<IReplicaLink> listed)
+    {
+        (Quorum, _listed) = (quorum, listed);
+        Links = [listed[0], .. (quorum.Members - NodeSet.Of(listed[0].Node)).ToArray().Select(LinkTo)];
+        Clocks = [.. quorum.Old.Names.ToArray().Select(LinkTo)];
+    }
+
+    public Quorum Quorum { get; }
+
+    /// <inheritdoc cref="ClusterContext.Links"/>
+    public ImmutableArray<IReplicaLink> Links { get; }
+
+    /// <summary>Those that give the time: until a change has ended, the clocks of the old voters (rule R46).</summary>
+    public ImmutableArray<IVoterClock> Clocks { get; }
+
+    public bool IsFor(Quorum quorum, ImmutableArray<IReplicaLink> listed) =>
+        ReferenceEquals(quorum, Quorum) && listed == _listed;
+
+    private IReplicaLink LinkTo(NodeId node) => _listed.FirstOrDefault(link => link.Node == node) ?? new Unlisted(node);
+
+    /// <summary>A voter that the cluster file has no address for.</summary>
+    private sealed class Unlisted(NodeId node) : IReplicaLink
+    {
+        public NodeId Node => node;
+
+        public bool IsReachable => false;
+
+        public ClockReading? Clock => ClockReading.Unknown;
+
+        public void Send(PeerRequest request, Action<PeerReply> reply) =>
+            reply(new PeerReply.Unreachable($"The address of {node} is not known.") { WasSent = false });
+    }
+}
