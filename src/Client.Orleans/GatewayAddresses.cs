@@ -17,6 +17,8 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
     /// <summary>The first packet of a connection may be lost, and is sent again after a second.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
+    private volatile Learned? _learned;
+
     /// <summary>Names are resolved and gateways are probed this often, and whenever no gateway is left.</summary>
     public static TimeSpan RefreshPeriod => TimeSpan.FromSeconds(10);
 
@@ -33,17 +35,51 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
 
     public Task InitializeGatewayListProvider() => Task.CompletedTask;
 
-    /// <returns>Those that answer; if none does, all.</returns>
+    /// <summary>
+    /// Orleans cannot tell one store from another. So the addresses in a status are used only if one of them was given:
+    /// behind an address translation they could lead to another store.
+    /// </summary>
+    public async Task LearnAsync(ClusterStatus status)
+    {
+        var known = _learned?.Status is { } last && last.ClusterId == status.ClusterId ? last : null;
+        if (!status.Ready || status.ConfigurationEpoch < known?.ConfigurationEpoch) return;
+        var (all, voters) = (GatewaysOf(status.Nodes), GatewaysOf(status.Nodes.Where(node => node.Voter)));
+        var isDirect = known is not null || (await ResolveAsync(addresses)).Intersect(await ResolveAsync(all)).Any();
+        _learned = isDirect ? new(status, voters, all) : null;
+    }
+
+    /// <returns>
+    /// The voters that answer. If none does, the other addresses that answer: new nodes are listed before they have a
+    /// vote. If none of those does, all.
+    /// </returns>
     /// <exception cref="SocketException">No name can be resolved.</exception>
     public async Task<IList<Uri>> GetGateways()
     {
-        var resolved = await Task.WhenAll(addresses.Select(address => ResolveAsync(address.Host)));
-        var gateways = addresses.Zip(resolved).SelectMany(found => (found.Second ?? []).Select(ip =>
-            new IPEndPoint(ip, found.First.Port))).Distinct().ToArray();
-        if (gateways.Length == 0) throw new SocketException((int)SocketError.HostNotFound);
+        var learned = _learned;
+        var gateways = await AnsweringAsync(await ResolveAsync(learned?.Voters ?? []));
+        if (gateways.Length == 0)
+        {
+            var all = await ResolveAsync([.. addresses, .. learned?.All ?? []]);
+            if (all.Length == 0) throw new SocketException((int)SocketError.HostNotFound);
+            gateways = await AnsweringAsync(all) is { Length: > 0 } answering ? answering : all;
+        }
+        return [.. gateways.Select(ip => new Uri($"gwy.tcp://{ip}/0"))];
+    }
+
+    private static (string Host, int Port)[] GatewaysOf(IEnumerable<NodeStatus> nodes) =>
+        [.. nodes.Select(node => TryParse(node.Gateway ?? "")).OfType<(string, int)>()];
+
+    private static async Task<IPEndPoint[]> AnsweringAsync(IPEndPoint[] gateways)
+    {
         var answers = await Task.WhenAll(gateways.Select(AnswersAsync));
-        var isAnyLeft = answers.Contains(true);
-        return [.. gateways.Where((_, i) => answers[i] || !isAnyLeft).Select(ip => new Uri($"gwy.tcp://{ip}/0"))];
+        return [.. gateways.Where((_, i) => answers[i])];
+    }
+
+    private static async Task<IPEndPoint[]> ResolveAsync(IReadOnlyList<(string Host, int Port)> named)
+    {
+        var resolved = await Task.WhenAll(named.Select(address => ResolveAsync(address.Host)));
+        return [.. named.Zip(resolved).SelectMany(found => (found.Second ?? []).Select(ip =>
+            new IPEndPoint(ip, found.First.Port))).Distinct()];
     }
 
     /// <summary>
@@ -82,7 +118,12 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
         }
     }
 
-    private static (string Host, int Port) Parse(string address)
+    private static (string Host, int Port) Parse(string address) => TryParse(address)
+        ?? throw new ArgumentException(
+            $"'{address}' is not the address of a gateway: use host:port, as \"gateway\" in the cluster file.",
+            nameof(address));
+
+    private static (string Host, int Port)? TryParse(string address)
     {
         var colon = address.LastIndexOf(':');
         var host = address[..Math.Max(0, colon)];
@@ -90,8 +131,9 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
             address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port);
         return isPort && port is >= 1 and <= HighestPort && Uri.CheckHostName(host) != UriHostNameType.Unknown
             ? (host, port)
-            : throw new ArgumentException(
-                $"'{address}' is not the address of a gateway: use host:port, as \"gateway\" in the cluster file.",
-                nameof(address));
+            : null;
     }
+
+    private sealed record Learned(
+        ClusterStatus Status, (string Host, int Port)[] Voters, (string Host, int Port)[] All);
 }

@@ -75,12 +75,24 @@ public static class OrleansKvServices
 
     /// <summary>
     /// Connects to nodes whose membership is in the store itself ("membership": "quorum"), by the addresses of their
-    /// gateways. Names are resolved again while the client runs.
+    /// gateways. Names are resolved again while the client runs. If an address is one that its node calls its own, the
+    /// client learns the gateways of the other nodes, and follows the cluster when they change.
     /// </summary>
     /// <param name="client">The Orleans client.</param>
-    /// <param name="gateways">host:port of each node's gateway, as in the cluster file.</param>
+    /// <param name="gateways">host:port of one or more gateways, as in the cluster file.</param>
     /// <exception cref="ArgumentException">An address is not valid, or there is none.</exception>
     public static IClientBuilder UseGateways(this IClientBuilder client, params string[] gateways)
+    {
+        client.UseFixedGateways(gateways).Services.TryAddEnumerable(
+            ServiceDescriptor.Singleton<ILifecycleParticipant<IClusterClientLifecycle>, GatewayLearning>());
+        return client;
+    }
+
+    /// <summary>As <see cref="UseGateways"/>, but the client connects to no other addresses.</summary>
+    /// <param name="client">The Orleans client.</param>
+    /// <param name="gateways">host:port of each node's gateway.</param>
+    /// <exception cref="ArgumentException">An address is not valid, or there is none.</exception>
+    public static IClientBuilder UseFixedGateways(this IClientBuilder client, params string[] gateways)
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(gateways);

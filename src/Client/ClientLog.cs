@@ -28,6 +28,9 @@ internal static partial class ClientLog
     [LoggerMessage(307, LogLevel.Warning, "The work of the leader of '{Name}' failed while it was being stopped.")]
     public static partial void StoppedWorkFailed(this ILogger logger, string name, Exception exception);
 
+    [LoggerMessage(308, LogLevel.Information, "The client now knows these nodes: {Nodes}.")]
+    public static partial void NodesLearned(this ILogger logger, string nodes);
+
     [LoggerMessage(310, LogLevel.Error, "The settings under '{Prefix}' are not being updated: {Reason}")]
     public static partial void SettingsStale(this ILogger logger, string prefix, string reason);
 

@@ -50,6 +50,12 @@ public sealed record ClusterStatus(
     public long? ApplicationKeys { get; init; }
 
     /// <summary>
+    /// The nodes that own keys, as the node that answers sees them: a change that is sent to its key's owner saves a
+    /// hop. Null without grains.
+    /// </summary>
+    public IReadOnlyList<string>? Owners { get; init; }
+
+    /// <summary>
     /// The names of the voters, in order; during a <see cref="Change"/>, those from before it. Null if the cluster is
     /// not formed yet, or the node runs an older release.
     /// </summary>
@@ -155,4 +161,7 @@ public sealed record NodeStatus(
     /// By how much its clock is ahead of the median of all clocks, or behind it if negative; null when unknown.
     /// </summary>
     public double? ClockOffsetSeconds { get; init; }
+
+    /// <summary>Where Orleans clients reach it, host:port; null if it has no silo.</summary>
+    public string? Gateway { get; init; }
 }

@@ -226,6 +226,7 @@ internal sealed class EmbeddedNode(
         var options = _options.ToClient(null);
         options.Nodes.Clear();
         options.Nodes.Add(node);
+        options.LearnNodes = false;
         (options.Retry.Deadline, options.Retry.RefusedPatience) = (AskTimeout, TimeSpan.Zero);
         using var client = new HttpKeyValueClient(options);
         try

@@ -55,6 +55,16 @@ internal sealed class SiloRunner(
     public double? OwnedShare =>
         _active is { } active ? Rendezvous.ShareOf(node.Node, active.Silos.Keys) : null;
 
+    /// <summary>Adds what clients need to follow the cluster: the owners of keys, and the gateways.</summary>
+    public ClusterStatus AddTo(ClusterStatus status) => options is null ? status : status with
+    {
+        Owners = _active?.Silos.Keys.Order().Select(owner => owner.ToString()).ToArray(),
+        Nodes = [.. status.Nodes.Select(listed => listed with
+        {
+            Gateway = node.Nodes.GetValueOrDefault(NodeId.Parse(listed.Node))?.Gateway,
+        })],
+    };
+
     /// <summary>Starts the silo in the background, and retries failures until disposed.</summary>
     /// <param name="view">The status of this node, as reported by the silo's grains.</param>
     public void Start(StoreEngine engine, IClusterView view)
@@ -237,7 +247,7 @@ internal sealed class NodeView(ReplicaHost host, SiloRunner runner, StoreEngine 
     {
         get
         {
-            var replica = base.Status;
+            var replica = runner.AddTo(base.Status);
             return replica with { Silo = Name(runner.State), Problem = replica.Problem ?? runner.Problem };
         }
     }

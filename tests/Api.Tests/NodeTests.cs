@@ -14,8 +14,10 @@ public sealed class NodeTests : ApiTest
             + "'configurationEpoch':3,'clearEpoch':2,"
             + "'nodes':[{'node':'A','state':'self','voter':true,'http':'127.0.0.1:3000',"
             + "'lag':0,'caughtUp':true,'keys':5,'diskBytes':4096,'silentSeconds':null,'diskFull':null,"
-            + "'clockOffsetSeconds':null}],'process':null,'scrub':null,'fill':null,'verification':null,"
+            + "'clockOffsetSeconds':null,'gateway':null}],"
+            + "'process':null,'scrub':null,'fill':null,'verification':null,"
             + "'mode':'orleans','certificateExpires':null,'featureLevel':null,'disk':null,'applicationKeys':null,"
+            + "'owners':null,"
             + "'voters':null,'change':null,'removed':false,'fileProblem':null}",
             shown.Text.Replace('"', '\''));
     }

@@ -32,6 +32,27 @@ public sealed class NamedClusters : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_context_with_one_server_finds_the_others_when_that_is_down_unless_it_is_fixed()
+    {
+        _here.Store.Listed = [.. _here.Servers.Select(server =>
+            new NodeStatus(server.Name, "up", true, new Uri(server.Address).Authority, 0, true, 0, 0, 0))];
+        await OkAsync("context", "add", "one", _here.A.Address);
+        await OkAsync("context", "add", "only", _here.A.Address, "--fixed");
+        // The status is given a second, which a loaded machine may miss; the next command asks again.
+        await Poll.UntilAsync("the nodes are saved", async () =>
+            await OkAsync("get", "who", "--context", "one") == "here" && Saved().Contains("\"B\""));
+        await _here.A.GoDownAsync();
+
+        Assert.Equal("here", await OkAsync("get", "who", "--context", "one", "--timeout", "60"));
+        await RunAsync(4, [], "", "get", "who", "--context", "only", "--timeout", "0.2");
+        await RunAsync(4, [], "", "get", "who", "--context", "one", "--server", _here.A.Address, "--timeout", "0.2");
+
+        string Saved() => ContextServers.PathOf([_here.A.Server], _ => _user.Path) is var path && File.Exists(path)
+            ? File.ReadAllText(path)
+            : "";
+    }
+
+    [Fact]
     public async Task The_nearest_choice_of_a_cluster_wins()
     {
         Assert.Equal("here", await OkAsync("get", "who"));
@@ -177,7 +198,7 @@ public sealed class NamedClusters : IAsyncLifetime
     private FakeTerminal Terminal(string input = "")
     {
         var terminal = _here.Terminal(input);
-        terminal.Environment["XDG_CONFIG_HOME"] = _user.Path;
+        terminal.Environment["XDG_CONFIG_HOME"] = terminal.Environment["XDG_STATE_HOME"] = _user.Path;
         return terminal;
     }
 }

@@ -67,7 +67,7 @@ public sealed class FaultTests
         listener.Listen(0);
         var waiting = Enumerable.Range(0, 4).Select(_ => new Socket(SocketType.Stream, ProtocolType.Tcp)).ToArray();
         foreach (var socket in waiting) _ = socket.ConnectAsync(listener.LocalEndPoint!);
-        var options = new OrleansKvHttpOptions { Nodes = { $"{listener.LocalEndPoint}" } };
+        var options = new OrleansKvHttpOptions { Nodes = { $"{listener.LocalEndPoint}" }, LearnNodes = false };
         using var client = new HttpKeyValueClient(options);
         var result = await client.TryClearAsync();
         foreach (var socket in waiting) socket.Dispose();

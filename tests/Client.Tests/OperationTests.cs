@@ -11,7 +11,7 @@ public sealed class OperationTests
     {
         var (given, store) = (OperationCases.Named(name), new MemoryStore(TimeProvider.System));
         await using var node = await KvNode.StartAsync(store, TimeProvider.System);
-        var options = new OrleansKvHttpOptions { Nodes = { node.Address } };
+        var options = new OrleansKvHttpOptions { Nodes = { node.Address }, LearnNodes = false };
         using var client = new HttpKeyValueClient(options, null, null, new UnshuffledRandom());
         foreach (var (isBatch, isLost) in new[] { (false, false), (true, false), (false, true), (true, true) })
         {

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text.Json;
-using OrleansKv.Consensus;
 using OrleansKv.Load;
 
 namespace OrleansKv.Runner.Systems;

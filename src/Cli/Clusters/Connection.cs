@@ -5,5 +5,9 @@ namespace OrleansKv.Cli.Clusters;
 /// <summary>A target with the client that talks to it.</summary>
 internal sealed record Connection(Home Home, ServerChoice Servers, StoreClient Client) : IDisposable
 {
-    public void Dispose() => Client.Dispose();
+    public void Dispose()
+    {
+        Client.More?.Dispose();
+        Client.Dispose();
+    }
 }

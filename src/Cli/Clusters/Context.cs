@@ -7,7 +7,9 @@ namespace OrleansKv.Cli.Clusters;
 /// <param name="Servers">Its nodes as host:port or URL.</param>
 /// <param name="Ca">The file with the certificates of its CA; null: the system's are trusted.</param>
 /// <param name="TokenFile">The file with the token for it. The token itself is never stored here.</param>
-internal sealed record Context(IReadOnlyList<string> Servers, string? Ca = null, string? TokenFile = null)
+/// <param name="Fixed">True: commands use these servers only, and do not learn the other nodes.</param>
+internal sealed record Context(
+    IReadOnlyList<string> Servers, string? Ca = null, string? TokenFile = null, bool? Fixed = null)
 {
     /// <summary>The name that stands for the cluster on this machine, so that no context can have it.</summary>
     public const string Local = "local";

@@ -1,3 +1,5 @@
+using OrleansKv.Cli.Http;
+
 namespace OrleansKv.Cli.Clusters;
 
 /// <summary>The cluster that a command talks to.</summary>
@@ -7,6 +9,9 @@ internal sealed record Target(string? Name, Home Home, ServerChoice Servers)
 {
     /// <summary>No server was named: the nodes in the cluster file, whose processes are known here.</summary>
     public bool IsWholeLocalCluster { get; private init; }
+
+    /// <summary>Whether commands may also use the other nodes of the cluster, and those that it gets later.</summary>
+    public bool Follows { get; private init; }
 
     /// <summary>Separates the servers in KV_SERVERS and in 'context add'.</summary>
     public const char Separator = ',';
@@ -24,7 +29,8 @@ internal sealed record Target(string? Name, Home Home, ServerChoice Servers)
         if (name is null or Context.Local) return Local(terminal, options, names);
         var context = ContextFile.Read(terminal.Environment)[name];
         var home = Home.Of(terminal, options.Ca, options.TokenFile, context);
-        if (names.Count == 0) return new(name, home, new(context.Nodes(), Failover: true));
+        if (names.Count == 0)
+            return new(name, home, new(context.Nodes(), Failover: true)) { Follows = context.Fixed != true };
         var found = names.Select(context.Find).OfType<Server>().ToArray();
         if (found.Length == names.Count) return new(name, home, new(found, Failover: found.Length > 1));
         return options.Context is null
@@ -42,13 +48,22 @@ internal sealed record Target(string? Name, Home Home, ServerChoice Servers)
         return name == Context.Local ? null : name;
     }
 
+    /// <returns>Null unless it <see cref="Follows"/>.</returns>
+    public IMoreServers? More(Terminal terminal) => !Follows ? null
+        : Name is null ? new LocalServers(Home)
+        : new ContextServers(Servers.Servers, Home.Access, terminal);
+
     public static string[] Split(string servers) =>
         servers.Split(Separator, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
     private static Target Local(Terminal terminal, TargetOptions options, IReadOnlyList<string> names)
     {
         var home = Home.Of(terminal, options.Ca, options.TokenFile);
-        return new(null, home, Choose(home, names)) { IsWholeLocalCluster = names.Count == 0 };
+        return new(null, home, Choose(home, names))
+        {
+            IsWholeLocalCluster = names.Count == 0,
+            Follows = names.Count <= 1, // from one node of the cluster file, the prompt continues at the others
+        };
     }
 
     /// <summary>The named servers; without a name, all nodes in the cluster file.</summary>

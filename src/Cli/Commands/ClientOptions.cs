@@ -125,7 +125,7 @@ internal sealed class ClientOptions
             ValueIn<string?>(parsed, _token.Name)));
         var client = new StoreClient(
             policy(ValueIn<double?>(parsed, _timeout.Name)), terminal.Time, terminal.Random, new(terminal.Error),
-            target.Home.Access with { Application = ApplicationIn(parsed) });
+            target.Home.Access with { Application = ApplicationIn(parsed) }, target.More(terminal));
         return new(target.Home, target.Servers, client);
     }
 

@@ -43,7 +43,7 @@ internal static class ContextCommands
         var name = new Argument<string>("name") { Description = "Letters, digits, hyphens, dots and underscores." };
         var servers = new Argument<string>("servers")
         {
-            Description = "Its nodes, each host:port or a URL, separated by commas.",
+            Description = "One or more of its nodes, each host:port or a URL, separated by commas.",
         };
         var ca = new Option<string?>("--ca")
         {
@@ -55,11 +55,12 @@ internal static class ContextCommands
             Description = "The file with the token for it. Only the name of the file is stored.",
             HelpName = "file",
         };
-        var add = new Command("add", "Name a cluster.") { name, servers, ca, token, NewJson() };
+        var only = new Option<bool>("--fixed") { Description = "Use only these servers, and do not learn the nodes." };
+        var add = new Command("add", "Name a cluster.") { name, servers, ca, token, only, NewJson() };
         add.SetAction(parsed => Add(
             terminal, parsed.GetRequiredValue(name),
             new(Target.Split(parsed.GetRequiredValue(servers)), ValueIn<string?>(parsed, ca.Name),
-                ValueIn<string?>(parsed, token.Name)),
+                ValueIn<string?>(parsed, token.Name), parsed.GetValue(only) ? true : null),
             IsJson(parsed)));
         return add;
     }
@@ -81,7 +82,8 @@ internal static class ContextCommands
         if (context.TokenFile is not null && !nodes.All(node => node.IsEncrypted))
             throw CliException.Usage("A token is sent only over TLS: use https:// URLs, or leave --token-file out.");
         file.Contexts[name] = new(
-            [.. nodes.Select(node => node.Address)], Existing(context.Ca), Existing(context.TokenFile));
+            [.. nodes.Select(node => node.Address)], Existing(context.Ca), Existing(context.TokenFile),
+            context.Fixed);
         file.Write(terminal.Environment);
         Report(terminal, json, name, $"Added. 'kv context use {name}' makes all commands use it.");
         return ExitCode.Ok;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using OrleansKv.Cli.Http;
+using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Locks;
 using OrleansKv.Cli.Store;
 
@@ -86,7 +87,13 @@ internal static class LockCommands
         {
             var retry = new RetryPolicy();
             using var connection = shared.Connect(parsed, terminal, seconds => retry = RetryPolicy.Within(seconds));
-            var options = new OrleansKvHttpOptions { Retry = retry, Access = connection.Client.Access };
+            var options = new OrleansKvHttpOptions
+            {
+                Retry = retry,
+                Access = connection.Client.Access,
+                LearnNodes = connection is { Servers.Failover: true, Client.More: not null },
+                Recalled = (connection.Client.More as ContextServers)?.Saved,
+            };
             foreach (var node in connection.Servers.Servers.Select(s => s.Address).Distinct()) options.Nodes.Add(node);
             using var client = new HttpKeyValueClient(options, null, terminal.Time, terminal.Random);
             try

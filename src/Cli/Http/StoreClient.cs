@@ -11,15 +11,20 @@ internal sealed class StoreClient : IDisposable
     private readonly Func<Access, StoreClient> _with;
 
     public StoreClient(
-        RetryPolicy policy, TimeProvider time, Random random, FailoverNotices notices, Access? access = null)
+        RetryPolicy policy, TimeProvider time, Random random, FailoverNotices notices, Access? access = null,
+        IMoreServers? more = null)
     {
-        Access = access ?? Access.None;
-        _with = other => new(policy, time, random, notices, other);
+        (Access, More) = (access ?? Access.None, more);
+        _with = other => new(policy, time, random, notices, other, more);
         _sender = new(
             new(policy, time, random)
             {
                 Answered = notices.Answered,
-                Failed = (_, server, why) => notices.Failed(server, why, serves: true),
+                Failed = (_, server, why) =>
+                {
+                    notices.Failed(server, why, serves: true);
+                    more?.Failed(server);
+                },
                 Refused = (server, why) => notices.Failed(server, why, serves: false),
             },
             new(time, access: Access));
@@ -27,22 +32,35 @@ internal sealed class StoreClient : IDisposable
 
     public Access Access { get; }
 
+    /// <summary>Null: only the servers of a choice are used.</summary>
+    public IMoreServers? More { get; }
+
+    /// <summary>The servers of the choice, and after them the other nodes if any may answer.</summary>
+    public IReadOnlyList<Server> ServersOf(ServerChoice choice) => choice.Failover && More is { Known: [_, ..] known }
+        ? [.. choice.Servers.Concat(known).DistinctBy(server => server.Address)]
+        : choice.Servers;
+
     /// <summary>A new client like this one for another application, or null for none; the caller disposes it.</summary>
     public StoreClient For(string? application) => _with(Access with { Application = application });
 
     /// <returns>The final answer, success or not; never 503 or 504.</returns>
     /// <exception cref="CliException">Unavailable (definitely not applied) or unknown.</exception>
     public async Task<KvReply> SendAsync(
-        ServerChoice choice, KvRequest request, CancellationToken cancellation) =>
-        await _sender.SendAsync("command", choice.Servers, request, null, cancellation) switch
+        ServerChoice choice, KvRequest request, CancellationToken cancellation)
+    {
+        var ended = await _sender.SendAsync(
+            "command", ServersOf(choice), request, null, cancellation, later: () => ServersOf(choice));
+        if (ended is RetryResult<KvReply>.Answered && More is not null) await More.AnsweredAsync();
+        return ended switch
         {
             RetryResult<KvReply>.Answered(var reply, _) => reply,
-            RetryResult<KvReply>.Unavailable end => throw Unavailable(end, choice.Servers),
+            RetryResult<KvReply>.Unavailable end => throw Unavailable(end, ServersOf(choice)),
             RetryResult<KvReply>.Unknown(var reason) => throw new CliException(
                 ExitCode.Unknown,
                 $"Outcome unknown: the change may have taken effect, or may still take effect ({reason})."),
             var other => throw new InvalidOperationException($"{other} is not handled."),
         };
+    }
 
     /// <returns>A successful answer.</returns>
     /// <exception cref="CliException">Any other result.</exception>

@@ -47,7 +47,7 @@ internal sealed class StoreCommandRunner(StoreClient client, Terminal terminal, 
         StoreCommand.CountKeys count => new KeyListOperation(_context, Pages).CountAsync(count, servers, cancellation),
         StoreCommand.Take take => new KeyListOperation(_context, Pages).TakeAsync(take, servers, cancellation),
         StoreCommand.Watch watch =>
-            new WatchOperation(terminal, client.Access, json).RunAsync(watch, servers, cancellation),
+            new WatchOperation(terminal, client, json).RunAsync(watch, servers, cancellation),
         _ => throw new InvalidOperationException($"The command {command} is unknown."),
     };
 }

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Unicode;
+using OrleansKv.Cli.Http;
 using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Cli.Store;
@@ -8,7 +9,7 @@ namespace OrleansKv.Cli.Store;
 /// WATCH: resumes at another server when one is lost, after the last event that was shown. Ends when it is
 /// interrupted or has shown as many changes as were requested.
 /// </summary>
-internal sealed class WatchOperation(Terminal terminal, Access access, bool json)
+internal sealed class WatchOperation(Terminal terminal, StoreClient client, bool json)
 {
     /// <summary>How long to wait for the first server; once accepted, a watch is resumed without a limit.</summary>
     private static readonly TimeSpan FirstTimeout = TimeSpan.FromSeconds(3);
@@ -30,18 +31,26 @@ internal sealed class WatchOperation(Terminal terminal, Access access, bool json
         if (Prefix.Advice(command.Prefix) is not null)
             _printer.Note(
                 $"keys that begin with '{Print.Visible(command.Prefix)}': only a * at the end is a pattern");
-        using var attempts = new Attempts(terminal.Time, access: access);
-        var next = 0;
+        using var attempts = new Attempts(terminal.Time, access: client.Access);
+        var next = servers.Servers[0];
         var loop = new WatchLoop(
-            attempts, Timing, terminal.Time, terminal.Random, () => servers.Servers[next],
-            _ => next = (next + 1) % servers.Servers.Count, command.Prefix,
+            attempts, Timing, terminal.Time, terminal.Random, () => next, left => next = After(left, servers),
+            command.Prefix,
             new() { Values = command.Values, Snapshot = command.Snapshot });
         await foreach (var step in loop.RunAsync(cancellation))
         {
+            if (step is WatchStep.Opened && client.More is { } more) await more.AnsweredAsync();
             if (step is WatchStep.Event e) _printer.Show(e);
             else Show(step, servers);
             if (_printer.Changes >= command.Count) return;
         }
+    }
+
+    private Server After(Server left, ServerChoice servers)
+    {
+        client.More?.Failed(left);
+        var all = client.ServersOf(servers).ToList();
+        return all[(all.IndexOf(left) + 1) % all.Count];
     }
 
     private void Show(WatchStep step, ServerChoice servers)
@@ -73,7 +82,7 @@ internal sealed class WatchOperation(Terminal terminal, Access access, bool json
             _printer.Note($"{server.Name} is lost ({NodeMessage.WithoutName(server.Name, reason)})");
             _reportedLoss = true;
         }
-        var triedAll = _reasons.Count == servers.Servers.Count;
+        var triedAll = _reasons.Count >= client.ServersOf(servers).Count;
         if (_everOpened || !triedAll || terminal.Time.GetElapsedTime(_begin) <= FirstTimeout) return;
         var reasons = string.Join("; ", _reasons.Select(r => NodeMessage.WithName(r.Key, r.Value)));
         throw new CliException(ExitCode.Unavailable, $"No server accepted the watch ({reasons}).");

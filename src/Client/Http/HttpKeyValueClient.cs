@@ -41,6 +41,8 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IDispos
     /// <inheritdoc/>
     public JsonSerializerOptions Json => _options.Json;
 
+    internal NodeView View => _pool.View;
+
     ILogger IChangeClient.Logger => _pool.Logger;
 
     /// <inheritdoc/>
@@ -141,8 +143,8 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IDispos
         var prepared = operation.Prepare();
         CheckMediaType(prepared.Change!.Value);
         var (row, request) = (prepared.Change.Operation, KeyRequests.Change(prepared));
-        return ReplyMap.Write(
-            await SendAsync(row.CallName, request, prepared.Deadline, cancellationToken).ConfigureAwait(false), row);
+        var sending = _pool.SendAsync(row.CallName, request, prepared.Deadline, cancellationToken, prepared.Key);
+        return ReplyMap.Write(await sending.ConfigureAwait(false), row);
     }
 
     private Task<RetryResult<KvReply>> SendAsync(

@@ -38,6 +38,7 @@ internal sealed class HttpWatch(NodePool pool, string prefix, WatchOptions optio
                 pool.NoteFailure(Name, server, reason);
                 return _connection.Note(failure: $"{server.Name}: {reason}");
             case WatchStep.Opened:
+                pool.Follow();
                 return _connection.Note(failure: null);
             case WatchStep.Rejected(var reply):
                 throw ProblemText.Refusal(reply);

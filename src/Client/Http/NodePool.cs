@@ -4,22 +4,34 @@ using OrleansKv.Client.Retrying;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// The nodes and which of them is tried first: at the start a random one, then the one that answered last.
+/// The nodes and which of them is tried first: for a change the owner of its key, if that is known; otherwise a random
+/// one at the start, then the one that answered last.
 /// </summary>
 internal sealed class NodePool : IDisposable
 {
     private const string Transport = "http";
 
     private readonly Sender _sender;
-    private readonly ILogger _logger;
-    private volatile ServerChoice _choice;
+    private readonly Server[] _given;
+    private readonly string? _application;
+    private readonly bool _prefersOwner;
+    private readonly Func<IReadOnlyList<Server>> _later;
+    private readonly Func<Server, bool>? _isLost;
+    private readonly Lock _gate = new();
+
+    /// <summary>Null if the client keeps to the given addresses.</summary>
+    private readonly NodeDirectory? _directory;
+
+    private volatile Server[] _servers;
 
     public NodePool(OrleansKvHttpOptions options, ILogger logger, TimeProvider time, Random random)
     {
-        (Options, Time, Random, _logger) = (options, time, random, logger);
-        var servers = options.Nodes.Select(n => Server.FromAddress(n)!).ToArray();
-        random.Shuffle(servers);
-        _choice = new(servers, Failover: true);
+        (Options, Time, Random, Logger) = (options, time, random, logger);
+        _given = [.. options.Nodes.Select(n => Server.FromAddress(n)!)];
+        random.Shuffle(_given);
+        (_servers, _later) = (_given, () => _servers);
+        var access = options.Access ?? new(options.CaFile, options.Token) { Application = options.Application };
+        (_application, _prefersOwner) = (access.Application, options.PreferOwner);
         _sender = new(
             new(options.Retry, time, random)
             {
@@ -27,9 +39,11 @@ internal sealed class NodePool : IDisposable
                 Answered = NoteAnswer,
                 Failed = NoteFailure,
             },
-            new(
-                time, options.CreateHandler?.Invoke(),
-                options.Access ?? new(options.CaFile, options.Token) { Application = options.Application }));
+            new(time, options.CreateHandler?.Invoke(), access));
+        if (!options.LearnNodes) return;
+        _directory = new(Attempts, _given, Update);
+        _isLost = _directory.IsLost;
+        if (options.Recalled is { } saved) _directory.Recall(saved);
     }
 
     public OrleansKvHttpOptions Options { get; }
@@ -38,21 +52,26 @@ internal sealed class NodePool : IDisposable
 
     public Random Random { get; }
 
-    public ILogger Logger => _logger;
+    public ILogger Logger { get; }
 
     public Attempts Attempts => _sender.Attempts;
 
     /// <summary>The node to try first.</summary>
-    public Server Current => _choice.Servers[0];
+    public Server Current => _servers[0];
 
+    public NodeView View => _directory?.View ?? NodeView.Empty;
+
+    /// <param name="changed">The key of a change, whose owner is tried first.</param>
     public async Task<RetryResult<KvReply>> SendAsync(
-        string name, KvRequest request, TimeSpan? deadline, CancellationToken cancellation)
+        string name, KvRequest request, TimeSpan? deadline, CancellationToken cancellation, Key? changed = null)
     {
-        var ended =
-            await _sender.SendAsync(name, _choice.Servers, request, deadline, cancellation).ConfigureAwait(false);
-        if (ended is RetryResult<KvReply>.Unknown(var reason)) _logger.OutcomeUnknown(name, reason);
+        var ended = await _sender.SendAsync(name, OrderFor(changed), request, deadline, cancellation, _later, _isLost)
+            .ConfigureAwait(false);
+        if (ended is RetryResult<KvReply>.Unknown(var reason)) Logger.OutcomeUnknown(name, reason);
+        if (ended is not RetryResult<KvReply>.Answered({ Succeeded: true, IsLast: true } reply, _)) return ended;
         // A request that meets the last moment of a stopping node would have an unknown outcome.
-        if (ended is RetryResult<KvReply>.Answered({ Succeeded: true, IsLast: true } reply, _)) Leave(reply.Server);
+        _directory?.Failed(reply.Server);
+        Leave(reply.Server);
         return ended;
     }
 
@@ -62,31 +81,69 @@ internal sealed class NodePool : IDisposable
     /// </summary>
     public void Leave(Server server)
     {
-        var choice = _choice;
-        if (choice.Servers[0] == server && choice.Servers.Count > 1) MoveTo(choice.Servers[1]);
+        lock (_gate)
+            if (_servers is [var first, var next, ..] && first == server)
+                MoveTo(next);
+    }
+
+    /// <summary>A node has answered: the client learns the others from now on.</summary>
+    public void Follow()
+    {
+        if (_directory?.Start() == true) _ = _directory.RefreshAsync();
     }
 
     public void NoteFailure(string operation, Server server, string reason)
     {
         ClientTelemetry.Failed(operation, Transport);
-        _logger.AttemptFailed(operation, server.Name, reason);
+        Logger.AttemptFailed(operation, server.Name, reason);
+        _directory?.Failed(server);
     }
 
-    public void Dispose() => _sender.Dispose();
+    public void Dispose()
+    {
+        _directory?.Dispose();
+        _sender.Dispose();
+    }
+
+    private Server[] OrderFor(Key? changed)
+    {
+        var servers = _servers;
+        if (changed is not { } key || !_prefersOwner || View is not { Ready.Count: > 0 } view) return servers;
+        if (_application is not null && !Applications.Fits(key)) return servers;
+        var owner = view.OwnerOf(_application is null ? key : Applications.Stored(_application, key));
+        return owner is null || owner == servers[0] ? servers : [owner, .. servers.Where(other => other != owner)];
+    }
 
     private void NoteAnswer(IReadOnlyList<Server> asked, Server answered)
     {
+        Follow();
         var before = Current;
-        if (answered == before) return;
-        _logger.FailedOver(answered.Name, before.Name);
-        MoveTo(answered);
+        if (answered == before || answered == asked[0]) return;
+        Logger.FailedOver(answered.Name, before.Name);
+        lock (_gate) MoveTo(answered);
     }
 
     /// <summary>Rotates the list and keeps its order, so that a lost node's load is spread over the others.</summary>
     private void MoveTo(Server server)
     {
-        var servers = _choice.Servers;
-        var at = servers.ToList().IndexOf(server);
-        _choice = _choice with { Servers = [.. servers.Skip(at), .. servers.Take(at)] };
+        var at = Array.IndexOf(_servers, server);
+        if (at > 0) _servers = [.. _servers[at..], .. _servers[..at]];
+    }
+
+    /// <summary>The client stays with its node while that serves. Given addresses are never dropped.</summary>
+    private void Update(NodeView view)
+    {
+        Server[] before, learned = [.. view.Known.Except(_given)];
+        lock (_gate)
+        {
+            before = _servers;
+            Server[] added = [.. learned.Except(before)];
+            Random.Shuffle(added);
+            Server[] all = [.. before.Where(s => _given.Contains(s) || learned.Contains(s)), .. added];
+            // Without a ready node, the given addresses are those of a balancer, or all nodes are down.
+            _servers = view.Ready.Count == 0 ? all : [.. all.OrderBy(view.IsOutOfService)];
+        }
+        if (!learned.ToHashSet().SetEquals(before.Except(_given)))
+            Logger.NodesLearned(string.Join(", ", _given.Concat(learned)));
     }
 }

@@ -9,13 +9,32 @@ namespace OrleansKv.Client;
 public sealed class OrleansKvHttpOptions
 {
     private JsonSerializerOptions? _json;
+    private bool? _learnNodes;
 
     /// <summary>
-    /// Nodes of the cluster, preferably all, as "host:port" or a URL. A client starts with a random one, stays with
-    /// it while it answers, and moves to the next when it does not.
+    /// Nodes of the cluster, or a balancer in front of them, as "host:port" or a URL. One is enough if it answers when
+    /// the program starts. A client starts with a random one, stays with it while it answers, and moves to the next
+    /// when it does not.
     /// </summary>
     [NodeAddresses]
     public IList<string> Nodes { get; } = [];
+
+    /// <summary>
+    /// Whether the client asks the cluster for its nodes every two seconds, and also uses those that it can reach.
+    /// False: it talks to <see cref="Nodes"/> only. Default: true, unless <see cref="CreateHandler"/> is set, because
+    /// the client cannot tell which hosts such a handler trusts.
+    /// </summary>
+    public bool LearnNodes
+    {
+        get => _learnNodes ?? CreateHandler is null;
+        set => _learnNodes = value;
+    }
+
+    /// <summary>
+    /// Whether a change is sent to the node that owns its key, which saves a hop. It needs <see cref="LearnNodes"/>.
+    /// Default: true.
+    /// </summary>
+    public bool PreferOwner { get; set; } = true;
 
     /// <summary>
     /// The application whose keys this client uses; null: the ordinary keys. The keys of an application have at most
@@ -67,6 +86,9 @@ public sealed class OrleansKvHttpOptions
 
     /// <summary>In place of the CA file and the token: the command line may also have a certificate.</summary>
     internal Access? Access { get; init; }
+
+    /// <summary>A status that the command line has saved: its nodes are asked if no given one answers.</summary>
+    internal ClusterStatus? Recalled { get; init; }
 
     // Without reflection, these options resolve no type, and the first typed call says so.
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "Fails with a message, as it says.")]

@@ -106,7 +106,10 @@ public static class OrleansKvHttpServices
 internal sealed class HttpSettings
 {
     public static readonly string[] Names =
-        [nameof(Nodes), nameof(Retry), nameof(WatchSilence), nameof(CaFile), nameof(Token), nameof(Application)];
+    [
+        nameof(Nodes), nameof(Retry), nameof(WatchSilence), nameof(CaFile), nameof(Token), nameof(Application),
+        nameof(LearnNodes), nameof(PreferOwner),
+    ];
 
     public IList<string> Nodes { get; } = [];
 
@@ -120,6 +123,10 @@ internal sealed class HttpSettings
 
     public string? Application { get; set; }
 
+    public bool? LearnNodes { get; set; }
+
+    public bool? PreferOwner { get; set; }
+
     /// <exception cref="InvalidOperationException">A name is unknown, or a value has the wrong type.</exception>
     public static void Apply(IConfiguration section, OrleansKvHttpOptions options)
     {
@@ -131,6 +138,8 @@ internal sealed class HttpSettings
         (options.Retry, options.WatchSilence) = (settings.Retry, settings.WatchSilence);
         (options.CaFile, options.Token) = (settings.CaFile ?? options.CaFile, settings.Token ?? options.Token);
         options.Application = settings.Application ?? options.Application;
+        if (settings.LearnNodes is { } learns) options.LearnNodes = learns;
+        options.PreferOwner = settings.PreferOwner ?? options.PreferOwner;
     }
 
     /// <summary>The section of a named client may be inside that of the client without a name.</summary>

@@ -31,16 +31,17 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
 
     /// <param name="targets">In the order in which they are tried, those suspected last.</param>
     /// <param name="attempt">Makes one attempt, within the given time.</param>
+    /// <param name="later">The targets of the rounds after the first; null: the same.</param>
     public Task<RetryResult<TReply>> RunAsync<TReply>(
         Operation operation, IReadOnlyList<TTarget> targets,
         Func<TTarget, TimeSpan, CancellationToken, Task<Attempt<TReply>>> attempt,
-        CancellationToken cancellation) =>
+        CancellationToken cancellation, Func<IReadOnlyList<TTarget>>? later = null) =>
         Transport is not null && ClientTelemetry.IsObserved
-            ? MeasureAsync(operation, Transport, targets, attempt, cancellation)
-            : RepeatAsync(operation, targets, attempt, cancellation);
+            ? MeasureAsync(operation, Transport, targets, later, attempt, cancellation)
+            : RepeatAsync(operation, targets, later, attempt, cancellation);
 
     private async Task<RetryResult<TReply>> MeasureAsync<TReply>(
-        Operation operation, string transport, IReadOnlyList<TTarget> targets,
+        Operation operation, string transport, IReadOnlyList<TTarget> targets, Func<IReadOnlyList<TTarget>>? later,
         Func<TTarget, TimeSpan, CancellationToken, Task<Attempt<TReply>>> attempt,
         CancellationToken cancellation)
     {
@@ -48,7 +49,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
         using var span = ClientTelemetry.Start(name, transport);
         try
         {
-            var ended = await RepeatAsync(operation, targets, attempt, cancellation).ConfigureAwait(false);
+            var ended = await RepeatAsync(operation, targets, later, attempt, cancellation).ConfigureAwait(false);
             var took = time.GetElapsedTime(start);
             ClientTelemetry.Ended(span, name, transport, ended.Error, took);
             return ended;
@@ -62,7 +63,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     }
 
     private async Task<RetryResult<TReply>> RepeatAsync<TReply>(
-        Operation operation, IReadOnlyList<TTarget> targets,
+        Operation operation, IReadOnlyList<TTarget> targets, Func<IReadOnlyList<TTarget>>? later,
         Func<TTarget, TimeSpan, CancellationToken, Task<Attempt<TReply>>> attempt,
         CancellationToken cancellation)
     {
@@ -86,6 +87,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
                 }
             }
             if (await PauseAsync(run, round, cancellation).ConfigureAwait(false) is { } over) return over;
+            targets = later?.Invoke() ?? targets;
         }
     }
 

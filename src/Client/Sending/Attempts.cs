@@ -9,6 +9,9 @@ internal sealed class Attempts : IDisposable
 {
     private static readonly TimeSpan ProxyPause = TimeSpan.FromSeconds(1);
 
+    /// <summary>How often an attempt without an answer asks whether its node is lost.</summary>
+    private static readonly TimeSpan SilenceCheck = TimeSpan.FromMilliseconds(300);
+
     private readonly HttpMessageInvoker _http;
     private readonly TimeProvider _time;
     private readonly Access _access;
@@ -25,12 +28,14 @@ internal sealed class Attempts : IDisposable
 
     public TimeProvider Time => _time;
 
+    /// <param name="isLost">Is asked while the server is silent: true ends the attempt before its time.</param>
     /// <exception cref="OperationCanceledException">It has the caller's token.</exception>
     public async Task<Attempt<KvReply>> TryAsync(
-        Server server, KvRequest request, TimeSpan maxWait, CancellationToken cancellation)
+        Server server, KvRequest request, TimeSpan maxWait, CancellationToken cancellation,
+        Func<Server, bool>? isLost = null)
     {
         var start = _time.GetTimestamp();
-        var (reply, failure) = await SendAsync(server, request, maxWait, cancellation).ConfigureAwait(false);
+        var (reply, failure) = await SendAsync(server, request, maxWait, cancellation, isLost).ConfigureAwait(false);
         if (reply is null) return failure!;
         if (AnswerOrigin.Has(request, reply)) return Classify(reply);
         var left = maxWait - _time.GetElapsedTime(start);
@@ -48,10 +53,12 @@ internal sealed class Attempts : IDisposable
 
     /// <summary>An answer, or how the attempt to get one failed.</summary>
     private async Task<(KvReply? Reply, Attempt<KvReply>? Failure)> SendAsync(
-        Server server, KvRequest request, TimeSpan maxWait, CancellationToken cancellation)
+        Server server, KvRequest request, TimeSpan maxWait, CancellationToken cancellation,
+        Func<Server, bool>? isLost = null)
     {
         using var timeout = new CancellationTokenSource(maxWait, _time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var check = isLost is null ? null : CancelIfLost(server, isLost, linked);
         using var message = ToMessage(server, request);
         var address = message.RequestUri;
         try
@@ -66,9 +73,25 @@ internal sealed class Attempts : IDisposable
             if (cancellation.IsCancellationRequested) throw Canceled(e, cancellation);
             return (null, timeout.IsCancellationRequested
                 ? new Attempt<KvReply>.Lost($"no answer within {maxWait.TotalSeconds:0.#} s")
+                : linked.IsCancellationRequested
+                ? new Attempt<KvReply>.Lost("no answer, and the other nodes do not reach it either")
                 : FailureOf(e, isRedirected: message.RequestUri != address));
         }
     }
+
+    private ITimer CancelIfLost(Server server, Func<Server, bool> isLost, CancellationTokenSource attempt) =>
+        _time.CreateTimer(
+            _ =>
+            {
+                try
+                {
+                    if (isLost(server)) attempt.Cancel();
+                }
+                catch (ObjectDisposedException)
+                {
+                    // The attempt has just ended.
+                }
+            }, null, SilenceCheck, SilenceCheck);
 
     private async Task<bool> IsNodeAsync(
         Server server, KvRequest question, TimeSpan maxWait, CancellationToken cancellation) =>

@@ -22,7 +22,10 @@ internal static class ProviderSections
     public const string Type = "OrleansKv";
 
     private static readonly string[] Names =
-        ["ProviderType", "Nodes", "Token", "CaFile", "Retry", "ConnectionString", "ConnectionName", "ServiceKey"];
+    [
+        "ProviderType", "Nodes", "Token", "CaFile", "Retry", "ConnectionString", "ConnectionName", "ServiceKey",
+        "LearnNodes", "PreferOwner",
+    ];
 
     /// <param name="more">The names that only this kind of provider has.</param>
     public static OptionsBuilder<TOptions> Read<TOptions>(
@@ -38,6 +41,8 @@ internal static class ProviderSections
                 http.Nodes.Add(node);
             (http.Token, http.CaFile) = (section["Token"] ?? http.Token, section["CaFile"] ?? http.CaFile);
             section.GetSection("Retry").Bind(http.Retry);
+            if (section.GetValue<bool?>("LearnNodes") is { } learns) http.LearnNodes = learns;
+            http.PreferOwner = section.GetValue("PreferOwner", http.PreferOwner);
         });
 
     /// <summary>Aspire sets ServiceKey to the name of a resource, and passes its connection string.</summary>
@@ -75,9 +80,16 @@ internal static class ProviderSections
                 case "CAFILE":
                     http.CaFile = pair[1];
                     break;
+                case "LEARNNODES" when bool.TryParse(pair[1], out var learns):
+                    http.LearnNodes = learns;
+                    break;
+                case "PREFEROWNER" when bool.TryParse(pair[1], out var prefers):
+                    http.PreferOwner = prefers;
+                    break;
                 default:
                     throw new OrleansConfigurationException(
-                        $"{path} has an unknown setting. Write it as \"a:3000,b:3000;Token=...;CaFile=...\".");
+                        $"{path} has an unknown setting. Write it as \"a:3000,b:3000;Token=...;CaFile=...\"; "
+                        + "LearnNodes and PreferOwner are true or false.");
             }
         }
     }

@@ -15,6 +15,9 @@ internal sealed class FakeStore
 
     public string ClusterId { get; set; } = "11111111-0000-0000-0000-000000000000";
 
+    /// <summary>The nodes in the status of every server; null: each lists itself, without an address.</summary>
+    public IReadOnlyList<NodeStatus>? Listed { get; set; }
+
     /// <summary>Number of puts of each key: what was put twice was not resumed.</summary>
     public ConcurrentDictionary<string, int> Puts { get; } = new(StringComparer.Ordinal);
 

@@ -28,7 +28,7 @@ internal sealed class KvCluster : IAsyncDisposable
     public HttpKeyValueClient Client(
         Action<OrleansKvHttpOptions>? configure = null, ILogger? logger = null)
     {
-        var options = new OrleansKvHttpOptions();
+        var options = new OrleansKvHttpOptions { LearnNodes = false }; // its questions would meet the faults
         foreach (var node in Nodes) options.Nodes.Add(node.Address);
         configure?.Invoke(options);
         var client = new HttpKeyValueClient(options, logger, null, new UnshuffledRandom());

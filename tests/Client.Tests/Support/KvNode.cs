@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
+using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Api;
@@ -15,7 +17,10 @@ internal sealed class KvNode : IAsyncDisposable
     private readonly WebApplication _app;
     private Socket? _held;
 
-    private KvNode(WebApplication app) => _app = app;
+    private KvNode(WebApplication app, FixedView view) => (_app, View) = (app, view);
+
+    /// <summary>At first its status names no address, so clients learn nothing.</summary>
+    public FixedView View { get; }
 
     public string Address => new Uri(_app.Urls.First()).Authority;
 
@@ -25,15 +30,18 @@ internal sealed class KvNode : IAsyncDisposable
     /// <summary>Replaces the API; it may call it.</summary>
     public Func<HttpContext, Func<Task>, Task> Fault { get; set; } = (_, next) => next();
 
-    public static async Task<KvNode> StartAsync(IKeyValueStore store, TimeProvider clock)
+    public static async Task<KvNode> StartAsync(
+        IKeyValueStore store, TimeProvider clock, Action<ListenOptions>? listen = null)
     {
         var builder = WebApplication.CreateSlimBuilder();
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, listen ?? (_ => { })));
+        var view = new FixedView();
+        view.Status = view.Status with { Nodes = [view.Status.Nodes[0] with { Http = null }] };
         builder.Services.AddEngine(TestEngine.Over(store, clock)).AddKeyValueApi();
-        builder.Services.AddSingleton<IClusterView>(new FixedView()).AddSingleton<IClusterControl>(new NoControl());
+        builder.Services.AddSingleton<IClusterView>(view).AddSingleton<IClusterControl>(new NoControl());
         builder.Logging.ClearProviders();
         var app = builder.Build();
-        var node = new KvNode(app);
+        var node = new KvNode(app, view);
         app.Use(next => context => node.AnswerAsync(context, () => next(context)));
         app.MapKeyValueApi();
         await app.StartAsync();

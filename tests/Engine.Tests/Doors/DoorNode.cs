@@ -93,7 +93,8 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
         return _doors[(name, token)] = name.Split(' ')[0] switch
         {
             "HTTP" => new ClientDoor(
-                new HttpKeyValueClient(new() { Nodes = { Url }, CaFile = CaFile, Token = token }), isBatch),
+                new HttpKeyValueClient(
+                    new() { Nodes = { Url }, CaFile = CaFile, Token = token, LearnNodes = false }), isBatch),
             "Orleans" => new ClientDoor(_client.Services.GetRequiredService<IKeyValueClient>(), isBatch),
             "embedded" => new ClientDoor(
                 new LocalClient(this, "shop", NullLogger.Instance, TimeProvider.System, new(1)), isBatch)

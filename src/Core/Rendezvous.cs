@@ -1,13 +1,13 @@
 using System.Globalization;
 using System.Text;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv;
 
 /// <summary>
 /// Highest random weight: every node computes the same owner of a key from the same set of nodes, and a node that
-/// joins or leaves moves only its own share.
+/// joins or leaves moves only its own share. Clients compute it too, to save a hop.
 /// </summary>
-public static class Rendezvous
+internal static class Rendezvous
 {
     /// <returns>Null if there is no node.</returns>
     public static NodeId? Owner(string key, ReadOnlySpan<NodeId> nodes)

@@ -1,0 +1,13 @@
+namespace OrleansKv.Cli.Http;
+
+/// <summary>The nodes that a cluster has besides those that a command began with.</summary>
+internal interface IMoreServers : IDisposable
+{
+    IReadOnlyList<Server> Known { get; }
+
+    /// <summary>Called after a server has answered.</summary>
+    Task AnsweredAsync() => Task.CompletedTask;
+
+    /// <summary>Called after an attempt at this server has failed: the nodes may have changed.</summary>
+    void Failed(Server server);
+}

@@ -1,0 +1,343 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json;
+using OrleansKv.Client.Retrying;
+
+namespace OrleansKv.Client;
+
+/// <summary>Learns the nodes of a cluster from its status, in the background. No operation waits for it.</summary>
+/// <remarks>
+/// Behind an address translation, the address that a node calls its own may lead nowhere, or to another cluster. So an
+/// address is used only after that node of this cluster has answered there. It has the scheme of the address at which
+/// it was learned: with TLS, nothing is sent to it before the CA has vouched for its host.
+/// </remarks>
+/// <param name="given">The addresses of the user.</param>
+/// <param name="changed">Called after each new view, by one thread at a time.</param>
+internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> given, Action<NodeView> changed)
+    : IDisposable
+{
+    /// <summary>An idle client must see new nodes before the old ones are gone.</summary>
+    public static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
+
+    /// <summary>However many operations fail.</summary>
+    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(200);
+
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
+
+    /// <summary>Between two probes of an address that this client cannot reach.</summary>
+    private static readonly TimeSpan MaxProbePause = TimeSpan.FromMinutes(1);
+
+    private static readonly KvRequest Question = new(HttpMethod.Get, "/_/cluster");
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, Node> _nodes = [];
+    private readonly TimeProvider _time = attempts.Time;
+    private volatile NodeView _view = NodeView.Empty;
+    private ClusterStatus? _status;
+    private Server? _source;
+    private Server? _doubted;
+    private bool _areGivenNodes;
+    private ITimer? _timer;
+    private Task _refresh = Task.CompletedTask;
+    private long? _began;
+    private volatile bool _isDisposed;
+
+    public NodeView View => _view;
+
+    /// <summary>Whether it is the status of a cluster that has been formed.</summary>
+    public static bool IsComplete([NotNullWhen(true)] ClusterStatus? status) =>
+        status is { ClusterId: not null, Nodes: { } nodes } && nodes.All(node => node?.Node is not null);
+
+    /// <summary>Asks for the status periodically from now on.</summary>
+    /// <returns>False if it did so already.</returns>
+    public bool Start()
+    {
+        if (_timer is not null) return false;
+        lock (_gate)
+        {
+            if (_timer is not null || _isDisposed) return false;
+            // Weakly, so that a client that is not disposed is still collected.
+            var self = new WeakReference<NodeDirectory>(this);
+            _timer = Tick(self, _time);
+            return true;
+        }
+    }
+
+    /// <summary>Begins with a status that was saved earlier. Its nodes are asked if no given one answers.</summary>
+    public void Recall(ClusterStatus status)
+    {
+        lock (_gate) List(given[0], _status = status);
+    }
+
+    /// <summary>An attempt at this server failed, or it is stopping: it gets no keys until it is ready again.</summary>
+    public void Failed(Server server)
+    {
+        lock (_gate)
+        {
+            if (_status is null) return;
+            if (NodeAt(server) is { IsReady: true } node)
+            {
+                node.IsReady = false;
+                Publish();
+            }
+        }
+        _ = RefreshAsync(doubted: server);
+    }
+
+    /// <summary>For a server that is slow to answer. If it is not known to be lost, another is asked.</summary>
+    /// <returns>Whether the other nodes do not reach it either.</returns>
+    public bool IsLost(Server server)
+    {
+        if (_view.Lost.Contains(server.Address)) return true;
+        if (_view.Known.Count > 1) _ = RefreshAsync(doubted: server);
+        return false;
+    }
+
+    /// <param name="doubted">Is asked last.</param>
+    /// <returns>The refresh in progress, or the one that has just ended. It does not fail.</returns>
+    public Task RefreshAsync(Server? doubted = null)
+    {
+        lock (_gate)
+        {
+            _doubted = doubted ?? _doubted;
+            if (_isDisposed || !_refresh.IsCompleted || (_began is { } last && _time.GetElapsedTime(last) < MinPause))
+                return _refresh;
+            _began = _time.GetTimestamp();
+            using (ExecutionContext.SuppressFlow()) return _refresh = Task.Run(AskInTurnAsync);
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_gate) _isDisposed = true;
+        _timer?.Dispose();
+    }
+
+    /// <summary>Whether two hosts have an IP address in common.</summary>
+    private static async Task<bool> IsSameHostAsync(string one, string other)
+    {
+        try
+        {
+            return (await Dns.GetHostAddressesAsync(one).ConfigureAwait(false))
+                .Intersect(await Dns.GetHostAddressesAsync(other).ConfigureAwait(false)).Any();
+        }
+        catch (Exception e) when (e is SocketException or ArgumentException)
+        {
+            return false;
+        }
+    }
+
+    private static ITimer Tick(WeakReference<NodeDirectory> target, TimeProvider time)
+    {
+        ITimer? timer = null;
+        using (ExecutionContext.SuppressFlow())
+            return timer = time.CreateTimer(
+                _ =>
+                {
+                    if (target.TryGetTarget(out var directory)) _ = directory.RefreshAsync();
+                    else timer?.Dispose();
+                }, null, Period, Period);
+    }
+
+    private async Task AskInTurnAsync()
+    {
+        foreach (var server in Sources())
+        {
+            if (await AskAsync(server).ConfigureAwait(false) is not { } status) continue;
+            var isNode = await IsAddressOfAsync(server, status).ConfigureAwait(false);
+            lock (_gate)
+                if (Take(server, status, isNode))
+                    return;
+        }
+    }
+
+    /// <summary>The addresses of a balancer come first, and those of the nodes only if it fails.</summary>
+    private Server[] Sources()
+    {
+        lock (_gate)
+        {
+            var doubted = _areGivenNodes ? _doubted : null;
+            _doubted = null;
+            Server[] learned = [.. _nodes.Values.OrderByDescending(n => n.IsReady).Select(n => n.Server)];
+            Server[] all = _areGivenNodes && _source is { } last
+                ? [last, .. learned, .. given]
+                : [.. given, .. learned];
+            return [.. all.DistinctBy(s => s.Address).OrderBy(s => s.Address == doubted?.Address)];
+        }
+    }
+
+    /// <returns>Null if no node answers there with its status.</returns>
+    private async Task<ClusterStatus?> AskAsync(Server server)
+    {
+        try
+        {
+            if (_isDisposed) return null;
+            var attempt = await attempts.TryAsync(server, Question, MaxWait, CancellationToken.None)
+                .ConfigureAwait(false);
+            return attempt is Attempt<KvReply>.Answered({ Succeeded: true } reply, _)
+                && JsonSerializer.Deserialize(reply.Body.Span, StatusJson.Default.ClusterStatus) is var status
+                && IsComplete(status)
+                    ? status
+                    : null;
+        }
+        catch (Exception e) when (e is JsonException or ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Whether the server is the node's own address, under any name, and not a proxy or a balancer.</summary>
+    private async Task<bool> IsAddressOfAsync(Server server, ClusterStatus status)
+    {
+        if (ServerOf(server, status.Nodes.FirstOrDefault(n => n.Node == status.Node)) is not { } own) return false;
+        if (own.Address == server.Address) return true;
+        var (called, listed) = (new Uri(server.Address), new Uri(own.Address));
+        return called.Port == listed.Port
+            && await IsSameHostAsync(called.DnsSafeHost, listed.DnsSafeHost).ConfigureAwait(false);
+    }
+
+    /// <returns>False if another server must be asked.</returns>
+    private bool Take(Server server, ClusterStatus status, bool isNode)
+    {
+        var isGiven = given.Any(s => s.Address == server.Address);
+        if (status.ClusterId != _status?.ClusterId)
+        {
+            // Only the user's addresses say which cluster is meant, for example after a restore into a new one.
+            if (!isGiven)
+            {
+                NodeAt(server)?.Refuse(_time);
+                Publish();
+                return false;
+            }
+            _nodes.Clear();
+            _status = status;
+        }
+        if (status.ConfigurationEpoch < _status!.ConfigurationEpoch) return false;
+        _areGivenNodes |= isGiven && isNode;
+        List(server, status);
+        NodeAt(server)?.Note(status, _status.ClusterId, _time);
+        if (status.Ready)
+        {
+            (_status, _source) = (status, server);
+            if (_areGivenNodes || !isGiven) Probe();
+            else foreach (var node in _nodes.Values) node.IsKnown = node.IsReady = false;
+        }
+        Publish();
+        return status.Ready;
+    }
+
+    /// <summary>Nodes without a vote are listed too: they may have one when all others are gone.</summary>
+    private void List(Server source, ClusterStatus status)
+    {
+        var listed = new HashSet<string>();
+        foreach (var row in status.Nodes.Take(NodeId.Last))
+        {
+            if (ServerOf(source, row) is not { } server || !NodeId.TryParse(row.Node, out var id)) continue;
+            if (!_nodes.TryGetValue(row.Node, out var node) || node.Server.Address != server.Address)
+                _nodes[row.Node] = node = new(id, given.FirstOrDefault(s => s.Address == server.Address) ?? server);
+            // What a node without a majority says about the others is about itself.
+            if (status.Ready) node.Note(row);
+            listed.Add(row.Node);
+        }
+        if (!status.Ready) return;
+        foreach (var name in _nodes.Keys.Except(listed).ToArray()) _nodes.Remove(name);
+    }
+
+    private void Probe()
+    {
+        foreach (var node in _nodes.Values)
+            if (node.BeginProbe(_time))
+                _ = Task.Run(() => ProbeAsync(node));
+    }
+
+    private async Task ProbeAsync(Node node)
+    {
+        var status = await AskAsync(node.Server).ConfigureAwait(false);
+        lock (_gate)
+        {
+            node.IsProbed = false;
+            node.Note(status, _status?.ClusterId, _time);
+            Publish();
+        }
+    }
+
+    private void Publish()
+    {
+        if (_status is not { } status || _isDisposed) return;
+        var nodes = _nodes.Values;
+        _view = new(
+            status, [.. nodes.Where(n => n is { IsKnown: true, IsVoter: true }).Select(n => n.Server)],
+            nodes.Where(n => n.IsReady && n.IsUp).ToDictionary(n => n.Id, n => n.Server),
+            [.. nodes.Where(n => n.IsLost).Select(n => n.Server.Address)])
+        {
+            Source = _source,
+        };
+        changed(_view);
+    }
+
+    private Node? NodeAt(Server server) => _nodes.Values.FirstOrDefault(n => n.Server.Address == server.Address);
+
+    private static Server? ServerOf(Server source, NodeStatus? node) => node?.Http is { Length: > 0 } address
+        ? Server.FromAddress($"{(source.IsEncrypted ? "https" : "http")}://{address}")
+        : null;
+
+    /// <summary>A listed node. Guarded by the lock of the directory.</summary>
+    private sealed class Node(NodeId id, Server server)
+    {
+        private string? _state;
+        private TimeSpan _pause;
+        private long _refused;
+
+        public NodeId Id => id;
+
+        public Server Server => server;
+
+        /// <summary>It has answered at its address.</summary>
+        public bool IsKnown { get; set; }
+
+        /// <summary>It said so to this client, and no attempt has failed since.</summary>
+        public bool IsReady { get; set; }
+
+        public bool IsProbed { get; set; }
+
+        public bool IsVoter { get; private set; }
+
+        public bool IsUp => IsVoter && _state is "self" or "up";
+
+        public bool IsLost => _state is "suspected" or "unreachable";
+
+        /// <summary>What the cluster says about it.</summary>
+        public void Note(NodeStatus row)
+        {
+            var wasUp = IsUp;
+            (_state, IsVoter) = (row.State, row.Voter);
+            if (IsUp != wasUp) _pause = TimeSpan.Zero;
+            IsReady &= !IsLost;
+        }
+
+        /// <param name="answer">At its address; null if there was none.</param>
+        public void Note(ClusterStatus? answer, string? cluster, TimeProvider time)
+        {
+            if (answer is null) Pause(time);
+            else if (answer.ClusterId != cluster || answer.Node != id.ToString()) Refuse(time);
+            else (IsKnown, IsReady, _pause) = (true, answer.Ready, TimeSpan.Zero);
+        }
+
+        /// <summary>Another node answers at its address.</summary>
+        public void Refuse(TimeProvider time)
+        {
+            IsKnown = false;
+            Pause(time);
+        }
+
+        public bool BeginProbe(TimeProvider time) =>
+            IsUp && !IsReady && !IsProbed && time.GetElapsedTime(_refused) >= _pause && (IsProbed = true);
+
+        private void Pause(TimeProvider time)
+        {
+            (IsReady, _refused) = (false, time.GetTimestamp());
+            _pause = TimeSpan.FromTicks(Math.Clamp(_pause.Ticks * 2, MinPause.Ticks, MaxProbePause.Ticks));
+        }
+    }
+}

@@ -1,0 +1,29 @@
+namespace OrleansKv.Client;
+
+/// <summary>What a client knows about the nodes at one moment.</summary>
+/// <param name="Status">The last one of a node that was ready; null before the first.</param>
+/// <param name="Known">The voters that have answered this client at their own addresses.</param>
+/// <param name="Ready">Those of them that serve.</param>
+/// <param name="Lost">The addresses of the nodes that the others do not reach.</param>
+internal sealed record NodeView(
+    ClusterStatus? Status, IReadOnlyList<Server> Known, IReadOnlyDictionary<NodeId, Server> Ready,
+    HashSet<string> Lost)
+{
+    public static readonly NodeView Empty = new(null, [], new Dictionary<NodeId, Server>(), []);
+
+    private readonly NodeId[] _owners =
+        [.. (Status?.Owners ?? []).Where(name => NodeId.TryParse(name, out _)).Select(NodeId.Parse)];
+
+    /// <summary>The server that has sent the status.</summary>
+    public Server? Source { get; init; }
+
+    /// <summary>Lost, or not the address of a voter. The source may be another name of one.</summary>
+    public bool IsOutOfService(Server server) => Lost.Contains(server.Address)
+        || (server != Source && Status?.Nodes.Any(node => node.Voter && node.Http == server.Name) == false);
+
+    /// <summary>A wrong guess only costs the hop that a right one saves: any node serves any key.</summary>
+    /// <param name="stored">The key as the nodes store it.</param>
+    /// <returns>Null if its owner is not known, or does not serve this client.</returns>
+    public Server? OwnerOf(Key stored) =>
+        Rendezvous.Owner(stored.Text, _owners) is { } owner ? Ready.GetValueOrDefault(owner) : null;
+}
