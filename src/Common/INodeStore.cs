@@ -8,6 +8,17 @@ public interface INodeStore : IKeyValueStore
     /// </param>
     ValueTask<WriteResult> ChangeAsync(Key key, Change change, UnixTime deadline, CancellationToken cancellationToken);
 
+    /// <summary>False until all nodes run a program that knows them.</summary>
+    bool HasTransactions { get; }
+
+    /// <summary>Strictly serializable.</summary>
+    /// <param name="deadline">As for a change.</param>
+    /// <returns>
+    /// Committed without a value: the last decision has taken effect. Committed with one: an earlier request with this
+    /// id has, and the value is its receipt. Otherwise as for a change; TooLong if it exceeds a limit.
+    /// </returns>
+    ValueTask<WriteResult> TransactAsync(TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken);
+
     /// <summary>
     /// Reads the epoch that <see cref="ClearEpochAsync"/> clears, as the revision of the result. Changes nothing.
     /// </summary>

@@ -83,7 +83,7 @@ public static class Acceptor
         if (row.Accepted != accepted) return new(state, row, new Reply.Rejected(row.Promised));
         var floor = new Floor(
             Ballot.Max(state.Floor.Ballot, Ballot.Max(row.Promised, row.Accepted)),
-            Math.Max(state.Floor.Revision, row.Entry?.Revision ?? 0));
+            Math.Max(state.Floor.Revision, row.Entry?.HighestRevision ?? 0));
         return new(state with { Floor = floor }, null, Reply.Acceptance.Instance);
     }
 
@@ -101,7 +101,7 @@ public static class Acceptor
     private static Step OnErase(ReplicaState state, Register? row, Request.Erase m)
     {
         if (row is not { } held) return new(state, row, Reply.Acceptance.Instance);
-        var isLive = held.Entry is { IsTombstone: false } entry && entry.Epoch == state.Epoch;
+        var isLive = held.Entry is { IsVacant: false } entry && entry.Epoch == state.Epoch;
         return isLive ? new(state, row, new Reply.Rejected(held.Promised)) : Erase(state, held, m.Accepted);
     }
 
@@ -120,7 +120,7 @@ public static class Acceptor
         var promised = Promised(state, row, m.Key);
         if (m.Ballot < promised) return new(state, row, new Reply.Rejected(promised));
         var (accepted, entry) = Current(state, row);
-        var revision = Math.Max(row?.Entry?.Revision ?? 0, state.Floor.Revision);
+        var revision = Math.Max(row?.Entry?.HighestRevision ?? 0, state.Floor.Revision);
         var reply = new Reply.Promise(accepted, entry, revision);
         if (m.Ballot == promised) return new(state, row, reply);
         return new(state, new Register(m.Ballot, row?.Accepted ?? Ballot.None, row?.Entry), reply);
@@ -155,7 +155,7 @@ public static class Acceptor
     private static Ballot Promised(ReplicaState state, Register? row, Key key)
     {
         var promised = row?.Promised ?? state.Floor.Ballot;
-        return row?.Entry is { IsTombstone: false } entry && entry.Epoch == state.Epoch
+        return row?.Entry is { IsVacant: false } entry && entry.Epoch == state.Epoch
             ? promised
             : Ballot.Max(promised, state.Shares.Of(key));
     }

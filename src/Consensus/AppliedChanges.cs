@@ -144,7 +144,7 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
         return to.WrittenMemory;
     }
 
-    private static void WriteOne(ByteWriter to, AppliedChange change)
+    internal static void WriteOne(ByteWriter to, AppliedChange change)
     {
         to.Byte((byte)((change.Created ? Created : 0)
             | (change.Fingerprint != 0 ? HasFingerprint : 0)
@@ -161,7 +161,7 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
         if (change.Value is { } value) to.Value(value);
     }
 
-    private static AppliedChange ReadOne(ref ByteReader from, bool withValue)
+    internal static AppliedChange ReadOne(ref ByteReader from, bool withValue)
     {
         var flags = from.Byte();
         if (flags >= 2 * HasValue || (flags & (ReturnedValue | HasValue)) == HasValue)

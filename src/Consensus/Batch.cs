@@ -14,6 +14,9 @@ public sealed class Batch
 
     private static readonly WriteResult Forgotten = OutcomeTable.Forgotten;
 
+    /// <summary>No result: the change stays in the queue.</summary>
+    private static readonly WriteResult Waits = new WriteResult.NotApplied("The key is locked.");
+
     private readonly List<(Proposal Proposal, WriteResult Result, long Revision)> _items;
 
     private readonly int _remembered;
@@ -33,6 +36,12 @@ public sealed class Batch
     public Entry Entry { get; private set; }
 
     public bool IsAltered { get; private set; }
+
+    /// <summary>Whether operations were left out because the entry is locked (rule R95).</summary>
+    internal bool HasWaiters { get; private set; }
+
+    /// <summary>The lock that the oldest transaction among them asks for.</summary>
+    internal KeyLock? OldestWaiter { get; private set; }
 
     public IReadOnlyList<(Proposal Proposal, WriteResult Result, long Revision)> Items => _items;
 
@@ -64,16 +73,49 @@ public sealed class Batch
                 proposal.Refused();
     }
 
-    internal void Add(Proposal proposal)
+    /// <returns>False if it has to wait for a lock.</returns>
+    internal bool Add(Proposal proposal)
     {
-        if (proposal.Change is not { } change)
+        var (result, after) = proposal switch
         {
-            _items.Add((proposal, new WriteResult.Committed(Entry.Revision, false), 0));
-            return;
-        }
-        var (result, after) = Decide(proposal, change);
+            { WaitsFor: { } held } when held == Entry.Lock => (Waits, null),
+            { Change: { } change } => Decide(proposal, change),
+            { Step: LockStep.Take take } => Take(take),
+            { Step: LockStep.Release release } => Release(release),
+            _ => (Unaltered, null),
+        };
+        if (ReferenceEquals(result, Waits)) return LeaveOut(proposal);
         if (after is not null) (Entry, IsAltered) = (after, true);
         _items.Add((proposal, result, after?.Revision ?? 0));
+        return true;
+    }
+
+    private WriteResult Unaltered => new WriteResult.Committed(Entry.Revision, false);
+
+    private bool LeaveOut(Proposal proposal)
+    {
+        (proposal.WaitsFor, HasWaiters) = (Entry.Lock, true);
+        if (proposal.Step is LockStep.Take(var wanted) && OldestWaiter?.IsOlderThan(wanted) is not true)
+            OldestWaiter = wanted;
+        return false;
+    }
+
+    /// <summary>A key without an entry takes the next revision, as it does for the identity (rule R89).</summary>
+    private (WriteResult Result, Entry? After) Take(LockStep.Take take)
+    {
+        if (Entry.Lock is { } held) return (held.Attempt == take.Lock.Attempt ? Unaltered : Waits, null);
+        if (Entry.IsOverdue(take.ProposedAt.Milliseconds))
+            return (new WriteResult.ConditionFailed(Entry.Revision) { IsOverdue = true }, null);
+        return (Unaltered, Entry with { Lock = take.Lock, Revision = Entry.Revision + (Entry.IsUnwritten ? 1 : 0) });
+    }
+
+    /// <summary>A lock can arrive late, or twice: then the key is no longer at the base (rule R93).</summary>
+    private (WriteResult Result, Entry? After) Release(LockStep.Release release)
+    {
+        if (Entry.Lock?.Attempt != release.Attempt) return (Unaltered, null);
+        return release.Write is { } write && write.Base == Entry.Revision
+            ? (Unaltered, Next(write.Change, write.Value, write.ExpiresAt))
+            : (Unaltered, Entry with { Lock = null });
     }
 
     /// <summary>
@@ -87,20 +129,14 @@ public sealed class Batch
         if (change.Fence?.Admits(Counter, Entry.Epoch) is false)
             return (new FenceReport(Counter, Entry.Epoch, Entry.Horizon).ToResult(), null);
         if (found is not null) return (new WriteResult.IdempotencyMismatch(), null);
-        if (MayHaveDropped(change)) return (Forgotten, null);
+        if (Entry.Lock is not null) return (Waits, null);
+        if (change.MayBeDroppedBy(Entry)) return (Forgotten, null);
         if (!change.Condition.Holds(Entry)) return (new WriteResult.ConditionFailed(Entry.RevisionOfValue), null);
         if (change.BuildsOnOverdueValue(Entry))
             return (new WriteResult.ConditionFailed(Entry.Revision) { IsOverdue = true }, null);
         var update = ChangeRules.Apply(change, Entry);
         return update.Refusal is { } refusal ? (refusal, null) : Write(change, update);
     }
-
-    /// <summary>
-    /// Whether the first attempt of a repeat may have been applied although its id is missing (rule R60). An erased
-    /// entry leaves no time, but only one that is older than any repeat whose time is known.
-    /// </summary>
-    private bool MayHaveDropped(Change change) => change.FirstSentAfter is { IsNone: false } first
-        && (!Entry.Horizon.Covers(first) || (first == Change.SentLongAgo && Entry.Since > 0));
 
     private (WriteResult Result, Entry? After) Write(Change change, Update update)
     {
@@ -111,13 +147,18 @@ public sealed class Batch
             ReturnedValue = update.Returned is not null,
             Value = update.Returned,
         };
+        return (applied.Result!, Next(applied, update.Value, update.Expiry.Milliseconds));
+    }
+
+    /// <summary>The entry after a change, without a lock.</summary>
+    private Entry Next(AppliedChange applied, Value? value, long expiresAt)
+    {
         var (kept, horizon) = Remember(Entry, applied);
-        kept = kept.Within(EntryBytes - (update.Value?.Bytes.Length ?? 0));
-        var after = new Entry(Entry.Epoch, revision, update.Value, update.Expiry.Milliseconds, horizon.Revision, kept)
+        kept = kept.Within(EntryBytes - (value?.Bytes.Length ?? 0));
+        return new(Entry.Epoch, applied.Revision, value, expiresAt, horizon.Revision, kept)
         {
             SinceTime = horizon.Time.Milliseconds,
         };
-        return (applied.Result!, after);
     }
 
     /// <summary>

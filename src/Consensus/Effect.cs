@@ -16,4 +16,11 @@ public abstract record Effect
     /// <summary>Completes an operation.</summary>
     /// <param name="Entry">The chosen entry that the operation saw; null when none is proven chosen.</param>
     public sealed record Complete(Proposal Proposal, WriteResult Result, Entry? Entry) : Effect;
+
+    /// <summary>An older transaction waits for the lock of this attempt: asks its node to abort it.</summary>
+    public sealed record Wound(SlotAttempt Attempt) : Effect;
+
+    /// <summary>Operations wait for the lock of this attempt: reads its slot, and releases it if it is decided.</summary>
+    /// <param name="MustEnd">They have waited long enough: an attempt that is still open is aborted.</param>
+    public sealed record Inquire(SlotAttempt Attempt, bool MustEnd) : Effect;
 }

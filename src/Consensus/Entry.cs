@@ -5,7 +5,7 @@ namespace OrleansKv.Consensus;
 /// The clear epoch under which it was written; under a later one it reads as absent (rule R23).
 /// </param>
 /// <param name="Revision">
-/// Increases with every chosen entry of the key, also across deletion and clear. It is the ETag.
+/// Increases with every change of the key, also across deletion and clear. It is the ETag. A lock keeps it.
 /// </param>
 /// <param name="Value">Null: a tombstone.</param>
 /// <param name="ExpiresAt">
@@ -30,7 +30,19 @@ public sealed record Entry(
     /// </summary>
     public long SinceTime { get; init; }
 
+    /// <summary>While there is one, only its transaction changes the key (rules R89 to R103).</summary>
+    public KeyLock? Lock { get; init; }
+
     public bool IsTombstone => Value is null;
+
+    /// <summary>A tombstone without a lock: a locked one may stand for a committed value (rule R98).</summary>
+    public bool IsVacant => IsTombstone && Lock is null;
+
+    /// <summary>A tombstone that no change has made, but the identity or a lock: it stands for no entry.</summary>
+    public bool IsBlank => IsTombstone && Applied.Count == 0;
+
+    /// <summary>For promises and floors: a locked entry may stand for a committed write (rule R99).</summary>
+    public long HighestRevision => Lock is null ? Revision : Revision + 1;
 
     /// <summary>The revision as clients see it: null if the key has no value.</summary>
     public long? RevisionOfValue => IsTombstone ? null : Revision;

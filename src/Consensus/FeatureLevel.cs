@@ -35,6 +35,9 @@ public static class FeatureLevel
     /// <summary>A store can be loaded from a backup before its cluster is formed (rule R86).</summary>
     public const int LoadedStores = 3;
 
+    /// <summary>Entries may be locked, and nodes forward the steps of transactions (rules R89 to R103).</summary>
+    public const int Transactions = 3;
+
     /// <summary>The highest level that this program knows.</summary>
     public const int Latest = 3;
 

@@ -1,6 +1,6 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>One operation at a proposer: a change, or a read when the change is null.</summary>
+/// <summary>One operation at a proposer: a change, a step of a transaction, or a read if it has neither.</summary>
 /// <param name="deadline">
 /// Milliseconds on the clock of the proposer; the operation is not proposed after it.
 /// </param>
@@ -10,6 +10,11 @@ public class Proposal(Change? change, long deadline)
     private long _before = long.MaxValue;
 
     public Change? Change { get; } = change;
+
+    public LockStep? Step { get; init; }
+
+    /// <summary>The lock that it was last found to wait for.</summary>
+    internal KeyLock? WaitsFor { get; set; }
 
     public long Deadline { get; } = deadline;
 
@@ -34,7 +39,7 @@ public class Proposal(Change? change, long deadline)
     /// <summary>The result when its deadline has passed: unknown if it was ever sent in an accept.</summary>
     internal WriteResult Abandon(string reason) => WasSent
         ? new WriteResult.Unknown(reason)
-        : new WriteResult.NotApplied(reason);
+        : new WriteResult.NotApplied(WaitsFor is null ? reason : "Transactions kept the key locked for too long.");
 }
 
 /// <summary>All in milliseconds.</summary>
@@ -44,4 +49,10 @@ public class Proposal(Change? change, long deadline)
 public sealed record ProposerTiming(long RoundTimeout, long MinBackOff, long MaxBackOff)
 {
     public static readonly ProposerTiming Default = new(RoundTimeout: 1000, MinBackOff: 1, MaxBackOff: 200);
+
+    /// <summary>Pause between two reads of the slot of a lock for which operations wait.</summary>
+    public long LockPoll { get; init; } = 30;
+
+    /// <summary>How long operations wait for an open attempt before they abort it.</summary>
+    public long LockPatience { get; init; } = 1000;
 }

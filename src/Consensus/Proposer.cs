@@ -21,6 +21,12 @@ public sealed class Proposer(
     private readonly Queue<Effect> _effects = new();
     private readonly AdoptedEntry _adopted = new();
     private Phase _phase;
+
+    /// <summary>Null until an operation has waited for a lock.</summary>
+    private LockWait? _lockWait;
+
+    /// <summary>The steps of transactions in the queue.</summary>
+    private int _steps;
     private Tally _tally = new(terms.Quorum);
     private int _refusals;
     private bool _isCleared;
@@ -68,9 +74,14 @@ public sealed class Proposer(
     public bool HasEffects => _effects.Count > 0;
 
     /// <summary>When <see cref="Tick"/> is due, in milliseconds; MaxValue: never.</summary>
-    public long WakeAt => Math.Min(_wakeAt, _queue.Count == 0 ? long.MaxValue : _earliestDeadline);
+    public long WakeAt => Math.Min(_wakeAt, _queue.Count == 0
+        ? long.MaxValue
+        : Math.Min(_earliestDeadline, _lockWait?.WakeAt ?? long.MaxValue));
 
     public bool IsIdle => _phase == Phase.Idle && _queue.Count == 0;
+
+    /// <summary>Whether no round is in flight. Operations may still wait for a lock.</summary>
+    public bool IsBetweenRounds => _phase == Phase.Idle;
 
     /// <summary>Bytes of the entry that the held term keeps in memory.</summary>
     public int HeldBytes => (_chosen ?? _accepting)?.Bytes ?? 0;
@@ -91,7 +102,9 @@ public sealed class Proposer(
 
     public void Submit(Proposal proposal, long now)
     {
-        if (_queue.Count >= Limits.ProposerQueue)
+        if (proposal.Step is not null) _steps++;
+        if (proposal.Step is LockStep.Release release) Withdraw(release.Attempt);
+        else if (_queue.Count >= Limits.ProposerQueue)
         {
             Complete(proposal, new WriteResult.NotApplied("Too many operations are waiting for this key."), null);
             return;
@@ -169,6 +182,8 @@ public sealed class Proposer(
     public void Tick(long now)
     {
         if (now >= _earliestDeadline) DropOverdue(now);
+        if (_queue.Count == 0) _lockWait?.End();
+        _lockWait?.Tick(now);
         if (now < _wakeAt) return;
         if (_phase == Phase.BackingOff) Begin(now);
         else Lost(now);
@@ -200,7 +215,7 @@ public sealed class Proposer(
         var epoch = ClearEpochs.Of(key, Math.Max(terms.Epoch, _newerEpoch));
         _tally.Restart(terms.Quorum);
         var isVoid = _chosen is null || _epoch != epoch || _configuration != _tally.Quorum.ConfigurationEpoch
-            || _ballot.IsLastOfTerm || (_ballot.IsOfNewKey && _chosen.IsTombstone);
+            || _ballot.IsLastOfTerm || (_ballot.IsOfNewKey && _chosen.IsVacant);
         if (isVoid || _isContested) Prepare(epoch, now);
         else Propose(_chosen!, now);
     }
@@ -221,9 +236,10 @@ public sealed class Proposer(
     /// </summary>
     private void Propose(Entry start, long now)
     {
-        _batch = NextBatch(start);
+        _batch = NextBatch(start, now);
         _beginsKey = start.IsUnwritten;
         if (_batch.IsAltered) Accept(_batch.Entry, now);
+        else if (_batch.Items.Count == 0) _batch = null; // all wait for a lock
         else if (start.IsUnwritten) Prepare(_epoch, now);
         else Start(Phase.Confirming, new Request.Confirm(key, _epoch, _ballot.Term), now);
     }
@@ -234,7 +250,10 @@ public sealed class Proposer(
             "an accept follows a chosen entry or a majority of promises (R6, R9)");
         Invariant.Check(!_ballot.IsNone && !_ballot.IsLastOfTerm, "an accept stays within its term (R1)");
         Invariant.Check(entry.Epoch == _epoch, "an entry has the clear epoch of its term (R23)");
-        Invariant.Check(_chosen is null || entry.Revision > _chosen.Revision, "revisions grow under a term (R7)");
+        Invariant.Check(
+            _chosen is null || entry.Revision > _chosen.Revision
+            || (entry.Revision == _chosen.Revision && ReferenceEquals(entry.Value, _chosen.Value)),
+            "under a term, a revision grows unless only a lock changes (R7, R89)");
         _refused = null;
         _batch!.MarkSent();
         _chosen = null; // until this accept is resolved, nothing is known to be chosen under the term
@@ -276,7 +295,7 @@ public sealed class Proposer(
         DropOverdue(now);
         var adopted = _adopted.Entry;
         var start = adopted ?? Entry.Unwritten(_epoch, _adopted.HighestRevision);
-        _batch = KeepingIds(start, NextBatch(start));
+        _batch = KeepingIds(start, NextBatch(start, now));
         _beginsKey = adopted is null;
         var isFirst = _beginsKey && !_batch.IsAltered;
         Accept(isFirst ? start with { Revision = start.Revision + 1 } : _batch.Entry, now);
@@ -320,20 +339,49 @@ public sealed class Proposer(
     }
 
     /// <summary>
-    /// The operations of the next round, in order: as many changes as one entry keeps ids (rule R13), and the reads
-    /// between them.
+    /// The operations of the next round, in order: releases; as many changes as one entry keeps ids (rule R13), and the
+    /// reads between them; then the oldest lock (rule R96).
     /// </summary>
-    private Batch NextBatch(Entry start)
+    private Batch NextBatch(Entry start, long now)
     {
         var size = Math.Min(_queue.Count, Limits.BatchChanges);
         var next = new Batch(start, remembered, size) { Counter = _ballot.Counter };
-        var changes = 0;
+        if (_steps > 0) AddReleases(next);
+        var changes = next.Entry.Revision == start.Revision ? 0 : 1;
         foreach (var proposal in _queue)
         {
+            if (proposal.Step is not null) continue;
             if (proposal.Change is not null && ++changes > Math.Min(remembered, Limits.BatchChanges)) break;
-            next.Add(proposal);
+            if (!next.Add(proposal)) changes--;
         }
+        if (_steps > 0) AddLocks(next);
+        if (next.HasWaiters) _lockWait ??= new(timing, _effects);
+        _lockWait?.After(next, now);
         return next;
+    }
+
+    private void AddReleases(Batch batch)
+    {
+        foreach (var proposal in _queue)
+            if (proposal.Step is LockStep.Release)
+                batch.Add(proposal);
+    }
+
+    private void AddLocks(Batch batch)
+    {
+        var takers = _queue.Where(proposal => proposal.Step is LockStep.Take);
+        foreach (var proposal in takers.OrderBy(proposal => ((LockStep.Take)proposal.Step!).Lock.Rank))
+            batch.Add(proposal);
+    }
+
+    /// <summary>An attempt that is over no longer waits for its lock.</summary>
+    private void Withdraw(SlotAttempt attempt)
+    {
+        while (_queue.FirstOrDefault(waiter => (waiter.Step as LockStep.Take)?.Lock.Attempt == attempt) is { } taker)
+        {
+            _queue.Remove(taker);
+            Complete(taker, taker.Abandon("Its transaction has ended."), null);
+        }
     }
 
     private void CompleteBatch()
@@ -352,6 +400,7 @@ public sealed class Proposer(
     {
         Invariant.Check(!proposal.IsDone, "an operation has one result");
         proposal.Done();
+        if (proposal.Step is not null) _steps--;
         _effects.Enqueue(new Effect.Complete(proposal, result, entry));
     }
 

@@ -21,6 +21,9 @@ public static class Limits
     /// <summary>Changes in one accept: no more than one entry keeps ids (rule R13).</summary>
     public const int BatchChanges = AppliedChanges;
 
+    /// <summary>Keys in one transaction: each is locked and released by an accept of its own.</summary>
+    public const int TransactionKeys = 128;
+
     /// <summary>Operations waiting at the proposer of one key; the next one is refused as not applied.</summary>
     public const int ProposerQueue = 4096;
 

@@ -62,6 +62,40 @@ public sealed class StoreEngine(
             : ApplyAsync(caller, key, change, cancellation);
     }
 
+    /// <inheritdoc cref="INodeStore.HasTransactions"/>
+    public bool HasTransactions => store.HasTransactions;
+
+    /// <summary>
+    /// Checks the grant for every key and the limits of a transaction. Its decision has to check the values that it
+    /// writes: Transactions and DraftTransaction do.
+    /// </summary>
+    /// <param name="plan">With the keys as the caller names them. Without an id it gets a new one.</param>
+    /// <returns>See <see cref="INodeStore.TransactAsync"/>.</returns>
+    public async ValueTask<Result<WriteResult>> TransactAsync(
+        Caller caller, TransactionPlan plan, CancellationToken cancellation)
+    {
+        if (plan.Keys.Count > Limits.TransactionKeys) return new Refusal.TooManyKeys(plan.Keys.Count);
+        foreach (var (i, key) in plan.Keys.Index())
+            if ((caller.Lacks(plan.MayWrite.Contains(i) ? Role.Write : Role.Read, key.Text)
+                ?? RefusalOf(caller, key, mustExist: true)) is { } refusal)
+                return refusal;
+        if (plan.Keys.Count == 0)
+        {
+            await plan.Decide([], new(time.GetUtcNow().ToUnixTimeMilliseconds()));
+            return new WriteResult.Committed(0, false);
+        }
+        var needsRoom = caller.Rules.WaitsForRoom && plan.MayWrite.Count > 0;
+        using var place = needsRoom ? await Admission.PlaceAsync(0) : null;
+        if (needsRoom && place is null) return Overloaded;
+        var stored = plan with
+        {
+            Keys = caller.Application is null ? plan.Keys : [.. plan.Keys.Select(key => Stored(caller, key))],
+            Identity = plan.Identity.Id == default ? plan.Identity with { Id = ids.Next() } : plan.Identity,
+            MaxReadBytes = Math.Max(Options.MaxBatchAnswerBytes, Limits.ValueBytes),
+        };
+        return await store.TransactAsync(stored, caller.Deadline, cancellation);
+    }
+
     /// <inheritdoc cref="IKeyValueStore.ClearAsync"/>
     public async ValueTask<Result<WriteResult>> ClearAsync(
         Caller caller, long revisionFloor, CancellationToken cancellation) =>
@@ -137,7 +171,7 @@ public sealed class StoreEngine(
     /// A value that a change returns may exist nowhere else, so its answer is never refused: the change is refused
     /// instead, while memory is scarce.
     /// </remarks>
-    private Refusal? RefusalOf(Caller caller, Key key, Change change) =>
+    internal Refusal? RefusalOf(Caller caller, Key key, Change change) =>
         caller.Lacks(Role.Write, key.Text)
         ?? RefusalOf(caller, key, mustExist: change.IsDelete)
         ?? RefusalOfLength(caller, change.Value?.Bytes.Length ?? 0)

@@ -52,6 +52,15 @@ internal sealed class GrainCalls(
         return (await call.WaitAsync(MaxWait, host.Cluster.Time)).ToResult();
     }
 
+    public async Task<Proposed> StepAsync(Key key, LockStep? lockStep, long deadline)
+    {
+        PassTrace();
+        var call = GrainOf(key).StepAsync(new(lockStep), deadline, host.Cluster.Self.Number, Cluster);
+        return (await call.AsTask().WaitAsync(MaxWait, host.Cluster.Time)).Result is { } result
+            ? await result
+            : new(new WriteResult.NotApplied("The key's grain has moved to another node."), null);
+    }
+
     public void Participate(ISiloLifecycle lifecycle) =>
         lifecycle.Subscribe(nameof(GrainCalls), ServiceLifecycleStage.Active, StartAsync, StopAsync);
 

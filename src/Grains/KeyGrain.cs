@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Runtime;
+using OrleansKv.Consensus;
 using OrleansKv.Engine;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Replication;
@@ -37,7 +38,7 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, ActiveNodes
     private ActiveKeys.Place? _place;
 
     /// <summary>The last change whose call has returned before its result.</summary>
-    private Task<WriteResult>? _lastChange;
+    private Task? _lastChange;
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
@@ -89,11 +90,29 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, ActiveNodes
     {
         if (cluster != host.ClusterId) return new(new WriteResult.NotApplied(OtherStore));
         var applying = ApplyAsync(_key, change, LocalDeadline(deadline, node));
-        return node == host.Cluster.Self.Number ? new(_lastChange = applying) : new(await applying);
+        if (node != host.Cluster.Self.Number) return new(await applying);
+        _lastChange = applying;
+        return new(applying);
     }
 
     public async Task<KeyWrite> ChangeAsync(Change change, long deadline, int node, Guid cluster) =>
         KeyWrite.From(await (await ProposeAsync(change, deadline, node, cluster)).Result);
+
+    public ValueTask<OwnedStep> StepAsync(OwnedStep asked, long deadline, int node, Guid cluster)
+    {
+        if (cluster != host.ClusterId || node != host.Cluster.Self.Number) return default;
+        var stepping = StepAsync(asked.Step, deadline);
+        _lastChange = stepping;
+        return new(asked with { Result = stepping });
+    }
+
+    private async Task<Proposed> StepAsync(LockStep? step, long deadline)
+    {
+        using var span = BeginCall();
+        var proposed = await _operations!.StepAsync(_key, step, deadline).OffScheduler();
+        _place!.SetBytes(_proposer!.HeldBytes);
+        return proposed;
+    }
 
     private async Task<ReadResult> ProveAsync(Key key, long deadline)
     {

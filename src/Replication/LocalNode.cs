@@ -48,6 +48,8 @@ internal sealed class LocalNode(
         else if (request is PeerRequest.News announced) Answer(announced, reply);
         else if (request is PeerRequest.Forward forward) Answer(forward, reply);
         else if (request is PeerRequest.Reconfigure reconfigure) _ = AnswerAsync(reconfigure, reply);
+        else if (request is PeerRequest.ForwardStep step) _ = store.Owners.AnswerStepAsync(step, reply);
+        else if (request is PeerRequest.Wound wound) reply(Wound(wound.Attempt));
         else if (request is PeerRequest.AskCopyPoint) reply(background.CopyPoint);
         else if (request is PeerRequest.Protocol) ReplicaRequestHandler.Answer(replica, request, reply);
         else Offload(request, reply);
@@ -76,6 +78,12 @@ internal sealed class LocalNode(
 
     private async Task AnswerAsync(PeerRequest.Next request, Action<PeerReply> reply) =>
         reply(new PeerReply.Next(await store.Next.OfferAsync(request.Keys)));
+
+    private PeerReply.Pong Wound(SlotAttempt attempt)
+    {
+        store.Wound(attempt);
+        return new(health.OwnStatus);
+    }
 
     private void Answer(PeerRequest.News announced, Action<PeerReply> reply)
     {

@@ -22,6 +22,12 @@ public static class NodeMetrics
     {
         meter.CreateObservableCounter(
             "orleanskv.rounds", cluster.Rounds.Read, "{round}", "Round trips of this node to the replicas.");
+        meter.CreateObservableCounter(
+            "orleanskv.transaction.attempts", cluster.Transactions.ReadEnds, "{attempt}",
+            "Attempts of this node at transactions that take locks.");
+        meter.CreateObservableCounter(
+            "orleanskv.transaction.waits", () => cluster.Transactions.Waits, "{operation}",
+            "Operations that have waited at this node for the lock of a transaction.");
         meter.CreateObservableUpDownCounter<int>(
             "orleanskv.queue.length",
             () =>

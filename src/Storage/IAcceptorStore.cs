@@ -152,16 +152,21 @@ public static class StoreExtensions
     /// <summary>Whether the key belongs to a client or an application, and not to the store itself.</summary>
     public static bool IsBackedUp(this Key key) => !key.IsSystem || key.IsOfApplication;
 
+    /// <summary>False for a locked row: only a read can tell whether its key has a value (rule R98).</summary>
     public static bool HasValueIn(this Register? row, long epoch) =>
-        row?.Entry is { IsTombstone: false } entry && entry.Epoch == epoch;
+        row?.Entry is { IsTombstone: false, Lock: null } entry && entry.Epoch == epoch;
 }
 
 /// <summary>A key whose row was stored under a change number.</summary>
 /// <param name="Accepted">None when the register was only promised.</param>
-/// <param name="ExpiresAt">When the value expires; 0: never. Not transmitted between nodes: always 0 there.</param>
+/// <param name="ExpiresAt">
+/// When the value expires; 0: never; 1: the row is locked (rule R100). Not transmitted between nodes: always 0 there.
+/// </param>
 public readonly record struct ChangedKey(long Change, Key Key, Ballot Accepted, long ExpiresAt = 0)
 {
     internal static ChangedKey Of(long change, Key key, Register register) => new(
         change, key, register.Accepted,
-        register.Entry is { IsTombstone: false, ExpiresAt: var expires } ? expires : 0);
+        register.Entry is { Lock: not null } ? 1
+        : register.Entry is { IsTombstone: false, ExpiresAt: var expires } ? expires
+        : 0);
 }

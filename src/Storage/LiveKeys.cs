@@ -155,13 +155,14 @@ internal sealed class LiveKeys(bool isComplete)
     {
         if (stored is not { Key: var key, Register: { } row }) return;
         if (!key.IsSystem) _highest = _highest.Including(row);
-        if (key.IsBackedUp()) _highestRevision = Math.Max(_highestRevision, row.Entry?.Revision ?? 0);
-        if (row.Entry is not { IsTombstone: false } entry)
+        if (key.IsBackedUp()) _highestRevision = Math.Max(_highestRevision, row.Entry?.HighestRevision ?? 0);
+        if (row.Entry is not { IsTombstone: false, Lock: null })
         {
             ref var slot = ref Slot(key);
             if (slot < byte.MaxValue) slot = (byte)(slot + sign); // one that has overflowed stays set
         }
-        else if (entry.Epoch != ClearEpochs.Of(key, _epoch)) _cleared += sign;
+        if (row.Entry is not { IsTombstone: false } entry) return;
+        if (entry.Epoch != ClearEpochs.Of(key, _epoch)) _cleared += sign;
         else if (!key.IsSystem) _count += sign;
         else if (key.IsOfApplication) _ofApplications += sign;
     }

@@ -85,7 +85,7 @@ public sealed class StoreSalvage : IDisposable
         foreach (var key in Keys())
         {
             if (Read(key) is not { } entry || key.IsVital) continue;
-            HighestRevision = Math.Max(HighestRevision, entry.Revision);
+            HighestRevision = Math.Max(HighestRevision, entry.HighestRevision);
             if (entry.Epoch == ClearEpochs.Of(key, epoch) && !entry.IsTombstone) yield return new(key, entry);
         }
         _failed += Math.Max(0, Count - _rows);

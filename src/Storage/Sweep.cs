@@ -38,5 +38,5 @@ public static class Sweep
 
     /// <summary>A floor at which a row could be erased as well (rule R27).</summary>
     public static Floor Including(this Floor floor, Register row) =>
-        new(Ballot.Max(floor.Ballot, row.Promised), Math.Max(floor.Revision, row.Entry?.Revision ?? 0));
+        new(Ballot.Max(floor.Ballot, row.Promised), Math.Max(floor.Revision, row.Entry?.HighestRevision ?? 0));
 }

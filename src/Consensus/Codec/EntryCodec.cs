@@ -7,6 +7,7 @@ public static class EntryCodec
 {
     private const byte HasValue = 1;
     private const byte HasSinceTime = 2;
+    private const byte HasLock = 4;
 
     public static void Write(ByteWriter to, Key key) => to.Text(key.Text);
 
@@ -61,8 +62,10 @@ public static class EntryCodec
         to.Number(entry.ExpiresAt);
         to.Number(entry.Since);
         to.Byte((byte)((entry.Value is null ? 0 : HasValue)
-            | (entry.SinceTime == 0 ? 0 : HasSinceTime)));
+            | (entry.SinceTime == 0 ? 0 : HasSinceTime)
+            | (entry.Lock is null ? 0 : HasLock)));
         if (entry.SinceTime != 0) to.Number(entry.SinceTime);
+        if (entry.Lock is { } held) LockCodec.Write(to, held);
         if (entry.Value is { } value) to.Value(value);
         entry.Applied.Write(to);
     }
@@ -71,12 +74,14 @@ public static class EntryCodec
     {
         var (epoch, revision, expires, since) = (from.Number(), from.Number(), from.Number(), from.Number());
         var flags = from.Byte();
-        if (flags > (HasValue | HasSinceTime)) throw new CodecException("An entry has unknown flags.");
+        if (flags > (HasValue | HasSinceTime | HasLock)) throw new CodecException("An entry has unknown flags.");
         var sinceTime = (flags & HasSinceTime) != 0 ? from.Number() : 0;
+        var held = (flags & HasLock) != 0 ? LockCodec.ReadLock(ref from) : null;
         var value = (flags & HasValue) != 0 ? from.Value() : null;
         return new(epoch, revision, value, expires, since, AppliedChanges.Read(ref from))
         {
             SinceTime = sinceTime,
+            Lock = held,
         };
     }
 }

@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+
 namespace OrleansKv.Engine;
 
 /// <summary>What a client sends so that its repeats of a change are applied once (rule R60).</summary>
@@ -14,4 +16,11 @@ public readonly record struct Idempotency(string Text, TimeSpan Age = default, U
         RepeatAge = Age,
         FirstSentAfter = Age == TimeSpan.Zero ? UnixTime.None : Received,
     };
+
+    /// <summary>The <see cref="TransactionPlan.Identity"/> that every attempt has. No change has its id.</summary>
+    /// <param name="fingerprint">A hash of everything that a repeat must repeat.</param>
+    public Change IdentifyTransaction(uint fingerprint) =>
+        Identify(OfTransactions, new(default, null, default)) with { Fingerprint = Math.Max(fingerprint, 1) };
+
+    private static Key OfTransactions => new SlotAttempt(default, 0, 0).SlotKey;
 }

@@ -47,6 +47,10 @@ public abstract record Refusal(string Message)
     /// <summary>A mistake that no door treats in a way of its own.</summary>
     public sealed record Invalid(string Message) : Refusal(Message);
 
+    public sealed record TooManyKeys(int Keys) : Refusal(
+        $"A transaction may name at most {Limits.TransactionKeys} keys, and this one names {Keys:N0}: split it. Nothing "
+        + "was changed.");
+
     public sealed record Overloaded()
         : Refusal("The node is at its memory or request limit; the request was not carried out.");
 

@@ -25,6 +25,7 @@ internal sealed class BackgroundWork
     private readonly LevelRaiser _levels;
     private readonly Expirer _expirer;
     private readonly Eraser _eraser;
+    private readonly SlotPool _slots;
     private readonly CancellationToken _stop;
     private long _diskBytes;
 
@@ -41,6 +42,7 @@ internal sealed class BackgroundWork
         _sharePreparer = new(cluster, links, CatchUp);
         Learner = new(links, replica, cluster, voters, pace);
         _levels = new(links, replica, cluster, voters, log);
+        _slots = store.Transactions.Slots;
         _expirer = new(replica, store, cluster, log);
         if (replica.Store is RocksStore rocks && options.ScrubBytes is > 0 and var rate)
             Scrubber = new(rocks, cluster, rate, log, replica.Fail);
@@ -58,6 +60,9 @@ internal sealed class BackgroundWork
     public Scrubber? Scrubber { get; }
 
     public Verifier Verifier { get; }
+
+    /// <inheritdoc cref="Expirer.StuckLock"/>
+    public string? StuckLock => _expirer.StuckLock;
 
     public ClockCheck Clocks { get; }
 
@@ -81,6 +86,7 @@ internal sealed class BackgroundWork
         CatchUp.RunAsync(_stop), _sharePreparer.RunAsync(_stop), _eraser.RunAsync(_stop), _expirer.RunAsync(_stop),
         Learner.RunAsync(_stop), _watches.RunAsync(_stop), _levels.RunAsync(_stop), AwaitMajorityAsync(hasMajority),
         TickAsync(), DetectPausesAsync(), Scrubber?.RunAsync(_stop) ?? Task.CompletedTask, Verifier.RunAsync(),
+        new SlotCleaner(_replica, _slots, _cluster).RunAsync(_stop),
         new RunFinder(_replica, _cluster).RunAsync(() => _expirer.HasBacklog, _stop));
 
     public async Task StoreSeenAsync()

@@ -9,7 +9,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Deletes expired keys that are not read, through consensus (rule R25). Every node knows the keys that expire next.
+/// Deletes expired keys that are not read, through consensus (rule R25), and ends the locks of transactions that stay
+/// (rule R100). Every node knows the keys that expire next.
 /// For each key the reachable nodes take turns in the order of a rendezvous hash: the first one owns the key, and the
 /// others leave it alone for as long as that node is seen to delete keys.
 /// </summary>
@@ -47,6 +48,9 @@ internal sealed class Expirer(
 
     /// <summary>For each other node, when a key that it owns was last found to have been deleted.</summary>
     private readonly Dictionary<NodeId, long> _working = [];
+    /// <summary>Some of the locks that this node has failed to end.</summary>
+    private readonly ConcurrentDictionary<Key, KeyLock> _stuck = new();
+
     private bool _isWalked;
     private long _busyUntil;
 
@@ -54,6 +58,12 @@ internal sealed class Expirer(
     /// A moment ago more keys were due than are deleted at a time. Other nodes and watchers may still be at them.
     /// </summary>
     public bool HasBacklog => cluster.Now < Volatile.Read(ref _busyUntil);
+
+    /// <summary>Names the oldest lock that this node has failed to end, for the operator; null if there is none.</summary>
+    public string? StuckLock => _stuck.ToArray().OrderBy(pair => pair.Value.Rank).FirstOrDefault() is (var key, { } held)
+        ? $"The key '{key}' has been locked for {Math.Max(0, Now - held.ArrivedAt) / 1000} s by a transaction of "
+            + $"{held.Attempt.Node}. It is released once a majority of the nodes is up and has room on its disks"
+        : null;
 
     /// <summary>The clock of this node alone expires nothing (rule R48).</summary>
     private long Now => cluster.Clock.Earliest;
@@ -91,7 +101,8 @@ internal sealed class Expirer(
     private void Announce(StoreBatch committed)
     {
         foreach (var (key, row) in committed.Rows)
-            if (row?.Entry is { ExpiresAt: > 0 and var at, Value: not null })
+            if (row?.Entry is { Lock: not null }) _announced.Enqueue((key, Now + cluster.Timing.Suspicion));
+            else if (row?.Entry is { ExpiresAt: > 0 and var at, Value: not null })
                 _announced.Enqueue((key, at));
     }
 
@@ -149,12 +160,16 @@ internal sealed class Expirer(
         _isWalked = !cancellation.IsCancellationRequested;
     }
 
-    /// <returns>The value that this node must delete now; null if it is gone, or was queued for later.</returns>
+    /// <returns>The value or lock that this node must end now; null if it is gone, or was queued for later.</returns>
     private Entry? DueEntry(Key key, long now)
     {
         var (entry, before) = (replica.ReadLocal(key), NodesBefore(key));
         if (entry is { IsExpiry: true } && before.Count > 0) _working[before[0]] = now;
-        if (entry is not { IsTombstone: false, ExpiresAt: > 0 and var at }) return null;
+        if (entry?.Lock is null) _stuck.TryRemove(key, out _);
+        var at = entry?.Lock is { } held ? Math.Min(held.ArrivedAt + cluster.Timing.Suspicion, now)
+            : entry is { IsTombstone: false } ? entry.ExpiresAt
+            : 0;
+        if (at == 0) return null;
         var turn = at;
         if (before.Count > 0)
         {
@@ -170,7 +185,16 @@ internal sealed class Expirer(
     /// <summary>The delete is on the revision, so it is harmless if the key has changed meanwhile.</summary>
     private async Task ExpireAsync(Key key, Entry overdue)
     {
-        if (await store.ExpireAsync(key, overdue) is not WriteResult.Committed) Requeue(key, Now + RetryAfter);
+        if (overdue.Lock is { } held) await EndLockAsync(key, held);
+        else if (await store.ExpireAsync(key, overdue) is not WriteResult.Committed) Requeue(key, Now + RetryAfter);
+    }
+
+    /// <summary>The key is looked at again in any case: this replica may not have stored the release.</summary>
+    private async Task EndLockAsync(Key key, KeyLock held)
+    {
+        if (await store.EndLockAsync(key, held)) _stuck.TryRemove(key, out _);
+        else if (_stuck.Count < Parallel) _stuck[key] = held;
+        Requeue(key, Now + RetryAfter);
     }
 
     /// <summary>Through the queue, since several keys are handled in parallel.</summary>

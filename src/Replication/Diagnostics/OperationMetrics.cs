@@ -40,6 +40,8 @@ public sealed class OperationMetrics
     /// <param name="result">Null: the client left.</param>
     public void Read(ReadResult? result, long start) => Record("get", NameOf(result), start);
 
+    internal void Transacted(WriteResult? result, long start) => Record("transaction", NameOf(result), start);
+
     internal void Cleared(WriteResult? result, long start) => Record("clear", NameOf(result), start);
 
     internal void Listed(ListResult? result, long start) => Record(

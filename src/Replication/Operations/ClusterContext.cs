@@ -52,6 +52,8 @@ public sealed record ClusterContext(
 
     public RoundCounts Rounds { get; } = new();
 
+    internal OpenAttempts Transactions { get; } = new();
+
     /// <summary>That of the current configuration. A round must read it once only.</summary>
     public Quorum Quorum => Terms.Quorum;
 

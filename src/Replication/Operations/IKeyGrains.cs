@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
@@ -22,4 +24,8 @@ public interface IKeyGrains
     /// <param name="deadline">On <see cref="ClusterContext.Now"/>.</param>
     /// <exception cref="Exception">The grain did not answer.</exception>
     Task<ReadResult> ReadAsync(Key key, long deadline);
+
+    /// <summary><see cref="KeyOperations.StepAsync"/> through the key's grain on this node.</summary>
+    /// <exception cref="Exception">The grain did not answer.</exception>
+    Task<Proposed> StepAsync(Key key, LockStep? lockStep, long deadline);
 }

@@ -46,7 +46,7 @@ internal sealed class InitialTerm(Key key, ClusterContext cluster, Replica own)
         if (_isTaken)
         {
             claim?.Release();
-            if (row is not null && proposer.IsIdle) proposer.Observe(row.Promised);
+            if (row is not null && proposer.IsBetweenRounds) proposer.Observe(row.Promised);
             return;
         }
         _isTaken = true;

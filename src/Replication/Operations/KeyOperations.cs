@@ -14,7 +14,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     private const int ClockPause = 10;
     private const int MajorityTimeout = 80;
 
-    private static readonly WriteResult ClocksUnknown =
+    internal static readonly WriteResult ClocksUnknown =
         new WriteResult.NotApplied("The clocks of a majority of the nodes are not known yet.");
 
     public async Task<WriteResult> ChangeAsync(Key key, Change change, long deadline)
@@ -35,10 +35,31 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         }
     }
 
+    /// <summary>A step of a transaction. An overdue value expires before it is locked (rule R89).</summary>
+    /// <param name="step">Null: reads the chosen entry, whatever its lock and its expiry.</param>
+    public async Task<Proposed> StepAsync(Key key, LockStep? step, long deadline)
+    {
+        if (step is null) return await proposer.ProposeAsync(key, null, deadline).OffScheduler();
+        while (true)
+        {
+            if (step is LockStep.Take take) step = take with { ProposedAt = new(cluster.Clock.Earliest) };
+            var proposed = await proposer.StepAsync(key, step, deadline).OffScheduler();
+            if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
+            else if (!proposed.Result.MetOverdue()) return proposed;
+        }
+    }
+
     /// <summary>Reads with proof: a confirm of the term, or an identity change.</summary>
     public async Task<ReadResult> ReadAsync(Key key, long deadline)
     {
         var proposed = await proposer.ProposeAsync(key, null, deadline);
+        if (proposed.Entry is { Lock: not null } locked)
+        {
+            var visible = await ForeignAttempts.VisibleAsync(cluster, key, locked, deadline, async () =>
+                (await proposer.ProposeAsync(key, null, deadline)).Proven);
+            if (visible is null) return new ReadResult.Unavailable(NoMajority);
+            proposed = proposed with { Entry = visible.Entry };
+        }
         return proposed.Result switch
         {
             WriteResult.Committed =>
@@ -48,7 +69,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         };
     }
 
-    /// <summary>The result of a read that found a chosen entry.</summary>
+    /// <summary>The result of a read that found a chosen entry, and has seen through its lock.</summary>
     /// <returns>Null if it was overdue, and another change came before its expiry: read again.</returns>
     public async ValueTask<ReadResult?> ResultOrExpireAsync(Key key, Entry? entry, long deadline)
     {
@@ -85,7 +106,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     /// a moment after the first streams were opened, or after the clock of this node was set.
     /// </summary>
     /// <returns>Null if it is not known in time, or no majority is reachable.</returns>
-    private async ValueTask<long?> WaitForClocksAsync(long deadline)
+    internal async ValueTask<long?> WaitForClocksAsync(long deadline)
     {
         for (var waited = 0; ; waited += ClockPause)
         {

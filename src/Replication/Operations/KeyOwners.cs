@@ -20,6 +20,9 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
     /// <summary>Milliseconds by which two clocks may drift apart between two pings.</summary>
     private const int ClockSlack = 500;
 
+    /// <summary>Milliseconds before a proposer of this node is asked again for a step.</summary>
+    private const int StepPause = 10;
+
     private readonly Dictionary<NodeId, PeerLink> _links = links.ToDictionary(link => link.Node);
     private volatile IKeyGrains? _grains;
 
@@ -66,6 +69,63 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
             : await quorum.ReadByProposingAsync(key, deadline);
     }
 
+    /// <summary>
+    /// Repeats a step of a transaction until it has a result, without the nodes that fail. Even without grains all
+    /// nodes send the steps of a key to one proposer, where they wait in order.
+    /// </summary>
+    /// <param name="step">Null: reads the chosen entry.</param>
+    /// <param name="isWanted">Null: always.</param>
+    public async Task<Proposed> StepAsync(Key key, LockStep? step, long deadline, Func<bool>? isWanted = null)
+    {
+        for (var failed = default(NodeSet); ;)
+        {
+            var proposer = _grains is null ? DeputyOf(key, failed) : ProposerOf(key, failed);
+            var proposed = await TryStepAsync(proposer, key, step, deadline);
+            if (proposed.Result is WriteResult.Committed or WriteResult.InsufficientStorage) return proposed;
+            if (cluster.Now >= deadline || isWanted?.Invoke() is false) return proposed;
+            if (proposer is { } node) failed = failed.With(node);
+            else if (cluster.NoVote is not null || !cluster.ReachesMajority) return proposed;
+            else await cluster.PauseAsync(StepPause, CancellationToken.None);
+        }
+    }
+
+    /// <summary>Carries out a forwarded step, and calls back exactly once.</summary>
+    public async Task AnswerStepAsync(PeerRequest.ForwardStep request, Action<PeerReply> reply)
+    {
+        var proposed = DeadlineOf(request.Deadline) is { } deadline
+            ? await TryStepAsync(cluster.Self, request.Key, request.Step, deadline)
+            : new(NodeStore.TooLate, null);
+        reply(new PeerReply.Stepped(proposed.Result, request.Step is LockStep.Release ? null : proposed.Entry));
+    }
+
+    private async Task<Proposed> TryStepAsync(NodeId? proposer, Key key, LockStep? step, long deadline)
+    {
+        if (proposer is { } peer && peer != cluster.Self) return await ForwardAsync(peer, key, step, deadline);
+        try
+        {
+            return await (proposer is not null && _grains is { } grains && grains.OwnerOf(key) == cluster.Self
+                ? grains.StepAsync(key, step, deadline)
+                : quorum.Operations.StepAsync(key, step, deadline));
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return new(new WriteResult.Unknown($"The key's proposer did not answer ({e.GetType().Name})."), null);
+        }
+    }
+
+    private async Task<Proposed> ForwardAsync(NodeId peer, Key key, LockStep? step, long deadline)
+    {
+        var done = new TaskCompletionSource<PeerReply>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var left = deadline - cluster.Now;
+        return _links.GetValueOrDefault(peer) is { } link
+            && link.TrySend(
+                new PeerRequest.ForwardStep(key, step, link.UnixNow + left), done.SetResult,
+                TimeSpan.FromMilliseconds(left + Margin))
+            && await done.Task is PeerReply.Stepped(var result, var entry)
+                ? new(result, entry)
+                : new(new WriteResult.Unknown($"Node {peer}, which owns the key, did not answer."), null);
+    }
+
     /// <summary>Carries out a forwarded operation, and calls back exactly once.</summary>
     public async Task AnswerAsync(PeerRequest.Forward request, Action<PeerReply> reply)
     {
@@ -73,7 +133,7 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
         PeerReply answer;
         try
         {
-            var (key, deadline) = (request.Key, DeadlineOf(request));
+            var (key, deadline) = (request.Key, DeadlineOf(request.Deadline));
             if (request.Change is { } change)
                 answer = new PeerReply.Written(
                     deadline is null ? NodeStore.TooLate : await ChangeHereAsync(key, change, deadline.Value));
@@ -145,9 +205,9 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
     /// The sender's deadline on <see cref="ClusterContext.Now"/>, at most the timeout of an operation that starts now;
     /// null if it has passed.
     /// </summary>
-    private long? DeadlineOf(PeerRequest.Forward request)
+    private long? DeadlineOf(long unixMilliseconds)
     {
-        var remaining = request.Deadline - cluster.UnixNow + ClockSlack;
+        var remaining = unixMilliseconds - cluster.UnixNow + ClockSlack;
         return remaining <= 0 ? null : cluster.Now + Math.Min(remaining, cluster.Timing.Operation);
     }
 

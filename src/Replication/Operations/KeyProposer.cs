@@ -26,6 +26,9 @@ public sealed class KeyProposer : IProposer, IDisposable
     private long _timerAt = long.MaxValue;
     private bool _isExecuting;
 
+    /// <summary>The attempt whose slot is being read, and whether to abort it; null: none. Under the lock.</summary>
+    private Effect.Inquire? _inquiry;
+
     /// <summary>The operation whose trace the rounds belong to; null without a sampled one.</summary>
     private volatile Operation? _traced;
     private bool _disposed;
@@ -38,7 +41,11 @@ public sealed class KeyProposer : IProposer, IDisposable
     {
         (_cluster, _key) = (cluster, key);
         if (own is not null) _initialTerm = new(key, cluster, own);
-        var timing = ProposerTiming.Default with { RoundTimeout = cluster.Timing.Round };
+        var timing = ProposerTiming.Default with
+        {
+            RoundTimeout = cluster.Timing.Round,
+            LockPatience = cluster.Timing.Suspicion,
+        };
         _proposer = new Proposer(key, cluster.Terms, new Random(cluster.Seed()), timing)
         {
             DroppedIds = own?.DroppedIds,
@@ -48,21 +55,29 @@ public sealed class KeyProposer : IProposer, IDisposable
 
     /// <summary>Applies a change, or with null reads with proof.</summary>
     /// <param name="deadline">On <see cref="ClusterContext.Now"/>; it ends by then.</param>
-    public Task<Proposed> ProposeAsync(Change? change, long deadline)
+    public Task<Proposed> ProposeAsync(Change? change, long deadline) => ProposeAsync(change, null, deadline);
+
+    /// <summary>The same, or a step of a transaction.</summary>
+    internal Task<Proposed> ProposeAsync(Change? change, LockStep? step, long deadline)
     {
         if (_cluster.NoVote is { } noVote) return Task.FromResult(new Proposed(noVote, null));
         if (FeatureLevel.Hides(_cluster.Level(), _key))
             return Task.FromResult(new Proposed(NodeStore.NoLegacyKeys, null));
-        if (change is { IsDelete: false } && !_key.IsVital && _cluster.NoRoom is { } full)
+        if ((change is { IsDelete: false } || step is LockStep.Take) && !_key.IsVital && _cluster.NoRoom is { } full)
             return Task.FromResult(new Proposed(full, null));
         return _cluster.ReachesMajority
-            ? SubmitAsync(change, deadline)
-            : SubmitOnceReachedAsync(change, deadline);
+            ? SubmitAsync(change, step, deadline)
+            : SubmitOnceReachedAsync(change, step, deadline);
     }
 
-    Task<Proposed> IProposer.ProposeAsync(Key key, Change? change, long deadline) => key == _key
-        ? ProposeAsync(change, deadline)
-        : throw new ArgumentException($"This is the proposer of '{_key}'.", nameof(key));
+    Task<Proposed> IProposer.ProposeAsync(Key key, Change? change, long deadline) =>
+        Of(key).ProposeAsync(change, deadline);
+
+    Task<Proposed> IProposer.StepAsync(Key key, LockStep lockStep, long deadline) =>
+        Of(key).ProposeAsync(null, lockStep, deadline);
+
+    private KeyProposer Of(Key key) =>
+        key == _key ? this : throw new ArgumentException($"This is the proposer of '{_key}'.", nameof(key));
 
     /// <summary>Bytes of the entry it holds, for bounding many proposers.</summary>
     public int HeldBytes
@@ -85,14 +100,14 @@ public sealed class KeyProposer : IProposer, IDisposable
         }
     }
 
-    private Task<Proposed> SubmitAsync(Change? change, long deadline)
+    private Task<Proposed> SubmitAsync(Change? change, LockStep? step, long deadline)
     {
-        if (!_cluster.Waiting.TryEnter(Operation.BytesOf(change)))
+        if (!_cluster.Waiting.TryEnter(Operation.BytesOf(change, step)))
         {
             var refused = new WriteResult.NotApplied("Too many operations are waiting at this node.");
             return Task.FromResult(new Proposed(refused, null));
         }
-        var operation = new Operation(change, deadline, _cluster.Waiting, NodeTraces.Current);
+        var operation = new Operation(change, deadline, _cluster.Waiting, NodeTraces.Current) { Step = step };
         if (operation.Trace is not null) _traced = operation;
         var found = _initialTerm?.Find() ?? default;
         lock (_gate)
@@ -107,20 +122,23 @@ public sealed class KeyProposer : IProposer, IDisposable
     /// <summary>
     /// A broken stream is often back within moments. Waiting longer is of no use; nothing was sent.
     /// </summary>
-    private async Task<Proposed> SubmitOnceReachedAsync(Change? change, long deadline)
+    private async Task<Proposed> SubmitOnceReachedAsync(Change? change, LockStep? step, long deadline)
     {
         for (var waited = 0; waited < MajorityTimeout; waited += MajorityPause)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(MajorityPause), _cluster.Time);
-            if (_cluster.ReachesMajority) return await SubmitAsync(change, deadline);
+            if (_cluster.ReachesMajority) return await SubmitAsync(change, step, deadline);
         }
         return new(_cluster.NoMajority, null);
     }
 
-    /// <summary>Once disposed, it has no timer left to end an operation by its deadline.</summary>
+    /// <summary>
+    /// Once disposed, it has no timer left to end an operation by its deadline, unless others still wait: perhaps for
+    /// this release.
+    /// </summary>
     private void Submit(Operation operation, (Register? Row, ShareClaim? Claim) found, long now)
     {
-        if (_disposed)
+        if (_disposed && !(operation.Step is LockStep.Release && _proposer.Pending > 0))
         {
             found.Claim?.Release();
             operation.Complete(new(new WriteResult.NotApplied("The key's proposer has ended."), null));
@@ -174,12 +192,39 @@ public sealed class KeyProposer : IProposer, IDisposable
         {
             case Effect.Complete done:
                 if (_traced == done.Proposal) _traced = null;
+                if (done.Proposal.WaitsFor is not null) _cluster.Transactions.CountWait();
                 ((Operation)done.Proposal).Complete(new(done.Result, done.Entry));
                 break;
             case Effect.Broadcast send:
                 _cluster.Rounds.Count(send.Request);
                 Send(send, BeginSpan(send));
                 break;
+            case Effect.Wound wound:
+                ForeignAttempts.Wound(_cluster, wound.Attempt);
+                break;
+            case Effect.Inquire inquiry:
+                _ = InquireAsync(inquiry);
+                break;
+        }
+    }
+
+    /// <summary>An inquiry is repeated only once the last one has ended.</summary>
+    private async Task InquireAsync(Effect.Inquire inquiry)
+    {
+        lock (_gate)
+        {
+            if (_inquiry == inquiry) return;
+            _inquiry = inquiry;
+        }
+        try
+        {
+            await ForeignAttempts.EndLockAsync(_cluster, this, _key, inquiry.Attempt, inquiry.MustEnd).OffScheduler();
+        }
+        finally
+        {
+            lock (_gate)
+                if (_inquiry == inquiry)
+                    _inquiry = null;
         }
     }
 
@@ -249,15 +294,19 @@ public sealed class KeyProposer : IProposer, IDisposable
 
         public TraceParent? Trace => trace;
 
-        public static int BytesOf(Change? change) => change?.Value?.Bytes.Length ?? 0;
+        public static int BytesOf(Change? change, LockStep? step) =>
+            (change?.Value ?? (step as LockStep.Release)?.Write?.Value)?.Bytes.Length ?? 0;
 
         public void Complete(Proposed result)
         {
-            waiting.Leave(BytesOf(Change));
+            waiting.Leave(BytesOf(Change, Step));
             _done.SetResult(result);
         }
     }
 }
 
 /// <param name="Entry">The chosen entry the proposer saw; null when there is no proof of one.</param>
-public readonly record struct Proposed(WriteResult Result, Entry? Entry);
+public readonly record struct Proposed(WriteResult Result, Entry? Entry)
+{
+    internal ProvenEntry? Proven => Entry is null ? null : new(Entry);
+}

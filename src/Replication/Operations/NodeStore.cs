@@ -28,6 +28,9 @@ public sealed class NodeStore : INodeStore
         "Keys that begin with '_/' need feature level 2, which begins once all nodes are up and run a program that "
         + "knows it.");
 
+    private static readonly WriteResult NoTransactions = new WriteResult.NotApplied(
+        "Transactions need feature level 3, which begins once all nodes are up and run a program that knows it.");
+
     private static readonly ReadResult Failed = new ReadResult.Unavailable("The disk of this node cannot be read.");
 
     internal static readonly ReadResult TooLateToRead = new ReadResult.Unavailable("It arrived after its deadline.");
@@ -46,6 +49,7 @@ public sealed class NodeStore : INodeStore
         Owners = new(cluster, Quorum, links);
         _attempts = new ChangeAttempts(cluster, Owners, Quorum).RunAsync;
         (_read, _readLocal, _readAtOwner) = (ReadAsync, (key, _) => Task.FromResult(ReadLocal(key)), Owners.ReadAsync);
+        Transactions = new(cluster, replica, Owners, Quorum);
         Lister = new(cluster, key => ReadAsync(key, _cluster.Deadline));
         Next = new(cluster, replica, Lister, key => ReadAsync(key, _cluster.Deadline));
     }
@@ -67,6 +71,8 @@ public sealed class NodeStore : INodeStore
     internal QuorumOperations Quorum { get; }
 
     internal KeyOwners Owners { get; }
+
+    internal Coordinator Transactions { get; }
 
     internal KeyLister Lister { get; }
 
@@ -118,6 +124,37 @@ public sealed class NodeStore : INodeStore
         {
             Metrics?.Changed(change, result, start);
         }
+    }
+
+    public bool HasTransactions => _cluster.Level() >= FeatureLevel.Transactions;
+
+    public async ValueTask<WriteResult> TransactAsync(
+        TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken)
+    {
+        var start = Metrics?.Start() ?? 0;
+        WriteResult? result = null;
+        try
+        {
+            return result = !HasTransactions ? NoTransactions
+                : _cluster.Pauses.HasResumed && plan.MayWrite.Count > 0 ? Resumed
+                : _cluster.DeadlineBy(deadline.Milliseconds) is not { } end ? TooLate
+                : await Transactions.RunAsync(plan, end).WaitAsync(cancellationToken);
+        }
+        finally
+        {
+            Metrics?.Transacted(result, start);
+        }
+    }
+
+    /// <inheritdoc cref="OpenAttempts.Wound"/>
+    internal void Wound(SlotAttempt attempt) => _cluster.Transactions.Wound(attempt);
+
+    /// <summary>Ends a lock that has stayed, although no operation waits for it (rule R100).</summary>
+    /// <returns>Whether it is gone.</returns>
+    internal async Task<bool> EndLockAsync(Key key, KeyLock held)
+    {
+        using var proposer = new KeyProposer(key, _cluster);
+        return await ForeignAttempts.EndLockAsync(_cluster, proposer, key, held.Attempt, mustEnd: true);
     }
 
     public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>

@@ -28,12 +28,16 @@ public sealed class ProposerPool(ClusterContext cluster, Replica own) : IPropose
         }
     }
 
-    public async Task<Proposed> ProposeAsync(Key key, Change? change, long deadline)
+    public Task<Proposed> ProposeAsync(Key key, Change? change, long deadline) => RunAsync(key, change, null, deadline);
+
+    public Task<Proposed> StepAsync(Key key, LockStep lockStep, long deadline) => RunAsync(key, null, lockStep, deadline);
+
+    private async Task<Proposed> RunAsync(Key key, Change? change, LockStep? step, long deadline)
     {
         var slot = Rent(key);
         try
         {
-            return await slot.Proposer.ProposeAsync(change, deadline);
+            return await slot.Proposer.ProposeAsync(change, step, deadline);
         }
         finally
         {

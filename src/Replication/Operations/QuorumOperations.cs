@@ -28,11 +28,23 @@ public sealed class QuorumOperations
     public Task<ReadResult> ReadAsync(Key key, long deadline) => ReadAsync(key, deadline, ReadByProposingAsync);
 
     /// <param name="otherwise">Reads with proof if the quorum proves nothing.</param>
-    internal async Task<ReadResult> ReadAsync(Key key, long deadline, Func<Key, long, Task<ReadResult>> otherwise) =>
-        await QuorumRead.RunAsync(_cluster, key, deadline) is { } read
-        && await _operations.ResultOrExpireAsync(key, read.Entry, deadline) is { } result
+    internal async Task<ReadResult> ReadAsync(Key key, long deadline, Func<Key, long, Task<ReadResult>> otherwise)
+    {
+        var read = await QuorumRead.RunAsync(_cluster, key, deadline);
+        if (read?.Entry is { Lock: not null } locked) read = await VisibleAsync(key, locked, deadline);
+        return read is not null && await _operations.ResultOrExpireAsync(key, read.Entry, deadline) is { } result
             ? result
             : await otherwise(key, deadline);
+    }
+
+    private Task<ProvenEntry?> VisibleAsync(Key key, Entry locked, long deadline) =>
+        ForeignAttempts.VisibleAsync(_cluster, key, locked, deadline, () => QuorumRead.RunAsync(_cluster, key, deadline));
+
+    /// <summary>The proposers of this node, and the operations on them.</summary>
+    internal IProposer Proposers => _proposers;
+
+    /// <inheritdoc cref="Proposers"/>
+    internal KeyOperations Operations => _operations;
 
     /// <summary>Reads by proposing the identity if nothing else is proof.</summary>
     public Task<ReadResult> ReadByProposingAsync(Key key, long deadline) => _operations.ReadAsync(key, deadline);

@@ -145,7 +145,7 @@ internal sealed class QuorumRead : IReplyReceiver
     private void End()
     {
         _timer?.Dispose();
-        if (_tally.Verdict == ReadVerdict.Chosen) _done.SetResult(new(_tally.Entry));
+        if (_tally.Verdict == ReadVerdict.Chosen) _done.SetResult(new(_tally.Entry) { Epoch = Epoch });
         else if (_tally.StaleEpoch <= Epoch || Turn == MaxEpochs) _done.SetResult(null);
         else
             new QuorumRead(_cluster, _key, _deadline, _done)
@@ -158,4 +158,8 @@ internal sealed class QuorumRead : IReplyReceiver
 }
 
 /// <param name="Entry">The chosen entry; null if the key is proven to have none.</param>
-public sealed record ProvenEntry(Entry? Entry);
+public sealed record ProvenEntry(Entry? Entry)
+{
+    /// <summary>The clear epoch in which it was proven.</summary>
+    public long Epoch { get; init; } = Entry?.Epoch ?? 0;
+}

@@ -83,7 +83,7 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
     private async Task<long?> RevisionAsync(IReplicaLink peer, Key key, long clearEpoch) =>
         await peer.AskAsync(new Request.Read(key, ClearEpochs.Of(key, clearEpoch), Ballot.None), cluster)
             is Reply.ReadAnswer answer
-            ? answer.Entry?.Revision ?? 0
+            ? answer.Entry?.HighestRevision ?? 0
             : null;
 
     private async Task<PeerReply.CopyPoint?> PointAsync(IReplicaLink peer) =>

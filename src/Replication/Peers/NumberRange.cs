@@ -38,6 +38,9 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
     {
         PeerRequest.Protocol m => ProblemOf(m.Request),
         PeerRequest.Forward m => ProblemOf(m),
+        PeerRequest.ForwardStep m => Check("deadline", m.Deadline, LastTime)
+            ?? Check("expiry", (m.Step as LockStep.Release)?.Write?.ExpiresAt ?? 0, LastTime)
+            ?? ProblemOf((m.Step as LockStep.Take)?.Lock),
         PeerRequest.News m => ProblemOf(m.Status),
         PeerRequest.Changes m => Check("change number", m.Since, Limits.LastChange),
         _ => null,
@@ -54,6 +57,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
         PeerReply.Changes m => m.Keys.Select(changed =>
             Check("change number", changed.Change, Limits.LastChange) ?? ProblemOf(changed.Accepted))
             .FirstOrDefault(problem => problem is not null),
+        PeerReply.Stepped m => ProblemOf(m.Entry),
         PeerReply.Rows m => Epoch(m.Epoch),
         PeerReply.Written { Result: WriteResult.NotApplied { Fenced: { } m } } => Counter(m.Counter) ?? Epoch(m.Epoch),
         PeerReply.CopyPoint m => Epoch(m.Epoch) ?? Revision(m.Revision),
@@ -100,7 +104,11 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
         : Epoch(entry.Epoch)
             ?? Revision(entry.Revision)
             ?? Check("revision", Math.Max(entry.Since, entry.Applied.HighestRevision), entry.Revision)
-            ?? Check("expiry", entry.ExpiresAt, LastTime);
+            ?? Check("expiry", entry.ExpiresAt, LastTime)
+            ?? ProblemOf(entry.Lock);
+
+    private string? ProblemOf(KeyLock? held) =>
+        held is null ? null : Revision(held.Attempt.Revision) ?? Check("time", held.ArrivedAt, LastTime);
 
     private string? Counter(long counter) => Check("ballot counter", counter, Highest);
 

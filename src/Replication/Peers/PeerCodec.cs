@@ -27,6 +27,8 @@ internal static class PeerCodec
         Next = 24,
         Recall = 25,
         Traced = 30,
+        Step = 50,
+        Wound = 51,
     }
 
     public static void Write(ByteWriter to, PeerRequest request)
@@ -68,6 +70,16 @@ internal static class PeerCodec
                 EntryCodec.Write(to, m.Key);
                 to.Number(m.Deadline);
                 if (m.Change is { } change) ChangeCodec.Write(to, change);
+                break;
+            case PeerRequest.ForwardStep m:
+                to.Byte((byte)Kind.Step);
+                EntryCodec.Write(to, m.Key);
+                LockCodec.WriteStep(to, m.Step);
+                to.Number(m.Deadline);
+                break;
+            case PeerRequest.Wound m:
+                to.Byte((byte)Kind.Wound);
+                LockCodec.Write(to, m.Attempt);
                 break;
             case PeerRequest.Recall m:
                 to.Byte((byte)Kind.Recall);
@@ -154,6 +166,9 @@ internal static class PeerCodec
             Kind.ForwardedRead =>
                 new PeerRequest.Forward(EntryCodec.ReadKey(ref from), null, from.Number()),
             Kind.ForwardedChange => ReadForwardedChange(ref from),
+            Kind.Step =>
+                new PeerRequest.ForwardStep(EntryCodec.ReadKey(ref from), LockCodec.ReadStep(ref from), from.Number()),
+            Kind.Wound => new PeerRequest.Wound(LockCodec.ReadAttempt(ref from)),
             Kind.Recall => new PeerRequest.Recall(RecallCodec.ReadQuery(ref from)),
             _ => throw new CodecException($"Peer request kind {(byte)kind} is unknown."),
         };
@@ -183,6 +198,11 @@ internal static class PeerCodec
             case PeerReply.Shown m:
                 to.Byte((byte)Kind.ForwardedRead);
                 OutcomeCodec.Write(to, m.Result);
+                break;
+            case PeerReply.Stepped m:
+                to.Byte((byte)Kind.Step);
+                OutcomeCodec.Write(to, m.Result);
+                EntryCodec.WriteOptional(to, m.Entry);
                 break;
             case PeerReply.Recalled m:
                 to.Byte((byte)Kind.Recall);
@@ -257,6 +277,7 @@ internal static class PeerCodec
             Kind.Copies => ComparisonCodec.ReadCopies(ref from),
             Kind.ForwardedChange => new PeerReply.Written(OutcomeCodec.ReadWrite(ref from)),
             Kind.ForwardedRead => new PeerReply.Shown(OutcomeCodec.ReadRead(ref from)),
+            Kind.Step => new PeerReply.Stepped(OutcomeCodec.ReadWrite(ref from), EntryCodec.ReadOptional(ref from)),
             Kind.Recall => new PeerReply.Recalled(RecallCodec.ReadAnswer(ref from)),
             Kind.CopyPoint => new PeerReply.CopyPoint(from.Number(), from.Number(), from.Flag()),
             Kind.Reconfigure => ReadReconfigured(ref from),

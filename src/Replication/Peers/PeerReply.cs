@@ -29,6 +29,9 @@ public abstract record PeerReply
         internal static Protocol Of(Reply reply) => reply is Reply.Acceptance ? Acceptance : new(reply);
     }
 
+    /// <param name="Entry">The chosen entry; null if none is proven, and after a release.</param>
+    public sealed record Stepped(WriteResult Result, Entry? Entry) : PeerReply;
+
     public sealed record Pong(PeerStatus Status) : PeerReply;
 
     public sealed record Changes(IReadOnlyList<ChangedKey> Keys) : PeerReply;

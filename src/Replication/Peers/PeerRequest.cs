@@ -67,6 +67,14 @@ public abstract record PeerRequest
     /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
     public sealed record Forward(Key Key, Change? Change, long Deadline) : PeerRequest;
 
+    /// <summary>Forwards a step of a transaction to the owner of its key.</summary>
+    /// <param name="Step">Null: reads the chosen entry.</param>
+    /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
+    public sealed record ForwardStep(Key Key, LockStep? Step, long Deadline) : PeerRequest;
+
+    /// <summary>Asks the node of an attempt to give way to an older transaction (rule R95).</summary>
+    public sealed record Wound(SlotAttempt Attempt) : PeerRequest;
+
     /// <summary>Asks for a change among the ids that its key has dropped (rule R70).</summary>
     internal sealed record Recall(IdQuery Query) : PeerRequest;
 }

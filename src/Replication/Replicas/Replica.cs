@@ -273,12 +273,14 @@ public sealed class Replica : IDisposable
             var step = Acceptor.On(state, row, request);
             state = step.State;
             if (key is { } changed && !IsUnchanged(row, step.Row)) batch.Rows[changed] = step.Row;
-            if (request is Request.Accept m && step.Row.HasValueIn(m.Epoch) && !row.HasValueIn(m.Epoch))
+            if (request is Request.Accept m && step.Row?.Entry is { IsVacant: false } && !row.HasValueIn(m.Epoch))
                 Runs.Storing(m.Key);
             if (request is Request.Accept accept) DroppedIds.Add(row, accept);
             // Another node has raised the level: from now on no older program may read this disk.
             if (_store.Level < FeatureLevel.Times && step.Row?.Entry is { HasTimes: true })
-                batch.Level = FeatureLevel.Times;
+                batch.Level = Math.Max(batch.Level, FeatureLevel.Times);
+            if (_store.Level < FeatureLevel.Transactions && step.Row?.Entry is { Lock: not null })
+                batch.Level = FeatureLevel.Transactions;
             return step.Reply;
         }
     }

@@ -54,7 +54,7 @@ internal static class ReplicaScan
         }
 
         static HeldBallot Held(Register? row, long epoch) =>
-            row is { Entry: { } entry } && entry.Epoch == epoch ? new(row.Accepted, !entry.IsTombstone) : default;
+            row is { Entry: { } entry } && entry.Epoch == epoch ? new(row.Accepted, !entry.IsVacant) : default;
     }
 
     /// <summary>Applications may have millions of keys, which a listing of other keys passes in one step.</summary>

@@ -28,6 +28,16 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
     public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
         ChangeAsync(key, change, UnixTime.None, cancellationToken);
 
+    public bool HasTransactions => inner.HasTransactions;
+
+    public async ValueTask<WriteResult> TransactAsync(
+        TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken)
+    {
+        if (Outage is not { } outage) return await inner.TransactAsync(plan, deadline, cancellationToken);
+        await outage(plan.Keys[0], null);
+        return new WriteResult.NotApplied(Reason);
+    }
+
     public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
         inner.ClearAsync(revisionFloor, cancellationToken);
 

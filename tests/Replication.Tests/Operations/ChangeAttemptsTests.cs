@@ -107,6 +107,9 @@ public sealed class ChangeAttemptsTests : IAsyncLifetime
     /// <summary>B owns every key. Its grain keeps what it gets, and answers all calls alike.</summary>
     private sealed class HeldGrains : IKeyGrains
     {
+        public Task<Proposed> StepAsync(Key key, LockStep? lockStep, long deadline) =>
+            throw new NotSupportedException();
+
         public TaskCompletionSource<Change> First { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public TaskCompletionSource<WriteResult> Answer { get; } = new();

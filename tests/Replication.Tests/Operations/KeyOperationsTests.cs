@@ -129,6 +129,9 @@ public sealed class KeyOperationsTests : IDisposable
 
     private sealed class Answers(Queue<Proposed> answers) : IProposer
     {
+        public Task<Proposed> StepAsync(Key key, LockStep lockStep, long deadline) =>
+            throw new NotSupportedException();
+
         public Task<Proposed> ProposeAsync(Key key, Change? change, long deadline) =>
             Task.FromResult(answers.Dequeue());
     }

@@ -204,6 +204,9 @@ public sealed class NodeStoreTests
 
     private sealed class FakeGrains(NodeId owner) : IKeyGrains
     {
+        public Task<Proposed> StepAsync(Key key, LockStep? lockStep, long deadline) =>
+            throw new NotSupportedException();
+
         public int Active => 0;
 
         public TaskCompletionSource<(Key, Change, long)> Changed { get; } = new();

@@ -155,6 +155,9 @@ public sealed class OperationTests : IDisposable
 
     private sealed class NoGrains : IKeyGrains
     {
+        public Task<Proposed> StepAsync(Key key, LockStep? lockStep, long deadline) =>
+            throw new NotSupportedException();
+
         public int Active => 0;
 
         public NodeId? OwnerOf(Key key) => throw new InvalidOperationException("The change was about to be routed.");

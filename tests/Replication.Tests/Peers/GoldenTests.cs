@@ -68,6 +68,17 @@ public sealed class GoldenTests
             Forward(Change.Delete(Id) with { Fence = new(300, 3, new(Time)) { IsClosing = true } }),
             Forwarded + "0102" + "40" + "AC0203" + TimeHex + "01" + "0100" + "00" + "00000000" + "00" + "00" + "00"
         },
+        { new PeerRequest.ForwardStep(Name, null, Time), "32" + KeyHex + "00" + TimeHex },
+        {
+            new PeerRequest.ForwardStep(Name, new LockStep.Take(new(new(B, 5, 300), Time)), Time),
+            "32" + KeyHex + "01" + "0205AC02" + TimeHex + TimeHex
+        },
+        {
+            new PeerRequest.ForwardStep(
+                Name, new LockStep.Release(new(B, 5, 300), new(null, 0, new(Id, 7, false, 0))), Time),
+            "32" + KeyHex + "02" + "0205AC02" + "01" + "00" + "00" + "00010207" + TimeHex
+        },
+        { new PeerRequest.Wound(new(B, 5, 300)), "33" + "0205AC02" },
         {
             new PeerRequest.Recall(new(Name, Id, 0xdeadbeef, new(Time), new(300, new(5)))),
             "19" + KeyHex + "0102" + "EFBEADDE" + TimeHex + "AC0205"
@@ -88,6 +99,11 @@ public sealed class GoldenTests
         { new PeerReply.Next(Z), "18" + "01" + "017A" },
         { new PeerReply.Recalled(new(null, new(300, new(Time)))), "19" + "00" + "AC02" + TimeHex },
         { new PeerReply.Recalled(new(new WriteResult.Committed(7, true), new(7, new(5)))), "1901" + "010701" + "0705" },
+        {
+            new PeerReply.Stepped(
+                new WriteResult.Committed(7, false), Entry.Unwritten(1, 7) with { Lock = new(new(B, 5, 300), Time) }),
+            "32" + "010700" + "01" + "01070007" + "04" + "0205AC02" + TimeHex + "00"
+        },
         { new PeerReply.Unreachable("gone"), "05" + GoneHex },
         { new PeerReply.CopyPoint(2, 300, true), "09" + "02" + "AC02" + "01" },
         { new PeerReply.Reconfigured(null), "0A" + "00" },

@@ -103,8 +103,9 @@ public sealed class WatchTests : IAsyncLifetime
             Entry.Unwritten(1, 0), [new Proposal(Change.Set(new(9, 9), Bench.Text("half")), 0)]).Entry;
         var lone = new Request.Accept(Key.From("k"), 1, new(1_000, new(5), 1, 1), entry);
         _cluster["A"].Replica.Handle(lone, 1, _ => { });
-        await Poll.UntilAsync("it is decided", () => watch.All.Any(e => e.Key is not null));
-        Assert.Equal(await _cluster.GetAsync("B", "k"), watch.Delivered[^1] == "k=half" ? "half" : null);
+        await _cluster.SetAsync("A", "later", "1");
+        await watch.SeesAsync("later=1");
+        Assert.Equal(await _cluster.GetAsync("B", "k"), watch.Delivered.Contains("k=half") ? "half" : null);
     }
 
     [Fact]

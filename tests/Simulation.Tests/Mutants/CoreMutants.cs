@@ -64,7 +64,7 @@ internal static class CoreMutants
         new("an erased row's promise is forgotten", 1000, new Edit(
             typeof(Acceptor), "Erase", "Ballot.Max(row.Promised, row.Accepted)", "row.Accepted")),
         new("an erased row's revision is forgotten", 1000, new Edit(
-            typeof(Acceptor), "Erase", "Math.Max(state.Floor.Revision, row.Entry?.Revision ?? 0)",
+            typeof(Acceptor), "Erase", "Math.Max(state.Floor.Revision, row.Entry?.HighestRevision ?? 0)",
             "state.Floor.Revision")),
         new("a row is erased although it changed", 1000, new Edit(
             typeof(Acceptor), "Erase",

@@ -102,7 +102,7 @@ internal static class ReplicationMutants
             Theme = "floors",
         },
         new("a promise reports the floor only for an absent key", 200, new Edit(
-            typeof(Acceptor), "OnPrepare", "Math.Max(row?.Entry?.Revision ?? 0, state.Floor.Revision)",
+            typeof(Acceptor), "OnPrepare", "Math.Max(row?.Entry?.HighestRevision ?? 0, state.Floor.Revision)",
             "row?.Entry?.Revision ?? state.Floor.Revision"))
         {
             Theme = "floors",

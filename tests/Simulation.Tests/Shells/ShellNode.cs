@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
@@ -147,6 +148,16 @@ internal sealed class ShellGrains(ShellWorld world, ShellNode node) : IKeyGrains
 
     public Task<ReadResult> ReadAsync(Key key, long deadline) => Activation(key).ReadAsync(deadline);
 
+    public Task<Proposed> StepAsync(Key key, LockStep? lockStep, long deadline)
+    {
+        if (world.IsCalm || !world.Dice.Chance(world.Plan.GrainFails))
+            return Activation(key).StepAsync(lockStep, deadline);
+        // The call fails, and reaches the grain later all the same.
+        var delay = world.Dice.Around(world.Plan.Timing.Operation / 3);
+        node.Process!.Schedule(delay, () => _ = Activation(key).StepAsync(lockStep, deadline));
+        return Task.FromException<Proposed>(new TimeoutException());
+    }
+
     private Task<WriteResult> FailAsync(Key key, Change change, long deadline)
     {
         var call = new TaskCompletionSource<WriteResult>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -176,6 +187,8 @@ internal sealed class ShellGrain
 
     /// <summary>What it has begun it ends; nothing more is asked of it.</summary>
     public void GiveUp() => _proposer.Dispose();
+
+    public Task<Proposed> StepAsync(LockStep? step, long deadline) => _operations.StepAsync(_key, step, deadline);
 
     public Task<WriteResult> ChangeAsync(Change change, long deadline) =>
         _operations.ChangeAsync(_key, change, deadline);

@@ -1,4 +1,6 @@
 using OrleansKv.Consensus;
+using OrleansKv.Consensus.Codec;
+using OrleansKv.Replication.Operations;
 
 namespace OrleansKv.TestKit.Memory;
 
@@ -40,6 +42,30 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
             var batch = Batch.Apply(Current(key), [new Proposal(timed, long.MaxValue)]);
             _entries[key] = batch.Entry;
             return new(batch.Items[0].Result);
+        }
+    }
+
+    /// <summary>Decides on a copy of the entries, and again if one of them has changed meanwhile.</summary>
+    public async ValueTask<WriteResult> TransactAsync(TransactionPlan plan)
+    {
+        while (true)
+        {
+            Entry[] entries;
+            lock (_lock) entries = [.. plan.Keys.Select(Current)];
+            if (entries.Sum(entry => (long)(entry.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
+                return TransactionRules.TooMuchRead(plan);
+            if (TransactionRules.Earlier(plan, plan.Identity, entries) is { } earlier) return earlier;
+            var now = new UnixTime(clock.GetUtcNow().ToUnixTimeMilliseconds());
+            var decision = await plan.Decide(TransactionRules.States(entries), now);
+            var writes = TransactionRules.Writes(plan, plan.Identity, entries, decision);
+            if (LockCodec.WriteRecord(writes) is null) return TransactionRules.TooMuchWritten;
+            lock (_lock)
+            {
+                if (!entries.SequenceEqual(plan.Keys.Select(Current))) continue;
+                foreach (var key in writes.Keys)
+                    _entries[key] = new SlotState(1, writes).Resolve(key, Current(key) with { Lock = new(default, 0) });
+                return TransactionRules.Done;
+            }
         }
     }
 

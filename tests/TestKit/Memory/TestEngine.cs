@@ -28,6 +28,12 @@ public static class TestEngine
             Key key, Change change, UnixTime deadline, CancellationToken cancellationToken) =>
             store.ChangeAsync(key, change, cancellationToken);
 
+        public bool HasTransactions => store is MemoryStore;
+
+        public ValueTask<WriteResult> TransactAsync(
+            TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken) =>
+            (store as MemoryStore)?.TransactAsync(plan) ?? new(new WriteResult.NotApplied("No transactions."));
+
         public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
             store.ClearAsync(revisionFloor, cancellationToken);
 

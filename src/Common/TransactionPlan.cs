@@ -1,0 +1,55 @@
+namespace OrleansKv;
+
+/// <summary>A transaction as the store carries it out: its keys, and what it makes of their states.</summary>
+/// <param name="Keys">Distinct, at least one; all ordinary, or all of applications.</param>
+/// <param name="MayWrite">The indexes of those that a decision may update. None: nothing is locked or written.</param>
+/// <param name="Decide">
+/// Gets the state of each key, all of one instant, and the time from which a time to live counts. It may be called
+/// again with newer states, so it must have no effects. Others wait for it: after a second they abort it.
+/// </param>
+public sealed record TransactionPlan(
+    IReadOnlyList<Key> Keys, IReadOnlySet<int> MayWrite,
+    Func<IReadOnlyList<KeyState>, UnixTime, ValueTask<TransactionDecision>> Decide)
+{
+    public const string TooMuchWritten =
+        "A transaction may write at most 1 MiB of keys and values together, and each key counts about 50 bytes more: "
+        + "split it. Nothing was changed.";
+
+    /// <summary>
+    /// Has the id of the transaction, and of a client's request also its fingerprint and the age of a repeat. Nothing
+    /// else in it counts.
+    /// </summary>
+    public Change Identity { get; init; } = new(default, null, default);
+
+    /// <summary>The most bytes that the values of its keys may have together.</summary>
+    public long MaxReadBytes { get; init; } = long.MaxValue;
+}
+
+/// <summary>A key as a transaction finds it. An overdue value has expired.</summary>
+/// <param name="Value">Null if it has none.</param>
+/// <param name="Revision">An update gives the key the next one.</param>
+public sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, KeyVersion Version)
+{
+    /// <summary>As a get shows it; null if it has no value.</summary>
+    public ReadResult.Found? Found => Value is null
+        ? null
+        : new(Value, Revision, Expiry.IsNone ? null : DateTimeOffset.FromUnixTimeMilliseconds(Expiry.Milliseconds));
+}
+
+/// <summary>
+/// Differs after every change of a key, also after a deletion or a clear. For a key that was never written this holds
+/// only for half of timing.grace: after that, a later deletion may have been erased.
+/// </summary>
+/// <param name="Revision">0: no change of the key is known.</param>
+public readonly record struct KeyVersion(long Epoch, long Revision);
+
+/// <param name="Updates">At most one for each key.</param>
+/// <param name="Receipt">What a repeat of the request gets, if it has a fingerprint and there are updates.</param>
+public sealed record TransactionDecision(IReadOnlyList<KeyUpdate> Updates, ReadOnlyMemory<byte> Receipt = default)
+{
+    public static readonly TransactionDecision None = new([]);
+}
+
+/// <param name="Index">Of the key in the plan.</param>
+/// <param name="Value">Null: the key is deleted.</param>
+public readonly record struct KeyUpdate(int Index, Value? Value, UnixTime Expiry = default);

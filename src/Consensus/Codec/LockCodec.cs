@@ -1,0 +1,86 @@
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Consensus.Codec;
+
+/// <summary>The locks, steps and records of transactions as bytes.</summary>
+public static class LockCodec
+{
+    private enum Kind : byte
+    {
+        Read = 0,
+        Take = 1,
+        Release = 2,
+    }
+
+    public static void Write(ByteWriter to, SlotAttempt attempt)
+    {
+        to.Node(attempt.Node);
+        to.Byte((byte)attempt.Slot);
+        to.Number(attempt.Revision);
+    }
+
+    public static SlotAttempt ReadAttempt(ref ByteReader from)
+    {
+        var attempt = new SlotAttempt(from.Node(), from.Byte(), from.Number());
+        return attempt.Slot < SlotAttempt.Slots ? attempt : throw new CodecException("A lock names no slot.");
+    }
+
+    public static void Write(ByteWriter to, KeyLock held)
+    {
+        Write(to, held.Attempt);
+        to.Number(held.ArrivedAt);
+    }
+
+    public static KeyLock ReadLock(ref ByteReader from) => new(ReadAttempt(ref from), from.Number());
+
+    /// <param name="step">Null: a read.</param>
+    public static void WriteStep(ByteWriter to, LockStep? step)
+    {
+        to.Byte((byte)(step is null ? Kind.Read : step is LockStep.Take ? Kind.Take : Kind.Release));
+        if (step is LockStep.Take take) Write(to, take.Lock);
+        if (step is not LockStep.Release release) return;
+        Write(to, release.Attempt);
+        to.Flag(release.Write is not null);
+        if (release.Write is { } write) Write(to, write);
+    }
+
+    public static LockStep? ReadStep(ref ByteReader from) => (Kind)from.Byte() switch
+    {
+        Kind.Read => null,
+        Kind.Take => new LockStep.Take(ReadLock(ref from)),
+        Kind.Release => new LockStep.Release(ReadAttempt(ref from), from.Flag() ? ReadWrite(ref from) : null),
+        var other => throw new CodecException($"Step {(byte)other} of a transaction is unknown."),
+    };
+
+    /// <returns>The value of a slot; null if the writes do not fit into one.</returns>
+    public static Value? WriteRecord(IReadOnlyDictionary<Key, LockedWrite> writes)
+    {
+        var to = new ByteWriter();
+        foreach (var (key, write) in writes)
+        {
+            EntryCodec.Write(to, key);
+            Write(to, write);
+            if (to.Length > Limits.ValueBytes) return null;
+        }
+        return new(to.WrittenMemory, Value.Binary);
+    }
+
+    public static Dictionary<Key, LockedWrite> ReadRecord(Value slot)
+    {
+        var writes = new Dictionary<Key, LockedWrite>();
+        for (var from = new ByteReader(slot.Bytes.Span); from.Remaining > 0;)
+            writes[EntryCodec.ReadKey(ref from)] = ReadWrite(ref from);
+        return writes;
+    }
+
+    private static void Write(ByteWriter to, LockedWrite write)
+    {
+        to.Flag(write.Value is not null);
+        if (write.Value is { } value) to.Value(value);
+        to.Number(write.ExpiresAt);
+        AppliedChanges.WriteOne(to, write.Change);
+    }
+
+    private static LockedWrite ReadWrite(ref ByteReader from) =>
+        new(from.Flag() ? from.Value() : null, from.Number(), AppliedChanges.ReadOne(ref from, withValue: true));
+}

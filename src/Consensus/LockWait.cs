@@ -1,0 +1,35 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>What a proposer does about the lock for which its operations wait (rule R95).</summary>
+internal sealed class LockWait(ProposerTiming timing, Queue<Effect> effects)
+{
+    private KeyLock? _awaited;
+    private long _since;
+    private bool _hasOlderWaiter;
+
+    /// <summary>When <see cref="Tick"/> is due; MaxValue: never.</summary>
+    public long WakeAt { get; private set; } = long.MaxValue;
+
+    /// <summary>Notes which operations a batch has left waiting.</summary>
+    public void After(Batch batch, long now)
+    {
+        if ((batch.HasWaiters ? batch.Entry.Lock : null) is not { } held)
+        {
+            End();
+            return;
+        }
+        if (held != _awaited) (_awaited, _since, _hasOlderWaiter, WakeAt) = (held, now, false, now + timing.LockPoll);
+        if (_hasOlderWaiter || batch.OldestWaiter?.IsOlderThan(held) is not true) return;
+        _hasOlderWaiter = true;
+        effects.Enqueue(new Effect.Wound(held.Attempt));
+    }
+
+    public void Tick(long now)
+    {
+        if (now < WakeAt) return;
+        WakeAt = now + timing.LockPoll;
+        effects.Enqueue(new Effect.Inquire(_awaited!.Attempt, MustEnd: now - _since >= timing.LockPatience));
+    }
+
+    public void End() => (_awaited, WakeAt) = (null, long.MaxValue);
+}

@@ -1,0 +1,27 @@
+using OrleansKv.Consensus.Codec;
+
+namespace OrleansKv.Consensus;
+
+/// <summary>The chosen entry of a slot, and what it says about the attempts of that slot (rule R91).</summary>
+/// <param name="Record">The writes of the attempt at the revision before; empty if it has committed none.</param>
+public sealed record SlotState(long Revision, IReadOnlyDictionary<Key, LockedWrite> Record)
+{
+    /// <summary>The value of a slot without a record.</summary>
+    public static readonly Value Empty = new(ReadOnlyMemory<byte>.Empty, Value.Binary);
+
+    /// <param name="slot">Null if the slot has no entry.</param>
+    public static SlotState Of(Entry? slot) => new(slot?.Revision ?? 0, LockCodec.ReadRecord(slot?.Value ?? Empty));
+
+    public bool IsOpen(SlotAttempt attempt) => Revision <= attempt.Revision;
+
+    /// <summary>The step that ends the lock of an attempt that is no longer open.</summary>
+    public LockStep.Release ReleaseOf(SlotAttempt attempt, Key key) =>
+        new(attempt, Revision == attempt.Revision + 1 ? Record.GetValueOrDefault(key) : null);
+
+    /// <summary>
+    /// A locked entry as it is once its lock is released: with the write, if the attempt has committed one at this
+    /// base. Nothing is stored. An attempt that is open counts as aborted.
+    /// </summary>
+    public Entry Resolve(Key key, Entry locked) =>
+        Batch.Apply(locked, [new Proposal(null, 0) { Step = ReleaseOf(locked.Lock!.Attempt, key) }]).Entry;
+}

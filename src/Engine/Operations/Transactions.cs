@@ -1,0 +1,161 @@
+using System.Text;
+
+namespace OrleansKv.Engine;
+
+/// <summary>Transactions as clients send them: comparisons, then one of two lists of operations.</summary>
+public static class Transactions
+{
+    /// <param name="bytesOf">The memory that a value takes in the door's answer.</param>
+    public static async ValueTask<Result<TransactionOutcome>> TransactAsync(
+        this StoreEngine engine, Caller caller, TransactionRequest request, Func<Value, long> bytesOf,
+        CancellationToken cancellation)
+    {
+        if (RefusalOf(engine, caller, request) is { } refusal) return refusal;
+        var run = new Run(engine, caller, request, bytesOf);
+        var ended = await engine.TransactAsync(caller, run.Plan(), cancellation);
+        if ((ended.Refusal ?? (ended.Value is WriteResult.Committed { Value: null } ? run.Refusal : null)) is { } late)
+            return late;
+        return ended.Value switch
+        {
+            WriteResult.Committed { Value: { } receipt } => TransactionReceipt.Read(receipt.Bytes.Span),
+            WriteResult.Committed => run.Outcome!,
+            var failure => new TransactionOutcome(failure, false, []),
+        };
+    }
+
+    /// <summary>The states of distinct keys at one instant. It writes nothing, unless they keep changing.</summary>
+    public static async ValueTask<Result<IReadOnlyList<KeyState>>> ReadTogetherAsync(
+        this StoreEngine engine, Caller caller, IReadOnlyList<Key> keys, CancellationToken cancellation)
+    {
+        KeyState[] read = [];
+        var plan = new TransactionPlan(keys, new HashSet<int>(), (states, _) =>
+        {
+            read = [.. states];
+            return new(TransactionDecision.None);
+        });
+        var ended = await engine.TransactAsync(caller, plan, cancellation);
+        if (ended.Refusal is { } refusal) return refusal;
+        if (ended.Value is WriteResult.Committed) return read;
+        return ended.Value is WriteResult.TooLong(var reason)
+            ? new Refusal.Invalid(reason)
+            : new Refusal.Unavailable(OutcomeTable.Describe(ended.Value).Reason);
+    }
+
+    /// <summary>Both lists are checked, whichever would be carried out.</summary>
+    private static Refusal? RefusalOf(StoreEngine engine, Caller caller, TransactionRequest request)
+    {
+        var limit = engine.Options.MaxBatchOperations;
+        if (Math.Max(request.If.Count, Math.Max(request.Then.Count, request.Else.Count)) > limit)
+            return new Refusal.Invalid($"Each list of a transaction may have at most {limit:N0} items: split it.");
+        foreach (var (key, change) in request.Then.Concat(request.Else))
+            if (change is not null && engine.RefusalOf(caller, key, change) is { } refusal)
+                return refusal;
+        return null;
+    }
+
+    private sealed class Run(StoreEngine engine, Caller caller, TransactionRequest request, Func<Value, long> bytesOf)
+    {
+        private readonly OrderedDictionary<Key, int> _indexes = [];
+
+        /// <summary>The memory that earlier decisions have reserved for the answer.</summary>
+        private long _reserved;
+
+        /// <summary>Of the last decision.</summary>
+        public TransactionOutcome? Outcome { get; private set; }
+
+        /// <summary>Not null if the answer of the last decision had no room.</summary>
+        public Refusal? Refusal { get; private set; }
+
+        public TransactionPlan Plan()
+        {
+            var operations = request.Then.Concat(request.Else).ToList();
+            foreach (var key in request.If.Select(test => test.Key).Concat(operations.Select(step => step.Key)))
+                _indexes.TryAdd(key, _indexes.Count);
+            var written = operations.Where(step => step.Change is not null).Select(step => _indexes[step.Key]);
+            var plan = new TransactionPlan([.. _indexes.Keys], written.ToHashSet(), (found, now) => new(Decide(found, now)));
+            return request.Idempotency is { } given ? plan with { Identity = given.IdentifyTransaction(Hash()) } : plan;
+        }
+
+        private TransactionDecision Decide(IReadOnlyList<KeyState> found, UnixTime now)
+        {
+            var keys = new KeyStates(found, now);
+            var succeeded = request.If.All(test =>
+                keys[_indexes[test.Key]] is var key && test.Condition.HoldsFor(key.Value, key.Revision));
+            var results = new List<OperationResult>();
+            foreach (var (key, change) in succeeded ? request.Then : request.Else)
+            {
+                var result = Carry(keys, _indexes[key], change);
+                if (result.Written is { } failure and not WriteResult.Committed && !IsNothingToDelete(change!, failure))
+                {
+                    (Outcome, Refusal) = (new(failure, succeeded, []) { RefusedAt = results.Count }, null);
+                    return TransactionDecision.None;
+                }
+                results.Add(result);
+            }
+            (Outcome, Refusal) = (new(new WriteResult.Committed(0, false), succeeded, results), NoRoom(results));
+            return Refusal is not null
+                ? TransactionDecision.None
+                : new(keys.Updates, request.Idempotency is null ? default : TransactionReceipt.Write(Outcome));
+        }
+
+        private OperationResult Carry(KeyStates keys, int index, Change? change)
+        {
+            if (change is null) return new(null, Read: keys[index].Found ?? (ReadResult)new ReadResult.Absent());
+            if (change.Operation.NeedsKey && keys[index].Value is null)
+                return new(null, Written: new WriteResult.ConditionFailed(null));
+            if (change.Operation.Grows) change = change with { By = engine.MaxValueBytes(caller) };
+            return new(null, Written: keys.Apply(index, change));
+        }
+
+        private static bool IsNothingToDelete(Change change, WriteResult failure) =>
+            change is { IsDelete: true, Condition.Kind: ConditionKind.Always } && failure is WriteResult.ConditionFailed;
+
+        /// <summary>Before the commit: a value that a change returns may exist nowhere else afterwards.</summary>
+        private Refusal? NoRoom(List<OperationResult> results)
+        {
+            var values = results
+                .Select(result => (result.Read as ReadResult.Found)?.Value ?? (result.Written as WriteResult.Committed)?.Value)
+                .OfType<Value>().ToList();
+            var limit = Math.Max(engine.Options.MaxBatchAnswerBytes, Limits.ValueBytes);
+            if (values.Sum(value => (long)value.Bytes.Length) > limit)
+                return new Refusal.Invalid($"A transaction may return at most {limit:N0} bytes; nothing was changed.");
+            var more = values.Sum(bytesOf) - _reserved;
+            if (more > 0 && !caller.TryTake(more)) return new Refusal.Overloaded();
+            _reserved += Math.Max(0, more);
+            return null;
+        }
+
+        private uint Hash() => Crc32C.Of(Encoding.UTF8.GetBytes(string.Join('\0', [
+            .. request.If.Select(test => $"{test.Key}\0{new Change(default, null, test.Condition).HashOfRequest()}"),
+            "then", .. request.Then.Select(Describe), "else", .. request.Else.Select(Describe)])));
+
+        private static string Describe(KeyOperation step) => $"{step.Key}\0{step.Change?.HashOfRequest()}";
+    }
+}
+
+/// <summary>
+/// If all comparisons hold, the first list is carried out, and otherwise the second: in order, and all or nothing.
+/// </summary>
+/// <remarks>
+/// A delete whose condition is <see cref="Condition.Always"/> may find no value: its result says so, and the others are
+/// carried out. Any other change that fails is refused, and then nothing is written.
+/// </remarks>
+public sealed record TransactionRequest(
+    IReadOnlyList<KeyCondition> If, IReadOnlyList<KeyOperation> Then, IReadOnlyList<KeyOperation> Else)
+{
+    public Idempotency? Idempotency { get; init; }
+}
+
+public readonly record struct KeyCondition(Key Key, Condition Condition);
+
+/// <param name="Result">Committed if a list was carried out; otherwise why not, as for one change.</param>
+/// <param name="Succeeded">Whether the comparisons held. Valid if a list was carried out or refused.</param>
+/// <param name="Results">One for each operation of the list that was carried out.</param>
+public sealed record TransactionOutcome(WriteResult Result, bool Succeeded, IReadOnlyList<OperationResult> Results)
+{
+    /// <summary>The index of the operation whose failure is the result; null if it is that of no operation.</summary>
+    public int? RefusedAt { get; init; }
+
+    /// <summary>An earlier request with the idempotency key has committed. The results of its gets are empty.</summary>
+    public bool IsRepeat { get; init; }
+}

@@ -1,0 +1,46 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Background;
+
+/// <summary>
+/// Empties the slots whose last record has stayed: it holds values that may have been deleted since. A node empties its
+/// own first. Any voter empties those of a node that is down or was removed.
+/// </summary>
+internal sealed class SlotCleaner(Replica replica, SlotPool slots, ClusterContext cluster)
+{
+    /// <summary>Between two looks, in milliseconds.</summary>
+    private const int Pause = 5000;
+
+    /// <summary>Looks after which the slot of another node is emptied.</summary>
+    private const int ForeignLooks = 6;
+
+    /// <summary>How often each record has been seen, by its slot at its revision.</summary>
+    private Dictionary<SlotAttempt, int> _seen = [];
+
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        while (true)
+        {
+            await cluster.PauseAsync(Pause, cancellation);
+            if (cancellation.IsCancellationRequested) return;
+            if (!cluster.MayPropose() || replica.TryRead(Records) is not { } records) continue;
+            _seen = records.ToDictionary(slot => slot, slot => _seen.GetValueOrDefault(slot) + 1);
+            foreach (var (slot, looks) in _seen)
+                if (looks > (slot.Node == cluster.Self ? 1 : ForeignLooks) && !cancellation.IsCancellationRequested)
+                    await slots.EmptyAsync(slot).WaitAsync(cancellation).ConfigureAwait(
+                        ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+    }
+
+    private static List<SlotAttempt> Records(IAcceptorStore store)
+    {
+        var found = new List<SlotAttempt>();
+        foreach (var key in store.Scan(SlotAttempt.SlotPrefix, null, NodeId.Last * SlotAttempt.Slots))
+            if (SlotAttempt.OfSlot(key) is { } slot && store.Read(key)?.Entry is { Value.Bytes.Length: > 0 } entry)
+                found.Add(slot with { Revision = entry.Revision });
+        return found;
+    }
+}

@@ -1,0 +1,43 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Sees the transactions through that this node receives (docs/protocol.md, Transactions): one attempt after the other,
+/// until one is not aborted.
+/// </summary>
+internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOwners owners, QuorumOperations quorum)
+{
+    /// <summary>
+    /// Transactions of this node that ask for the same key at a time: one holds it, and the next one waits at its
+    /// proposer to share the accept of the release. More would only take slots, and abort each other.
+    /// </summary>
+    private const int PerKey = 2;
+
+    private static readonly WriteResult Starved =
+        new WriteResult.NotApplied("Other transactions on these keys kept coming first.");
+
+    private readonly Turns<Key> _turns = new(PerKey, cluster);
+    private readonly InstantRead _instant = new(cluster, replica, owners, quorum.Operations);
+
+    public SlotPool Slots { get; } = new(cluster, owners, quorum.Proposers);
+
+    /// <param name="deadline">On <see cref="ClusterContext.Now"/>. One more round may be spent on the outcome.</param>
+    public async Task<WriteResult> RunAsync(TransactionPlan plan, long deadline)
+    {
+        if (cluster.NoVote is { } noVote) return noVote;
+        if (await quorum.Operations.WaitForClocksAsync(deadline) is not { } now)
+            return cluster.ReachesMajority ? KeyOperations.ClocksUnknown : cluster.NoMajority;
+        if (plan.MayWrite.Count == 0 && await _instant.TryAsync(plan, deadline) is { } read) return read;
+        var stamp = cluster.WithSentAfter(plan.Identity) with { LastSentBy = new(now) };
+        using var turn = await _turns.EnterAsync(plan.Keys, deadline);
+        while (turn is not null && cluster.Now < deadline)
+        {
+            if (await Slots.TakeAsync(deadline) is not { } slot) break;
+            var attempt = new LockingAttempt(cluster, owners, Slots, slot, plan, stamp);
+            if (await attempt.RunAsync(deadline) is { } result) return result;
+        }
+        return cluster.NoVote ?? (cluster.ReachesMajority ? Starved : cluster.NoMajority);
+    }
+}

@@ -1,0 +1,89 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Reads several keys at one instant without writing: it gets all of them twice, and if none has changed, all had
+/// these values between the two (rule R101).
+/// </summary>
+internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOwners owners, KeyOperations operations)
+{
+    /// <summary>Comparisons before it gives up; the second get of one is the first of the next.</summary>
+    private const int Tries = 2;
+
+    /// <returns>Null if the keys kept changing: then they have to be locked.</returns>
+    public async Task<WriteResult?> TryAsync(TransactionPlan plan, long deadline)
+    {
+        var (began, before) = (cluster.Now, (KeyState[]?)null);
+        for (var gets = 0; gets <= Tries; gets++)
+        {
+            var proven = await ProveTogetherAsync(plan, deadline);
+            if (proven is null) return TransactionRules.TooMuchRead(plan);
+            var got = await Task.WhenAll(plan.Keys.Select((key, i) => GetAsync(key, proven[i], deadline)));
+            if (got.Contains(null)) return new WriteResult.NotApplied(KeyOperations.NoMajority);
+            var states = Array.ConvertAll(got, read => TransactionRules.StateOf(read!.Entry, read.Epoch));
+            if (states.Sum(state => (long)(state.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
+                return TransactionRules.TooMuchRead(plan);
+            if (states.Length == 1 || (before is not null && IsUnchanged(before, states, began)))
+            {
+                await plan.Decide(states, new(cluster.Clock.Latest));
+                return TransactionRules.Done;
+            }
+            before = states;
+        }
+        return null;
+    }
+
+    /// <summary>No entry, twice, proves nothing if a tombstone could have been erased in between.</summary>
+    private bool IsUnchanged(KeyState[] before, KeyState[] after, long began) =>
+        cluster.Now - began < cluster.Timing.Grace / 2
+        && before.Zip(after).All(pair => pair.First.Version == pair.Second.Version);
+
+    /// <summary>One round for all keys: a majority with the ballot of this replica proves its entry (rule R20).</summary>
+    /// <returns>For each key null if that is no proof; null if the values are too large.</returns>
+    private async Task<ProvenEntry?[]?> ProveTogetherAsync(TransactionPlan plan, long deadline)
+    {
+        var proven = new ProvenEntry?[plan.Keys.Count];
+        var ask = new PeerRequest.Ballots(plan.Keys) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
+        if (await cluster.Links[0].AskAsync(ask) is not PeerReply.Ballots own) return proven;
+        var others = await Majority.AskAsync(
+            cluster, ask,
+            reply => reply is PeerReply.Ballots other && other.Epoch == own.Epoch && other.Held.Count == proven.Length
+                ? other
+                : null,
+            Math.Min(deadline, cluster.Now + cluster.Timing.Round), own);
+        var bytes = 0L;
+        for (var i = 0; others is not null && i < proven.Length; i++)
+        {
+            var (accepted, epoch, index) = (own.Held[i].Accepted, ClearEpochs.Of(plan.Keys[i], own.Epoch), i);
+            if (others.Any(other => other.Held[index].Accepted != accepted)) continue;
+            if (accepted.IsNone) proven[i] = new(null) { Epoch = epoch };
+            else if (replica.TryReadRow(plan.Keys[i], out var row) && row?.Holds(accepted, epoch) is true)
+                proven[i] = new(row.Entry);
+            if ((bytes += proven[i]?.Entry?.Value?.Bytes.Length ?? 0) > plan.MaxReadBytes) return null;
+        }
+        return proven;
+    }
+
+    /// <summary>A get that also shows the revision of a tombstone, and the clear epoch.</summary>
+    /// <param name="read">The chosen entry, if it is proven already.</param>
+    private async Task<ProvenEntry?> GetAsync(Key key, ProvenEntry? read, long deadline)
+    {
+        for (; cluster.Now < deadline; read = null)
+        {
+            read ??= await ChosenAsync(key, deadline);
+            if (read?.Entry is { Lock: not null } locked) read = await VisibleAsync(key, locked, deadline);
+            if (read?.Entry is not { } entry || !cluster.IsDue(entry)) return read;
+            if (await operations.ResultOrExpireAsync(key, entry, deadline) is ReadResult.Unavailable) break;
+        }
+        return null;
+    }
+
+    private Task<ProvenEntry?> VisibleAsync(Key key, Entry locked, long deadline) =>
+        ForeignAttempts.VisibleAsync(cluster, key, locked, deadline, () => ChosenAsync(key, deadline));
+
+    private async Task<ProvenEntry?> ChosenAsync(Key key, long deadline) =>
+        await QuorumRead.RunAsync(cluster, key, deadline) ?? (await owners.StepAsync(key, null, deadline)).Proven;
+}

@@ -1,0 +1,50 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>The attempts at transactions that this node has open, and how the earlier ones ended.</summary>
+internal sealed class OpenAttempts
+{
+    private readonly ConcurrentDictionary<SlotAttempt, Action> _wounds = new();
+    private readonly long[] _ends = new long[Enum.GetValues<AttemptEnd>().Length];
+    private long _waits;
+
+    /// <summary>Operations that have waited for a lock at a proposer of this node.</summary>
+    public long Waits => Volatile.Read(ref _waits);
+
+    /// <param name="wound">Has the attempt give way, unless it holds all its locks already.</param>
+    public void Begin(SlotAttempt attempt, Action wound) => _wounds[attempt] = wound;
+
+    public void End(SlotAttempt attempt, AttemptEnd end)
+    {
+        _wounds.TryRemove(attempt, out _);
+        Interlocked.Increment(ref _ends[(int)end]);
+    }
+
+    public void Wound(SlotAttempt attempt) => _wounds.GetValueOrDefault(attempt)?.Invoke();
+
+    public void CountWait() => Interlocked.Increment(ref _waits);
+
+    public IEnumerable<Measurement<long>> ReadEnds() => Enum.GetValues<AttemptEnd>().Select(end => new Measurement<long>(
+        Volatile.Read(ref _ends[(int)end]),
+        new KeyValuePair<string, object?>("orleanskv.outcome", end.ToString().ToLowerInvariant())));
+}
+
+/// <summary>How an attempt at a transaction ended.</summary>
+internal enum AttemptEnd
+{
+    /// <summary>It could not get its locks, or was aborted by another operation or a clear.</summary>
+    Aborted,
+
+    /// <summary>It gave way to an older transaction.</summary>
+    Conflict,
+
+    Committed,
+
+    /// <summary>It had nothing to write.</summary>
+    Unchanged,
+
+    Unknown,
+}

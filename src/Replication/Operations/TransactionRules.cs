@@ -1,0 +1,64 @@
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Codec;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>What a transaction makes of the entries that it has locked or read. No I/O.</summary>
+public static class TransactionRules
+{
+    public static readonly WriteResult Done = new WriteResult.Committed(0, false);
+
+    public static readonly WriteResult TooMuchWritten = new WriteResult.TooLong(TransactionPlan.TooMuchWritten);
+
+    /// <summary>Up to so many bytes in all, every written key keeps the receipt: a busy key soon drops its own.</summary>
+    private const int SharedReceiptBytes = 4096;
+
+    public static WriteResult TooMuchRead(TransactionPlan plan) => new WriteResult.TooLong(
+        $"The keys of a transaction may hold at most {plan.MaxReadBytes:N0} bytes together: use fewer keys. Nothing was "
+        + "changed.");
+
+    public static KeyState[] States(Entry[] entries) => Array.ConvertAll(entries, entry => StateOf(entry, entry.Epoch));
+
+    public static KeyState StateOf(Entry? entry, long epoch) => new(
+        entry?.Value, entry?.Revision ?? 0, new(entry is { IsTombstone: false } ? entry.ExpiresAt : 0),
+        new(epoch, entry is null or { IsBlank: true } ? 0 : entry.Revision));
+
+    /// <summary>Looks for an earlier request with the same id, under the locks (rule R102).</summary>
+    /// <returns>Null if there definitely was none that committed.</returns>
+    public static WriteResult? Earlier(TransactionPlan plan, Change stamp, Entry[] entries)
+    {
+        if (stamp.Fingerprint == 0) return null;
+        var written = plan.MayWrite.Select(index => entries[index]).ToList();
+        var found = written.Select(entry => entry.Find(stamp.Id)).OfType<AppliedChange>().ToList();
+        if (found.Any(applied => !stamp.IsRequestOf(applied))) return new WriteResult.IdempotencyMismatch();
+        if (found.Find(applied => applied.Value is not null).Value is { } receipt)
+            return new WriteResult.Committed(0, false) { Value = receipt };
+        return found.Count > 0 || written.Any(entry => stamp.MayBeDroppedBy(entry)) ? OutcomeTable.Forgotten : null;
+    }
+
+    /// <summary>The record of the transaction. If the receipt does not fit into it, a repeat ends as forgotten.</summary>
+    public static Dictionary<Key, LockedWrite> Writes(
+        TransactionPlan plan, Change stamp, Entry[] entries, TransactionDecision decision)
+    {
+        var updates = decision.Updates;
+        if (updates.Any(update => !plan.MayWrite.Contains(update.Index)))
+            throw new InvalidOperationException("A transaction writes only the keys that it has declared.");
+        if (stamp.Fingerprint == 0 || updates.Count == 0 || decision.Receipt.Length > Limits.ValueBytes)
+            return With(null, -1);
+        var receipt = new Value(decision.Receipt, Value.Binary);
+        var keeper = (long)receipt.Bytes.Length * updates.Count <= SharedReceiptBytes
+            ? -1
+            : updates.MinBy(update => update.Value?.Bytes.Length ?? 0).Index;
+        return With(receipt, keeper) is var writes && LockCodec.WriteRecord(writes) is not null ? writes : With(null, -1);
+
+        Dictionary<Key, LockedWrite> With(Value? kept, int only) => updates.ToDictionary(
+            update => plan.Keys[update.Index],
+            update => new LockedWrite(update.Value, update.Value is null ? 0 : update.Expiry.Milliseconds, new(
+                stamp.Id, entries[update.Index].Revision + 1, entries[update.Index].IsTombstone, stamp.Fingerprint,
+                SentBy: stamp.LastSentBy.Milliseconds)
+            {
+                ReturnedValue = stamp.Fingerprint != 0,
+                Value = only < 0 || only == update.Index ? kept : null,
+            }));
+    }
+}
