@@ -28,6 +28,7 @@ fi
 for project in Core Client Grains.Abstractions Client.Orleans Orleans Orleans.Embedded AspNetCore DistributedLock; do
   dotnet pack "$root/src/$project" "${pack[@]}"
 done
+for project in Orleans.TestingHost Aspire.Hosting; do dotnet pack "$root/src/$project" "${pack[@]}"; done
 # Names of the first release, which now only depend on OrleansKv.Client.
 for project in Client.Http Client.Abstractions; do dotnet pack "$root/src/$project" "${pack[@]}"; done
 

@@ -14,7 +14,7 @@ namespace OrleansKv.Embedded;
 /// </summary>
 internal sealed class EmbeddedLifecycle(
     EmbeddedNode node, IOptions<ClusterOptions> ids, IServiceProvider services, ILogger<EmbeddedNode> log,
-    TimeProvider time) : IHostedLifecycleService, IDisposable
+    TimeProvider time) : IHostedLifecycleService, IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
@@ -81,12 +81,16 @@ internal sealed class EmbeddedLifecycle(
         _isSiloUp = false;
         await _stopped.CancelAsync();
         await _watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await node.DisposeAsync();
+        await node.CloseAsync();
         if (node.Failure is { } failure)
             throw new IOException($"The replica of this silo has failed: {failure.Message}", failure);
     }
 
-    public void Dispose() => _stopped.Cancel();
+    public async ValueTask DisposeAsync()
+    {
+        await _stopped.CancelAsync();
+        await node.CloseAsync();
+    }
 
     /// <summary>
     /// The store ends with this node. Silos that are stopped later could not write any more, so their grains are

@@ -20,11 +20,13 @@ namespace OrleansKv.Embedded;
 
 /// <summary>The node in a silo's process, if it has one, and the providers' client of the store.</summary>
 internal sealed class EmbeddedNode(
-    IOptions<OrleansKvEmbeddedOptions> given, ILoggerFactory logs, IHostApplicationLifetime life,
+    IOptions<OrleansKvEmbeddedOptions> given, ILoggerFactory logs, IHostApplicationLifetime? life,
     IOptions<HostOptions> hosting, IOptions<ClusterOptions> cluster, SiloStop siloStop, TimeProvider time,
     IMeterFactory? meters = null)
-    : ILocalEngine, IAsyncDisposable
+    : ILocalEngine
 {
+    private const int PortAttempts = 5;
+
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Silos that are started together have met by then.</summary>
@@ -52,6 +54,8 @@ internal sealed class EmbeddedNode(
 
     /// <summary>False before the start, and for a silo that uses the replicas of others.</summary>
     public bool HasReplica => _node is not null;
+
+    public string? DataFolder => _options.DataFolder;
 
     public ReplicaHost Host => Node.Replica;
 
@@ -81,6 +85,21 @@ internal sealed class EmbeddedNode(
     private bool EndsHost =>
         hosting.Value.BackgroundServiceExceptionBehavior == BackgroundServiceExceptionBehavior.StopHost;
 
+    /// <summary>A store of one node on this machine that belongs to no silo, for tests and development.</summary>
+    public static EmbeddedNode Alone(string folder, int? httpPort, ILoggerFactory logs)
+    {
+        var options = new OrleansKvEmbeddedOptions
+        {
+            Nodes = { "127.0.0.1:0" },
+            DataFolder = folder,
+            HttpPort = httpPort,
+            ReserveMiB = 16, // half of it is allocated, and many tests run together
+        };
+        return new(
+            Options.Create(options), logs, null, Options.Create(new HostOptions()),
+            Options.Create(new ClusterOptions()), new(logs.CreateLogger<SiloStop>()), RealTime.Clock);
+    }
+
     /// <param name="application">The same for all providers of a silo.</param>
     public IKeyValueClient ClientOf(string application)
     {
@@ -105,24 +124,24 @@ internal sealed class EmbeddedNode(
                 await WaitAsync(() => AskNodesAsync(cancellation), cancellation);
                 return;
             }
-            await OpenAsync(_options.ToNode(Machine.Current()), cancellation);
+            await OpenAsync(cancellation);
             await WaitAsync(AskReplicaAsync, cancellation);
         }
         catch (Exception e)
         {
-            await DisposeAsync(); // a host that did not start is not stopped
+            await CloseAsync(); // a host that did not start is not stopped
             if (e is not (StartException or StoreException)) throw;
             throw new OrleansConfigurationException($"The replica of this silo cannot start: {e.Message}", e);
         }
     }
 
-    public async ValueTask DisposeAsync()
+    public async Task CloseAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0) return;
         siloStop.IsStoreGone = true;
         try
         {
-            await Task.Run(CloseAsync).WaitAsync(CloseTimeout, time); // it blocks while it waits for the disk
+            await Task.Run(ReleaseAsync).WaitAsync(CloseTimeout, time); // it blocks while it waits for the disk
         }
         catch (TimeoutException)
         {
@@ -130,10 +149,25 @@ internal sealed class EmbeddedNode(
         }
     }
 
-    private async Task CloseAsync()
+    private async Task ReleaseAsync()
     {
         if (_node is not null) await _node.DisposeAsync();
         (_client as IDisposable)?.Dispose();
+    }
+
+    /// <summary>Another socket may take a free port before the node listens on it.</summary>
+    private async Task OpenAsync(CancellationToken cancellation)
+    {
+        for (var attempt = 1; ; attempt++)
+            try
+            {
+                await OpenAsync(_options.ToNode(Machine.Current()), cancellation);
+                return;
+            }
+            catch (StartException e) when (e.MayPass && _options.HasAnyPort && attempt < PortAttempts)
+            {
+                if (Interlocked.Exchange(ref _node, null) is { } failed) await failed.DisposeAsync();
+            }
     }
 
     private async Task OpenAsync(NodeOptions options, CancellationToken cancellation)
@@ -252,7 +286,7 @@ internal sealed class EmbeddedNode(
         if (Interlocked.CompareExchange(ref _failure, e, null) is not null) return;
         Log.ReplicaFailed(_log, e, e.Message);
         // Not on the writer's thread: whoever waits for the stop may continue on it.
-        if (EndsHost) life.ApplicationStarted.Register(() => Task.Run(life.StopApplication));
+        if (EndsHost) life?.ApplicationStarted.Register(() => Task.Run(life.StopApplication));
     }
 
     /// <summary>

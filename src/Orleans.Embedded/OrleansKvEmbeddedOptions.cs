@@ -1,6 +1,7 @@
 using System.Net;
 using OrleansKv;
 using OrleansKv.Client;
+using OrleansKv.Embedded;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
@@ -12,7 +13,8 @@ public sealed class OrleansKvEmbeddedOptions
 {
     /// <summary>
     /// The silos that hold a replica, as "host:port": one to seven, usually three. The port is one that only the
-    /// replicas use. The list has the same order on all silos; addresses may change later, their number may not.
+    /// replicas use. The list has the same order on all silos; addresses may change later, their number may not. A
+    /// single node may have the port 0, for any free one.
     /// </summary>
     public IList<string> Nodes { get; } = [];
 
@@ -63,13 +65,20 @@ public sealed class OrleansKvEmbeddedOptions
     /// </summary>
     public string? RestoreFrom { get; set; }
 
+    /// <summary>Null: as for any node.</summary>
+    internal int? ReserveMiB { get; init; }
+
+    /// <summary>A node that is alone needs no known port.</summary>
+    internal bool HasAnyPort => Nodes is [{ } only] && only.EndsWith(":0", StringComparison.Ordinal);
+
     /// <returns>What is wrong, and what to do about it; null if nothing is.</returns>
     internal string? Problem() => this switch
     {
         { Nodes.Count: 0 or > Limits.Voters } =>
             $"Nodes has {Nodes.Count} entries: name 1 to {Limits.Voters} silos as host:port, usually three.",
-        _ when Nodes.Any(node => node is null || !ListenAddress.TryParse(node, out _, out _)) =>
-            $"Nodes is {string.Join(", ", Nodes)}: write each as host:port, such as app-0:4100.",
+        _ when Nodes.Any(node => node is null || !ListenAddress.TryParse(WithPort(node), out _, out _)) =>
+            $"Nodes is {string.Join(", ", Nodes)}: write each as host:port, such as app-0:4100. Only a single node "
+            + "may have the port 0.",
         _ when Nodes.Distinct(StringComparer.OrdinalIgnoreCase).Count() < Nodes.Count =>
             $"Nodes is {string.Join(", ", Nodes)}: name each once.",
         { Self: { } self } when !Nodes.Contains(self) => $"Self is '{self}': use one of {string.Join(", ", Nodes)}.",
@@ -94,7 +103,7 @@ public sealed class OrleansKvEmbeddedOptions
     internal NodeOptions ToNode(Machine machine)
     {
         var nodes = Addresses();
-        var here = nodes.Where(node => Self is null ? machine.IsHere(node.Value.PeerHost) : node.Value.Peer == Self);
+        var here = nodes.Where(node => Self is null ? machine.IsHere(node.Value.PeerHost) : EntryOf(node.Key) == Self);
         if (here.ToArray() is not [var (self, address)])
             throw new StartException(
                 $"{(here.Any() ? "several" : "none")} of {string.Join(", ", Nodes)} are on this machine, "
@@ -105,7 +114,7 @@ public sealed class OrleansKvEmbeddedOptions
                 $"other machines could read and change everything at {address.Http}: set CertificateFolder, or "
                 + "Insecure in a network that you trust");
         var tls = CertificateFolder is { } folder ? new ClusterTls(CertificateCluster, folder) : null;
-        return new(self, DataFolder!, nodes, new())
+        return new(self, DataFolder!, nodes, new(), new(ReserveMiB))
         {
             Certificates = tls?.Open(self),
             Restore = RestoreFrom is { Length: > 0 } ? RestoreFrom : null,
@@ -131,10 +140,14 @@ public sealed class OrleansKvEmbeddedOptions
         .Select(node => (node.Key, At: ofReplicas ? node.Value.PeerListener : node.Value.HttpListener))
         .ToDictionary(node => node.Key, node => new DnsEndPoint(node.At.Host.Trim('[', ']'), node.At.Port));
 
+    internal string EntryOf(NodeId node) => Nodes[node.Number - 1];
+
+    private string WithPort(string entry) => HasAnyPort ? $"{entry[..^1]}{FreePort.Find()}" : entry;
+
     /// <summary>The nodes are called A, B, C and so on, in the order of the list.</summary>
     private Dictionary<NodeId, NodeAddress> Addresses()
     {
-        var peers = Nodes.Select(node => new ListenAddress("peer", node)).ToArray();
+        var peers = Nodes.Select(node => new ListenAddress("peer", WithPort(node))).ToArray();
         return peers.Index().ToDictionary(
             node => new NodeId((byte)(node.Index + 1)),
             node => new NodeAddress(

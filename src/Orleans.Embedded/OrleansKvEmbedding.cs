@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -42,14 +43,27 @@ public static class OrleansKvEmbedding
         ArgumentNullException.ThrowIfNull(silo);
         ArgumentNullException.ThrowIfNull(configure);
         var services = silo.Services;
-        if (services.Any(service => service.ServiceType == typeof(EmbeddedNode)))
-            throw new InvalidOperationException("UseOrleansKv was called twice: a silo has one replica.");
+        if (services.Any(service => service.ServiceType == typeof(EmbeddedLifecycle)))
+            throw new InvalidOperationException(
+                $"UseOrleansKv was called twice, or beside the ProviderType {EmbeddedSection.Type}: a silo has one "
+                + "replica.");
         services.Configure(configure);
-#pragma warning disable RS0030 // the replica runs on real time, whichever clock the application has
-        services.AddSingleton(s => ActivatorUtilities.CreateInstance<EmbeddedNode>(s, TimeProvider.System));
-        services.AddSingleton<IHostedService>(
-            s => ActivatorUtilities.CreateInstance<EmbeddedLifecycle>(s, TimeProvider.System));
-#pragma warning restore RS0030
+        services.TryAddSingleton(s => ActivatorUtilities.CreateInstance<EmbeddedNode>(s, RealTime.Clock));
+        services.AddSingleton(s => ActivatorUtilities.CreateInstance<EmbeddedLifecycle>(s, RealTime.Clock));
+        services.TryAddKeyedSingleton<IHostedService>(ClientName, (s, _) => s.GetRequiredService<EmbeddedLifecycle>());
+        return silo.UseEmbeddedNode(useGrainDirectory);
+    }
+
+    /// <summary>
+    /// Adds the providers, once. The caller registers the <see cref="EmbeddedNode"/> and, under
+    /// <see cref="ClientName"/>, the service that starts and closes it. A test cluster overrides the silo's own.
+    /// </summary>
+    internal static ISiloBuilder UseEmbeddedNode(this ISiloBuilder silo, bool useGrainDirectory)
+    {
+        var services = silo.Services;
+        if (services.Any(each => each.ServiceType == typeof(IKeyValueClient) && ClientName.Equals(each.ServiceKey)))
+            return silo;
+        services.AddSingleton(s => s.GetRequiredKeyedService<IHostedService>(ClientName));
         services.AddKeyedSingleton(ClientName, (s, _) => s.GetRequiredService<EmbeddedNode>().ClientOf(
             ProviderKeys.Application(s.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId)));
         Connect<OrleansKvClusteringOptions>(services);

@@ -31,6 +31,8 @@ public partial class Layers
             "Core", "Common", "Client", "Orleans", "Orleans.Membership", "Consensus", "Storage", "Replication", "Api",
             "Engine", "Hosting",
         ],
+        ["Orleans.TestingHost"] = ["Orleans.Embedded"],
+        ["Aspire.Hosting"] = ["Orleans.Embedded"],
         ["Grains"] = ["Engine", "Replication", "Grains.Abstractions"],
         ["Silo"] =
             ["Core", "Replication", "Api", "Hosting", "Redis", "Grains.Abstractions", "Grains", "Orleans.Membership"],

@@ -1,0 +1,74 @@
+using Aspire.Hosting.ApplicationModel;
+using Aspire.Hosting.Orleans;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using OrleansKv.Embedded;
+
+namespace Aspire.Hosting;
+
+/// <summary>OrleansKv in the application model of Aspire.</summary>
+public static class OrleansKvResources
+{
+    /// <summary>Without it, Aspire names a provider after the type of its resource.</summary>
+    private const string ProviderType = "OrleansKv";
+
+    /// <summary>
+    /// Adds a store of one node, which runs in the AppHost and listens on 127.0.0.1. When the application is published,
+    /// it is a connection string of this name instead.
+    /// </summary>
+    /// <param name="port">Of the HTTP API and the console. Null: a free one.</param>
+    /// <param name="dataFolder">Relative to the folder of the AppHost. Null: the name, followed by "-data".</param>
+    public static IResourceBuilder<IResourceWithConnectionString> AddOrleansKv(
+        this IDistributedApplicationBuilder builder, [ResourceName] string name, int? port = null,
+        string? dataFolder = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        if (builder.ExecutionContext.IsPublishMode)
+            return builder.AddConnectionString(name).WithOrleansProviderType(ProviderType);
+        var folder = Path.GetFullPath(dataFolder ?? $"{name}-data", builder.AppHostDirectory);
+        var store = new Store(name, folder, port ?? FreePort.Find());
+        // The container closes the node, after the resources have stopped: their grains write last states.
+        builder.Services.AddKeyedSingleton(store, (_, _) => store);
+        builder.Eventing.Subscribe<BeforeStartEvent>((e, cancellation) => e.Services.GetRequiredKeyedService<Store>(store)
+            .StartAsync(e.Services.GetRequiredService<ILoggerFactory>(), cancellation));
+        return builder.AddResource<IResourceWithConnectionString>(store)
+            .WithOrleansProviderType(ProviderType)
+            .WithUrl($"http://{store.Address}/_/ui", "Console")
+            .WithInitialState(new()
+            {
+                ResourceType = ProviderType,
+                State = KnownResourceStates.Running,
+                Properties = [new(CustomResourceKnownProperties.Source, folder)],
+            });
+    }
+
+    /// <summary>Gives the silos clustering, reminders, the default grain storage and the default directory.</summary>
+    /// <param name="store">From AddOrleansKv, or from AddConnectionString for a store that runs elsewhere.</param>
+    /// <param name="serviceId">The data is kept under it. Aspire's own is random, and would hide the data.</param>
+    public static OrleansService WithOrleansKv(
+        this OrleansService orleans, IResourceBuilder<IResourceWithConnectionString> store, string serviceId)
+    {
+        ArgumentNullException.ThrowIfNull(orleans);
+        ArgumentNullException.ThrowIfNull(store);
+        ArgumentException.ThrowIfNullOrWhiteSpace(serviceId);
+        store.WithOrleansProviderType(ProviderType);
+        return orleans.WithServiceId(serviceId).WithClustering(store).WithReminders(store)
+            .WithGrainStorage("Default", store).WithGrainDirectory("default", store);
+    }
+
+    private sealed class Store(string name, string folder, int port)
+        : Resource(name), IResourceWithConnectionString, IAsyncDisposable
+    {
+        private EmbeddedNode? _node;
+
+        public string Address => $"127.0.0.1:{port}";
+
+        public ReferenceExpression ConnectionStringExpression => ReferenceExpression.Create($"{Address}");
+
+        public Task StartAsync(ILoggerFactory logs, CancellationToken cancellation) =>
+            (_node = EmbeddedNode.Alone(folder, port, logs)).StartAsync(cancellation);
+
+        public ValueTask DisposeAsync() => new(_node?.CloseAsync() ?? Task.CompletedTask);
+    }
+}

@@ -1,0 +1,15 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace OrleansKv.Embedded;
+
+internal static class FreePort
+{
+    /// <summary>The port is not reserved: another socket may take it first.</summary>
+    public static int Find()
+    {
+        using var probe = new TcpListener(IPAddress.Loopback, 0);
+        probe.Start();
+        return ((IPEndPoint)probe.LocalEndpoint).Port;
+    }
+}

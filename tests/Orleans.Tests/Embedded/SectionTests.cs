@@ -1,0 +1,84 @@
+using System.Text;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using OrleansKv.Client;
+
+namespace OrleansKv.Providers.Tests.Embedded;
+
+/// <summary>UseOrleansKv by configuration alone.</summary>
+public sealed class SectionTests : IDisposable
+{
+    private const string Settings = """
+        {
+          "Orleans": {
+            "ServiceId": "shop",
+            "ClusterId": "production",
+            "Clustering": { "ProviderType": "OrleansKvEmbedded", "Nodes": ["localhost:0"] },
+            "GrainStorage": { "archive": { "ProviderType": "OrleansKv" } },
+            "Endpoints": { "AdvertisedIPAddress": "127.0.0.1" }
+          }
+        }
+        """;
+
+    private readonly TempFolder _folder = new();
+
+    [Fact]
+    public async Task A_silo_and_a_client_start_from_the_same_section()
+    {
+        var port = $"{FreePorts.Next()}";
+        using var silo = Builder(("HttpPort", port), ("UseGrainDirectory", "false")).UseOrleans().Build();
+        await silo.StartAsync().Soon();
+        using var client = Builder(("HttpPort", port)).UseOrleansClient().Build();
+        await client.StartAsync().Soon();
+        await client.Services.GetRequiredService<IGrainFactory>().GetGrain<ISavingsGrain>("ada").AddAsync(1);
+        var keys = await silo.Services.GetRequiredKeyedService<IKeyValueClient>(OrleansKvEmbedding.ClientName)
+            .ListAsync().Select(entry => entry.Key).ToListAsync();
+        await client.StopAsync().Soon();
+        await silo.StopAsync().Soon();
+        Assert.Contains("state/savings/ada/balance", keys);
+        Assert.DoesNotContain(keys, key => key.Contains("/directory/"));
+    }
+
+    [Fact]
+    public void A_string_overrides_a_list_and_an_empty_value_is_none()
+    {
+        using var silo = Builder(("nodes", ", b:1,c:1"), ("Self", ""), ("Insecure", "true")).UseOrleans().Build();
+        var options = silo.Services.GetRequiredService<IOptions<OrleansKvEmbeddedOptions>>().Value;
+        Assert.Equal(["", "b:1", "c:1"], options.Nodes);
+        Assert.Equal((null, true), (options.Self, options.Insecure));
+    }
+
+    [Theory]
+    [InlineData("DataDirectory", "data", "'Orleans:Clustering:DataDirectory'")]
+    [InlineData("HttpPort", "http", "Orleans:Clustering:HttpPort")]
+    [InlineData("Self:0", "localhost:0", "Orleans:Clustering:Self")]
+    public async Task A_mistake_fails_the_start_and_is_named(string name, string value, string advice)
+    {
+        using var silo = Builder((name, value)).UseOrleans().Build();
+        Assert.Contains(advice, (await Assert.ThrowsAnyAsync<Exception>(() => silo.StartAsync().Soon())).Message);
+    }
+
+    [Fact]
+    public async Task A_client_says_that_it_needs_the_HTTP_port()
+    {
+        using var client = Builder().UseOrleansClient().Build();
+        var error = await Assert.ThrowsAsync<OrleansConfigurationException>(() => client.StartAsync().Soon());
+        Assert.Contains("needs HttpPort", error.Message);
+    }
+
+    public void Dispose() => _folder.Dispose();
+
+    private HostApplicationBuilder Builder(params (string Name, string Value)[] options)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Configuration.AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(Settings)))
+            .AddInMemoryCollection(options.Append(("DataFolder", _folder.Path))
+                .ToDictionary(option => $"Orleans:Clustering:{option.Item1}", string? (option) => option.Item2));
+        builder.Configuration["Orleans:Endpoints:SiloPort"] = $"{FreePorts.Next()}";
+        builder.Configuration["Orleans:Endpoints:GatewayPort"] = $"{FreePorts.Next()}";
+        return builder;
+    }
+}
