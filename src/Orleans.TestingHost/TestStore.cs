@@ -51,15 +51,14 @@ internal sealed class TestStore
     /// <summary>The time from the first silo to the last.</summary>
     private sealed class Opening
     {
-        private readonly string _folder = Directory.CreateTempSubdirectory("orleanskv-test-").FullName;
-
         /// <param name="files">What the folder held when the node was last closed.</param>
         public Opening(Task<byte[]?> files)
         {
-            Node = EmbeddedNode.Alone(_folder, httpPort: null, NullLoggerFactory.Instance);
+            var folder = Directory.CreateTempSubdirectory("orleanskv-test-").FullName;
+            Node = EmbeddedNode.Alone(folder, httpPort: null, NullLoggerFactory.Instance);
             Started = Task.Run(async () =>
             {
-                if (await files is { } zip) await ZipFile.ExtractToDirectoryAsync(new MemoryStream(zip), _folder);
+                if (await files is { } zip) await ZipFile.ExtractToDirectoryAsync(new MemoryStream(zip), folder);
                 await Node.StartAsync(CancellationToken.None);
             });
         }
@@ -75,8 +74,9 @@ internal sealed class TestStore
             await Started.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await Node.CloseAsync();
             using var zip = new MemoryStream();
-            await ZipFile.CreateFromDirectoryAsync(_folder, zip, CompressionLevel.Fastest, includeBaseDirectory: false);
-            Directory.Delete(_folder, recursive: true);
+            var folder = Node.DataFolder!;
+            await ZipFile.CreateFromDirectoryAsync(folder, zip, CompressionLevel.Fastest, includeBaseDirectory: false);
+            Directory.Delete(folder, recursive: true);
             return zip.ToArray();
         }
     }

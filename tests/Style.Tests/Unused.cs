@@ -3,7 +3,10 @@ namespace OrleansKv.Style.Tests;
 public class Unused
 {
     private static readonly string[] Published =
-        ["Core", "Client", "Client.Orleans", "Grains.Abstractions", "Orleans", "Orleans.Embedded"];
+    [
+        "Core", "Client", "Client.Orleans", "Grains.Abstractions", "Orleans", "Orleans.Embedded",
+        "Orleans.TestingHost", "Aspire.Hosting",
+    ];
 
     private static readonly string[] Programs =
     [

@@ -17,7 +17,6 @@ public sealed class SectionTests : IDisposable
             "ServiceId": "shop",
             "ClusterId": "production",
             "Clustering": { "ProviderType": "OrleansKvEmbedded", "Nodes": ["localhost:0"] },
-            "GrainStorage": { "archive": { "ProviderType": "OrleansKv" } },
             "Endpoints": { "AdvertisedIPAddress": "127.0.0.1" }
           }
         }
@@ -29,7 +28,10 @@ public sealed class SectionTests : IDisposable
     public async Task A_silo_and_a_client_start_from_the_same_section()
     {
         var port = $"{FreePorts.Next()}";
-        using var silo = Builder(("HttpPort", port), ("UseGrainDirectory", "false")).UseOrleans().Build();
+        var builder = Builder(("HttpPort", port), ("UseGrainDirectory", "false"));
+        builder.Configuration["Orleans:Reminders:ProviderType"] = "OrleansKv";
+        builder.Configuration["Orleans:GrainStorage:archive:ProviderType"] = "OrleansKv";
+        using var silo = builder.UseOrleans().Build();
         await silo.StartAsync().Soon();
         using var client = Builder(("HttpPort", port)).UseOrleansClient().Build();
         await client.StartAsync().Soon();
