@@ -28,9 +28,11 @@ public static class OrleansKvResources
             return builder.AddConnectionString(name).WithOrleansProviderType(ProviderType);
         var folder = Path.GetFullPath(dataFolder ?? $"{name}-data", builder.AppHostDirectory);
         var store = new Store(name, folder, port ?? FreePort.Find());
-        // The container closes the node, after the resources have stopped: their grains write last states.
+        // Stopping silos write last states: the AppHost waits for them, and only then its container closes the node.
+        builder.Configuration["DcpPublisher:WaitForResourceCleanup"] ??= "true";
         builder.Services.AddKeyedSingleton(store, (_, _) => store);
-        builder.Eventing.Subscribe<BeforeStartEvent>((e, cancellation) => e.Services.GetRequiredKeyedService<Store>(store)
+        builder.Eventing.Subscribe<BeforeStartEvent>((e, cancellation) => e.Services
+            .GetRequiredKeyedService<Store>(store)
             .StartAsync(e.Services.GetRequiredService<ILoggerFactory>(), cancellation));
         return builder.AddResource<IResourceWithConnectionString>(store)
             .WithOrleansProviderType(ProviderType)
