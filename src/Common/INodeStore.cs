@@ -1,3 +1,5 @@
+using OrleansKv.Backups;
+
 namespace OrleansKv;
 
 /// <summary>The store of one node, as the engine uses it and the replica provides it.</summary>
@@ -33,4 +35,11 @@ public interface INodeStore : IKeyValueStore
     /// </summary>
     /// <returns>Null if it cannot be determined at present.</returns>
     ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken);
+
+    /// <summary>A page of the store as it was at one instant (rules R79 to R85).</summary>
+    /// <param name="prefix">Of stored keys; empty: all ordinary keys, and then those of all applications.</param>
+    /// <param name="cursor">From the previous page; null: the instant is now.</param>
+    ValueTask<SnapshotPage> ReadSnapshotAsync(
+        string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken) =>
+        new(new SnapshotPage.Failed("This store has no snapshots."));
 }

@@ -38,6 +38,12 @@ public static class FeatureLevel
     /// <summary>Entries may be locked, and nodes forward the steps of transactions (rules R89 to R103).</summary>
     public const int Transactions = 3;
 
+    /// <summary>Listings ask for pages with ballots (rule R88). Like ranges, any peer that knows it is asked.</summary>
+    public const int Pages = 3;
+
+    /// <summary>Backups are of one instant (rules R79 to R85), and their files say so.</summary>
+    public const int Snapshots = 3;
+
     /// <summary>The highest level that this program knows.</summary>
     public const int Latest = 3;
 

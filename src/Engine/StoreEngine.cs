@@ -147,7 +147,7 @@ public sealed class StoreEngine(
         caller.Application is { } name ? Applications.Stored(name, key) : key;
 
     /// <summary>The store lists and watches system keys for a prefix that is one of theirs (rule R51).</summary>
-    private static Refusal? RefusalOfPrefix(Caller caller, string prefix) => caller.Lacks(Role.Read, prefix)
+    internal static Refusal? RefusalOfPrefix(Caller caller, string prefix) => caller.Lacks(Role.Read, prefix)
         ?? (prefix.Length == 0 || Key.TryCreateExisting(prefix, out _, out var error)
             ? null
             : new Refusal.NotAPrefix(error));

@@ -37,6 +37,7 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
     private volatile int _room;
     private long _reserve;
     private long _spare;
+    private long _left = long.MaxValue;
     private long _measuredAt;
     private volatile bool _isMeasured;
     private long _writtenSince;
@@ -75,6 +76,20 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
         }
     }
 
+    /// <summary>Bytes by which the store may still grow, with the reserve; as fresh as <see cref="Room"/>.</summary>
+    public long Left
+    {
+        get
+        {
+            _ = Room;
+            return Volatile.Read(ref _left);
+        }
+    }
+
+    /// <summary>Whether the disk is nearly full, and has lost more room than an idle node takes meanwhile.</summary>
+    /// <param name="left">An earlier <see cref="Left"/>.</param>
+    public bool HasShrunkSince(long left) => Room != DiskRoom.Ample && Left < left - (Volatile.Read(ref _reserve) / 16);
+
     /// <summary>The reserve on a disk of this size.</summary>
     public static long Of(StoreOptions options, long diskBytes) =>
         options.ReserveBytes ?? Math.Min(LargestDefault, diskBytes / DefaultShare);
@@ -101,6 +116,7 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
                 : IsBelow(left, 6, DiskRoom.Full) ? DiskRoom.Full
                 : IsBelow(left, 8, DiskRoom.Low) ? DiskRoom.Low
                 : DiskRoom.Ample);
+            Volatile.Write(ref _left, left);
             var kept = _room == (int)DiskRoom.Ample ? _reserve : _reserve / 8;
             Volatile.Write(ref _spare, Math.Max(0, Math.Min(free, Math.Max(left, _reserve)) - kept));
 

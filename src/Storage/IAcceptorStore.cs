@@ -5,7 +5,7 @@ namespace OrleansKv.Storage;
 /// <summary>
 /// The durable state of one replica. One thread commits; any thread reads, and sees only what is on disk.
 /// </summary>
-public interface IAcceptorStore : IDisposable
+public interface IAcceptorStore : IRows, IDisposable
 {
     StoreIdentity Identity { get; }
 
@@ -20,9 +20,6 @@ public interface IAcceptorStore : IDisposable
 
     /// <summary>What may be written to this disk, and to its peers (rule R59). It never falls.</summary>
     int Level { get; }
-
-    /// <summary>The clear epoch and the floor of the last commit.</summary>
-    ReplicaState State { get; }
 
     /// <summary>
     /// The change number assigned last; 0 when nothing was ever stored. Never ahead of what is on disk: peers remember
@@ -112,6 +109,21 @@ public interface IAcceptorStore : IDisposable
 
     /// <summary>The first or the last keys of a span, in byte order; including tombstones and promises.</summary>
     IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit);
+
+    void IRows.Visit(KeySpan span, bool descending, Func<Key, Register, bool> next)
+    {
+        for (var limit = 2; Scan(span, descending, limit) is [.., var last] keys; limit *= 2)
+        {
+            if (!keys.All(key => Read(key) is not { } row || next(key, row))) return;
+            span = span.After(last.Text, descending);
+        }
+    }
+
+    /// <summary>
+    /// Has every commit that has returned, and perhaps the one in progress if it is synced. Any thread; it does not
+    /// wait for that commit.
+    /// </summary>
+    IStoreSnapshot Snapshot();
 
     /// <summary>Changes whenever rows are erased.</summary>
     long Erasures => 0;

@@ -159,6 +159,8 @@ public sealed class MemoryStore : IAcceptorStore
         return (descending ? keys.Reverse() : keys).Take(limit).ToList();
     });
 
+    public IStoreSnapshot Snapshot() => new MemorySnapshot(this);
+
     public RangeDigest Digest(string? after, string? upTo) => Locked(() =>
     {
         var hasher = new RangeHasher(_state.Epoch, hasEnd: upTo is not null);

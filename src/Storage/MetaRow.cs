@@ -47,12 +47,12 @@ internal static class MetaRow
     }
 
     /// <exception cref="CodecException">A row is damaged or missing.</exception>
-    public static StoredMeta Load(RocksDatabase database)
+    public static StoredMeta Load(RocksDatabase database, nint snapshot = 0)
     {
         StoreIdentity? identity = null;
         CommittedState? last = null;
         var state = CommittedState.Nothing;
-        using var rows = database.Meta.Rows();
+        using var rows = database.Meta.Rows(KeySpan.All, snapshot);
         for (rows.SeekToFirst(); rows.IsValid; rows.Next())
         {
             var name = Encoding.UTF8.GetString(rows.Key);

@@ -33,6 +33,7 @@ internal sealed class RocksDatabase : IDisposable
     private volatile bool _isStopped;
     private volatile bool _isClosed;
     private int _uses;
+    private int _snapshots;
 
     static RocksDatabase()
     {
@@ -86,6 +87,26 @@ internal sealed class RocksDatabase : IDisposable
         rocksdb_set_perf_level(NoCounters); // per thread; by default every comparison of keys is counted
         rocksdb_write(_database, Synced, batch, ref error);
         ThrowIf(error);
+    }
+
+    /// <summary>While it has, a compaction cannot return the space of records that were superseded since.</summary>
+    public bool HasSnapshots => Volatile.Read(ref _snapshots) > 0;
+
+    /// <returns>To be passed to <see cref="ReleaseSnapshot"/>.</returns>
+    public nint TakeSnapshot()
+    {
+        using var use = Use();
+        Interlocked.Increment(ref _snapshots);
+        return rocksdb_create_snapshot(_database);
+    }
+
+    /// <summary>Closing the database releases all.</summary>
+    public void ReleaseSnapshot(nint snapshot)
+    {
+        Interlocked.Increment(ref _uses);
+        if (!_isClosed) rocksdb_release_snapshot(_database, snapshot);
+        Interlocked.Decrement(ref _snapshots);
+        Interlocked.Decrement(ref _uses);
     }
 
     /// <summary>Throws if the iterator ended because of an error.</summary>
@@ -272,7 +293,11 @@ internal sealed class RocksDatabase : IDisposable
         public RocksIterator RowsOnce() => new(rocksdb_create_iterator_cf(owner._database, Once, Handle));
 
         /// <summary>A snapshot of the keys of a span; the values are not read.</summary>
-        public RocksIterator Keys(KeySpan span) => RocksIterator.OfKeys(owner._database, Handle, span);
+        public RocksIterator Keys(KeySpan span) => RocksIterator.Of(owner._database, Handle, span, false, 0);
+
+        /// <summary>The rows of a span, as of a snapshot; 0: as of now.</summary>
+        public RocksIterator Rows(KeySpan span, nint snapshot) =>
+            RocksIterator.Of(owner._database, Handle, span, true, snapshot);
 
         private static unsafe ReadOnlySpan<byte> ValueOf(nint row)
         {

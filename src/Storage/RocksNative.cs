@@ -98,6 +98,15 @@ internal static partial class RocksNative
     public static partial void rocksdb_readoptions_set_iterate_upper_bound(nint options, nint key, nuint keyBytes);
 
     [LibraryImport(Library)]
+    public static partial void rocksdb_readoptions_set_snapshot(nint options, nint snapshot);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_create_snapshot(nint database);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_release_snapshot(nint database, nint snapshot);
+
+    [LibraryImport(Library)]
     public static partial void rocksdb_readoptions_destroy(nint options);
 
     [LibraryImport(Library)]

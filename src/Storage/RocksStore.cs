@@ -215,6 +215,26 @@ public sealed class RocksStore : IAcceptorStore
         }
     }
 
+    public void Visit(KeySpan span, bool descending, Func<Key, Register, bool> next) =>
+        Visit(() => span.IsEmpty ? null : _database.Registers.Rows(span, snapshot: 0), descending, next);
+
+    public IStoreSnapshot Snapshot()
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        try
+        {
+            return new RocksSnapshot(this, _reserve);
+        }
+        catch (CodecException e)
+        {
+            throw Recorded(StoreErrors.Damaged(_folder.Path, $"a meta row: {e.Message}", e));
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw Recorded(e);
+        }
+    }
+
     public bool HasValue(Key key, long erasures) =>
         _keys.IsKnownToHaveValue(key, erasures) || Read(key).HasValueIn(ClearEpochs.Of(key, State.Epoch));
 
@@ -284,7 +304,33 @@ public sealed class RocksStore : IAcceptorStore
         _folder.Dispose();
     }
 
-    /// <summary>For tests, which write below the store.</summary>
+    /// <param name="open">Returns null if there are no rows.</param>
+    internal void Visit(Func<RocksIterator?> open, bool descending, Func<Key, Register, bool> next)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        try
+        {
+            using var use = _database.Use();
+            using var rows = open();
+            if (rows is null) return;
+            for (rows.Begin(descending); rows.IsValid; rows.Step(descending))
+            {
+                var row = RecordCodec.Decode(rows.Value);
+                AwaitPublished(row.Change);
+                if (row.Register is { } register && !next(row.Key, register)) break;
+            }
+            _database.Check(rows);
+        }
+        catch (CodecException e)
+        {
+            throw Recorded(StoreErrors.Damaged(_folder.Path, $"a record: {e.Message}", e));
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw Recorded(e);
+        }
+    }
+
     internal RocksDatabase Database => _database;
 
     /// <summary>Writes the rows that are only in the log and in memory to files. For tests.</summary>

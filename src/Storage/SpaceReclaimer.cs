@@ -72,7 +72,7 @@ internal sealed class SpaceReclaimer : IDisposable
     {
         lock (_lock)
         {
-            if (_isDisposed || !_running.IsCompleted) return;
+            if (_isDisposed || !_running.IsCompleted || _database.HasSnapshots) return;
             if (_failedAt is { } failed && _time.GetElapsedTime(failed) < PauseWithoutSuccess) return;
             try
             {

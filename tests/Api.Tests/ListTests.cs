@@ -66,7 +66,7 @@ public sealed class ListTests : ApiTest
     }
 
     [Fact]
-    public async Task A_page_of_values_is_read_in_many_steps_and_ends_early_when_it_is_large()
+    public async Task A_page_of_values_ends_early_when_it_is_large()
     {
         foreach (var i in Enumerable.Range(0, 40)) await PutAsync($"/small/{i:00}", "1");
         var small = (await GetAsync("/_/keys?prefix=small&values=true")).Is(200).Json;
@@ -75,9 +75,9 @@ public sealed class ListTests : ApiTest
         var text = new string('x', 400_000);
         foreach (var i in Enumerable.Range(0, 20)) await PutAsync($"/large/{i:00}", Text(text));
         var large = (await GetAsync("/_/keys?prefix=large&values=true")).Is(200).Json;
-        Assert.Equal(16, Keys(large).Count());
+        Assert.Equal(11, Keys(large).Count());
         var rest = await GetAsync($"/_/keys?prefix=large&values=true&cursor={large.GetProperty("cursor")}");
-        Assert.Equal((4, true), (Keys(rest.Is(200).Json).Count(), IsComplete(rest.Json)));
+        Assert.Equal((9, true), (Keys(rest.Is(200).Json).Count(), IsComplete(rest.Json)));
     }
 
     [Fact]

@@ -105,7 +105,51 @@ public class Backups
         var shown = JsonDocument.Parse(content).RootElement;
         Assert.Equal((1, 3, 0), (Number(shown, "keys"), Number(shown, "highestRevision"), Number(shown, "expired")));
         Assert.Equal(cluster.ClusterId, shown.GetProperty("clusterId").GetString());
-        Assert.Equal(1, Number(shown, "format"));
+        Assert.Equal(BackupHeader.OfOneInstant, Number(shown, "format"));
+        Assert.True(backup.GetProperty("snapshot").GetBoolean() && shown.GetProperty("snapshot").GetBoolean());
+    }
+
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(3, true)]
+    [InlineData(4, false)]
+    public async Task A_backup_whose_snapshot_is_lost_begins_again_and_in_the_end_reads_key_by_key(
+        int losses, bool isSnapshot)
+    {
+        await using var cluster = await StoreCluster.StartAsync(2);
+        for (var i = 0; i < 1001; i++) await cluster.SetAsync($"k{i}", new("1"u8.ToArray(), Value.Json));
+        var written = 0;
+        cluster.Fault = async context =>
+        {
+            if (!context.Request.Query.ContainsKey("snapshot") || context.Request.Query["cursor"] == "") return false;
+            await cluster.SetAsync($"z{written++}", new("1"u8.ToArray(), Value.Json));
+            if (written <= losses) cluster.Store.LoseSnapshots();
+            return false;
+        };
+        var file = cluster.PathOf("backup");
+        var said = $"{(await cluster.RunAsync("backup", file, "--rate", "1000000")).Error}";
+        Assert.Equal(!isSnapshot, said.Contains("not a snapshot (It is lost)", StringComparison.Ordinal));
+        var shown = JsonDocument.Parse($"{(await cluster.RunAsync("restore", file, "--dry-run", "--json")).Out}");
+        Assert.Equal(isSnapshot, shown.RootElement.GetProperty("snapshot").GetBoolean());
+        Assert.Equal(1001 + losses, Number(shown.RootElement, "keys"));
+    }
+
+    [Theory]
+    [InlineData(1, "snapshot          yes")]
+    [InlineData(int.MaxValue, "snapshot          no")]
+    public async Task A_node_of_an_older_release_ignores_the_request_for_a_snapshot(int oldAnswers, string expected)
+    {
+        await using var cluster = await StoreCluster.StartAsync(2);
+        await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
+        cluster.Fault = context =>
+        {
+            if (context.Request.Query.ContainsKey("snapshot") && oldAnswers-- > 0)
+                context.Features.Get<IHttpRequestFeature>()!.RawTarget = "/_/backup";
+            return Task.FromResult(false);
+        };
+        await cluster.RunAsync("backup", cluster.PathOf("backup"));
+        var shown = await cluster.RunAsync("restore", cluster.PathOf("backup"), "--dry-run");
+        Assert.Contains(expected, $"{shown.Out}", StringComparison.Ordinal);
     }
 
     [Fact]
@@ -129,7 +173,7 @@ public class Backups
         Assert.Matches("does not cover deleted keys .*catching up", await SaidAsync("--timeout", "1"));
 
         async Task<string> SaidAsync(params string[] more) =>
-            $"{(await cluster.RunAsync(["backup", "-", .. more])).Error}";
+            $"{(await cluster.RunAsync(["backup", "-", "--application", "shop", .. more])).Error}";
     }
 
     [Fact]

@@ -71,7 +71,7 @@ public class CopyTargets
     public async Task An_export_that_shares_its_file_with_errors_writes_nothing_but_the_error_if_it_fails()
     {
         await using var cluster = await StoreCluster.StartAsync();
-        for (var i = 0; i < 250; i++) await cluster.SetAsync($"k{i}", new("1"u8.ToArray(), Value.Json));
+        for (var i = 0; i <= Limits.PageKeys; i++) await cluster.SetAsync($"k{i}", new("1"u8.ToArray(), Value.Json));
         var pages = 0;
         cluster.Fault = async context =>
         {

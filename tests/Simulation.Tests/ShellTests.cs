@@ -87,11 +87,34 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
     [Theory]
     [InlineData("lists")]
     [InlineData("cleared-lists")]
+    [InlineData("pages")]
+    [InlineData("cleared-pages")]
     public void Whole_hosts_list_every_key_as_a_read_would_show_it(string theme) =>
         new Search(
             $"whole hosts with {theme}",
             seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
             seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: 12, inLongRuns: 600);
+
+    /// <remarks>Rules R79 to R85.</remarks>
+    [Theory]
+    [InlineData("backups", 12)]
+    [InlineData("cleared-backups", 8)]
+    [InlineData("replaced-backups", 4)]
+    public void Every_backup_of_whole_hosts_is_one_instant(string theme, int seeds)
+    {
+        var (complete, disputed) = (0, 0);
+        new Search(
+            $"whole hosts with {theme}",
+            seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme)),
+            run =>
+            {
+                Interlocked.Add(ref complete, ((ShellRun)run).World.Backups.Complete);
+                Interlocked.Add(ref disputed, ((ShellRun)run).World.Backups.Disputed);
+            }).Run(usually: seeds, inLongRuns: 500);
+        Report.Line($"{complete} backups were checked; the snapshots of {disputed} disagreed");
+        Assert.True(disputed > 0 || Seeds.AreChosen || Seeds.Theme is not null);
+    }
 
     [Fact]
     public void Whole_hosts_keep_system_keys_through_clears_and_replacements() =>

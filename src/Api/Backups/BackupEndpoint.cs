@@ -11,12 +11,16 @@ namespace OrleansKv.Api.Backups;
 /// </summary>
 internal sealed class BackupEndpoint(StoreEngine engine)
 {
-    /// <summary>A page of a listing with values, as records; or the revision floor.</summary>
+    /// <summary>About what a record takes besides its key and value.</summary>
+    private const int RecordBytes = 64;
+
+    /// <summary>A page of a snapshot or of a listing with values, as records; or the revision floor.</summary>
     public async ValueTask<Problem?> PageAsync(ApiRequest request)
     {
-        var floor = request.Query.Flag("floor");
-        if (floor.Problem is { } noFlag) return noFlag;
+        var (floor, snapshot) = (request.Query.Flag("floor"), request.Query.Flag("snapshot"));
+        if ((floor.Problem ?? snapshot.Problem) is { } noFlag) return noFlag;
         if (floor.Value) return await FloorAsync(request);
+        if (snapshot.Value) return await SnapshotAsync(request);
         var parsed = ListRequest.Parse(request.Query);
         if (parsed.Problem is { } problem) return problem;
         if (parsed.Value!.Query.Mode != ListMode.Keys)
@@ -56,6 +60,25 @@ internal sealed class BackupEndpoint(StoreEngine engine)
         answer.Writer.WriteNumber("expired"u8, run.Value.Expired);
         answer.Writer.WriteEndObject();
         await answer.SendAsync(request.Context);
+        return null;
+    }
+
+    private async ValueTask<Problem?> SnapshotAsync(ApiRequest request)
+    {
+        var query = request.Query;
+        if (Array.Find(["from", "to", "reverse", "count", "next"], query.Has) is { } other)
+            return Problems.BadRequest($"A snapshot takes 'prefix', 'limit' and 'cursor', but not '{other}'.");
+        var (prefix, cursor) = (query.Find("prefix"), query.Find("cursor"));
+        var limit = ListRequest.LimitOf(query.Find("limit"));
+        if ((prefix.Problem ?? cursor.Problem ?? limit.Problem) is { } problem) return problem;
+        var page = await engine.ReadSnapshotAsync(
+            request.Caller, prefix.Value ?? "", cursor.Value is "" ? null : cursor.Value, limit.Value, request.Aborted);
+        if (page.Refusal is { } refusal) return Problems.Of(refusal);
+        var bytes = page.Value.Entries.Sum(entry => RecordBytes + entry.Key.Text.Length + entry.Value.Bytes.Length);
+        var records = new ArrayBufferWriter<byte>(RecordBytes + bytes);
+        foreach (var entry in page.Value.Entries) BackupCodec.Write(records, entry);
+        BackupCodec.Write(records, page.Value.End);
+        await SendAsync(request.Context, records);
         return null;
     }
 
@@ -99,10 +122,8 @@ internal sealed class BackupEndpoint(StoreEngine engine)
     {
         var records = new ArrayBufferWriter<byte>(1024);
         var totals = new BackupTotals();
-        foreach (var (key, found) in page.Keys)
+        foreach (var entry in page.Keys.Select(BackupItem.Entry.Of))
         {
-            var expiresAt = found.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0;
-            var entry = new BackupItem.Entry(key, found.Value, found.Revision, expiresAt);
             totals = totals.With(entry);
             BackupCodec.Write(records, entry);
         }

@@ -22,6 +22,7 @@ internal static class Problems
             Refusal.NoTokens => As(409, "no-tokens", "This cluster does not use tokens"),
             Refusal.TokenExists => As(409, "token-exists", "The token already exists"),
             Refusal.TooManyTokens => As(409, "too-many-tokens", "There are too many tokens"),
+            Refusal.NoSnapshot => As(409, "no-snapshot", "There is no snapshot to read"),
             Refusal.NoSuchToken => As(404, "no-such-token", "There is no such token"),
             Refusal.NotAKey(var name, KeyError.Reserved) => Reserved(name),
             Refusal.KeyTooLong or Refusal.NotAKey(_, KeyError.TooLong) =>

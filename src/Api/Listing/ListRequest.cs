@@ -64,7 +64,7 @@ internal sealed record ListRequest(ListQuery Query, bool WithValues)
             : Problems.BadRequest("The cursor is not valid: send the one from the answer to the previous page.");
     }
 
-    private static Parsed<int> LimitOf(Parsed<string?> limit)
+    public static Parsed<int> LimitOf(Parsed<string?> limit)
     {
         if (limit.Problem is { } problem) return problem;
         if (limit.Value is not { } text) return ApiLimits.DefaultPageKeys;

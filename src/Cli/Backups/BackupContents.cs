@@ -39,6 +39,7 @@ internal sealed record BackupContents(BackupHeader Header, long Expired, long Se
             Print.Json(output, writer =>
             {
                 writer.WriteNumber("format", Header.Version);
+                writer.WriteBoolean("snapshot", Header.IsSnapshot);
                 writer.WriteString("clusterId", Header.ClusterId.ToString("N"));
                 writer.WriteString("started", Header.Started.UtcDateTime);
                 writer.WriteString("ended", Header.Ended.UtcDateTime);
@@ -55,6 +56,7 @@ internal sealed record BackupContents(BackupHeader Header, long Expired, long Se
         }
         output.WriteLine("The file is intact.");
         output.WriteLine($"format            {Header.Version}");
+        output.WriteLine($"snapshot          {(Header.IsSnapshot ? "yes: one instant" : "no: read key by key")}");
         output.WriteLine($"cluster           {Header.ClusterId:N}");
         output.WriteLine($"started           {Time(Header.Started)}");
         output.WriteLine($"ended             {Time(Header.Ended)}");

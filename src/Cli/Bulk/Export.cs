@@ -12,8 +12,6 @@ namespace OrleansKv.Cli.Bulk;
 internal sealed class Export(
     Terminal terminal, StoreClient client, ServerChoice servers, string file, bool json)
 {
-    private const int PageKeys = 200;
-
     /// <summary>Then standard output is the export itself.</summary>
     private readonly bool _isOutput = Devices.IsStandardOutput(file);
     private long _entries;
@@ -51,7 +49,8 @@ internal sealed class Export(
             progress.Every(null, () => (Interlocked.Read(ref _entries), Interlocked.Read(ref _bytes)));
         var isScreen = _isOutput ? terminal.OutputIsTerminal : Devices.Has(file) && ScreenWriter.IsScreen(file);
         var lines = new ArrayBufferWriter<byte>();
-        await foreach (var page in client.PagesAsync(servers, new(prefix, null, PageKeys), values: true, cancellation))
+        var query = new ListQuery(prefix, null, Limits.PageKeys);
+        await foreach (var page in client.PagesAsync(servers, query, values: true, cancellation))
         {
             foreach (var entry in KeyListing.EntriesOf(page)) BulkWriter.Write(lines, entry);
             var written = isScreen ? ScreenWriter.Escape(lines.WrittenSpan) : lines.WrittenMemory;

@@ -9,9 +9,6 @@ namespace OrleansKv.Cli.Commands;
 /// <summary>backup, restore and recover.</summary>
 internal static class BackupCommands
 {
-    /// <summary>About half of what three nodes on two cores can be read at.</summary>
-    private const double DefaultRate = 2000;
-
     public static IEnumerable<Command> All(Terminal terminal)
     {
         yield return Backup(terminal);
@@ -24,23 +21,22 @@ internal static class BackupCommands
         var file = new Argument<string>("file") { Description = "The file to write; - is standard output." };
         var rate = new Option<double>("--rate")
         {
-            Description = $"The most keys to read per second (default {DefaultRate:0}); each full 16 KiB of a value "
-                + "counts as one more.",
+            Description = "The most keys to read per second; each full 16 KiB of a value counts as one more. "
+                + "By default, the backup takes what clients leave free.",
             HelpName = "keys",
-            DefaultValueFactory = _ => DefaultRate,
         };
         rate.RequireRange(1, 10_000_000, "keys per second");
         var force = new Option<bool>("--force") { Description = "Replace the file if it exists." };
         var options = new ClientOptions(RetryPolicy.Patient(null).Deadline);
-        const string does = "Write every key with its value, type, expiry and revision to one compressed file.";
+        const string does = "Write every key, as of one instant, with its value, type and expiry to one file.";
         var command = new Command("backup", does) { file, rate, force };
         options.AddTo(command);
         command.Options.Add(NewApplication());
         command.SetAction(async (parsed, cancellation) =>
         {
             var chosen = new BackupOptions(
-                parsed.GetRequiredValue(file), parsed.GetValue(rate), parsed.GetValue(force),
-                IsJson(parsed));
+                parsed.GetRequiredValue(file), parsed.GetResult(rate) is null ? null : parsed.GetValue(rate),
+                parsed.GetValue(force), IsJson(parsed));
             var beside = Devices.KeepMessagesOut(terminal, chosen.File);
             using var connection = options.Connect(parsed, beside, RetryPolicy.Patient);
             return await new Backup(beside, connection.Client, connection.Servers, chosen).RunAsync(cancellation);

@@ -28,6 +28,7 @@ public static class BackupCodec
         More = 2,
         End = 3,
         Floor = 4,
+        SnapshotEnd = 5,
     }
 
     public static void Write(IBufferWriter<byte> to, BackupItem item)
@@ -52,6 +53,12 @@ public static class BackupCodec
                 Span<byte> number = stackalloc byte[8];
                 BinaryPrimitives.WriteInt64LittleEndian(number, floor.Revision);
                 Write(to, [(byte)Kind.Floor, .. number]);
+                break;
+            case BackupItem.SnapshotEnd page:
+                Span<byte> numbers = stackalloc byte[8 + 8];
+                BinaryPrimitives.WriteInt64LittleEndian(numbers, page.HighestRevision);
+                BinaryPrimitives.WriteInt64LittleEndian(numbers[8..], page.Disputed);
+                Write(to, [(byte)Kind.SnapshotEnd, .. numbers, .. Strict.GetBytes(page.Cursor ?? "")]);
                 break;
         }
     }
@@ -80,6 +87,9 @@ public static class BackupCodec
                 Kind.End when content.Length == 25 => new BackupItem.End(
                     new(NumberAt(content, 1), NumberAt(content, 9)), NumberAt(content, 17)),
                 Kind.Floor when content.Length == 9 => new BackupItem.Floor(NumberAt(content, 1)),
+                Kind.SnapshotEnd when content.Length >= 17 => new BackupItem.SnapshotEnd(
+                    content.Length == 17 ? null : Strict.GetString(content[17..]), NumberAt(content, 1),
+                    NumberAt(content, 9)),
                 _ => throw new FormatException("a record has an unknown kind or a wrong length"),
             };
         }

@@ -13,12 +13,17 @@ public sealed record BackupHeader(
     /// <summary>The format of a file with keys of applications, which a program that knows none must refuse.</summary>
     public const int WithApplications = 2;
 
+    /// <summary>The format of a backup of one instant. It may have keys of applications.</summary>
+    public const int OfOneInstant = 3;
+
     private const int Checksum = Bytes - sizeof(uint);
 
     /// <summary>The line end is damaged by a transfer as text, which is the usual accident.</summary>
     public static ReadOnlySpan<byte> Magic => "OKVBAK\r\n"u8;
 
     public int Version { get; init; } = 1;
+
+    public bool IsSnapshot => Version == OfOneInstant;
 
     public byte[] ToBytes()
     {
@@ -41,8 +46,8 @@ public sealed record BackupHeader(
         if (bytes.Length < Magic.Length || !bytes.StartsWith(Magic)) throw new FormatException("it is not a backup");
         if (bytes.Length < Bytes) throw new FormatException("it is cut off");
         var version = BinaryPrimitives.ReadInt32LittleEndian(bytes[8..]);
-        if (version is not (1 or WithApplications))
-            throw new FormatException($"it has format {version}, and this program knows format {WithApplications}");
+        if (version is < 1 or > OfOneInstant)
+            throw new FormatException($"it has format {version}, and this program knows format {OfOneInstant}");
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[Checksum..]) != Crc32C.Of(bytes[..Checksum]))
             throw new FormatException("the checksum of its header is wrong");
         return new(

@@ -7,10 +7,14 @@ public abstract record BackupItem
     {
     }
 
-    /// <summary>A key with its value, as one linearizable read found it.</summary>
+    /// <summary>A key with its value, as a snapshot or a linearizable read has it.</summary>
     /// <param name="ExpiresAt">Unix milliseconds; 0: never.</param>
     public sealed record Entry(Key Key, Value Value, long Revision, long ExpiresAt) : BackupItem
     {
+        public static Entry Of(ListedKey listed) => new(
+            listed.Key, listed.Entry.Value, listed.Entry.Revision,
+            listed.Entry.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
+
         /// <summary>It describes the silos that ran at the time, so no restore brings it back.</summary>
         public bool IsTransient => Applications.IsTransient(Key);
     }
@@ -21,6 +25,12 @@ public abstract record BackupItem
 
     /// <summary>The end. A stream without it is not complete.</summary>
     public sealed record End(BackupTotals Totals, long UnixMilliseconds) : BackupItem;
+
+    /// <summary>The end of a page of a backup of one instant. It is never in a file.</summary>
+    /// <param name="Cursor">Where to continue; null: this is the last page.</param>
+    /// <param name="HighestRevision">Of the floors, and of all rows of the page, also deleted ones (rule R85).</param>
+    /// <param name="Disputed">Keys of the page on which the snapshots disagreed.</param>
+    public sealed record SnapshotEnd(string? Cursor, long HighestRevision, long Disputed) : BackupItem;
 
     /// <summary>A node's answer when it is asked for the revision floor of a backup. It is never in a file.</summary>
     public sealed record Floor(long Revision) : BackupItem;

@@ -135,7 +135,8 @@ public sealed class BackupReader : IDisposable
             var item = BackupCodec.Read(head, content);
             return item switch
             {
-                BackupItem.More or BackupItem.Floor => throw new FormatException("a page ends in the middle of it"),
+                not (BackupItem.Entry or BackupItem.End) =>
+                    throw new FormatException("a page ends in the middle of it"),
                 BackupItem.End end when end.Totals != Header.Totals || body.ReadByte() != -1 =>
                     throw new FormatException("it does not end as its header says"),
                 _ => item,

@@ -10,8 +10,8 @@ public sealed class BackupWriter : IDisposable
     private readonly PartFile _part;
     private readonly FileStream _file;
     private readonly SHA256 _digest = SHA256.Create();
-    private readonly CryptoStream _hashed;
-    private readonly BrotliStream _body;
+    private CryptoStream _hashed;
+    private BrotliStream _body;
     private bool _isComplete;
 
     /// <exception cref="IOException">The file cannot be created, or another backup is writing it.</exception>
@@ -24,9 +24,16 @@ public sealed class BackupWriter : IDisposable
     {
         _part = part;
         _file = _part.Stream;
-        _file.Write(new byte[BackupHeader.Bytes]); // no valid header until the file is complete
-        _hashed = new(_file, _digest, CryptoStreamMode.Write, leaveOpen: true);
-        _body = new(_hashed, CompressionLevel.Fastest, leaveOpen: true);
+        (_hashed, _body) = Begin();
+    }
+
+    /// <summary>Discards all records.</summary>
+    public void Restart()
+    {
+        _body.Dispose();
+        _hashed.Dispose(); // ends the digest, which then starts over
+        _file.SetLength(0);
+        (_hashed, _body) = Begin();
     }
 
     /// <param name="records">Whole records, as a node sent them.</param>
@@ -65,5 +72,12 @@ public sealed class BackupWriter : IDisposable
         }
         _digest.Dispose();
         _part.Dispose();
+    }
+
+    private (CryptoStream, BrotliStream) Begin()
+    {
+        _file.Write(new byte[BackupHeader.Bytes]); // no valid header until the file is complete
+        var hashed = new CryptoStream(_file, _digest, CryptoStreamMode.Write, leaveOpen: true);
+        return (hashed, new(hashed, CompressionLevel.Fastest, leaveOpen: true));
     }
 }

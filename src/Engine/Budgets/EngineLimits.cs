@@ -4,11 +4,6 @@ namespace OrleansKv.Engine;
 public static class EngineLimits
 {
     /// <summary>
-    /// Keys requested from the store in one step of a listing with values: bounds what a step holds.
-    /// </summary>
-    public const int ValuesStep = 16;
-
-    /// <summary>
     /// Listings at a time; the next is refused. Each holds <see cref="Limits.PageBytes"/> of values and a few more.
     /// </summary>
     public const int ParallelLists = 16;

@@ -59,6 +59,9 @@ public abstract record Refusal(string Message)
 
     public sealed record NotBegun() : Refusal("The batch took too long; send this operation again.");
 
+    /// <summary>No backup of one instant can begin, or its snapshots are lost.</summary>
+    public sealed record NoSnapshot(string Message) : Refusal(Message);
+
     /// <summary>No majority answered a read that the call needs.</summary>
     public sealed record Unavailable(string Message) : Refusal(Message);
 }

@@ -12,8 +12,8 @@ public static class Listings
         + "still reading their keys after a start or a clear.";
 
     /// <summary>
-    /// A page whose values will be sent. It is read in small steps, and ends early when it is large or the store stops
-    /// answering: the cursor says where to continue.
+    /// A page whose values will be sent. It ends early when it is large or the store stops answering: the cursor says
+    /// where to continue.
     /// </summary>
     public static async ValueTask<Result<ListResult>> ListValuesAsync(
         this StoreEngine engine, Caller caller, ListQuery query, Func<Value, long> bytesOf,
@@ -23,14 +23,18 @@ public static class Listings
         var (after, bytes) = (query.After, 0L);
         while (true)
         {
-            var step = Math.Min(query.Limit - keys.Count, EngineLimits.ValuesStep);
-            var listed = await engine.ListAsync(caller, query with { After = after, Limit = step }, cancellation);
+            var rest = query with { After = after, Limit = query.Limit - keys.Count };
+            var listed = await engine.ListAsync(caller, rest, cancellation);
             if (listed is not { Refusal: null, Value: { Error: null } part })
                 return keys.Count > 0 ? new ListResult(keys, after) : listed;
-            if (!caller.TryTake(part.Keys.Sum(found => bytesOf(found.Entry.Value)))) return new Refusal.Overloaded();
-            keys.AddRange(part.Keys);
-            bytes += part.Keys.Sum(found => (long)found.Entry.Value.Bytes.Length);
-            after = part.Cursor;
+            var (before, reserved) = (keys.Count, 0L);
+            foreach (var found in part.Keys.TakeWhile(_ => bytes < Limits.PageBytes))
+            {
+                keys.Add(found);
+                (bytes, reserved) = (bytes + found.Entry.Value.Bytes.Length, reserved + bytesOf(found.Entry.Value));
+            }
+            if (!caller.TryTake(reserved)) return new Refusal.Overloaded();
+            after = keys.Count - before < part.Keys.Count ? keys[^1].Key.Text : part.Cursor;
             if (after is null || keys.Count >= query.Limit || bytes >= Limits.PageBytes)
                 return new ListResult(keys, after);
         }

@@ -125,6 +125,7 @@ internal sealed class BackgroundWork
             MeasureStore();
             await _cluster.PauseAsync(TickInterval, _stop);
             _commits.Report();
+            _replica.Snapshots.Tick();
             Clocks.Report();
             if (storing.IsCompleted) storing = StoreSeenAsync(); // on a disk that hangs it does not complete
         }

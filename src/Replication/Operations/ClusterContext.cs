@@ -137,6 +137,21 @@ public sealed record ClusterContext(
     /// <summary>Whether the entry has expired by the clocks of a majority (rule R48).</summary>
     public bool IsDue(Entry entry) => entry.ExpiresAt != 0 && entry.IsOverdue(Clock.Earliest);
 
+    /// <summary>This node, and as few voting peers as make a quorum with it.</summary>
+    /// <param name="turn">Not negative; it decides which peers are tried first.</param>
+    /// <returns>Null if this node has no vote, or too few peers are usable.</returns>
+    internal NodeSet? SmallestQuorum(Quorum quorum, Func<IReplicaLink, bool> isUsable, int turn)
+    {
+        var usable = LinksOf(quorum).Where(link => link.IsVoting && isUsable(link)).Select(link => link.Node).ToArray();
+        var chosen = NodeSet.Of(usable);
+        if (!chosen.Contains(Self) || !quorum.IsMet(chosen)) return null;
+        for (var i = 1; i < usable.Length; i++)
+            if (chosen - NodeSet.Of([usable[1 + ((i + (turn % 64)) % (usable.Length - 1))]]) is var fewer
+                && quorum.IsMet(fewer))
+                chosen = fewer;
+        return chosen;
+    }
+
     /// <summary>A request whose answer counts in the current configuration only (rule R45).</summary>
     internal PeerRequest Ask(Request request) =>
         new PeerRequest.Protocol(request) { ConfigurationEpoch = Terms.ConfigurationEpoch };

@@ -1,10 +1,11 @@
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// Lists and counts keys: a majority reports its keys, so every previously chosen key is among them; each is then read
-/// linearizably.
+/// Lists and counts keys: a majority reports its keys, so every previously chosen key is among them. What their
+/// ballots do not prove (rule R88) is then read key by key.
 /// </summary>
 /// <param name="read">Reads one key linearizably.</param>
 public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>> read)
@@ -44,8 +45,8 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         var deadline = cluster.Deadline;
         for (; cluster.Now < deadline; values = Math.Min(Growth * values, Limits.PageKeys))
         {
-            if (await Scan.NextPresentAsync(rest, values).WaitAsync(cancellation) is not { } candidates) break;
-            if (await FillAsync(page, candidates.Keys, cancellation) is { } ended) return ended;
+            if (await NextAsync(page, rest, values).WaitAsync(cancellation) is not { } candidates) break;
+            if (await FillAsync(page, candidates, cancellation) is { } ended) return ended;
             // Other workers took what was there. A queue is empty only if nothing has been added meanwhile.
             if (page.LacksNext && candidates.Keys.Any(key => key.IsHeld) && ++rescans <= MaxRescans) continue;
             if (candidates.Rest is not { } more) return page.Result(null);
@@ -55,19 +56,34 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         return NoMajority;
     }
 
-    /// <returns>Null if the page has room for more.</returns>
-    private async Task<ListResult?> FillAsync(Page page, Candidate[] candidates, CancellationToken cancellation)
+    /// <summary>Where the digests of a count differ, its keys are named; then digests are tried again.</summary>
+    private async Task<CandidatePage?> NextAsync(Page page, KeySelection keys, int values)
     {
+        if (!page.IsCount) return await Scan.NextPresentAsync(keys, values, PeerRequest.Page.MaxBytes);
+        if (page.NamedPages == 0 && await Scan.TryCountAsync(keys) is { } counted) return counted;
+        page.NamedPages = (page.NamedPages + 1) % (ReplicaScan.CountedKeys / Limits.PageKeys);
+        return await Scan.NextPresentAsync(keys, values, bytes: 0);
+    }
+
+    /// <returns>Null if the page has room for more.</returns>
+    private async Task<ListResult?> FillAsync(Page page, CandidatePage found, CancellationToken cancellation)
+    {
+        var candidates = found.Keys;
+        page.Count += found.Counted;
         for (var next = 0; next < candidates.Length;)
         {
-            var keys = new List<Key>();
-            for (; next < candidates.Length && keys.Count < page.NextReads; next++)
-                if (page.IsCount && candidates[next].IsHeldByAll) page.Count++;
-                else keys.Add(candidates[next].Key);
-            var results = await Task.WhenAll(keys.Select(read)).WaitAsync(cancellation);
+            var (first, reads) = (next, new List<Task<ReadResult>>());
+            for (var taken = 0; next < candidates.Length && reads.Count < page.Reads && taken < page.Wanted; next++)
+            {
+                if (page.IsCount && candidates[next].IsHeldByAll) continue;
+                if (candidates[next].Chosen is null) reads.Add(read(candidates[next].Key));
+                taken++;
+            }
+            var results = await Task.WhenAll(reads).WaitAsync(cancellation);
             if (results.OfType<ReadResult.Unavailable>().FirstOrDefault() is { } lost)
                 return new([], null, lost.Reason);
-            if (page.Add(keys, results) is { } last) return page.Result(last);
+            if (page.Add(candidates.AsSpan(first..next), results) is { } last) return page.Result(last);
+            if (found.Counted > 0) continue; // they lie between the candidates, so no cursor can part them
             if (cluster.Now >= page.Enough || page.IsLarge) return page.Result(candidates[next - 1].Key.Text);
         }
         return null;
@@ -79,7 +95,6 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         private readonly List<ListedKey> _found = [];
         private long _bytes;
         private int _absent;
-        private int _parallel = ParallelLarge;
 
         public bool IsCount => query.Mode == ListMode.Count;
 
@@ -91,24 +106,43 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
 
         public long Count { get; set; }
 
-        /// <summary>No more than the page needs, unless earlier reads found nothing.</summary>
-        public int NextReads => IsCount ? _parallel : Math.Min(_parallel, query.Limit - _found.Count + _absent);
+        /// <summary>Since a digest has last failed.</summary>
+        public int NamedPages { get; set; }
 
+        /// <summary>Keys that may be read by themselves at a time.</summary>
+        public int Reads { get; private set; } = ParallelLarge;
+
+        /// <summary>No more keys than the page needs, unless earlier reads found nothing.</summary>
+        public int Wanted => IsCount ? int.MaxValue : query.Limit - _found.Count + _absent;
+
+        /// <param name="results">Of those candidates that were read by themselves.</param>
         /// <returns>The last key, if the page is full.</returns>
-        public string? Add(List<Key> keys, ReadResult[] results)
+        public string? Add(ReadOnlySpan<Candidate> candidates, ReadResult[] results)
         {
             var read = results.OfType<ReadResult.Found>().Sum(found => (long)found.Value.Bytes.Length);
-            (_bytes, _parallel) = (IsCount ? 0 : _bytes + read, read > Large ? ParallelLarge : Parallel);
-            foreach (var (key, result) in keys.Zip(results))
+            if (results.Length > 0) Reads = read > Large ? ParallelLarge : Parallel;
+            var next = 0;
+            foreach (var candidate in candidates)
             {
-                if (result is not ReadResult.Found entry) _absent++;
-                else if (IsCount) Count++;
-                else _found.Add(new(key, entry));
-                if (_found.Count == query.Limit) return key.Text;
+                if (IsCount)
+                {
+                    if (candidate.IsHeldByAll || results[next++] is ReadResult.Found) Count++;
+                    continue;
+                }
+                var result = candidate.Chosen is { } chosen ? KeyOperations.ResultOf(chosen, true) : results[next++];
+                if (result is ReadResult.Found entry) Add(candidate.Key, entry);
+                else _absent++;
+                if (_found.Count == query.Limit) return candidate.Key.Text;
             }
             return null;
         }
 
         public ListResult Result(string? cursor) => IsCount ? new([], cursor) { Count = Count } : new(_found, cursor);
+
+        private void Add(Key key, ReadResult.Found entry)
+        {
+            _found.Add(new(key, entry));
+            _bytes += entry.Value.Bytes.Length;
+        }
     }
 }

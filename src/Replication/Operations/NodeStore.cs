@@ -1,3 +1,4 @@
+using OrleansKv.Backups;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Peers;
@@ -51,6 +52,7 @@ public sealed class NodeStore : INodeStore
         (_read, _readLocal, _readAtOwner) = (ReadAsync, (key, _) => Task.FromResult(ReadLocal(key)), Owners.ReadAsync);
         Transactions = new(cluster, replica, Owners, Quorum);
         Lister = new(cluster, key => ReadAsync(key, _cluster.Deadline));
+        Snapshots = new(cluster, replica);
         Next = new(cluster, replica, Lister, key => ReadAsync(key, _cluster.Deadline));
     }
 
@@ -77,6 +79,8 @@ public sealed class NodeStore : INodeStore
     internal KeyLister Lister { get; }
 
     internal NextKeys Next { get; }
+
+    internal SnapshotReader Snapshots { get; }
 
     public ValueTask<ReadResult> GetAsync(Key key, Consistency consistency, CancellationToken cancellationToken) =>
         GetAsync(key, consistency == Consistency.Local ? _readLocal : _read, cancellationToken);
@@ -205,6 +209,10 @@ public sealed class NodeStore : INodeStore
 
     public ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken) =>
         new(new RevisionSurvey(_cluster, _replica).RunAsync(cancellationToken));
+
+    public ValueTask<SnapshotPage> ReadSnapshotAsync(
+        string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken) =>
+        new(Snapshots.ReadAsync(prefix, cursor, limit, cancellationToken));
 
     /// <summary>
     /// Deletes an overdue value (rule R25) without activating its grain, which would cost more than the delete. The

@@ -28,15 +28,25 @@ internal sealed class QuorumScan(ClusterContext cluster)
             .OrderBy(candidate => candidate.Key.Text, KeyOrder.Instance)
             .ToArray();
         if (keys.Descending) Array.Reverse(found);
-        if (covered == keys.Span) return new(found, null);
-        var rest = keys.Span.Beyond(keys.Descending ? covered.From : covered.To!, keys.Descending);
-        return new(found, keys with { Span = rest });
+        return new(found, keys.Beyond(covered));
     }
 
     /// <summary>The same, without the keys that one more round proves absent.</summary>
-    public async Task<CandidatePage?> NextPresentAsync(KeySelection keys, int values)
+    /// <param name="bytes">Of entries that may come with their keys (rule R88); 0: none is needed.</param>
+    public async Task<CandidatePage?> NextPresentAsync(KeySelection keys, int values, int bytes)
     {
-        if (await NextAsync(keys, values) is not { } page) return null;
+        var page = bytes == 0 || keys.Span.IsEmpty ? null : await QuorumPage.TryReadAsync(cluster, keys, values, bytes);
+        return await WithoutAbsentAsync(page ?? await NextAsync(keys, values));
+    }
+
+    /// <summary>The same for a count, of many more keys: those that a majority has a value for are not named.</summary>
+    /// <returns>Null if the replicas differ there.</returns>
+    public async Task<CandidatePage?> TryCountAsync(KeySelection keys) =>
+        keys.Descending ? null : await WithoutAbsentAsync(await QuorumPage.TryCountAsync(cluster, keys));
+
+    private async Task<CandidatePage?> WithoutAbsentAsync(CandidatePage? page)
+    {
+        if (page is null || Array.TrueForAll(page.Keys, key => key.IsHeld)) return page;
         var absent = await ProveAbsentAsync([.. page.Keys.Where(key => !key.IsHeld).Select(key => key.Key)]);
         return page with { Keys = [.. page.Keys.Where(key => !absent.Contains(key.Key))] };
     }
@@ -102,9 +112,16 @@ internal sealed class QuorumScan(ClusterContext cluster)
 internal sealed record CandidatePage(Candidate[] Keys, KeySelection? Rest)
 {
     /// <summary>The last row that was passed, even if it was left out of the keys; null if there was none.</summary>
-    public string? Last { get; } = Keys.Length == 0 ? null : Keys[^1].Key.Text;
+    public string? Last { get; init; } = Keys.Length == 0 ? null : Keys[^1].Key.Text;
+
+    /// <summary>Further keys up to <see cref="Last"/>, for which all replicas of the majority have a value.</summary>
+    public int Counted { get; init; }
 }
 
 /// <param name="IsHeld">Some replica of the majority has a value for it.</param>
 /// <param name="IsHeldByAll">All of them have one.</param>
-internal readonly record struct Candidate(Key Key, bool IsHeld, bool IsHeldByAll);
+internal readonly record struct Candidate(Key Key, bool IsHeld, bool IsHeldByAll)
+{
+    /// <summary>Its value as a read would return it; null: it must be read by itself.</summary>
+    public Entry? Chosen { get; init; }
+}

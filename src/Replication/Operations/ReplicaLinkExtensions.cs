@@ -13,13 +13,17 @@ internal static class ReplicaLinkExtensions
         Content(await link.AskAsync(cluster.Ask(request), cluster));
 
     /// <inheritdoc cref="AskAsync(IReplicaLink, Request, ClusterContext)"/>
-    public static async Task<PeerReply> AskAsync(this IReplicaLink link, PeerRequest request, ClusterContext cluster)
+    public static Task<PeerReply> AskAsync(this IReplicaLink link, PeerRequest request, ClusterContext cluster) =>
+        WithinRoundAsync(cluster, reply => link.Send(request, reply));
+
+    /// <param name="send">Takes the function that receives the reply.</param>
+    public static async Task<PeerReply> WithinRoundAsync(ClusterContext cluster, Action<Action<PeerReply>> send)
     {
         var done = new TaskCompletionSource<PeerReply>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var limit = cluster.Time.CreateTimer(
             _ => done.TrySetResult(TooLate), null, TimeSpan.FromMilliseconds(cluster.Timing.Round),
             Timeout.InfiniteTimeSpan);
-        link.Send(request, reply => done.TrySetResult(reply));
+        send(reply => done.TrySetResult(reply));
         return await done.Task;
     }
 

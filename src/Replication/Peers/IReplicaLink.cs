@@ -16,6 +16,9 @@ public interface IReplicaLink : IVoterClock
     /// <summary>Whether the program of the node answers the requests for ranges of keys (rule R63).</summary>
     bool TakesRanges => true;
 
+    /// <summary>The same for pages with ballots (rule R88), and for snapshots.</summary>
+    bool TakesPages => true;
+
     /// <summary>
     /// Sends a request and calls back exactly once: with the reply, or with Unreachable when no reply will arrive.
     /// Never blocks. The callback may run before this method returns, on any thread, and must not block.

@@ -88,11 +88,11 @@ internal static class ListingCodec
     public static PeerReply.Next ReadNext(ref ByteReader from) =>
         new(from.Flag() ? EntryCodec.ReadKey(ref from) : null);
 
-    private static void WriteBound(ByteWriter to, string? bound)
+    public static void WriteBound(ByteWriter to, string? bound)
     {
         to.Flag(bound is not null);
         if (bound is not null) to.Text(bound);
     }
 
-    private static string? ReadBound(ref ByteReader from) => from.Flag() ? from.Text(KeySpan.BoundBytes) : null;
+    public static string? ReadBound(ref ByteReader from) => from.Flag() ? from.Text(KeySpan.BoundBytes) : null;
 }

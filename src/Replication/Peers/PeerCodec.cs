@@ -27,6 +27,10 @@ internal static class PeerCodec
         Next = 24,
         Recall = 25,
         Traced = 30,
+        Page = 40,
+        Cut = 41,
+        Release = 42,
+        Count = 43,
         Step = 50,
         Wound = 51,
     }
@@ -117,6 +121,22 @@ internal static class PeerCodec
                 to.Byte((byte)Kind.Ballots);
                 ListingCodec.Write(to, m.Keys);
                 break;
+            case PeerRequest.Page m:
+                to.Byte((byte)Kind.Page);
+                PageCodec.Write(to, m);
+                break;
+            case PeerRequest.Count m:
+                to.Byte((byte)Kind.Count);
+                ListingCodec.Write(to, m.Keys);
+                break;
+            case PeerRequest.Cut m:
+                to.Byte((byte)Kind.Cut);
+                PageCodec.Write(to, m);
+                break;
+            case PeerRequest.Release m:
+                to.Byte((byte)Kind.Release);
+                to.Number(m.Id);
+                break;
             case PeerRequest.Next m:
                 to.Byte((byte)Kind.Next);
                 ListingCodec.Write(to, m.Keys);
@@ -159,6 +179,13 @@ internal static class PeerCodec
             {
                 ConfigurationEpoch = configuration,
             },
+            Kind.Page => PageCodec.ReadRequest(ref from) with { ConfigurationEpoch = configuration },
+            Kind.Cut => PageCodec.ReadCut(ref from) with { ConfigurationEpoch = configuration },
+            Kind.Count => new PeerRequest.Count(ListingCodec.ReadSelection(ref from))
+            {
+                ConfigurationEpoch = configuration,
+            },
+            Kind.Release => new PeerRequest.Release(from.Number()),
             Kind.Next => new PeerRequest.Next(ListingCodec.ReadSelection(ref from)),
             Kind.CopyPoint => PeerRequest.AskCopyPoint.Instance,
             Kind.Reconfigure => new PeerRequest.Reconfigure(from.Node(), from.Guid()),
@@ -252,6 +279,18 @@ internal static class PeerCodec
                 to.Byte((byte)Kind.Ballots);
                 ListingCodec.Write(to, m);
                 break;
+            case PeerReply.Page m:
+                to.Byte((byte)Kind.Page);
+                PageCodec.Write(to, m);
+                break;
+            case PeerReply.Count m:
+                to.Byte((byte)Kind.Count);
+                PageCodec.Write(to, m);
+                break;
+            case PeerReply.Snapshot m:
+                to.Byte((byte)Kind.Cut);
+                to.Reason(m.Problem ?? "");
+                break;
             case PeerReply.Next m:
                 to.Byte((byte)Kind.Next);
                 ListingCodec.Write(to, m);
@@ -272,6 +311,9 @@ internal static class PeerCodec
             Kind.Scan => new PeerReply.Scan(ListingCodec.ReadKeys(ref from)),
             Kind.Rows => ListingCodec.ReadRows(ref from),
             Kind.Ballots => ListingCodec.ReadBallots(ref from),
+            Kind.Page => PageCodec.ReadReply(ref from),
+            Kind.Count => PageCodec.ReadCount(ref from),
+            Kind.Cut => PageCodec.ReadSnapshot(ref from),
             Kind.Next => ListingCodec.ReadNext(ref from),
             Kind.Digest => ComparisonCodec.ReadDigest(ref from),
             Kind.Copies => ComparisonCodec.ReadCopies(ref from),

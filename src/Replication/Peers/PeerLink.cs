@@ -82,6 +82,8 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
 
     public bool TakesRanges => Level >= FeatureLevel.Ranges;
 
+    public bool TakesPages => Level >= FeatureLevel.Pages;
+
     /// <summary>The peer has asked that others own its keys, on the stream that is open now.</summary>
     public bool IsYielding => IsConnected && _isYielding;
 
@@ -179,6 +181,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     private bool IsTooNew(PeerRequest request) => request switch
     {
         PeerRequest.Rows or PeerRequest.Ballots or PeerRequest.Next => !TakesRanges,
+        PeerRequest.Page or PeerRequest.Count or PeerRequest.Cut or PeerRequest.Release => !TakesPages,
         PeerRequest.Recall or PeerRequest.Forward { Change.Fence: not null } => Level < FeatureLevel.Fences,
         _ => false,
     };
@@ -188,7 +191,8 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     /// </summary>
     private static bool IsOfOtherEpoch(FrameSender sender, PeerRequest request) =>
         request is PeerRequest.Protocol or PeerRequest.Scan or PeerRequest.Changes or PeerRequest.Digest
-            or PeerRequest.Copies or PeerRequest.Rows or PeerRequest.Ballots
+            or PeerRequest.Copies or PeerRequest.Rows or PeerRequest.Ballots or PeerRequest.Page { Snapshot: 0 }
+            or PeerRequest.Count or PeerRequest.Cut
         && request.ConfigurationEpoch != sender.Identity.ConfigurationEpoch;
 
     private async Task ConnectLoopAsync()

@@ -46,6 +46,27 @@ public abstract record PeerReply
     /// <param name="Held">In the order of the keys of the request.</param>
     public sealed record Ballots(long Epoch, IReadOnlyList<HeldBallot> Held) : PeerReply;
 
+    /// <param name="Epoch">The clear epoch of the replica or snapshot; rows of older ones have no ballot.</param>
+    /// <param name="End">The bound that the scan has reached; null: the end of the span.</param>
+    /// <param name="HighestRevision">Of the floor and of these rows, in whatever epoch (rule R85).</param>
+    internal sealed record Page(long Epoch, IReadOnlyList<PageRow> Keys, string? End, long HighestRevision) : PeerReply
+    {
+        /// <summary>The replica has served clients since the previous page of this snapshot.</summary>
+        public bool IsBusy { get; init; }
+    }
+
+    /// <param name="Hash">Of the keys that have a value.</param>
+    /// <param name="Others">The rows without a value or with a lock, and how far the scan has come.</param>
+    internal sealed record Count(int Values, UInt128 Hash, Rows Others) : PeerReply
+    {
+        /// <summary>The last key that has a value. It is not encoded.</summary>
+        public string? Last { get; init; }
+    }
+
+    /// <summary>The answer to a cut or a release, and to a page of a snapshot that the replica does not have.</summary>
+    /// <param name="Problem">Null: it is done.</param>
+    internal sealed record Snapshot(string? Problem) : PeerReply;
+
     /// <param name="Key">Null: none was found.</param>
     public sealed record Next(Key? Key) : PeerReply;
 
@@ -92,6 +113,12 @@ public abstract record PeerReply
 
 /// <param name="HasValue">At the replica that was scanned; it may not be chosen.</param>
 public readonly record struct ScannedKey(Key Key, bool HasValue);
+
+/// <summary>A row of a page. The default stands for a key that the page does not name.</summary>
+/// <param name="Accepted">None if the replica has no entry in the clear epoch of the key.</param>
+/// <param name="HasValue">Or a lock, which may stand for one.</param>
+/// <param name="Entry">Null if it has no value, or entries were not requested.</param>
+internal readonly record struct PageRow(Key Key, Ballot Accepted, bool HasValue, Entry? Entry = null);
 
 /// <param name="Accepted">None if the replica has no entry.</param>
 public readonly record struct HeldBallot(Ballot Accepted, bool HasValue);

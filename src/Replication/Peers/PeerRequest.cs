@@ -43,6 +43,31 @@ public abstract record PeerRequest
     /// <summary>Asks for the accepted ballots of these keys (rule R20).</summary>
     public sealed record Ballots(IReadOnlyList<Key> Keys) : PeerRequest;
 
+    /// <summary>Asks for the first rows of a range with their accepted ballots (rules R82 and R88).</summary>
+    /// <param name="Values">The answer ends after so many rows that have a value.</param>
+    /// <param name="Bytes">It also ends once keys and entries have this size, whether or not it carries them.</param>
+    internal sealed record Page(KeySelection Keys, int Values, int Bytes) : PeerRequest
+    {
+        /// <summary>With one more entry of any size, a page fits into a frame.</summary>
+        public const int MaxBytes = 1024 * 1024;
+
+        /// <summary>The id of the cut whose snapshot is read, in any configuration; 0: the current rows.</summary>
+        public long Snapshot { get; init; }
+
+        public bool WithEntries { get; init; }
+    }
+
+    /// <summary>Asks for a digest of the next keys that have a value, in ascending order (rule R88).</summary>
+    internal sealed record Count(KeySelection Keys) : PeerRequest;
+
+    /// <summary>Asks for a snapshot that shares an instant with those of the rest of the chain (rule R79).</summary>
+    /// <param name="Id">Positive.</param>
+    /// <param name="Rest">The replicas that have not taken theirs yet, without the receiver.</param>
+    internal sealed record Cut(long Id, NodeSet Rest) : PeerRequest;
+
+    /// <summary>Says that the snapshot of a cut is no longer needed.</summary>
+    internal sealed record Release(long Id) : PeerRequest;
+
     /// <summary>Asks for a key that no other worker of a queue is taking.</summary>
     public sealed record Next(KeySelection Keys) : PeerRequest;
 
@@ -85,4 +110,8 @@ public readonly record struct KeySelection(KeySpan Span, bool Descending, bool S
 {
     public static KeySelection Of(ListQuery query) => new(
         KeySpan.Of(query), query.Descending, Key.IsOfSystem(query.Prefix));
+
+    /// <returns>What is left after a scan has covered its first part; null: nothing.</returns>
+    public KeySelection? Beyond(KeySpan covered) =>
+        covered == Span ? null : this with { Span = Span.Beyond(Descending ? covered.From : covered.To!, Descending) };
 }

@@ -33,6 +33,10 @@ public sealed class Replica : IDisposable
 
     /// <summary>The content of the current commit, with its replies, which are sent after the commit.</summary>
     private readonly List<(ReplicaWork Work, Reply Reply)> _replies = [];
+
+    /// <summary>Those that begin after the current commit. For the thread of the writer.</summary>
+    private readonly Queue<CommitHold> _holds = new();
+    private long _commitsBegun;
     private int _failed;
     private int _disposed;
 
@@ -52,7 +56,7 @@ public sealed class Replica : IDisposable
         (_store, _commit, _fatal, _commits) = (store, store.Commit, fatal, commits);
         (Node, _isLost) = (store.Identity.Node, store.Loss is not null);
         _writer = newThread($"store {Node}");
-        _queue = new(_writer);
+        (_queue, Snapshots) = (new(_writer), new(this));
         _writer.Start(Run);
     }
 
@@ -72,6 +76,14 @@ public sealed class Replica : IDisposable
     /// <summary>The ids that the chosen entries of busy keys have lately dropped.</summary>
     internal DroppedIds DroppedIds { get; } = new();
 
+    internal ReplicaSnapshots Snapshots { get; }
+
+    /// <summary>Changes while requests of the protocol arrive. It is not exact: threads may overwrite it.</summary>
+    internal int Requests { get; private set; }
+
+    /// <summary>It grows before anything of a commit is visible.</summary>
+    internal long CommitsBegun => Interlocked.Read(ref _commitsBegun);
+
     /// <summary>Requests that wait for the next commit.</summary>
     internal int Waiting => _queue.Length;
 
@@ -90,6 +102,7 @@ public sealed class Replica : IDisposable
     /// <inheritdoc cref="Handle(Request, long, Action{Reply})"/>
     internal void Handle(Request request, long configuration, IReplyReceiver receiver)
     {
+        Requests++;
         if (AnswerOrEnqueue(request, configuration, receiver) is { } answer) receiver.Receive(Node, answer);
     }
 
@@ -108,6 +121,18 @@ public sealed class Replica : IDisposable
         {
             if (reply is Reply.Unreachable lost) done.TrySetException(new IOException(lost.Reason));
             else done.TrySetResult();
+        }
+    }
+
+    /// <summary>Pauses the writer after its next commit. Exactly one of the two functions is called.</summary>
+    internal void Hold(Action<CommitHold> began, Action<string> refused)
+    {
+        if (!_queue.TryAdd(new(null, 0, new ReplyCallback(Settle), _ => { }))) Settle(QueueFull);
+
+        void Settle(Reply reply)
+        {
+            if (reply is Reply.Unreachable lost) refused(lost.Reason);
+            else _holds.Enqueue(new(this, _queue, began));
         }
     }
 
@@ -163,6 +188,7 @@ public sealed class Replica : IDisposable
         _queue.Close();
         _writer.Join();
         _writer.Dispose();
+        Snapshots.Dispose();
         _store.Dispose();
     }
 
@@ -262,6 +288,7 @@ public sealed class Replica : IDisposable
         _queue.Release(bytes);
         if (sweep is not null) Commit(sweep);
         Committed?.Invoke(batch);
+        while (_holds.TryDequeue(out var hold)) hold.Wait();
 
         Reply Apply(ReplicaWork work, Request request)
         {
@@ -287,6 +314,7 @@ public sealed class Replica : IDisposable
 
     private void Commit(StoreBatch batch)
     {
+        Interlocked.Increment(ref _commitsBegun);
         if (_commits is null) _commit(batch);
         else _commits.Run(_commit, batch);
     }

@@ -73,6 +73,26 @@ internal sealed class ReplicaQueue(IWriterThread writer)
         }
     }
 
+    /// <summary>Called by the writer: it takes no work until the condition holds, or the queue is closed.</summary>
+    /// <param name="isDone">Whoever makes it true must then call <see cref="Wake"/>.</param>
+    public void SleepUntil(Func<bool> isDone)
+    {
+        while (true)
+        {
+            lock (_gate)
+            {
+                if (IsClosed || isDone()) return;
+                _isWriterAsleep = true;
+            }
+            writer.Sleep();
+        }
+    }
+
+    public void Wake()
+    {
+        lock (_gate) WakeWriter();
+    }
+
     /// <summary>Subtracts the bytes of committed work.</summary>
     public void Release(long bytes)
     {
@@ -99,6 +119,7 @@ internal sealed class ReplicaQueue(IWriterThread writer)
             return [.. _taken, .. _waiting];
         }
     }
+
     private void WakeWriter()
     {
         if (!_isWriterAsleep) return;

@@ -35,6 +35,19 @@ internal static class ReplicaRequestHandler
             case PeerRequest.Ballots m:
                 reply(Page(replica, m, store => ReplicaScan.Ballots(store, m.Keys)));
                 break;
+            case PeerRequest.Page { Snapshot: 0 } m:
+                reply(Page(replica, m, store => Current(store, replica.Runs, m)));
+                break;
+            case PeerRequest.Page m:
+                reply(replica.Snapshots.Read(m));
+                break;
+            case PeerRequest.Count m:
+                reply(Page(replica, m, store => ReplicaScan.Count(keys => Rows(store, replica.Runs, keys), m.Keys)));
+                break;
+            case PeerRequest.Release m:
+                replica.Snapshots.Release(m.Id);
+                reply(new PeerReply.Snapshot(null));
+                break;
             case PeerRequest.Digest m:
                 reply(Page(
                     replica, m, store => new PeerReply.Digest(store.State.Epoch, store.Digest(m.After, m.UpTo))));
@@ -56,15 +69,27 @@ internal static class ReplicaRequestHandler
         return new(span?.EndingWith(reply) ?? reply);
     }
 
-    /// <summary>After a start no run of deleted keys is known: listings show where to look for them.</summary>
     private static PeerReply.Rows Rows(IAcceptorStore store, DeletedRuns runs, PeerRequest.Rows m)
     {
         var page = ReplicaScan.Rows(store, runs, m);
+        Hint(runs, page.Keys);
+        return page;
+    }
+
+    private static PeerReply.Page Current(IAcceptorStore store, DeletedRuns runs, PeerRequest.Page m)
+    {
+        var page = ReplicaPage.Read(store, store.Level, runs, m);
+        Hint(runs, page.Keys.Select(row => new ScannedKey(row.Key, row.HasValue)));
+        return page;
+    }
+
+    /// <summary>After a start no run of deleted keys is known: listings show where to look for them.</summary>
+    private static void Hint(DeletedRuns runs, IEnumerable<ScannedKey> rows)
+    {
         var deleted = 0;
-        foreach (var row in page.Keys)
+        foreach (var row in rows)
             if ((deleted = row.HasValue ? 0 : deleted + 1) == runs.ShortestRun)
                 runs.Hint(row.Key);
-        return page;
     }
 
     /// <summary>System keys are hidden from a scan, unless it asks for nothing else (rule R51).</summary>

@@ -1,4 +1,7 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
 using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 
@@ -9,6 +12,12 @@ internal static class ReplicaScan
 {
     /// <summary>Seeks in one answer: a range may alternate between runs and gaps without any row.</summary>
     private const int MaxSeeks = 512;
+
+    /// <summary>Keys with a value in one answer to a count: some ten milliseconds of work.</summary>
+    internal const int CountedKeys = 16 * Limits.PageKeys;
+
+    /// <summary>Pages end early where they pass many runs.</summary>
+    private const int MaxCountedPages = 32;
 
     /// <summary>The rows in a span that may have a value, without runs of deleted keys (rule R63).</summary>
     /// <param name="mostRows">With and without a value.</param>
@@ -40,6 +49,37 @@ internal static class ReplicaScan
 
         // The epoch is read last: the rows may be missing because of a clear that came meanwhile.
         PeerReply.Rows Answer(string? end) => new(store.State.Epoch, rows, end);
+    }
+
+    /// <summary>Replicas with the same values stop at the same key, unless one has many other rows.</summary>
+    /// <param name="scan">Answers as <see cref="Rows"/> does.</param>
+    public static PeerReply.Count Count(Func<PeerRequest.Rows, PeerReply.Rows> scan, KeySelection keys)
+    {
+        var (names, others) = (new ByteWriter(64 * 1024), new List<ScannedKey>());
+        using var digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        var (values, last) = (0, (string?)null);
+        for (var pages = 1; ; pages++)
+        {
+            var page = scan(new(keys, Math.Min(Limits.PageKeys, CountedKeys - values)));
+            var end = page.End;
+            names.Clear();
+            foreach (var row in page.Keys)
+            {
+                if (row.HasValue) (values, last) = (values + 1, row.Key.Text);
+                if (row.HasValue) names.Text(row.Key.Text);
+                else others.Add(row);
+                if (others.Count < Limits.PageKeys) continue;
+                end = KeySpan.Above(row.Key.Text);
+                break;
+            }
+            digest.AppendData(names.Written);
+            if (end is null || values == CountedKeys || others.Count == Limits.PageKeys || pages == MaxCountedPages)
+            {
+                var hash = BinaryPrimitives.ReadUInt128LittleEndian(digest.GetHashAndReset());
+                return new(values, hash, new(page.Epoch, others, end)) { Last = last };
+            }
+            keys = keys with { Span = keys.Span.Beyond(end, descending: false) };
+        }
     }
 
     /// <summary>What a read of each key would answer, without the entries. The clear epoch must not move.</summary>

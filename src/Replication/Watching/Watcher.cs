@@ -26,6 +26,9 @@ internal sealed class Watcher
     /// <summary>Keys in one page of a snapshot.</summary>
     private const int SnapshotPage = 100;
 
+    /// <summary>Of their entries. Each watcher holds a page of its own; large entries are read once for all.</summary>
+    private const int SnapshotBytes = 64 * 1024;
+
     private const int RetryPause = 100;
 
     private readonly WatchContext _context;
@@ -35,9 +38,9 @@ internal sealed class Watcher
     private readonly bool _isNew;
 
     /// <summary>
-    /// Reads from before this watch may be older than what its client has received from another node.
+    /// Reads up to this ticket may be older than what the client has received: from another node, or from a page.
     /// </summary>
-    private readonly long _opened;
+    private long _staleUpTo;
     private long _lastEventAt;
     private int _readAhead = ReadAhead;
     private string? _resync;
@@ -53,7 +56,7 @@ internal sealed class Watcher
         (_context, _prefix, _token, _resync) = (context, query.Prefix, start, resync);
         _heartbeat = query.Heartbeat ?? context.Cluster.Timing.Heartbeat;
         _lastEventAt = context.Cluster.Now;
-        _opened = context.Reads.Ticket;
+        _staleUpTo = context.Reads.Ticket;
         _isNew = query.Token is null;
         _watermarksAfter = _isNew ? context.Feed.WatermarkNumber : long.MaxValue;
     }
@@ -126,19 +129,21 @@ internal sealed class Watcher
         var rest = KeySelection.Of(new(_prefix, _token.After.Length == 0 ? null : _token.After, SnapshotPage));
         while (true)
         {
-            var page = await _context.Lister.Scan.NextPresentAsync(rest, SnapshotPage).WaitAsync(cancellation);
+            var page = await NextPageAsync(rest).WaitAsync(cancellation);
             if (page is null)
             {
                 await PauseAsync(cancellation);
                 continue;
             }
-            foreach (var chunk in page.Keys.Select(candidate => candidate.Key).Chunk(ReadAhead))
+            foreach (var chunk in page.Keys.Chunk(ReadAhead))
             {
                 var ticket = _context.Reads.Ticket;
-                foreach (var key in chunk) _context.Reads.Prefetch(key, 0, ticket);
-                foreach (var key in chunk)
+                foreach (var open in chunk.Where(key => key.Chosen is null))
+                    _context.Reads.Prefetch(open.Key, 0, ticket);
+                foreach (var candidate in chunk)
                 {
-                    var entry = await _context.Reads.ReadAsync(key, 0, ticket, cancellation);
+                    var key = candidate.Key;
+                    var entry = candidate.Chosen ?? await _context.Reads.ReadAsync(key, 0, ticket, cancellation);
                     _token = _token with { After = key.Text };
                     if (entry is null or { IsTombstone: true } || Cluster.IsDue(entry)) continue;
                     if (await ClearBeforeAsync(entry.Epoch, cancellation) is { } clear) yield return clear;
@@ -152,6 +157,16 @@ internal sealed class Watcher
             if (_resync is not null) yield break;
         }
         _token = _token with { After = null };
+    }
+
+    private async Task<CandidatePage?> NextPageAsync(KeySelection keys)
+    {
+        if (await _context.Lister.Scan.NextPresentAsync(keys, SnapshotPage, SnapshotBytes) is not { } page) return null;
+        _staleUpTo = _context.Reads.Ticket;
+        return page with
+        {
+            Keys = [.. page.Keys.Select(key => key.Chosen?.Bytes > SmallEntry ? key with { Chosen = null } : key)],
+        };
     }
 
     /// <summary>Delivers the changes after the position, until a resync is needed.</summary>
@@ -183,8 +198,8 @@ internal sealed class Watcher
         foreach (var (i, change) in wanted.Index())
         {
             for (; started < Math.Min(wanted.Length, i + _readAhead); started++)
-                _context.Reads.Prefetch(wanted[started].Key, wanted[started].Change, _opened);
-            var entry = await _context.Reads.ReadAsync(change.Key, change.Change, _opened, cancellation);
+                _context.Reads.Prefetch(wanted[started].Key, wanted[started].Change, _staleUpTo);
+            var entry = await _context.Reads.ReadAsync(change.Key, change.Change, _staleUpTo, cancellation);
             _readAhead = entry?.Bytes > SmallEntry ? ReadAhead : Math.Min(_readAhead + 1, MaxReadAhead);
             if (entry is null && MayHaveMissed(change.Change - 1)) yield break;
             if (entry is not null && await ClearBeforeAsync(entry.Epoch, cancellation) is { } before)

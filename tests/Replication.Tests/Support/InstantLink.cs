@@ -23,6 +23,9 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
 
     public bool TakesRanges { get; set; } = true;
 
+    /// <summary>Off unless a test is about pages: a listing then reads every key by itself.</summary>
+    public bool TakesPages { get; set; }
+
     /// <summary>What the clock of the node shows; null: the clock of the test.</summary>
     public Func<ClockReading>? Shows { get; set; }
 
@@ -36,13 +39,17 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
     /// <summary>Answers instead of the replica when it returns something.</summary>
     public Func<PeerRequest, PeerReply?>? Instead { get; set; }
 
+    /// <summary>Gets every request instead of the replica, and answers when it likes.</summary>
+    public Action<PeerRequest, Action<PeerReply>>? Takes { get; set; }
+
     public IEnumerable<T> Of<T>() =>
         Requests.OfType<PeerRequest.Protocol>().Select(m => m.Request).OfType<T>();
 
     public void Send(PeerRequest request, Action<PeerReply> reply)
     {
         Requests.Add(request);
-        if (Instead?.Invoke(request) is { } other) reply(other);
+        if (Takes is not null) Takes(request, reply);
+        else if (Instead?.Invoke(request) is { } other) reply(other);
         else if (!IsReachable) reply(new PeerReply.Unreachable("down"));
         else if (Holds) _held.Add((request, reply));
         else reply(Answer(request));
@@ -63,6 +70,8 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
         PeerRequest.Changes m => new PeerReply.Changes(Store.Changes(m.Since, m.Limit)),
         PeerRequest.Scan m => new PeerReply.Scan(Store.Scan(m.Prefix, m.After, m.Limit)),
         PeerRequest.Rows m => ReplicaScan.Rows(Store, new(), m),
+        PeerRequest.Page m => ReplicaPage.Read(Store, Store.Level, new(), m),
+        PeerRequest.Count m => ReplicaScan.Count(rows => ReplicaScan.Rows(Store, new(), rows), m.Keys),
         PeerRequest.Ballots m => ReplicaScan.Ballots(Store, m.Keys),
         _ => throw new InvalidOperationException(),
     };

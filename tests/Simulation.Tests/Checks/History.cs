@@ -7,6 +7,8 @@ internal sealed class History(SimulatedWorld world)
 
     public int Count => _attempts.Count;
 
+    public IReadOnlyList<Attempt> Attempts => _attempts;
+
     /// <summary>Attempts whose client knows how they ended.</summary>
     public int Known => _attempts.Count(a => a.Outcome != Outcome.Unknown);
 

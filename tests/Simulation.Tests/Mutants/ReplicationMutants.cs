@@ -12,6 +12,7 @@ internal static class ReplicationMutants
     [
         .. Written.Concat(DiskMutants.All).Concat(ClockMutants.All).Concat(RepeatMutants.All)
             .Concat(SystemKeyMutants.OfHosts).Concat(ListingMutants.All).Concat(FenceMutants.OfHosts)
+            .Concat(SnapshotMutants.All)
             .Select(mutant => mutant with { Check = typeof(Shells.ShellRun).FullName! }),
     ];
 

@@ -101,6 +101,9 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>Clears raise the revision floor.</summary>
     public bool Floors { get; init; }
     public double List { get; init; }
+
+    /// <summary>Mean time between two backups; 0 never.</summary>
+    public long BackupEvery { get; init; }
     public double Delete { get; init; } = 0.2;
     public double Conditional { get; init; } = 0.3;
     public double Read { get; init; } = 0.3;

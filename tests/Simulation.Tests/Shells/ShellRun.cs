@@ -81,6 +81,7 @@ internal sealed class ShellRun : ISimulation
         new ShellNemesis(_world).Start();
         if (_world.Plan.Verifies) _world.Verifier.Start();
         _world.Watchers.Start();
+        _world.Backups.Start();
         _world.Loop.Run(Horizon, () => clients.TrueForAll(c => c.IsDone));
     }
 

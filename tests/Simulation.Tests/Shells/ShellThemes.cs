@@ -14,6 +14,11 @@ internal static class ShellThemes
             ["deletes"] = Deletes,
             ["lists"] = Lists,
             ["cleared-lists"] = plan => Lists(plan) with { Clear = 0.08, Floors = true },
+            ["pages"] = plan => Lists(plan) with { HasFences = true, Expiring = 0.2 },
+            ["cleared-pages"] = plan => Lists(plan) with { HasFences = true, Clear = 0.08, Floors = true },
+            ["backups"] = Backups,
+            ["cleared-backups"] = plan => Backups(plan) with { Clear = 0.03, Floors = true },
+            ["replaced-backups"] = plan => Backups(Replaced(plan)) with { Keys = 3, Clients = 3, ThinkTime = 100 },
             ["missed"] = Missed,
             ["clears"] = Clears,
             ["floors"] = Floored,
@@ -326,6 +331,31 @@ internal static class ShellThemes
         LosesDisk = false,
         GoesBackward = false,
         Timing = plan.Timing with { CatchUp = 400 },
+    };
+
+    /// <summary>Busy writers of many keys, and backups that overlap. Some messages are very late.</summary>
+    internal static ShellPlan Backups(ShellPlan plan) => plan with
+    {
+        HasFences = true,
+        HasTimes = true,
+        HasRanges = true,
+        BackupEvery = 150,
+        Keys = 6,
+        Clients = 5,
+        OperationsPerClient = 30,
+        ThinkTime = 10,
+        Delay = 4,
+        SyncTime = 2,
+        Late = 0.05,
+        LateBy = 150,
+        Read = 0.15,
+        Conditional = 0,
+        Clear = 0,
+        Hedge = 0,
+        Impostor = 0,
+        LosesDisk = false,
+        GoesBackward = false,
+        Timing = plan.Timing with { Round = 300, Suspicion = 400, CatchUp = 400 },
     };
 
     /// <summary>Keys with a short time to live, tombstones that are erased immediately.</summary>

@@ -158,6 +158,8 @@ internal sealed class SimulatedStore(
 
     public IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit) => content.Scan(span, descending, limit);
 
+    public IStoreSnapshot Snapshot() => content.Snapshot();
+
     public RangeDigest Digest(string? after, string? upTo) => content.Digest(after, upTo);
 
     public StoredCopy ReadCopy(Key key) => content.ReadCopy(key);

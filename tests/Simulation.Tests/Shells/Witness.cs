@@ -83,6 +83,10 @@ internal sealed class Witness(ShellWorld world)
         };
     }
 
+    /// <summary>Every entry of the key that some replica has accepted so far.</summary>
+    public IEnumerable<Entry> Accepted(Key key) =>
+        _seen.Where(same => same.Key.Item1 == key).SelectMany(same => same.Value);
+
     public void JudgeTheRest()
     {
         foreach (var judge in _atTheEnd) judge();

@@ -1,3 +1,4 @@
+using OrleansKv.Backups;
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Codec;
 using OrleansKv.Replication.Operations;
@@ -8,9 +9,11 @@ namespace OrleansKv.TestKit.Memory;
 public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
 {
     private readonly Dictionary<Key, Entry> _entries = [];
+    private readonly Dictionary<long, (BackupItem.Entry[] Entries, long Floor)> _snapshots = [];
     private readonly Lock _lock = new();
     private long _epoch;
     private long _floor;
+    private long _cuts;
 
     public long Epoch
     {
@@ -95,6 +98,34 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
             return new(new ListResult(keys[..query.Limit], keys[query.Limit - 1].Key.Text));
         }
     }
+
+    /// <summary>The cursor has the number of entries that were read.</summary>
+    public SnapshotPage ReadSnapshot(string prefix, SnapshotCursor? cursor, int limit)
+    {
+        lock (_lock)
+        {
+            if (cursor is null) _snapshots[++_cuts] = ([.. Entries(prefix)], HighestRevision);
+            cursor ??= new(_cuts, 1, false, "0");
+            if (!_snapshots.TryGetValue(cursor.Cut, out var snapshot)) return new SnapshotPage.Failed("It is lost.");
+            var from = int.Parse(cursor.From, System.Globalization.CultureInfo.InvariantCulture);
+            var end = Math.Min(from + limit, snapshot.Entries.Length);
+            var next = end < snapshot.Entries.Length ? cursor with { From = $"{end}" } : null;
+            return new SnapshotPage.Read(snapshot.Entries[from..end], new(next?.ToString(), snapshot.Floor, 0));
+        }
+    }
+
+    public void LoseSnapshots()
+    {
+        lock (_lock) _snapshots.Clear();
+    }
+
+    private IEnumerable<BackupItem.Entry> Entries(string prefix) => _entries.Keys
+        .Where(key => key.Text.StartsWith(prefix, StringComparison.Ordinal))
+        .Where(key => !IsSystem(key.Text)
+            || (key.Text.StartsWith("_/apps/", StringComparison.Ordinal) && (prefix == "" || IsSystem(prefix))))
+        .OrderBy(key => IsSystem(key.Text)).ThenBy(key => key.Text, KeyOrder.Instance)
+        .Where(key => !Current(key).IsTombstone)
+        .Select(key => BackupItem.Entry.Of(new(key, Read(key, Consistency.Linearizable)!)));
 
     private ReadResult.Found? Read(Key key, Consistency consistency) =>
         Current(key) is { Value: { } value } entry

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using OrleansKv.Backups;
 using OrleansKv.Engine;
 
 namespace OrleansKv.TestKit.Memory;
@@ -42,6 +43,10 @@ public static class TestEngine
 
         public ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken) =>
             new((store as MemoryStore)?.HighestRevision);
+
+        public ValueTask<SnapshotPage> ReadSnapshotAsync(
+            string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken) =>
+            new((store as MemoryStore)?.ReadSnapshot(prefix, cursor, limit) ?? new SnapshotPage.Failed("None."));
 
         public Task<WriteResult> BeginClearAsync(CancellationToken cancellationToken) =>
             throw new NotSupportedException("Only the grains ask for it, and they have a replica.");

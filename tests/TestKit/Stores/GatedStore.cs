@@ -78,6 +78,8 @@ public sealed class GatedStore(MemoryStore inner) : IAcceptorStore
         return keys;
     }
 
+    public IStoreSnapshot Snapshot() => inner.Snapshot();
+
     public RangeDigest Digest(string? after, string? upTo) => inner.Digest(after, upTo);
 
     public StoredCopy ReadCopy(Key key) => inner.ReadCopy(key);

@@ -1,0 +1,94 @@
+using System.Runtime.CompilerServices;
+using OrleansKv.Backups;
+using OrleansKv.Cli.Http;
+using OrleansKv.Cli.Store;
+
+namespace OrleansKv.Cli.Backups;
+
+/// <summary>The pages of GET /_/backup.</summary>
+/// <param name="rate">Keys a second, at most; null: as many as the nodes send.</param>
+internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, ServerChoice servers, double? rate)
+    : IBackupSource
+{
+    private const string OldNodes = "the nodes run release 0.3 or older";
+
+    /// <summary>Nodes pace the pages of a snapshot themselves, but not those of a listing.</summary>
+    private const double ListingRate = 2000;
+
+    private readonly Throttle? _snapshotPace = rate is { } given ? new(given, terminal.Time) : null;
+    private readonly Throttle _listingPace = new(rate ?? ListingRate, terminal.Time);
+    private ServerChoice? _reading;
+    private int _cuts;
+
+    /// <summary>Each new cut goes to another node first: the last one may be old, or short of space.</summary>
+    public async Task<SnapshotPage> ReadSnapshotAsync(string? cursor, CancellationToken cancellation)
+    {
+        if (cursor is null) _reading = servers.StartingAt(servers.Servers[_cuts++ % servers.Servers.Count]);
+        var target = $"/_/backup?snapshot&limit={_snapshotPace?.PageKeys ?? Limits.PageKeys}&cursor={cursor}";
+        var reply = await client.SendAsync(_reading ?? servers, Request(target), cancellation);
+        if (!reply.Succeeded && ProblemText.TypeOf(reply.Body) == "no-snapshot")
+            return new SnapshotPage.Failed(ProblemText.Describe(reply));
+        // A node of 0.3 ignores "snapshot": it answers with a page of a listing, and cannot read the cursor.
+        if (reply.Status == 400 && cursor is not null) return new SnapshotPage.Failed(OldNodes);
+        var items = ItemsOf(reply.Succeeded ? reply : throw StoreClient.FailureOf(reply));
+        if (items[^1] is not BackupItem.SnapshotEnd end) return new SnapshotPage.Failed(OldNodes);
+        _reading = servers.StartingAt(reply.Server);
+        if (_snapshotPace is not null) await _snapshotPace.WaitAsync(items.Count - 1, reply.Body.Length, cancellation);
+        return new SnapshotPage.Read([.. items.OfType<BackupItem.Entry>()], end);
+    }
+
+    public async IAsyncEnumerable<IEnumerable<BackupItem.Entry>> ListAsync(
+        string? application, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        for (var cursor = ""; cursor is not null;)
+        {
+            var request = Request($"/_/backup?limit={_listingPace.PageKeys}&cursor={cursor}");
+            var reply = await client.SendAndCheckAsync(
+                servers, request with { Application = application }, cancellation);
+            var items = ItemsOf(reply);
+            yield return items.OfType<BackupItem.Entry>();
+            cursor = (items[^1] as BackupItem.More)?.Cursor;
+            await _listingPace.WaitAsync(items.Count - 1, reply.Body.Length, cancellation);
+        }
+    }
+
+    public async Task<IReadOnlyList<string>> ApplicationsAsync(CancellationToken cancellation) =>
+        await new ApplicationKeys(client, servers).NamesAsync(cancellation);
+
+    /// <summary>A backup without it is better than none.</summary>
+    public async Task<long?> HighestRevisionAsync(CancellationToken cancellation)
+    {
+        // A node of 0.3 ignores "floor", and answers with a page.
+        var (request, why) = (Request("/_/backup?floor&limit=1"), OldNodes);
+        try
+        {
+            foreach (var server in servers.Servers)
+            {
+                var reply = await client.SendAndCheckAsync(servers.StartingAt(server), request, cancellation);
+                if (ItemsOf(reply) is [BackupItem.Floor(var floor)]) return floor;
+            }
+        }
+        catch (CliException e)
+        {
+            why = e.Message.TrimEnd('.');
+        }
+        terminal.Error.WriteLine(
+            $"The revision floor of this backup does not cover deleted keys ({why}): after a restore, their "
+            + "revisions, ETags and fencing tokens may be issued again.");
+        return null;
+    }
+
+    private static KvRequest Request(string target) => new(HttpMethod.Get, target) { IsAnswer = BackupCodec.IsPage };
+
+    private static List<BackupItem> ItemsOf(KvReply reply)
+    {
+        try
+        {
+            return BackupCodec.ReadAll(reply.Body.Span);
+        }
+        catch (FormatException e)
+        {
+            throw new CliException(ExitCode.Internal, $"{reply.Server.Name} sent a damaged answer: {e.Message}.");
+        }
+    }
+}

@@ -1,0 +1,116 @@
+using System.Buffers;
+
+namespace OrleansKv.Backups;
+
+/// <summary>Where a backup comes from: a cluster over HTTP, or the engine of this process.</summary>
+/// <remarks>The keys of an application have no prefix, except in a snapshot of the whole store.</remarks>
+public interface IBackupSource
+{
+    /// <param name="cursor">Null: make a new cut.</param>
+    /// <returns>Never <see cref="SnapshotPage.Unavailable"/>: a source retries that, or throws.</returns>
+    Task<SnapshotPage> ReadSnapshotAsync(string? cursor, CancellationToken cancellation);
+
+    /// <summary>Pages of entries that were each read linearizably.</summary>
+    /// <param name="application">Null: the ordinary keys.</param>
+    IAsyncEnumerable<IEnumerable<BackupItem.Entry>> ListAsync(string? application, CancellationToken cancellation);
+
+    /// <summary>The applications that have keys.</summary>
+    Task<IReadOnlyList<string>> ApplicationsAsync(CancellationToken cancellation);
+
+    /// <returns>A number that no revision issued so far exceeds; null if it cannot be determined.</returns>
+    Task<long?> HighestRevisionAsync(CancellationToken cancellation);
+}
+
+/// <summary>Copies a store into a backup: as of one instant if it can, and otherwise key by key.</summary>
+/// <param name="application">The only one to copy; null: the whole store.</param>
+public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string? application, TimeProvider time)
+{
+    /// <summary>Cuts that may fail or be lost: one at each of three nodes, and one more.</summary>
+    private const int MaxCuts = 4;
+
+    private readonly ArrayBufferWriter<byte> _records = new();
+    private readonly DateTimeOffset _started = time.GetUtcNow();
+    private BackupTotals _totals;
+    private bool _hasApplications;
+
+    /// <summary>So far; any thread.</summary>
+    public long Keys => _totals.Keys;
+
+    /// <summary>Why the backup is not of one instant; null if it is.</summary>
+    public string? NoSnapshot { get; private set; }
+
+    /// <summary>Keys on which the snapshots disagreed: their last write may not have been answered yet.</summary>
+    public long Disputed { get; private set; }
+
+    /// <summary>Whether the revision floor also covers keys that are not in the file.</summary>
+    public bool CoversDeleted { get; private set; }
+
+    /// <returns>The header, for <see cref="BackupWriter.Complete"/>.</returns>
+    public async Task<BackupHeader> RunAsync(Guid clusterId, CancellationToken cancellation)
+    {
+        for (var cuts = 0; cuts < MaxCuts; cuts++)
+        {
+            if ((NoSnapshot = await TryCopySnapshotAsync(cancellation)) is null) break;
+            writer.Restart();
+            (_totals, Disputed) = (default, 0);
+        }
+        if (NoSnapshot is not null) await CopyKeyByKeyAsync(cancellation);
+        // A snapshot of the whole store has shown every row. Otherwise the floor is asked for last, so it also covers
+        // the keys that were deleted during the backup.
+        var floor = NoSnapshot is null && application is null ? 0 : await source.HighestRevisionAsync(cancellation);
+        CoversDeleted = floor is not null;
+        RaiseFloor(floor ?? 0);
+        var version = _hasApplications ? BackupHeader.WithApplications : 1;
+        return new(clusterId, _started, time.GetUtcNow(), _totals, default)
+        {
+            Version = NoSnapshot is null ? BackupHeader.OfOneInstant : version,
+        };
+    }
+
+    /// <returns>Why it failed; null if it is complete.</returns>
+    private async Task<string?> TryCopySnapshotAsync(CancellationToken cancellation)
+    {
+        for (var next = source.ReadSnapshotAsync(null, cancellation); ;)
+        {
+            var page = await next;
+            if (page is not SnapshotPage.Read(var entries, var end)) return ((SnapshotPage.Failed)page).Reason;
+            // The nodes read the next page while this one is compressed.
+            if (end.Cursor is not null) next = source.ReadSnapshotAsync(end.Cursor, cancellation);
+            await WriteAsync(entries, application, cancellation);
+            RaiseFloor(end.HighestRevision);
+            Disputed += end.Disputed;
+            if (end.Cursor is null) return null;
+        }
+    }
+
+    private async Task CopyKeyByKeyAsync(CancellationToken cancellation)
+    {
+        await CopyAsync(application);
+        if (application is not null) return;
+        foreach (var name in await source.ApplicationsAsync(cancellation)) await CopyAsync(name);
+
+        async Task CopyAsync(string? owner)
+        {
+            await foreach (var page in source.ListAsync(owner, cancellation))
+            {
+                _hasApplications |= owner is not null && page.Any();
+                await WriteAsync(page, owner, cancellation);
+            }
+        }
+    }
+
+    private ValueTask WriteAsync(IEnumerable<BackupItem.Entry> entries, string? owner, CancellationToken cancellation)
+    {
+        _records.ResetWrittenCount();
+        foreach (var entry in entries)
+        {
+            BackupCodec.Write(
+                _records, owner is null ? entry : entry with { Key = Applications.Stored(owner, entry.Key) });
+            _totals = _totals.With(entry);
+        }
+        return writer.WriteAsync(_records.WrittenMemory, cancellation);
+    }
+
+    private void RaiseFloor(long revision) =>
+        _totals = _totals with { HighestRevision = Math.Max(_totals.HighestRevision, revision) };
+}

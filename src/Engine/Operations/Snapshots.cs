@@ -1,0 +1,85 @@
+using System.Runtime.CompilerServices;
+using OrleansKv.Backups;
+
+namespace OrleansKv.Engine;
+
+/// <summary>Backups of one instant: page by page for a door, or as a whole file.</summary>
+public static class Snapshots
+{
+    /// <summary>
+    /// Without an application and a prefix, the ordinary keys are followed by those of all applications, under their
+    /// stored names.
+    /// </summary>
+    /// <param name="cursor">From the previous page; null: the instant is now.</param>
+    public static async ValueTask<Result<SnapshotPage.Read>> ReadSnapshotAsync(
+        this StoreEngine engine, Caller caller, string prefix, string? cursor, int limit,
+        CancellationToken cancellation)
+    {
+        if (StoreEngine.RefusalOfPrefix(caller, prefix) is { } refusal) return refusal;
+        var position = cursor is null ? null : SnapshotCursor.Parse(cursor);
+        if (cursor is not null && position is null)
+            return new Refusal.Invalid("The cursor is not valid: send the one from the previous page of the snapshot.");
+        if (caller.Reservation?.TryList() == false) return new Refusal.Overloaded();
+        if (caller.Application is { } name)
+            prefix = new ApplicationRange(name).Stored(new ListQuery(prefix, null, limit)).Prefix;
+        var result = await engine.Store.ReadSnapshotAsync(prefix, position, limit, cancellation);
+        if (result is SnapshotPage.Failed failed) return new Refusal.NoSnapshot(failed.Reason);
+        if (result is SnapshotPage.Unavailable lost) return new Refusal.Unavailable(lost.Reason);
+        var page = (SnapshotPage.Read)result;
+        // It is never refused: after the last page the snapshots are gone.
+        caller.Reservation?.Take(page.Entries.Sum(entry => (long)entry.Value.Bytes.Length));
+        return caller.Application is null
+            ? page
+            : page with { Entries = [.. page.Entries.Select(e => e with { Key = Applications.Plain(e.Key) })] };
+    }
+
+    /// <summary>Writes the file that 'kv backup' would: of the caller's application, or of the whole store.</summary>
+    /// <param name="to">It is completed, and disposed of.</param>
+    /// <param name="replace">Whether an older file of the name is replaced; otherwise it is an IOException.</param>
+    /// <returns>The header, which says whether the backup is of one instant.</returns>
+    /// <exception cref="IOException">The file cannot be written, or the store cannot be read.</exception>
+    public static async Task<BackupHeader> BackupAsync(
+        this StoreEngine engine, Caller caller, PartFile to, Guid clusterId, bool replace,
+        CancellationToken cancellation)
+    {
+        using var writer = new BackupWriter(to);
+        var copy = new BackupCopy(new Source(engine, caller), writer, caller.Application, engine.Time);
+        var header = await copy.RunAsync(clusterId, cancellation);
+        writer.Complete(header, replace);
+        return header;
+    }
+
+    private sealed class Source(StoreEngine engine, Caller caller) : IBackupSource
+    {
+        public async Task<SnapshotPage> ReadSnapshotAsync(string? cursor, CancellationToken cancellation)
+        {
+            var page = await engine.ReadSnapshotAsync(caller, "", cursor, Limits.PageKeys, cancellation);
+            return page.Refusal is Refusal.NoSnapshot none ? new SnapshotPage.Failed(none.Message) : Checked(page);
+        }
+
+        public async IAsyncEnumerable<IEnumerable<BackupItem.Entry>> ListAsync(
+            string? application, [EnumeratorCancellation] CancellationToken cancellation)
+        {
+            var (owner, query) = (caller with { Application = application }, new ListQuery("", null, Limits.PageKeys));
+            do
+            {
+                var page = Checked(await engine.ListAsync(owner, query, cancellation));
+                if (page.Error is { } error) throw Failure(error);
+                yield return page.Keys.Select(BackupItem.Entry.Of);
+                query = query with { After = page.Cursor };
+            }
+            while (query.After is not null);
+        }
+
+        public async Task<IReadOnlyList<string>> ApplicationsAsync(CancellationToken cancellation) =>
+            Checked(await engine.ApplicationsAsync(caller, cancellation));
+
+        public async Task<long?> HighestRevisionAsync(CancellationToken cancellation) =>
+            await engine.HighestRevisionAsync(caller, cancellation) is { Refusal: null } floor ? floor.Value : null;
+
+        private static T Checked<T>(Result<T> result) =>
+            result.Refusal is { } refusal ? throw Failure(refusal.Message) : result.Value;
+
+        private static IOException Failure(string why) => new($"No backup was written. {why}");
+    }
+}

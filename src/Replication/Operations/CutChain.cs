@@ -1,0 +1,66 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// This replica's part in a cut: the snapshots of a majority that share an instant (rules R79 and R80). It runs on the
+/// threads of the writer and of the streams, because writes wait for every step of it.
+/// </summary>
+internal sealed class CutChain(ClusterContext cluster, Replica replica)
+{
+    /// <summary>In milliseconds. A cut between two holds succeeds only if nothing is written meanwhile.</summary>
+    private const int HoldInterval = 1000;
+
+    /// <summary>On <see cref="ClusterContext.Now"/>. For the thread of the writer.</summary>
+    private long _nextHold;
+
+    /// <summary>In milliseconds: so short that no peer is suspected, and no round times out.</summary>
+    private int LongestHold => Math.Min(200, Math.Min(cluster.Timing.Suspicion, cluster.Timing.Round) / 5);
+
+    /// <summary>Replies exactly once. After a failure this replica keeps no snapshot.</summary>
+    public void Answer(PeerRequest.Cut cut, Action<PeerReply> reply)
+    {
+        // The last one does not wait for the writer, which may be held for a cut that waits for the sender.
+        if (cut.Rest.IsEmpty) reply(new PeerReply.Snapshot(replica.Snapshots.Take(cut)));
+        else replica.Hold(hold => PassOn(cut, hold, reply), why => reply(new PeerReply.Snapshot(why)));
+    }
+
+    private void PassOn(PeerRequest.Cut cut, CommitHold hold, Action<PeerReply> reply)
+    {
+        var next = cluster.Links.Skip(1).FirstOrDefault(link => cut.Rest.Contains(link.Node));
+        var refusal = next is null ? $"The voters have changed at {cluster.Self}." : replica.Snapshots.Take(cut);
+        if (refusal is not null)
+        {
+            hold.End();
+            reply(new PeerReply.Snapshot(refusal));
+            return;
+        }
+        var isHeld = cluster.Now >= _nextHold;
+        if (isHeld) _nextHold = cluster.Now + HoldInterval;
+        else hold.End();
+        var limit = cluster.Time.CreateTimer(
+            _ => hold.End(), null, TimeSpan.FromMilliseconds(LongestHold), Timeout.InfiniteTimeSpan);
+        next!.Send(cut with { Rest = cut.Rest - NodeSet.Of([next.Node]) }, answer =>
+        {
+            var problem = ProblemOf(answer) ?? (hold.IsUnbroken ? null : TooSlow(next.Node));
+            hold.End();
+            limit.Dispose();
+            if (problem is not null) replica.Snapshots.Release(cut.Id);
+            reply(new PeerReply.Snapshot(problem));
+        });
+    }
+
+    /// <returns>Null if the rest of the chain has its snapshots.</returns>
+    public static string? ProblemOf(PeerReply answer) => answer switch
+    {
+        PeerReply.Snapshot done => done.Problem,
+        PeerReply.Unreachable lost => lost.Reason,
+        _ => $"{answer.GetType().Name} is not an answer to a cut.",
+    };
+
+    private string TooSlow(NodeId peer) =>
+        $"{cluster.Self} pauses its writes for at most {LongestHold} ms once a second, and {peer} did not take its "
+        + "snapshot within that time.";
+}

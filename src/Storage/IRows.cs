@@ -1,0 +1,25 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Storage;
+
+/// <summary>The rows of a replica in the order of their keys: as they are now, or as a snapshot has them.</summary>
+public interface IRows
+{
+    /// <summary>The clear epoch and the floor of the last commit.</summary>
+    ReplicaState State { get; }
+
+    /// <summary>Passes the rows of a span to a function until it returns false. Any thread.</summary>
+    void Visit(KeySpan span, bool descending, Func<Key, Register, bool> next);
+}
+
+/// <summary>What a store held between two commits (rule R79). It keeps superseded records on the disk.</summary>
+/// <remarks>It may be disposed while it is read: a visit then ends early, and <see cref="IsOpen"/> is false.</remarks>
+public interface IStoreSnapshot : IRows, IDisposable
+{
+    long ConfigurationEpoch { get; }
+
+    bool IsOpen { get; }
+
+    /// <summary>The disk is nearly full, and has less room than when the snapshot was taken.</summary>
+    bool IsSpaceNeeded { get; }
+}

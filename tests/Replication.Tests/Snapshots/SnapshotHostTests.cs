@@ -1,0 +1,79 @@
+using OrleansKv.Backups;
+using OrleansKv.Consensus;
+using OrleansKv.Engine;
+using OrleansKv.Replication.Hosts;
+using OrleansKv.Replication.Support;
+
+namespace OrleansKv.Replication.Snapshots;
+
+/// <summary>Backups of whole hosts, over their real streams.</summary>
+public sealed class SnapshotHostTests
+{
+    private static readonly Caller Admin = new(Grant.Everything("test"), new());
+
+    [Fact]
+    public async Task Any_node_reads_on_in_a_snapshot_which_ends_with_its_last_page_or_with_a_restart()
+    {
+        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Snapshots);
+        foreach (var key in new[] { "_/apps/shop/k", "a", "z" }) await SetAsync(cluster, key, "1");
+        var first = await ReadAsync(cluster, "A", "", null);
+        foreach (var key in new[] { "_/apps/shop/k", "m", "z" }) await SetAsync(cluster, key, "2");
+        var (page, found) = (first, new List<string>());
+        for (var turn = 0; page is SnapshotPage.Read(var entries, var end); turn++)
+        {
+            found.AddRange(entries.Select(entry => Rows.Shown(entry.Key, entry.Value)));
+            page = end.Cursor is null ? null : await ReadAsync(cluster, $"{"BCA"[turn % 3]}", "", end.Cursor);
+        }
+        Assert.Equal(["a=1", "z=1", "_/apps/shop/k=1"], found);
+        await Poll.UntilAsync("all are freed", () => cluster.Hosts.Values.All(h => h.Replica.Snapshots.Count == 0));
+
+        var cursor = Assert.IsType<SnapshotPage.Read>(await ReadAsync(cluster, "A", "", null)).End.Cursor;
+        await cluster.StopAsync("A");
+        await cluster.StartAsync("A");
+        await cluster.ReadyAsync("A", "B", "C");
+        var lost = Assert.IsType<SnapshotPage.Failed>(await ReadAsync(cluster, "B", "", cursor));
+        Assert.StartsWith("A no longer has the snapshot", lost.Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_cursor_of_the_whole_store_shows_nothing_outside_a_prefix()
+    {
+        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Snapshots);
+        foreach (var key in new[] { "_/apps/other/k", "_/apps/shop/k", "a" }) await SetAsync(cluster, key, "1");
+        foreach (var (prefix, expected) in new[] { ("_/apps/shop/", "_/apps/shop/k"), ("_", null) })
+        {
+            var whole = Assert.IsType<SnapshotPage.Read>(await ReadAsync(cluster, "A", "", null)).End.Cursor!;
+            var moved = SnapshotCursor.Parse(whole)! with { InApplications = true, From = "" };
+            var page = Assert.IsType<SnapshotPage.Read>(await ReadAsync(cluster, "A", prefix, $"{moved}"));
+            Assert.Equal(expected, page.Entries.SingleOrDefault()?.Key.Text);
+        }
+    }
+
+    [Theory]
+    [InlineData(FeatureLevel.Snapshots, BackupHeader.OfOneInstant)]
+    [InlineData(FeatureLevel.Applications, BackupHeader.WithApplications)]
+    public async Task The_engine_writes_a_backup_key_by_key_while_nodes_run_an_older_program(int level, int format)
+    {
+        using var folder = new TempFolder();
+        await using var cluster = await TestCluster.AtLevelAsync(level);
+        foreach (var key in new[] { "_/apps/shop/k", "a", "gone", "gone", "gone" }) await SetAsync(cluster, key, "1");
+        var deleted = Assert.IsType<WriteResult.Committed>(await cluster.DeleteAsync("A", "gone"));
+        using var engine = new StoreEngine(
+            cluster["B"].Store, cluster["B"].Watches, cluster["B"].Ids, new(), TimeProvider.System);
+        foreach (var (application, keys) in new[] { (null, 2), ("shop", 1) })
+        {
+            var header = await engine.BackupAsync(
+                Admin with { Application = application }, new(folder["backup"]), Guid.Empty, replace: true, default);
+            Assert.Equal((format, keys), (header.Version, (int)header.Totals.Keys));
+            Assert.True(header.Totals.HighestRevision >= deleted.Revision);
+        }
+    }
+
+    private static async Task SetAsync(TestCluster cluster, string key, string text) =>
+        Assert.IsType<WriteResult.Committed>(await cluster["A"].Store
+            .ChangeAsync(Rows.Named(key), Change.Set(cluster["A"].Ids.Next(), Bench.Text(text)), default));
+
+    private static async Task<SnapshotPage?> ReadAsync(TestCluster cluster, string at, string prefix, string? cursor) =>
+        await cluster[at].Store
+            .ReadSnapshotAsync(prefix, SnapshotCursor.Parse(cursor ?? ""), 1, default).AsTask().Soon();
+}

@@ -1,0 +1,43 @@
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Simulation.Mutants;
+
+/// <summary>
+/// Wrong readings of backups and pages (rules R79 to R88). Those that need fixed roles are scenarios, in
+/// tests/Replication.Tests/Snapshots.
+/// </summary>
+internal static class SnapshotMutants
+{
+    public static IEnumerable<Mutant> All => [.. OfBackups.Select(m => m with { Theme = "backups" }), .. OfPages];
+
+    private static IEnumerable<Mutant> OfBackups =>
+    [
+        new("a backup reads one replica", 300, new Edit(
+            typeof(SnapshotReader), "TryCutAsync", "if (chain is not { } nodes) return default;",
+            "var nodes = Consensus.NodeSet.Of([cluster.Self]);")),
+        new("a cut does not check that nothing was committed", 1000, new Edit(
+            typeof(CutChain), "PassOn", "hold.IsUnbroken ? null : TooSlow(next.Node)", "(string?)null")),
+        new("a backup skips tombstones", 300, new Edit(
+            typeof(SnapshotMerge), "Newest", "if (accepted > highest)", "if (accepted > highest && rows[i].HasValue)")),
+        new("a backup prefers the entries of its own replica", 300, new Edit(
+            typeof(SnapshotMerge), "Newest", "if (accepted > highest)", "if (accepted > highest && newest < 0)")),
+        new("the floor of a backup is that of its values", 300, new Edit(
+            typeof(ReplicaPage), "Add", "row.Entry?.HighestRevision ?? 0",
+            "row.Entry is { IsTombstone: false } live ? live.Revision : 0")),
+    ];
+
+    private static IEnumerable<Mutant> OfPages =>
+    [
+        new("a page believes its own replica", 300, new Edit(
+            typeof(QuorumPage), "Judge", "isProven &= row.Accepted == own.Accepted;", ""))
+        {
+            Theme = "pages",
+        },
+        new("a page believes the highest ballot", 1000, new Edit(
+            typeof(QuorumPage), "Judge", "row.Accepted == own.Accepted", "row.Accepted <= own.Accepted"))
+        {
+            Theme = "pages",
+        },
+    ];
+}

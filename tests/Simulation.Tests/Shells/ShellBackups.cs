@@ -1,0 +1,110 @@
+using OrleansKv.Backups;
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Simulation.Shells;
+
+/// <summary>
+/// Takes backups in small pages, each page at whichever node, and checks that each backup is one instant (rules R79 to
+/// R85). Its instant is no earlier than its beginning, and than the request of any value that it has. It must then have
+/// everything that clients were answered before that instant, or something later.
+/// </summary>
+internal sealed class ShellBackups(ShellWorld world)
+{
+    private const long Patience = 5000;
+
+    /// <summary>Backups that were completed and checked.</summary>
+    public int Complete { get; private set; }
+
+    /// <summary>Those of them whose snapshots disagreed.</summary>
+    public int Disputed { get; private set; }
+
+    public void Start() => world.Repeat(world.Plan.BackupEvery, () => Ask(new(world.Stamp()), null));
+
+    private void Ask(Backup backup, SnapshotCursor? cursor)
+    {
+        var limit = world.Dice.Pick(1, 2, 100);
+        var call = new ShellCall<SnapshotPage>(
+            world, new(backup.Began, OperationKind.Get, null, null), page => Take(backup, cursor, page), () => { });
+        call.Send(
+            world.Dice.Pick([.. world.Nodes]), Patience, null,
+            host => host.Store.ReadSnapshotAsync("", cursor, limit, CancellationToken.None).AsTask());
+    }
+
+    private void Take(Backup backup, SnapshotCursor? cursor, SnapshotPage page)
+    {
+        world.Note(null, $"backup {backup.Began} gets {page}");
+        if (page is SnapshotPage.Unavailable && cursor is not null) Ask(backup, cursor);
+        if (page is not SnapshotPage.Read(var entries, var end)) return;
+        if (cursor is null) backup.Removals = world.Keys.ToDictionary(key => key, RemovalOf);
+        foreach (var entry in entries)
+            if (entry.Key.IsSystem || !backup.Entries.TryAdd(entry.Key, entry))
+                world.Fail(new(entry.Key, "a backup has a key twice, or a key of the store itself"));
+        backup.Floor = Math.Max(backup.Floor, end.HighestRevision);
+        backup.IsDisputed |= end.Disputed > 0;
+        if (end.Cursor is { } next) Ask(backup, SnapshotCursor.Parse(next));
+        else End(backup);
+    }
+
+    /// <summary>The latest that may have removed the key by now: no later deletion explains its absence.</summary>
+    private (long Revision, long Epoch) RemovalOf(Key key) => (
+        world.Witness.Accepted(key).Where(entry => entry.IsTombstone).Max(entry => (long?)entry.Revision) ?? 0,
+        world.Nodes.Max(node => node.Disk.Content.State.Epoch));
+
+    private void End(Backup backup)
+    {
+        (Complete, Disputed) = (Complete + 1, Disputed + (backup.IsDisputed ? 1 : 0));
+        var instant = backup.Entries.Values.Select(RequestOf).Append(backup.Began).Max();
+        var answered = world.History.Attempts.Where(attempt => attempt.Returned < instant).ToList();
+        foreach (var key in world.ClientKeys)
+            if (ProblemOf(backup, key, answered) is { } problem)
+                world.Fail(new(key, $"backup {backup.Began}, whose instant is not before {instant}, {problem}"));
+    }
+
+    /// <summary>When the value was first sent. Every put has its own.</summary>
+    private long RequestOf(BackupItem.Entry entry) => world.History.Attempts
+        .FirstOrDefault(attempt => attempt.Key == entry.Key && entry.Value.Equals(attempt.Change?.Value))?.Invoked ?? 0;
+
+    private string? ProblemOf(Backup backup, Key key, List<Attempt> answered)
+    {
+        var own = answered.Where(attempt => attempt.Key == key).ToList();
+        var shown = own.Where(attempt => attempt.Outcome is Outcome.Committed or Outcome.Found).ToList();
+        var latest = shown.Max(attempt => (long?)attempt.Revision) ?? 0;
+        if (shown.Find(attempt => attempt.Returned < backup.Began && attempt.Revision > backup.Floor) is { } above)
+            return $"has the floor {backup.Floor}, below the revision {above.Revision}";
+        if (!backup.Entries.TryGetValue(key, out var saved))
+        {
+            var (deleted, cleared) = backup.Removals[key];
+            var isLive = deleted < latest && Values(key, latest) is [var first, ..] && first.Epoch >= cleared;
+            return isLive ? $"lacks revision {latest}" : null;
+        }
+        if (Values(key, saved.Revision).FindLast(value => saved.Value.Equals(value.Value)) is not { } entry)
+            return $"has a value at revision {saved.Revision} that no replica accepted";
+        if (saved.Revision < latest) return $"has revision {saved.Revision} instead of {latest}";
+        if (answered.Exists(a => a is { Key: null, Outcome: Outcome.Committed } && a.Revision > entry.Epoch))
+            return $"has revision {saved.Revision}, which was cleared";
+        var known = shown.Where(attempt => attempt.Revision == saved.Revision).Min(attempt => (long?)attempt.Returned);
+        return own.Exists(read => read.Outcome == Outcome.Absent && read.Invoked > known)
+            ? $"has revision {saved.Revision}, which a reader had seen deleted"
+            : null;
+    }
+
+    private List<Entry> Values(Key key, long revision) =>
+    [
+        .. world.Witness.Accepted(key).Where(entry => entry.Revision == revision && !entry.IsTombstone)
+            .OrderBy(entry => entry.Epoch),
+    ];
+
+    private sealed class Backup(long began)
+    {
+        public long Began => began;
+
+        public Dictionary<Key, BackupItem.Entry> Entries { get; } = [];
+
+        /// <summary>As of the first page.</summary>
+        public Dictionary<Key, (long Revision, long Epoch)> Removals { get; set; } = [];
+
+        public long Floor { get; set; }
+
+        public bool IsDisputed { get; set; }
+    }
+}
