@@ -64,6 +64,9 @@ public sealed record ClusterStatus(
     /// <summary>The change of nodes that is in progress; null if there is none.</summary>
     public ChangeStatus? Change { get; init; }
 
+    /// <summary>Names a key whose transaction lock the node has failed to release; null if there is none.</summary>
+    public string? StuckLock { get; init; }
+
     /// <summary>The node that answers was removed from the cluster, and serves no keys.</summary>
     public bool Removed { get; init; }
 

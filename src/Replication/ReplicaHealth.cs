@@ -97,6 +97,7 @@ internal sealed class ReplicaHealth(
         {
             CertificateExpires = machine.CertificateExpires,
             FeatureLevel = disk.Level,
+            StuckLock = background.StuckLock,
             ApplicationKeys = disk.ApplicationKeys,
         };
     }

@@ -26,7 +26,9 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
             var states = Array.ConvertAll(got, read => TransactionRules.StateOf(read!.Entry, read.Epoch));
             if (states.Sum(state => (long)(state.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
                 return TransactionRules.TooMuchRead(plan);
-            if (states.Length == 1 || (before is not null && IsUnchanged(before, states, began)))
+            var elapsed = cluster.Now - began;
+            if (states.Length == 1
+                || (before is not null && IsOneInstant(before, states, elapsed, cluster.Timing.Grace)))
             {
                 await plan.Decide(states, new(cluster.Clock.Latest));
                 return TransactionRules.Done;
@@ -37,9 +39,9 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
     }
 
     /// <summary>No entry, twice, proves nothing if a tombstone could have been erased in between.</summary>
-    private bool IsUnchanged(KeyState[] before, KeyState[] after, long began) =>
-        cluster.Now - began < cluster.Timing.Grace / 2
-        && before.Zip(after).All(pair => pair.First.Version == pair.Second.Version);
+    /// <param name="elapsed">Milliseconds since the first get began.</param>
+    internal static bool IsOneInstant(KeyState[] before, KeyState[] after, long elapsed, long grace) =>
+        elapsed < grace / 2 && before.Zip(after).All(pair => pair.First.Version == pair.Second.Version);
 
     /// <summary>One round for all keys: a majority with the ballot of this replica proves its entry (rule R20).</summary>
     /// <returns>For each key null if that is no proof; null if the values are too large.</returns>

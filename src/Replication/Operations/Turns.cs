@@ -24,9 +24,10 @@ internal sealed class Turns<T>(int width, ClusterContext cluster)
             }
             if (turn.Blocked == 0) return turn;
         }
-        await turn.Task.WaitAsync(TimeSpan.FromMilliseconds(Math.Max(1, deadline - cluster.Now)), cluster.Time)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        if (turn.Task.IsCompleted) return turn;
+        using var limit = cluster.Time.CreateTimer(
+            _ => turn.TrySetResult(false), null, TimeSpan.FromMilliseconds(Math.Max(1, deadline - cluster.Now)),
+            Timeout.InfiniteTimeSpan);
+        if (await turn.Task) return turn;
         turn.Dispose();
         return null;
     }
@@ -41,12 +42,12 @@ internal sealed class Turns<T>(int width, ClusterContext cluster)
                 queue.RemoveAt(place);
                 if (queue.Count == 0) _queues.Remove(key);
                 else if (place < width && queue.Count >= width && --queue[width - 1].Blocked == 0)
-                    queue[width - 1].SetResult();
+                    queue[width - 1].TrySetResult(true);
             }
     }
 
     private sealed class Turn(Turns<T> turns, IReadOnlyList<T> keys)
-        : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), IDisposable
+        : TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously), IDisposable
     {
         /// <summary>The queues in which it is not among the first.</summary>
         public int Blocked { get; set; }

@@ -63,17 +63,20 @@ internal sealed class ChosenKey(ChosenLog log, Key key, int voters)
         var at = _chosen.IndexOfKey(ballot);
         if (at > 0) CheckFollows(_chosen.Values[at - 1], entry);
         if (at + 1 < _chosen.Count) CheckFollows(entry, _chosen.Values[at + 1]);
-        if (!_revisions.TryAdd(entry.Revision, entry) && !_revisions[entry.Revision].Equals(entry))
+        if (!_revisions.TryAdd(entry.Revision, entry) && !IsSame(_revisions[entry.Revision], entry))
             throw new Violation(key, $"revision {entry.Revision} was chosen with two entries");
         CheckChanges(ballot, proposed);
     }
+
+    /// <summary>A lock keeps the revision (rule R89).</summary>
+    private static bool IsSame(Entry a, Entry b) => a with { Lock = null } == b with { Lock = null };
 
     private void CheckFollows(Entry before, Entry after)
     {
         // A new disk counts its terms from 1 again: above those of its epoch, which it has copied, but not above
         // those of rows that a clear has emptied.
         if (log.HasNewDisk && after.Epoch < before.Epoch) (before, after) = (after, before);
-        if (after.Revision <= before.Revision && !before.Equals(after))
+        if (after.Revision <= before.Revision && !IsSame(before, after))
             throw new Violation(key, $"revision {after.Revision} was chosen after {before.Revision}");
         if (after.Epoch < before.Epoch)
             throw new Violation(key, $"epoch {after.Epoch} was chosen after {before.Epoch}");

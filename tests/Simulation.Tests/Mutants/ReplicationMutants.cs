@@ -12,8 +12,10 @@ internal static class ReplicationMutants
     [
         .. Written.Concat(DiskMutants.All).Concat(ClockMutants.All).Concat(RepeatMutants.All)
             .Concat(SystemKeyMutants.OfHosts).Concat(ListingMutants.All).Concat(FenceMutants.OfHosts)
+            .Concat(TransactionMutants.BySeeds)
             .Concat(SnapshotMutants.All)
             .Select(mutant => mutant with { Check = typeof(Shells.ShellRun).FullName! }),
+        .. TransactionMutants.ByScenarios,
     ];
 
     private static IEnumerable<Mutant> Written =>

@@ -12,6 +12,9 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>There is one more key, which belongs to the store: no clear touches it and no client sees it.</summary>
     public bool HasSystemKey { get; init; }
     public int Clients { get; init; } = 3;
+    /// <summary>Clients that use transactions. With any, the history is judged on all keys together.</summary>
+    public int TransactionClients { get; init; }
+
     public int OperationsPerClient { get; init; } = 12;
     public long ThinkTime { get; init; } = 40;
 

@@ -43,6 +43,7 @@ internal sealed class ShellRun : ISimulation
         try
         {
             Trouble();
+            if (_world.Plan.TransactionClients > 0) return JudgeTransactions();
             // A later write of a key hides what was not delivered, so sometimes there is none.
             if (_world.Plan.Watchers > 0 || _world.Dice.Chance(0.5)) Calm();
             EndReplacement();
@@ -78,11 +79,19 @@ internal sealed class ShellRun : ISimulation
         var quiet = _world.Plan.TroubleAtOnce ? 0 : HealTime;
         _world.Loop.Run(quiet, () => _world.Nodes.All(n => n.Host is { IsReady: true }));
         foreach (var client in clients) client.Start();
+        _world.Transactions.Start();
         new ShellNemesis(_world).Start();
         if (_world.Plan.Verifies) _world.Verifier.Start();
         _world.Watchers.Start();
         _world.Backups.Start();
-        _world.Loop.Run(Horizon, () => clients.TrueForAll(c => c.IsDone));
+        _world.Loop.Run(Horizon, () => clients.TrueForAll(c => c.IsDone) && _world.Transactions.IsDone);
+    }
+
+    private Violation? JudgeTransactions()
+    {
+        EndReplacement();
+        Calm();
+        return _world.Transactions.Verdict();
     }
 
     private void Calm()

@@ -32,10 +32,37 @@ internal static class ShellThemes
             ["owners-and-erasing"] = OwnersAndErasing,
             [ValueChanges.Theme] = plan => plan with { IsOnValues = true, HasTimes = true, Impostor = 0 },
             ["system-keys"] = SystemKeys,
+            ["transactions"] = Transactions,
+            ["transactions-and-clears"] = plan => Transactions(plan) with { Clear = 0.1, Retry = 0 },
+            ["transactions-and-nodes"] = plan => Transactions(Replaced(plan)),
             ["damaged"] = Damaged,
             ["new-keys"] = NewKeys,
             ["new-keys-replaced"] = plan => NewKeys(plan) with { Replacements = 3, GoesBackward = false },
         }.ToFrozenDictionary();
+
+    /// <summary>Few keys, so that transactions meet. A client repeats only where no node is paused (rule R60).</summary>
+    private static ShellPlan Transactions(ShellPlan plan) => plan with
+    {
+        TransactionClients = plan.Clients + 1,
+        Clients = 0,
+        Keys = 2 + (plan.Keys % 3),
+        HasSystemKey = false,
+        HasFences = true,
+        HasTimes = true,
+        HasRanges = true,
+        Clear = 0,
+        GrainFails = plan.Duplicate / 5,
+        Retry = plan.PauseEvery == 0 ? 0.9 : 0,
+        ThinkTime = Math.Min(plan.ThinkTime, 40),
+        Patience = 2000,
+        Read = 0.2,
+        List = 0.06,
+        Conditional = 0.15,
+        Late = plan.Late / 4,
+        Timing = plan.Timing with { Operation = 1500, Round = Math.Max(plan.Timing.Round, 120) },
+        LosesDisk = false,
+        GoesBackward = false,
+    };
 
     /// <summary>Lives so short that a commit is often cut off.</summary>
     internal static ShellPlan Restarts(ShellPlan plan) => plan with

@@ -21,6 +21,7 @@ internal sealed class ShellWorld : SimulatedWorld
         Operator = new(this);
         Verifier = new(this);
         Watchers = new(this);
+        Transactions = new(this);
         Backups = new(this);
         Nodes = [.. Enumerable.Range(1, plan.Voters).Select(i => new ShellNode(this, new((byte)i)))];
         _nodes = [.. Nodes.Select(n => n.Id)];
@@ -35,6 +36,8 @@ internal sealed class ShellWorld : SimulatedWorld
     public ShellOperator Operator { get; }
     public ShellVerifier Verifier { get; }
     public ShellWatchers Watchers { get; }
+
+    public TransactionHistory Transactions { get; }
     public ShellBackups Backups { get; }
     public IReadOnlyList<ShellNode> Nodes { get; }
     public IReadOnlyDictionary<NodeId, (string Http, string Peer)> Addresses { get; }
