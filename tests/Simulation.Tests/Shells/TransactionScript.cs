@@ -87,7 +87,9 @@ internal sealed class TransactionScript
         CancellationToken.None).AsTask());
 
     /// <returns>Its revision.</returns>
-    public long Put(Key key, int? value, long ttl = 0) => ((WriteResult.Committed)BeginPut(key, value, ttl)()).Revision;
+    public long Put(Key key, int? value, long ttl = 0) => BeginPut(key, value, ttl)() is WriteResult.Committed done
+        ? done.Revision
+        : throw new Violation(key, "a put is not served");
 
     public ReadResult Read(Key key) => Do(A, host => host.Store.GetAsync(key, Consistency.Linearizable, default).AsTask());
 
