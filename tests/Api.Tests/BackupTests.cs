@@ -97,6 +97,48 @@ public sealed class BackupTests : ApiTest
             (await Node.SendAsync("POST", "/_/restore", Bytes(Bytes(Entry("k")), Value.Binary)))
                 .IsProblem(400, "bad-request"));
 
+    [Fact]
+    public async Task The_pages_of_a_snapshot_show_one_instant_with_the_keys_of_applications_last()
+    {
+        foreach (var key in new[] { "/_/apps/shop/k", "/a", "/z" }) await PutAsync(key, "1");
+        var (keys, target) = (new List<string>(), "/_/backup?snapshot&limit=1");
+        for (var cursor = ""; cursor is not null;)
+        {
+            var items = BackupCodec.ReadAll((await GetAsync($"{target}&cursor={cursor}")).Is(200).Body);
+            keys.AddRange(items.OfType<BackupItem.Entry>().Select(entry => entry.Key.Text));
+            cursor = Assert.IsType<BackupItem.SnapshotEnd>(items[^1]).Cursor;
+            await PutAsync("/zz", "1");
+        }
+        Assert.Equal(["a", "z", "_/apps/shop/k"], keys);
+        var own = BackupCodec.ReadAll((await GetAsync("/_/apps/shop/_/backup?snapshot")).Is(200).Body);
+        Assert.Equal("k", Assert.Single(own.OfType<BackupItem.Entry>()).Key.Text);
+        (await GetAsync($"{target}&cursor={new SnapshotCursor(99, 2, false, "")}")).IsProblem(409, "no-snapshot");
+    }
+
+    [Theory]
+    [InlineData("cursor=YQ")]
+    [InlineData("reverse=true")]
+    [InlineData("limit=0")]
+    [InlineData("prefix=_/membership/")]
+    public async Task A_snapshot_refuses_what_it_cannot_do(string query) =>
+        (await GetAsync($"/_/backup?snapshot&{query}")).IsProblem(400, "bad-request");
+
+    [Fact]
+    public void Any_text_is_a_cursor_that_prints_the_same_bytes_or_is_none()
+    {
+        var (random, parsed) = (new Random(1), 0);
+        var valid = $"{new SnapshotCursor(long.MaxValue, 6, true, "é\0")}";
+        for (var i = 0; i < 5000; i++)
+        {
+            var text = valid[..random.Next(valid.Length + 1)].ToCharArray();
+            if (text.Length > 0) text[random.Next(text.Length)] = "Az09-_=%é "[random.Next(10)];
+            if (SnapshotCursor.Parse(new(text)) is not { } cursor) continue;
+            Assert.Equal(cursor, SnapshotCursor.Parse($"{cursor}"));
+            parsed++;
+        }
+        Assert.InRange(parsed, 1, 4000);
+    }
+
     private static BackupItem.Entry Entry(string key) => new(Key.From(key), Values[0], 1, 0);
 
     private static byte[] Bytes(params BackupItem.Entry[] entries)

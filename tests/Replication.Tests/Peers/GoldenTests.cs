@@ -62,6 +62,13 @@ public sealed class GoldenTests
         { new PeerRequest.Digest(null, "z"), "14" + "00" + "017A" },
         { new PeerRequest.Copies([Name, Z]), "15" + "02" + KeyHex + "017A" },
         { new PeerRequest.Rows(new(new("a", "z"), true, false), 300), "16" + "0161" + "01017A" + "0100" + "AC02" },
+        {
+            new PeerRequest.Page(new(new("a", null), false, true), 300, 5) { Snapshot = 7, WithEntries = true },
+            "28" + "0161" + "00" + "0001" + "AC02" + "05" + "07" + "01"
+        },
+        { new PeerRequest.Cut(7, new(0b1100)), "29" + "07" + "0C000000" },
+        { new PeerRequest.Release(7), "2A" + "07" },
+        { new PeerRequest.Count(new(new("a", null), false, false)), "2B" + "0161" + "00" + "0000" },
         { new PeerRequest.Ballots([Name, Z]), "17" + "02" + KeyHex + "017A" },
         { new PeerRequest.Next(new(new("", null), false, true)), "18" + "00" + "00" + "0001" },
         {
@@ -95,6 +102,15 @@ public sealed class GoldenTests
         },
         { new PeerReply.Scan([Name, Z]), "04" + "02" + KeyHex + "017A" },
         { new PeerReply.Rows(3, [new(Z, true)], "z"), "16" + "03" + "01017A" + "01" + "017A01" },
+        {
+            new PeerReply.Page(3, [new(Z, Second, true)], "z", 9) { IsBusy = true },
+            "28" + "03" + "01017A" + "09" + "01" + "01" + "017A" + BallotHex + "01" + "00"
+        },
+        { new PeerReply.Snapshot("z"), "29" + "017A" },
+        {
+            new PeerReply.Count(2, new(4, 5), new(3, [new(Z, false)], null)),
+            "2B" + "02000000" + "0400000000000000" + "0500000000000000" + "03" + "00" + "01" + "017A00"
+        },
         { new PeerReply.Ballots(3, [new(Second, true), default]), "17" + "03" + "02" + BallotHex + "01" + "0000" },
         { new PeerReply.Next(Z), "18" + "01" + "017A" },
         { new PeerReply.Recalled(new(null, new(300, new(Time)))), "19" + "00" + "AC02" + TimeHex },
