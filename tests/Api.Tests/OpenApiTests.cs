@@ -169,6 +169,7 @@ public sealed class OpenApiTests : ApiTest
         await Node.SendAsync("POST", Batch, Text("{}"));
         foreach (var query in new[] { "", "?limit=0", "?prefix=" + new string('x', 3000) })
             await GetAsync("/_/backup" + query);
+        await GetAsync($"/_/backup?snapshot&cursor={new OrleansKv.Backups.SnapshotCursor(99, 2, false, "")}");
         var id = ("Idempotency-Key", "x");
         await Node.SendAsync("POST", Restore, Records(), id);
         await Node.SendAsync("POST", Restore, Records());

@@ -23,7 +23,7 @@ public sealed class SnapshotTests(BareCluster shared, ITestOutputHelper output) 
         await writers.DisposeAsync();
         Assert.True((await DependentWriters.ReadAsync(File)).Header.IsSnapshot);
 
-        (await cluster.A.Client.ClearAsync()).MustBe(200);
+        (await cluster.A.Client.ClearAsync()).MustBe(204);
         await KvAsync(cluster, $"restore {File}");
         var lines = (await KvAsync(cluster, "export")).Output.Split('\n').Select(line => JsonElement.Parse(line));
         DependentWriters.AssertOneInstant(
