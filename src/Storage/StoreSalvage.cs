@@ -48,6 +48,9 @@ public sealed class StoreSalvage : IDisposable
     /// <summary>The highest revision that was read so far, also of deleted and cleared keys.</summary>
     public long HighestRevision { get; private set; }
 
+    /// <summary>The keys that a transaction had locked: one replica may hold only a part of it.</summary>
+    public long Locks { get; private set; }
+
     /// <summary>The registers that could not be read or, once all entries were read, not be found.</summary>
     public long Unreadable => _failed;
 
@@ -80,13 +83,14 @@ public sealed class StoreSalvage : IDisposable
         HighestRevision = _meta?.State.State.Floor.Revision ?? 0;
         var epoch = _meta?.State.State.Epoch
             ?? Keys().Where(key => !key.IsSystem).Select(key => Read(key)?.Epoch ?? 0).DefaultIfEmpty().Max();
-        (_rows, _failed) = (0, 0);
+        (_rows, _failed, Locks) = (0, 0, 0);
         _unreadable.Clear();
         foreach (var key in Keys())
         {
             if (Read(key) is not { } entry || key.IsVital) continue;
             HighestRevision = Math.Max(HighestRevision, entry.HighestRevision);
-            if (entry.Epoch == ClearEpochs.Of(key, epoch) && !entry.IsTombstone) yield return new(key, entry);
+            if (entry.Epoch != ClearEpochs.Of(key, epoch)) continue;
+            if (Resolved(key, entry) is { IsTombstone: false } value) yield return new(key, value);
         }
         _failed += Math.Max(0, Count - _rows);
     }
@@ -161,6 +165,22 @@ public sealed class StoreSalvage : IDisposable
             _failed++;
             if (_unreadable.Count < NamedKeys) _unreadable.Add(key.Text);
             return null;
+        }
+    }
+
+    /// <summary>A locked entry gets the write that this replica's copy of the slot has for it.</summary>
+    private Entry Resolved(Key key, Entry entry)
+    {
+        if (entry.Lock is not { } held) return entry;
+        Locks++;
+        try
+        {
+            var slot = _database.Registers.Find(Encoding.UTF8.GetBytes(held.Attempt.SlotKey.Text));
+            return SlotState.Of(slot?.Register?.Entry).Resolve(key, entry);
+        }
+        catch (StoreException)
+        {
+            return entry; // the slot is counted as unreadable when its turn comes
         }
     }
 

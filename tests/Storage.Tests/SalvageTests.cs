@@ -1,5 +1,6 @@
 using System.Text;
 using OrleansKv.Consensus;
+using OrleansKv.Consensus.Codec;
 using OrleansKv.Storage;
 using Xunit.Abstractions;
 
@@ -27,6 +28,24 @@ public sealed class SalvageTests(ITestOutputHelper output) : IDisposable
         }
         using var salvage = StoreSalvage.Open(_folder.Path);
         Assert.Equal(key, Assert.Single(salvage.Entries()).Key);
+    }
+
+    [Fact]
+    public void A_locked_key_is_counted_and_has_the_write_that_its_slot_has_committed()
+    {
+        var (ballot, attempt) = (new Ballot(1000, Samples.A, 1, 1), new SlotAttempt(Samples.A, 0, 7));
+        var write = new LockedWrite(Value.FromText("new"), 0, new(new(1, 1), 6, false, 0));
+        var record = LockCodec.WriteRecord(new Dictionary<Key, LockedWrite> { [Samples.Key(1)] = write });
+        using (var store = RocksStore.Open(_folder.Path, Samples.A))
+        {
+            var locked = new Entry(1, 5, Value.FromText("old"), 0, 0, []) { Lock = new(attempt, 1) };
+            store.Put(Samples.Key(1), new Register(ballot, ballot, locked));
+            store.Put(Samples.Key(2), new Register(ballot, ballot, locked));
+            store.Put(attempt.SlotKey, new Register(ballot, ballot, new(0, 8, record, 0, 0, [])));
+        }
+        using var salvage = StoreSalvage.Open(_folder.Path);
+        Assert.Equal([write.Value, Value.FromText("old")], salvage.Entries().Select(found => found.Value.Value));
+        Assert.Equal(2, salvage.Locks);
     }
 
     [Fact]

@@ -76,6 +76,7 @@ internal sealed class Recovery(Terminal terminal, Home home, string folder, stri
                 writer.WriteString("file", file);
                 writer.WriteNumber("keys", done.Keys);
                 writer.WriteNumber("unreadable", done.Unreadable);
+                writer.WriteNumber("locks", done.Locks);
                 writer.WriteString("loss", done.Loss);
                 writer.WriteNumber("bytes", done.Bytes!.Value);
             });
@@ -86,6 +87,8 @@ internal sealed class Recovery(Terminal terminal, Home home, string folder, stri
             $"Recovered {Print.Count(done.Keys, "key")} from {folder} to {file} ({done.Bytes:N0} bytes). {Risks}");
         if (done.Loss is { } loss) to.WriteLine($"The store is damaged: {loss.TrimEnd('.')}.");
         if (done.Unreadable > 0) to.WriteLine(Unreadable(done));
+        if (done.Locks > 0)
+            to.WriteLine($"Transactions had locked {Print.Count(done.Locks, "key")}: the file may hold a part of them.");
         to.WriteLine();
         to.WriteLine("Next, make a new cluster. Each step can be repeated after an interruption:");
         to.WriteLine();

@@ -9,6 +9,7 @@ namespace OrleansKv.Backups;
 /// <param name="Loss">What the store is known to have lost; null if it is whole.</param>
 /// <param name="Unreadable">Keys that could not be read.</param>
 /// <param name="UnreadableKeys">The names of the first of them, as far as they are known.</param>
+/// <param name="Locks">Keys that a transaction had locked.</param>
 public sealed record RecoveryReport(
     long Keys, long Total, long? Bytes = null, string? Loss = null, long Unreadable = 0,
-    IReadOnlyList<string>? UnreadableKeys = null);
+    IReadOnlyList<string>? UnreadableKeys = null, long Locks = 0);

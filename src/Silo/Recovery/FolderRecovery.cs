@@ -66,6 +66,7 @@ internal static class FolderRecovery
             Bytes = writer.Complete(header with { Version = version }, replace: false),
             Unreadable = store.Unreadable,
             UnreadableKeys = store.UnreadableKeys,
+            Locks = store.Locks,
         });
     }
 
