@@ -25,6 +25,7 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
         POST   /_/batch          many operations in one request
         POST   /clear            delete everything
         GET    /_/keys           list; ?prefix= &limit= &cursor= &values=true &from= &to= &reverse=true &count=true
+        POST   /_/push           ?prefix=: store the body under the next numbered key
         POST   /_/take           ?prefix=: delete the first key, and return it with its value
         GET    /_/backup         entries as records; POST /_/restore takes them
         GET    /_/watch          follow changes; ?prefix= &values=false &snapshot=true

@@ -23,7 +23,7 @@ internal sealed class Routes
     public Routes(
         KeyEndpoint keys, ListEndpoint listing, WatchEndpoint watch, NodeEndpoint node, WriteEndpoint writes,
         BatchEndpoint batches, BackupEndpoint backups, DocsEndpoint docs, ConsoleEndpoint console,
-        TokenEndpoint tokens, MetricsEndpoint metrics, TakeEndpoint takes)
+        TokenEndpoint tokens, MetricsEndpoint metrics, TakeEndpoint takes, PushEndpoint pushes)
     {
         Route[] ofKeys =
         [
@@ -35,6 +35,7 @@ internal sealed class Routes
             new(Post, Clear, Role.Admin, writes.ClearAsync),
             new(Post, "_/batch", Role.Read, batches.AnswerAsync), // each operation needs what it would need alone
             new(Get, "_/keys", Role.Read, listing.AnswerAsync, KeysIn.PrefixParameter),
+            new(Post, "_/push", Role.Write, pushes.AnswerAsync, KeysIn.PrefixParameter),
             new(Post, "_/take", Role.Write, takes.AnswerAsync, KeysIn.PrefixParameter),
             new(Get, "_/watch", Role.Read, watch.AnswerAsync, KeysIn.PrefixParameter) { IsAlwaysAdmitted = true },
             new(Get, "_/backup", Role.Read, backups.PageAsync, KeysIn.PrefixParameter),

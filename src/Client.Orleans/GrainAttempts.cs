@@ -35,6 +35,24 @@ internal sealed class GrainAttempts(IGrainFactory grains, TimeProvider time)
         TryAsync<KeyWrite, WriteResult>(
             (store, stop) => store.ChangeAsync(key, change, stop), Classify, maxWait, cancellation);
 
+    public Task<Attempt<WriteResult>> PushAsync(
+        string prefix, KeyChange put, TimeSpan maxWait, CancellationToken cancellation)
+    {
+        return TryAsync<KeyWrite, WriteResult>(CallAsync, Classify, maxWait, cancellation);
+
+        async Task<KeyWrite> CallAsync(IStoreGrain store, CancellationToken stop)
+        {
+            try
+            {
+                return await store.PushAsync(prefix, put, stop).ConfigureAwait(false);
+            }
+            catch (TypeLoadException)
+            {
+                return KeyWrite.From(new WriteResult.NotApplied("The node runs a version that has no sequences."));
+            }
+        }
+    }
+
     /// <summary>Of a node that knows no other clear: it must not be sent twice.</summary>
     public Task<Attempt<WriteResult>> ClearAsync(TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(

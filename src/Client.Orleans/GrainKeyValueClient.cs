@@ -52,6 +52,11 @@ internal sealed class GrainKeyValueClient : IChangeClient
     public async Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken) =>
         await ChangeAsync(operation.Prepare().Identified(), cancellationToken).ConfigureAwait(false);
 
+    public async Task<WriteResult> TryPushAsync(
+        string prefix, Value value, WriteOptions? options = null, CancellationToken cancellationToken = default) =>
+        await SendAsync("push", SequenceCalls.Prepare(prefix, value, options).Identified(), _store.PushAsync,
+            cancellationToken).ConfigureAwait(false);
+
     public async Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default)
     {
         var clear = new ClearAttempts(_store, _time);
@@ -94,13 +99,19 @@ internal sealed class GrainKeyValueClient : IChangeClient
         Answer(await RunAsync<ClusterStatus>(
             new("status", Repetition.Read), _store.StatusAsync, cancellationToken).ConfigureAwait(false));
 
-    private async Task<WriteResult> ChangeAsync(PreparedOperation operation, CancellationToken cancellationToken)
+    private Task<WriteResult> ChangeAsync(PreparedOperation operation, CancellationToken cancellationToken) =>
+        SendAsync(operation.Change!.Operation.CallName, operation, _store.ChangeAsync, cancellationToken);
+
+    private async Task<WriteResult> SendAsync(
+        string name, PreparedOperation operation,
+        Func<string, KeyChange, TimeSpan, CancellationToken, Task<Attempt<WriteResult>>> attempt,
+        CancellationToken cancellationToken)
     {
         var (age, change) = (new RepeatAge(_time), operation.Change!);
         var sent = KeyChange.From(change);
         return ResultOf(await RunAsync<WriteResult>(
-            new(change.Operation.CallName, Operation.OfChange(change.Condition), operation.Deadline),
-            (p, c) => age.TryAsync(since => _store.ChangeAsync(
+            new(name, Operation.OfChange(change.Condition), operation.Deadline),
+            (p, c) => age.TryAsync(since => attempt(
                 operation.Key.Text, since is { } passed ? sent.Repeated(passed) : sent, p, c)),
             cancellationToken).ConfigureAwait(false));
     }

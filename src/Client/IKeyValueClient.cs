@@ -51,6 +51,16 @@ public interface IKeyValueClient
         string key, TimeSpan? timeToLive, WriteOptions? options = null,
         CancellationToken cancellationToken = default);
 
+    /// <summary>
+    /// Stores a value under the next key of a sequence. The Number of the committed result is its position, from which
+    /// <see cref="SequenceKeys.KeyAt"/> makes the key; its Revision is 0.
+    /// </summary>
+    /// <param name="prefix">What the keys of the sequence begin with, such as "jobs/".</param>
+    /// <param name="options">A push takes no condition.</param>
+    Task<WriteResult> TryPushAsync(
+        string prefix, Value value, WriteOptions? options = null, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(TryPushAsync)}.");
+
     /// <summary>Deletes every key, atomically, and never what was written after it took effect.</summary>
     Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default);
 

@@ -21,6 +21,12 @@ public sealed record TransactionPlan(
     /// </summary>
     public Change Identity { get; init; } = new(default, null, default);
 
+    /// <summary>
+    /// Names further keys from the states of the first, which stay locked. They may be written, and their states follow
+    /// the others in the decision. It may be called again. Only for a plan that may write.
+    /// </summary>
+    public Func<IReadOnlyList<KeyState>, IReadOnlyList<Key>>? MoreKeys { get; init; }
+
     /// <summary>The most bytes that the values of its keys may have together.</summary>
     public long MaxReadBytes { get; init; } = long.MaxValue;
 }
@@ -30,6 +36,11 @@ public sealed record TransactionPlan(
 /// <param name="Revision">An update gives the key the next one.</param>
 public sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, KeyVersion Version)
 {
+    /// <summary>
+    /// Of a key without a value: what its last change has left for a repeat, until the key is erased.
+    /// </summary>
+    public Value? Receipt { get; init; }
+
     /// <summary>As a get shows it; null if it has no value.</summary>
     public ReadResult.Found? Found => Value is null
         ? null
@@ -52,4 +63,8 @@ public sealed record TransactionDecision(IReadOnlyList<KeyUpdate> Updates, ReadO
 
 /// <param name="Index">Of the key in the plan.</param>
 /// <param name="Value">Null: the key is deleted.</param>
-public readonly record struct KeyUpdate(int Index, Value? Value, UnixTime Expiry = default);
+public readonly record struct KeyUpdate(int Index, Value? Value, UnixTime Expiry = default)
+{
+    /// <summary>Kept by this key alone, in place of the receipt of the decision.</summary>
+    public Value? Receipt { get; init; }
+}

@@ -90,6 +90,7 @@ public sealed class StoreEngine(
         var stored = plan with
         {
             Keys = caller.Application is null ? plan.Keys : [.. plan.Keys.Select(key => Stored(caller, key))],
+            MoreKeys = plan.MoreKeys is { } more ? Stored(caller, more) : null,
             Identity = plan.Identity.Id == default ? plan.Identity with { Id = ids.Next() } : plan.Identity,
             MaxReadBytes = Math.Max(Options.MaxBatchAnswerBytes, Limits.ValueBytes),
         };
@@ -119,13 +120,21 @@ public sealed class StoreEngine(
         if (caller.Rules.WaitsForRoom && !await Admission.WaitForRoomAsync(Admission.TryList)) return Overloaded;
         try
         {
-            if (caller.Application is null) return await store.ListAsync(query, cancellation);
-            var range = new ApplicationRange(caller.Application);
-            return range.Plain(await store.ListAsync(range.Stored(query), cancellation));
+            var page = await PageAsync(query);
+            return SequencePages.MayHaveGap(query, page) && await IsSequenceAsync(caller, query.Prefix, cancellation)
+                ? await SequencePages.SettleAsync(query, page, PageAsync)
+                : page;
         }
         finally
         {
             if (caller.Rules.WaitsForRoom) Admission.EndList();
+        }
+
+        async ValueTask<ListResult> PageAsync(ListQuery asked)
+        {
+            if (caller.Application is null) return await store.ListAsync(asked, cancellation);
+            var range = new ApplicationRange(caller.Application);
+            return range.Plain(await store.ListAsync(range.Stored(asked), cancellation));
         }
     }
 
@@ -176,6 +185,23 @@ public sealed class StoreEngine(
         ?? RefusalOf(caller, key, mustExist: change.IsDelete)
         ?? RefusalOfLength(caller, change.Value?.Bytes.Length ?? 0)
         ?? (change.Operation.Returns == Returns.Value && caller.Reservation?.IsScarce == true ? Overloaded : null);
+
+    /// <summary>
+    /// The further keys of a transaction cannot be refused in advance, so its author must not name others.
+    /// </summary>
+    private static Func<IReadOnlyList<KeyState>, IReadOnlyList<Key>> Stored(
+        Caller caller, Func<IReadOnlyList<KeyState>, IReadOnlyList<Key>> moreKeys) => states =>
+    [
+        .. moreKeys(states).Select(key => key.IsSystem || caller.Lacks(Role.Write, key.Text) is not null
+            ? throw new InvalidOperationException($"The caller may not write the further key '{key}'.")
+            : Stored(caller, key)),
+    ];
+
+    /// <summary>Keys that a program has numbered by itself are not worth a second listing.</summary>
+    private async ValueTask<bool> IsSequenceAsync(Caller caller, string prefix, CancellationToken cancellation) =>
+        KeyOf(caller with { Rules = DoorRules.Default }, SequenceKeys.HeadOf(prefix), mustExist: false) is
+        { Refusal: null, Value: var head }
+        && await store.GetAsync(Stored(caller, head), Consistency.Linearizable, cancellation) is not ReadResult.Absent;
 
     /// <summary>The store's condition holds for a value that is overdue; a read lets that value expire.</summary>
     private async ValueTask<Result<WriteResult>> ExpireAndApplyAsync(

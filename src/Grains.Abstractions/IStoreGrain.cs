@@ -28,6 +28,14 @@ public interface IStoreGrain : IGrainWithIntegerKey
     Task<KeyWrite> ChangeAsync(
         string key, KeyChange change, CancellationToken cancellationToken = default);
 
+    /// <summary>Stores a value under the next key of a sequence.</summary>
+    /// <param name="put">The value, with its id and its time to live, and without a condition.</param>
+    /// <returns>If committed, its number is the position.</returns>
+    [AlwaysInterleave]
+    [Alias("Push")]
+    Task<KeyWrite> PushAsync(string prefix, KeyChange put, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(PushAsync)}.");
+
     /// <summary>Deletes everything, atomically.</summary>
     /// <remarks>
     /// When a connection breaks, Orleans may send a call again that has taken effect, and this one would then delete

@@ -21,6 +21,8 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
 
     private const string TypeName = "store";
 
+    private readonly SequenceWriter _sequences = new(engine);
+
     public async Task<KeyRead> GetAsync(string key, CancellationToken cancellationToken)
     {
         var read = await engine.GetAsync(Client, KeyOf(key, true), Consistency.Linearizable, cancellationToken);
@@ -34,6 +36,16 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
         var (named, caller) = (KeyOf(key, valid.IsDelete), Client with { Deadline = new(change.Deadline) });
         cancellationToken.ThrowIfCancellationRequested();
         return KeyWrite.From((await engine.ChangeAsync(caller, named, valid, cancellationToken)).OrThrow(nameof(key)));
+    }
+
+    public async Task<KeyWrite> PushAsync(string prefix, KeyChange put, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(prefix);
+        ArgumentNullException.ThrowIfNull(put);
+        var (key, caller) = (_sequences.KeyOf(Client, prefix), Client with { Deadline = new(put.Deadline) });
+        cancellationToken.ThrowIfCancellationRequested();
+        var pushed = await _sequences.PushAsync(caller, key.OrThrow(nameof(prefix)), put.ToChange());
+        return KeyWrite.From(pushed.OrThrow(nameof(put)));
     }
 
     public async Task<KeyWrite> ClearAsync(CancellationToken cancellationToken)

@@ -25,6 +25,9 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
     private readonly Caller _caller =
         new(Grant.Everything("the application"), DoorRules.Default) { Application = application };
 
+    /// <summary>Created with the first push: the engine exists only once the node has started.</summary>
+    private SequenceWriter? _sequences;
+
     public JsonSerializerOptions Json => JsonSerializerOptions.Web;
 
     public ILogger Logger => log;
@@ -50,6 +53,17 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
 
     public Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken) =>
         ChangeAsync(operation.Prepare(), cancellationToken);
+
+    public Task<WriteResult> TryPushAsync(
+        string prefix, Value value, WriteOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        var put = SequenceCalls.Prepare(prefix, value, options);
+        var sequences = LazyInitializer.EnsureInitialized(ref _sequences, () => new(node.Engine));
+        var key = sequences.KeyOf(_caller, prefix).OrThrow(nameof(prefix));
+        return SendAsync(
+            "push", put, (change, stop) => new(sequences.PushAsync(_caller, key, change).WaitAsync(stop)),
+            cancellationToken);
+    }
 
     public Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default) =>
         throw new RequestRefusedException(400, "bad-request", Applications.NoClear);
@@ -98,6 +112,8 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
         Task.FromResult(node.Status);
 
+    private delegate ValueTask<Result<WriteResult>> Send(Change change, CancellationToken stop);
+
     private static Attempt<T> Busy<T>(string reason) => new Attempt<T>.Busy(reason, null);
 
     private Key KeyOf(string name, string paramName)
@@ -109,20 +125,30 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
     private async Task<WriteResult> ChangeAsync(PreparedOperation operation, CancellationToken cancellationToken)
     {
         var key = KeyOf(operation.Key.Text, "key");
+        return await SendAsync(
+            operation.Change!.Operation.CallName, operation,
+            (change, stop) => node.Engine.ChangeAsync(_caller, key, change, stop), cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    private async Task<WriteResult> SendAsync(
+        string name, PreparedOperation operation, Send send, CancellationToken cancellationToken)
+    {
         var (change, age) = (operation.Identified(node.Engine.Ids).Change!, new RepeatAge(time));
         var ended = await RunAsync<WriteResult>(
-            new(change.Operation.CallName, Operation.OfChange(change.Condition), operation.Deadline),
-            stop => age.TryAsync(since => AttemptAsync(key, change, since, stop)),
+            new(name, Operation.OfChange(change.Condition), operation.Deadline),
+            stop => age.TryAsync(since => AttemptAsync(send, change, since, stop)),
             cancellationToken).ConfigureAwait(false);
         return ended is RetryResult<WriteResult>.Answered(var result, _) ? result : ended.Unanswered;
     }
 
     /// <param name="age">Of a repeat after an unknown outcome.</param>
-    private async Task<Attempt<WriteResult>> AttemptAsync(Key key, Change change, TimeSpan? age, CancellationToken stop)
+    private async Task<Attempt<WriteResult>> AttemptAsync(
+        Send send, Change change, TimeSpan? age, CancellationToken stop)
     {
         if (node.IsStranded) return new Attempt<WriteResult>.Answered(new WriteResult.NotApplied(Stranded), false);
         if (age is { } since) change = change with { Age = Math.Max(1, (long)Math.Ceiling(since.TotalMilliseconds)) };
-        return (await node.Engine.ChangeAsync(_caller, key, change, stop)).OrThrow() switch
+        return (await send(change, stop)).OrThrow() switch
         {
             WriteResult.NotApplied(var reason) => Busy<WriteResult>(reason),
             WriteResult.Unknown { IsForgotten: false, Reason: var reason } => new Attempt<WriteResult>.Lost(reason),

@@ -24,6 +24,7 @@ public sealed class OpenApiTests : ApiTest
         await ProvokeByRequestsAsync();
         await ProvokeWatchesAsync();
         await ProvokeTokensAsync();
+        await ProvokePushesAsync();
         await ProvokeTakesAsync();
         await using var scripted = await Node.StartAsync(_script, View, Clock, metrics: new FixedMetrics());
         await scripted.SendAsync("GET", "/_/metrics");
@@ -217,6 +218,31 @@ public sealed class OpenApiTests : ApiTest
             settings.Failure = new InvalidOperationException();
             await node.SendAsync(method, target, method == "POST" ? Json(body) : null, token);
         }
+    }
+
+    private async Task ProvokePushesAsync()
+    {
+        const string Push = "/_/push?prefix=p/";
+        foreach (var text in new[] { "a", "b" })
+            await Node.SendAsync("POST", Push, Text(text), ("Idempotency-Key", "x"));
+        await PostAsync("/_/push");
+        await PostAsync(Push, ("Origin", "null"));
+        await Node.SendAsync("POST", Push, Bytes(new byte[2 * 1024 * 1024]));
+        await Node.SendAsync("POST", Push, Bytes([1]), ("Content-Encoding", "gzip"));
+        await PutAsync("/_sequences/p/", "true");
+        await Node.SendAsync("POST", Push, Text("a"));
+        var store = new ScriptedStore();
+        await using var node = await Node.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 5);
+        foreach (var end in new WriteResult[]
+            { new WriteResult.NotApplied("x"), new WriteResult.Unknown("x"), new WriteResult.InsufficientStorage("x") })
+        {
+            store.Write = end;
+            await node.SendAsync("POST", Push, Text("a"));
+        }
+        store.Failure = new BadHttpRequestException("slow", StatusCodes.Status408RequestTimeout);
+        await node.SendAsync("POST", Push, Text("a"));
+        store.Failure = new InvalidOperationException();
+        while ((await node.SendAsync("POST", Push, Text("a"))).Status != 429) store.Pages.Clear();
     }
 
     private async Task ProvokeTakesAsync()

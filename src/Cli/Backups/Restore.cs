@@ -40,7 +40,7 @@ internal sealed class Restore(
     private readonly string _file = reader.Name;
 
     /// <param name="Entries">How many entries of the file it settles, with those that are left out.</param>
-    private sealed record Chunk(long Entries, string? Application, bool HasReminders, ReadOnlyMemory<byte> Records);
+    private sealed record Chunk(long Entries, string? Application, bool HasTriggers, ReadOnlyMemory<byte> Records);
 
     /// <summary>The only application to restore, by its name in the cluster; null: everything.</summary>
     private string? Named => client.Access.Application;
@@ -80,8 +80,10 @@ internal sealed class Restore(
             : $"A restore would leave out the applications that the cluster has: {string.Join(", ", present)}.";
     }
 
-    private static bool IsReminder(BackupItem.Entry entry) => Applications.TrySplit(entry.Key.Text, out _, out var key)
-        && key.StartsWith(Applications.Reminders, StringComparison.Ordinal);
+    /// <summary>A reminder, or the head of a stream queue: running silos act on it as soon as it exists.</summary>
+    private static bool IsTrigger(BackupItem.Entry entry) => Applications.TrySplit(entry.Key.Text, out _, out var key)
+        && (key.StartsWith(Applications.Reminders, StringComparison.Ordinal)
+            || key.StartsWith(SequenceKeys.Heads, StringComparison.Ordinal));
 
     /// <summary>Resumes an earlier run of the same file into the same cluster, or prepares an empty cluster.</summary>
     private async Task<RestoreProgress> BeginAsync(CancellationToken cancellation)
@@ -124,20 +126,20 @@ internal sealed class Restore(
 
     /// <summary>
     /// Several requests are on their way; they are awaited in the order of sending, so that everything before the
-    /// oldest one is settled. Reminders wait for all other keys: in a running silo, one could activate a grain whose
+    /// oldest one is settled. Triggers wait for all other keys: in a running silo, one could activate a grain whose
     /// state is still missing, and what that grain writes would take the place of the saved state.
     /// </summary>
     private async Task SendAllAsync(CancellationToken cancellation)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var sent = new Queue<Task<RestoreCounts>>();
-        var (number, isAtReminders) = (0, false);
+        var (number, isAtTriggers) = (0, false);
         try
         {
             foreach (var part in Chunks(_progress!.Done.Entries))
             {
-                while (part.HasReminders && !isAtReminders && sent.Count > 0) await SettleAsync(sent);
-                isAtReminders |= part.HasReminders;
+                while (part.HasTriggers && !isAtTriggers && sent.Count > 0) await SettleAsync(sent);
+                isAtTriggers |= part.HasTriggers;
                 sent.Enqueue(SendAsync(part, number++, stop.Token));
                 if (sent.Count == Requests) await SettleAsync(sent);
             }
@@ -167,24 +169,24 @@ internal sealed class Restore(
         if (terminal.Time.GetElapsedTime(_saved) > SaveEvery) Save(_progress);
     }
 
-    /// <summary>The entries in the order of the file, but the reminders last.</summary>
+    /// <summary>The entries in the order of the file, but the triggers last.</summary>
     private IEnumerable<BackupItem.Entry> Entries() => options.Contents.Names.Count == 0
         ? reader.Entries()
-        : reader.Entries().Where(entry => !IsReminder(entry)).Concat(reader.Entries().Where(IsReminder));
+        : reader.Entries().Where(entry => !IsTrigger(entry)).Concat(reader.Entries().Where(IsTrigger));
 
     private IEnumerable<Chunk> Chunks(long skip)
     {
         var (records, totals, entries) = (new ArrayBufferWriter<byte>(), new BackupTotals(), 0L);
-        (string? Application, bool IsReminder) kind = default;
+        (string? Application, bool IsTrigger) kind = default;
         foreach (var entry in Entries())
         {
             var owner = Applications.NameOf(entry.Key);
             var isWanted = IsWanted(entry, owner);
             if (skip-- > 0) continue;
-            if (isWanted && (owner, IsReminder(entry)) != kind && totals.Keys > 0) yield return End();
+            if (isWanted && (owner, IsTrigger(entry)) != kind && totals.Keys > 0) yield return End();
             entries++;
             if (!isWanted) continue;
-            kind = (owner, IsReminder(entry));
+            kind = (owner, IsTrigger(entry));
             BackupCodec.Write(records, entry with { Key = Applications.Plain(entry.Key) });
             totals = totals.With(entry);
             if (totals.Keys < PartKeys && records.WrittenCount < PartBytes) continue;
@@ -195,7 +197,7 @@ internal sealed class Restore(
         Chunk End()
         {
             BackupCodec.Write(records, new BackupItem.End(totals, 0));
-            var part = new Chunk(entries, kind.Application, kind.IsReminder, records.WrittenMemory);
+            var part = new Chunk(entries, kind.Application, kind.IsTrigger, records.WrittenMemory);
             (records, totals, entries) = (new(), new(), 0);
             return part;
         }

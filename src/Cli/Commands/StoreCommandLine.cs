@@ -67,6 +67,7 @@ internal sealed class StoreCommandLine(Terminal terminal)
             if (row.Help is { } help)
                 yield return Write(row.Name, Sentence(help), row);
         yield return Keys();
+        yield return Push();
         yield return Take();
         yield return Clear();
         yield return Count("incr", "Add to a number; an absent key counts as 0.", by => by);
@@ -153,6 +154,19 @@ internal sealed class StoreCommandLine(Terminal terminal)
                     ? Task.FromResult<StoreCommand>(new StoreCommand.CountKeys(range))
                     : throw CliException.Usage("Use --count or --limit, not both.");
             });
+    }
+
+    private Command Push()
+    {
+        var prefix = new Argument<string>("prefix") { Description = "What the keys of the sequence begin with." };
+        const string does = "Store a value under the next numbered key with a prefix, and show that key.";
+        return Make(new("push", does) { prefix, _value, _ttl, _type }, async (parsed, cancellation) =>
+        {
+            var content = await Content.FromArgumentAsync(
+                parsed.GetRequiredValue(_value), parsed.GetValue(_type), terminal, cancellation);
+            return new StoreCommand.Push(StoreCommand.Write.Of(
+                OperationTable.Put, parsed.GetRequiredValue(prefix), content: content, ttl: parsed.GetValue(_ttl)));
+        });
     }
 
     private Command Take()

@@ -62,6 +62,9 @@ internal static class Vocabulary
         new("MGET", "MGET key...", "show several values", "MGET a b c", Completes.Key),
         new("MSET", "MSET key value...", "store several values, each independently", "MSET a 1 b 2",
             Completes.Key, Completes.Value),
+        new("PUSH", "PUSH prefix value [EX s] [TYPE t]", "store a value under the next key of a sequence",
+            "PUSH jobs/ \"send mail\"", Completes.Key, Completes.Value, Completes.Option)
+        { Options = ["EX", "TYPE"] },
         new("KEYS", "KEYS [prefix]", "list keys in order, page by page", "KEYS users/",
             Completes.Key, Completes.Nothing),
         new("WATCH", "WATCH [prefix]", "show changes as they happen, until Ctrl-C", "WATCH users/",

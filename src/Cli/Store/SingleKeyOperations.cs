@@ -39,6 +39,19 @@ internal sealed class SingleKeyOperations(CommandContext context)
         }
     }
 
+    public async Task PushAsync(StoreCommand.Write put, ServerChoice servers, CancellationToken cancellation)
+    {
+        var prefix = Prefix.Of(put.Key);
+        if (SequenceKeys.ProblemOf(prefix) is { } problem) throw CliException.Usage(problem);
+        if (put.Change.Condition != default)
+            throw CliException.Usage("PUSH takes no condition: its key is always new.");
+        var request = KeyRequests.Push(new(KeyArgument.Parse(prefix), put.Change));
+        var reply = await context.Client.SendAndCheckAsync(servers, request, cancellation);
+        using var answer = JsonDocument.Parse(reply.Body);
+        if (context.Json) Print.Element(context.Out, answer.RootElement);
+        else PrintText(context.Terminal, answer.RootElement.GetProperty("key").GetString()!);
+    }
+
     public async Task GetAsync(StoreCommand.Get get, ServerChoice servers, CancellationToken cancellation)
     {
         var bytes = !context.Json || get.Raw || get.File is not null;

@@ -32,6 +32,9 @@ internal abstract record StoreCommand
 
     public sealed record CountKeys(KeyRange Range) : StoreCommand;
 
+    /// <param name="Put">Its key is the prefix of the sequence.</param>
+    public sealed record Push(Write Put) : StoreCommand;
+
     public sealed record Take(KeyRange Range) : StoreCommand;
 
     /// <param name="Values">False to omit the values.</param>

@@ -79,6 +79,16 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IDispos
         ChangeAsync(new BatchOperation.Touch(key, timeToLive, options), cancellationToken);
 
     /// <inheritdoc/>
+    public async Task<WriteResult> TryPushAsync(
+        string prefix, Value value, WriteOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        var prepared = SequenceCalls.Prepare(prefix, value, options);
+        CheckMediaType(value);
+        return ReplyMap.Pushed(await SendAsync("push", KeyRequests.Push(prepared), prepared.Deadline, cancellationToken)
+            .ConfigureAwait(false));
+    }
+
+    /// <inheritdoc/>
     public async Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default) =>
         ReplyMap.Write(
             await SendAsync("clear", KeyRequests.Clear(), null, cancellationToken).ConfigureAwait(false),

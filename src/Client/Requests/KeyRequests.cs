@@ -39,6 +39,13 @@ internal static class KeyRequests
         };
     }
 
+    /// <param name="put">From <see cref="SequenceCalls.Prepare"/>.</param>
+    public static KvRequest Push(PreparedOperation put) => Change(put) with
+    {
+        Method = HttpMethod.Post,
+        PathAndQuery = $"/_/push?prefix={Uri.EscapeDataString(put.Key.Text)}",
+    };
+
     /// <summary>Sent only once: a second clear would delete what was written after the first.</summary>
     public static KvRequest Clear() => new(HttpMethod.Post, "/clear");
 

@@ -17,6 +17,15 @@ internal static class ReplyMap
     public static WriteResult Write(RetryResult<KvReply> ended, OperationInfo operation) =>
         ended is RetryResult<KvReply>.Answered(var reply, _) ? Write(reply, operation) : ended.Unanswered;
 
+    /// <exception cref="RequestRefusedException">The request was rejected.</exception>
+    public static WriteResult Pushed(RetryResult<KvReply> ended)
+    {
+        if (ended is not RetryResult<KvReply>.Answered({ Succeeded: true } reply, _))
+            return Write(ended, OperationTable.Put);
+        using var answer = JsonDocument.Parse(reply.Body);
+        return new WriteResult.Committed(0, true, answer.RootElement.GetProperty("position").GetInt64());
+    }
+
     /// <summary>The result of a change whose answer is not a success, alone or in a batch.</summary>
     /// <returns>Null if the request was rejected.</returns>
     public static WriteResult? Failure(int status, string? type, long? revision, string reason) =>

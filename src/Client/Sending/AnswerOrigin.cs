@@ -107,6 +107,7 @@ internal static class AnswerOrigin
             _ when request.IsAnswer is { } isAnswer => isAnswer(body),
             "/_/batch" => HasResults(reply.Body, request.Operations),
             "/_/keys" => Has(body, ("keys", JsonTokenType.StartArray), ("cursor", JsonTokenType.None)),
+            "/_/push" => Has(body, ("key", text), ("position", JsonTokenType.Number)),
             "/_/cluster" => Has(body, ("node", text), ("nodes", JsonTokenType.StartArray)),
             "/_/apps" => Has(body, ("applications", JsonTokenType.StartArray)),
             "/_/tokens" => Has(body, ("tokens", JsonTokenType.StartArray)),

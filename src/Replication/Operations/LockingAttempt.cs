@@ -13,11 +13,11 @@ internal sealed class LockingAttempt(
     private static readonly WriteResult Undecided =
         new WriteResult.Unknown("The commit was sent, and no majority of the replicas answered in time.");
 
-    private readonly Entry[] _entries = new Entry[plan.Keys.Count];
-    private readonly Task<Proposed>[] _locks = new Task<Proposed>[plan.Keys.Count];
+    private Entry[] _entries = new Entry[plan.Keys.Count];
+    private Task<Proposed>[] _locks = new Task<Proposed>[plan.Keys.Count];
 
     /// <summary>Completes when it holds all locks, with null, or with why it gives up.</summary>
-    private readonly TaskCompletionSource<Setback?> _locked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile TaskCompletionSource<Setback?> _locked = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private int _missing = plan.Keys.Count;
     private long _bytes;
@@ -32,7 +32,9 @@ internal sealed class LockingAttempt(
         var isDecided = false;
         try
         {
-            if (await _locked.Task is { } setback)
+            var setback = await _locked.Task;
+            if (setback is null && plan.MoreKeys is not null) setback = await LockMoreAsync(take, deadline);
+            if (setback is not null)
             {
                 _end = setback.End;
                 return setback.Result;
@@ -50,6 +52,19 @@ internal sealed class LockingAttempt(
             cluster.Transactions.End(slot.Attempt, _end);
             if (!isDecided) _ = AbortAsync();
         }
+    }
+
+    /// <summary>The first locks are kept, so all are still held together when it decides.</summary>
+    private Task<Setback?> LockMoreAsync(LockStep.Take take, long deadline)
+    {
+        var held = plan.Keys.Count;
+        plan = TransactionRules.Extended(plan, _entries);
+        if (plan.Keys.Count == held) return _locked.Task;
+        Array.Resize(ref _entries, plan.Keys.Count);
+        Array.Resize(ref _locks, plan.Keys.Count);
+        (_missing, _locked) = (plan.Keys.Count - held, new(TaskCreationOptions.RunContinuationsAsynchronously));
+        for (var i = held; i < _locks.Length; i++) _locks[i] = LockAsync(i, take, deadline);
+        return _locked.Task;
     }
 
     private async Task<Proposed> LockAsync(int index, LockStep.Take take, long deadline)

@@ -132,6 +132,8 @@ public sealed class NodeStore : INodeStore
 
     public bool HasTransactions => _cluster.Level() >= FeatureLevel.Transactions;
 
+    public TimeSpan Grace => TimeSpan.FromMilliseconds(_cluster.Timing.Grace);
+
     public async ValueTask<WriteResult> TransactAsync(
         TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken)
     {

@@ -21,7 +21,22 @@ public static class TransactionRules
 
     public static KeyState StateOf(Entry? entry, long epoch) => new(
         entry?.Value, entry?.Revision ?? 0, new(entry is { IsTombstone: false } ? entry.ExpiresAt : 0),
-        new(epoch, entry is null or { IsBlank: true } ? 0 : entry.Revision));
+        new(epoch, entry is null or { IsBlank: true } ? 0 : entry.Revision))
+    {
+        Receipt = entry is { IsTombstone: true, Applied.Count: > 0 }
+            ? entry.Applied.MaxBy(applied => applied.Revision).Value
+            : null,
+    };
+
+    /// <summary>The plan with the further keys that the entries of its first keys call for.</summary>
+    public static TransactionPlan Extended(TransactionPlan plan, Entry[] entries)
+    {
+        Key[] keys = [.. plan.Keys, .. plan.MoreKeys!(States(entries))];
+        if (keys.Length > Limits.TransactionKeys || keys.Distinct().Count() < keys.Length)
+            throw new InvalidOperationException("The further keys of a transaction are too many, or not distinct.");
+        var more = Enumerable.Range(plan.Keys.Count, keys.Length - plan.Keys.Count);
+        return plan with { Keys = keys, MayWrite = plan.MayWrite.Concat(more).ToHashSet(), MoreKeys = null };
+    }
 
     /// <summary>Looks for an earlier request with the same id, under the locks (rule R102).</summary>
     /// <returns>Null if there definitely was none that committed.</returns>
@@ -57,8 +72,8 @@ public static class TransactionRules
                 stamp.Id, entries[update.Index].Revision + 1, entries[update.Index].IsTombstone, stamp.Fingerprint,
                 SentBy: stamp.LastSentBy.Milliseconds)
             {
-                ReturnedValue = stamp.Fingerprint != 0,
-                Value = only < 0 || only == update.Index ? kept : null,
+                ReturnedValue = stamp.Fingerprint != 0 || update.Receipt is not null,
+                Value = update.Receipt ?? (only < 0 || only == update.Index ? kept : null),
             }));
     }
 }

@@ -24,6 +24,7 @@ public sealed class AuthorizationTests : SecuredTest
         ["POST /_/batch"] = (1, "/_/batch"),
         ["POST /clear"] = (3, "/clear"),
         ["GET /_/keys"] = (1, "/_/keys"),
+        ["POST /_/push"] = (2, "/_/push?prefix=none"),
         ["POST /_/take"] = (2, "/_/take?prefix=none"),
         ["GET /_/apps"] = (1, "/_/apps"),
         ["GET /_/backup"] = (1, "/_/backup"),

@@ -41,6 +41,10 @@ public abstract class Door : IDisposable
     /// <param name="deadline">Null: that of the client.</param>
     public abstract Task<string> RunAsync(BatchOperation operation, TimeSpan? deadline = null);
 
+    /// <returns>The new key, or why there is none.</returns>
+    public virtual Task<string> PushAsync(string prefix, Value value, TimeSpan? timeToLive = null) =>
+        throw new NotSupportedException("The door has no sequences.");
+
     public virtual void Dispose() => GC.SuppressFinalize(this);
 
     protected static ConditionKind ConditionOf(WriteOptions? options) => options?.Condition.Kind ?? default;
@@ -65,6 +69,18 @@ public sealed class ClientDoor(IKeyValueClient client, bool isBatch) : Door
                 BatchResult.Written(var result) => Of(operation, result),
                 var other => throw ((BatchResult.Refused)other).Reason,
             };
+        }
+        catch (Exception e) when (e is RequestRefusedException or ArgumentException)
+        {
+            return e is RequestRefusedException { Status: 403 } ? Forbidden : Refused;
+        }
+    }
+
+    public override async Task<string> PushAsync(string prefix, Value value, TimeSpan? timeToLive = null)
+    {
+        try
+        {
+            return await client.PushAsync(prefix, value, new() { TimeToLive = timeToLive });
         }
         catch (Exception e) when (e is RequestRefusedException or ArgumentException)
         {
@@ -167,10 +183,7 @@ public sealed class CommandDoor(string server, string caFile, string token, Temp
     public override async Task<string> RunAsync(BatchOperation operation, TimeSpan? deadline = null)
     {
         var (name, options, arguments) = await CommandOfAsync(operation);
-        var terminal = new FakeTerminal
-        {
-            Environment = { ["KV_HOME"] = folder["home"], ["KV_CA"] = caFile, ["KV_TOKEN"] = token },
-        };
+        var terminal = NewTerminal();
         string[] timeout = deadline is { } given ? ["--timeout", $"{given.TotalSeconds}"] : [];
         return await terminal.RunAsync(
             [name, "--server", server, .. timeout, .. options, "--", operation.Key, .. arguments]) switch
@@ -190,6 +203,21 @@ public sealed class CommandDoor(string server, string caFile, string token, Temp
         ConditionKind.Absent => ["--if-absent"],
         ConditionKind.Value => ["--if-value", Compared],
         _ => [],
+    };
+
+    public override async Task<string> PushAsync(string prefix, Value value, TimeSpan? timeToLive = null)
+    {
+        var terminal = NewTerminal();
+        string[] ttl = timeToLive is { } given ? ["--ttl", $"{given.TotalSeconds}"] : [];
+        string[] options = ["--server", server, "--type", value.ContentType, .. ttl];
+        return await terminal.RunAsync(["push", .. options, "--", prefix, await FileOfAsync(value)]) == 0
+            ? $"{terminal.Out}".TrimEnd('\n')
+            : $"{terminal.Error}".Contains("this token allows", StringComparison.Ordinal) ? Forbidden : Refused;
+    }
+
+    private FakeTerminal NewTerminal() => new()
+    {
+        Environment = { ["KV_HOME"] = folder["home"], ["KV_CA"] = caFile, ["KV_TOKEN"] = token },
     };
 
     private async Task<(string, string[], string[])> CommandOfAsync(BatchOperation operation) => operation switch

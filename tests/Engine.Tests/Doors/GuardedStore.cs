@@ -7,6 +7,8 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
 
     public INodeStore Inner => inner;
 
+    public TimeSpan Grace => inner.Grace;
+
     /// <summary>While it is set, reads and changes wait for what it returns, and then fail.</summary>
     public Func<Key, Change?, Task>? Outage { get; set; }
 

@@ -49,12 +49,17 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
     }
 
     /// <summary>Decides on a copy of the entries, and again if one of them has changed meanwhile.</summary>
-    public async ValueTask<WriteResult> TransactAsync(TransactionPlan plan)
+    public async ValueTask<WriteResult> TransactAsync(TransactionPlan given)
     {
         while (true)
         {
             Entry[] entries;
-            lock (_lock) entries = [.. plan.Keys.Select(Current)];
+            var plan = given;
+            lock (_lock)
+            {
+                if (plan.MoreKeys is not null) plan = TransactionRules.Extended(plan, [.. plan.Keys.Select(Current)]);
+                entries = [.. plan.Keys.Select(Current)];
+            }
             if (entries.Sum(entry => (long)(entry.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
                 return TransactionRules.TooMuchRead(plan);
             if (TransactionRules.Earlier(plan, plan.Identity, entries) is { } earlier) return earlier;

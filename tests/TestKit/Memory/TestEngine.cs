@@ -33,7 +33,7 @@ public static class TestEngine
 
         public ValueTask<WriteResult> TransactAsync(
             TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken) =>
-            (store as MemoryStore)?.TransactAsync(plan) ?? new(new WriteResult.NotApplied("No transactions."));
+            (store as MemoryStore)?.TransactAsync(plan) ?? store.ChangeAsync(plan.Keys[0], plan.Identity, default);
 
         public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
             store.ClearAsync(revisionFloor, cancellationToken);

@@ -1,0 +1,30 @@
+namespace OrleansKv.Client;
+
+/// <summary>Adds entries to sequences, whose keys the store numbers.</summary>
+public static class SequenceCalls
+{
+    /// <summary>Stores a value under the next key of a sequence, once, even if it has to be retried.</summary>
+    /// <param name="prefix">What the keys of the sequence begin with, such as "jobs/".</param>
+    /// <param name="options">A push takes no condition.</param>
+    /// <returns>The new key; see <see cref="SequenceKeys"/>.</returns>
+    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    public static async Task<string> PushAsync(
+        this IKeyValueClient client, string prefix, Value value, WriteOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        var result = await client.TryPushAsync(prefix, value, options, cancellationToken).ConfigureAwait(false);
+        return SequenceKeys.KeyAt(prefix, result.OrThrow(prefix).Number!.Value);
+    }
+
+    /// <summary>A push travels as a put whose key is the prefix.</summary>
+    /// <exception cref="ArgumentException">An argument cannot be sent; the message says which.</exception>
+    internal static PreparedOperation Prepare(string prefix, Value value, WriteOptions? options)
+    {
+        ArgumentNullException.ThrowIfNull(prefix);
+        if (SequenceKeys.ProblemOf(prefix) is { } problem) throw new ArgumentException(problem, nameof(prefix));
+        return options is null or { Condition.Kind: ConditionKind.Always }
+            ? PreparedOperation.Of(OperationTable.Put, prefix, options, value)
+            : throw new ArgumentException("A push takes no condition: its key is always new.", nameof(options));
+    }
+}

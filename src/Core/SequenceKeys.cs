@@ -1,0 +1,52 @@
+using System.Globalization;
+
+namespace OrleansKv;
+
+/// <summary>
+/// The keys of a sequence: its prefix, followed by a position in 20 digits, so that they sort in the order in which
+/// they were pushed. The first position is 1.
+/// </summary>
+public static class SequenceKeys
+{
+    /// <summary>Followed by the prefix, it is the head of a sequence: the key that holds its last position.</summary>
+    internal const string Heads = "_sequences/";
+
+    private const int Digits = 20;
+
+    /// <summary>The key of the entry at a position.</summary>
+    public static string KeyAt(string prefix, long position)
+    {
+        ArgumentNullException.ThrowIfNull(prefix);
+        ArgumentOutOfRangeException.ThrowIfNegative(position);
+        return string.Create(CultureInfo.InvariantCulture, $"{prefix}{position:D20}");
+    }
+
+    /// <returns>Null if the key is not that of an entry of this sequence.</returns>
+    public static long? PositionOf(string prefix, string key)
+    {
+        ArgumentNullException.ThrowIfNull(prefix);
+        ArgumentNullException.ThrowIfNull(key);
+        return key.Length == prefix.Length + Digits && key.StartsWith(prefix, StringComparison.Ordinal)
+            && char.IsAsciiDigit(key[^1]) // a parser ignores trailing NUL characters
+            && long.TryParse(key.AsSpan(prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var found)
+                ? found
+                : null;
+    }
+
+    internal static string HeadOf(string prefix) => Heads + prefix;
+
+    /// <returns>Null if the value is not that of a head.</returns>
+    internal static long? PositionIn(Value head) =>
+        long.TryParse(head.Bytes.Span, NumberStyles.None, CultureInfo.InvariantCulture, out var last) ? last : null;
+
+    /// <returns>Null if a sequence can have this prefix.</returns>
+    internal static string? ProblemOf(string prefix) =>
+        prefix.Length == 0 ? "A sequence needs a prefix, such as 'jobs/'."
+        : prefix.StartsWith(Heads, StringComparison.Ordinal) || Heads.StartsWith(prefix, StringComparison.Ordinal)
+            ? $"The keys that begin with '{Heads}' hold the last positions of sequences: choose another prefix."
+        : Key.TryCreate(KeyAt(prefix, 1), out _, out var error) ? null
+        : error == KeyError.TooLong
+            ? $"The prefix is too long: with the {Digits} digits of a position, a key has at most {Limits.KeyBytes} "
+                + "bytes of UTF-8."
+            : error.Message();
+}

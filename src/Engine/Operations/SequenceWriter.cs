@@ -1,0 +1,93 @@
+namespace OrleansKv.Engine;
+
+/// <summary>
+/// Pushes values onto sequences. Those that wait for one sequence share a transaction, in the order of their arrival.
+/// </summary>
+/// <remarks>Nothing is canceled when a client leaves: every call of the store ends by its own deadline.</remarks>
+public sealed class SequenceWriter(StoreEngine engine)
+{
+    private static readonly WriteResult Starved =
+        new WriteResult.NotApplied("The pushes before it have taken too long.");
+
+    private readonly Lock _gate = new();
+
+    /// <summary>By the stored prefix; a lane exists while its pushes are carried out. Guarded by the lock.</summary>
+    private readonly Dictionary<Key, Queue<Push>> _lanes = [];
+
+    /// <summary>The prefix as a key, if the caller can have a sequence with it.</summary>
+    public Result<Key> KeyOf(Caller caller, string prefix) =>
+        SequenceKeys.ProblemOf(prefix) is { } problem ? new Refusal.Invalid(problem)
+        : engine.KeyOf(caller, SequenceKeys.KeyAt(prefix, 1), mustExist: false).Refusal is { } refusal ? refusal
+        : Key.From(prefix);
+
+    /// <param name="prefix">From <see cref="KeyOf"/>.</param>
+    /// <param name="put">The value and its expiry. If it has an id, a repeat gets the position of the first.</param>
+    /// <returns>If committed, its number is the position.</returns>
+    public Task<Result<WriteResult>> PushAsync(Caller caller, Key prefix, Change put)
+    {
+        if ((engine.RefusalOf(caller, prefix, put) ?? RefusalOf(put)) is { } refusal)
+            return Task.FromResult<Result<WriteResult>>(refusal);
+        var (push, stored) = (new Push(caller, put, engine.Time), StoreEngine.Stored(caller, prefix));
+        Queue<Push>? started = null;
+        lock (_gate)
+        {
+            if (!_lanes.TryGetValue(stored, out var lane)) _lanes[stored] = lane = started = new();
+            if (lane.Count < Limits.ProposerQueue) lane.Enqueue(push);
+            else push.SetResult(new Refusal.Overloaded());
+        }
+        if (started is not null) _ = RunAsync(prefix, stored, started);
+        return push.Task;
+    }
+
+    private static Refusal.Invalid? RefusalOf(Change put) => put switch
+    {
+        { Kind: not ChangeKind.Write } or { Value: null } => new("A push needs a value."),
+        { Condition.Kind: not ConditionKind.Always } => new("A push takes no condition: its key is always new."),
+        _ => null,
+    };
+
+    private async Task RunAsync(Key prefix, Key stored, Queue<Push> lane)
+    {
+        while (TakeGroup(stored, lane) is { Count: > 0 } group)
+        {
+            try
+            {
+                var results = await new SequenceTransaction(engine, prefix, group).RunAsync();
+                foreach (var (push, result) in group.Zip(results)) push.SetResult(result);
+            }
+            catch (Exception e)
+            {
+                foreach (var push in group) push.TrySetException(e);
+            }
+        }
+    }
+
+    /// <returns>Empty if none waits; the lane is then removed.</returns>
+    private List<Push> TakeGroup(Key stored, Queue<Push> lane)
+    {
+        var group = new List<Push>();
+        lock (_gate)
+        {
+            while (lane.TryPeek(out var next) && SequenceTransaction.HasRoom(group, next))
+                if (lane.Dequeue().Waited > EngineLimits.EditTimeout) next.SetResult(Starved);
+                else group.Add(next);
+            if (group.Count == 0) _lanes.Remove(stored);
+        }
+        return group;
+    }
+}
+
+/// <summary>A value that waits for its position.</summary>
+internal sealed class Push(Caller caller, Change put, TimeProvider time)
+    : TaskCompletionSource<Result<WriteResult>>(TaskCreationOptions.RunContinuationsAsynchronously)
+{
+    private readonly long _since = time.GetTimestamp();
+
+    public Caller Caller => caller;
+
+    public Change Put => put;
+
+    public bool HasId => put.Id != default;
+
+    public TimeSpan Waited => time.GetElapsedTime(_since);
+}

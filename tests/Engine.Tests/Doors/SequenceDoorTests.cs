@@ -1,0 +1,66 @@
+using OrleansKv.Client;
+
+namespace OrleansKv.Engine.Tests.Doors;
+
+/// <summary>Pushes through every door that has them.</summary>
+public sealed class SequenceDoorTests(DoorNode node) : IClassFixture<DoorNode>
+{
+    private static readonly Value Text = Value.FromText("7");
+
+    public static TheoryData<string> Doors => ["HTTP", "Orleans", "embedded", "kv"];
+
+    [Theory, MemberData(nameof(Doors))]
+    public async Task A_push_stores_its_value_type_and_expiry_under_the_next_key(string name)
+    {
+        var door = node.Open(name);
+        var caller = new Caller(Grant.Everything("the test"), DoorRules.Default) { Application = door.Application };
+        Value[] values = [Text, Value.FromJson(new { a = 1 }), new(new byte[] { 0xFF }, "a/b")];
+        foreach (var prefix in new[] { $"{name}/", $"{name} a+b&c=%2F🌱#?", name.PadRight(880, 'k') })
+            foreach (var (i, value) in values.Index())
+            {
+                var key = await door.PushAsync(prefix, value, i == 0 ? TimeSpan.FromHours(1) : null);
+                Assert.Equal($"{prefix}0000000000000000000{i + 1}", key);
+                var found = (await node.Engine.GetAsync(caller, Key.From(key), default, default)).OrThrow().OrThrow()!;
+                Assert.Equal((value, i == 0), (found.Value, found.ExpiresAt is not null));
+            }
+    }
+
+    [Theory, MemberData(nameof(Doors))]
+    public async Task A_prefix_must_leave_room_for_the_position_and_keep_clear_of_the_heads(string name)
+    {
+        foreach (var prefix in new[] { "", "_", "_sequences/", "_sequences/x", "_/apps/shop/", new string('k', 1005) })
+            Assert.Equal((prefix, Door.Refused), (prefix, await node.Open(name).PushAsync(prefix, Text)));
+    }
+
+    [Theory, InlineData("HTTP"), InlineData("kv")]
+    public async Task A_token_needs_to_write_the_prefix_and_nothing_else(string name)
+    {
+        var limited = node.Open(name, DoorNode.Limited);
+        Assert.Equal(SequenceKeys.KeyAt($"mine/{name}", 1), await limited.PushAsync($"mine/{name}", Text));
+        Assert.Equal(Door.Forbidden, await limited.PushAsync("mine", Text));
+        Assert.Equal(Door.Forbidden, await node.Open(name, DoorNode.Reader).PushAsync("mine/", Text));
+    }
+
+    [Theory, InlineData("HTTP"), InlineData("Orleans"), InlineData("embedded")]
+    public async Task A_repeat_gets_the_first_key_unless_it_is_another_request(string name)
+    {
+        var (client, prefix) = (((ClientDoor)node.Open(name)).Client, $"once/{name}/");
+        var once = new WriteOptions { IdempotencyKey = "id" };
+        var first = await client.PushAsync(prefix, Text, once);
+        await client.PushAsync(prefix, Text);
+        Assert.Equal(first, await client.PushAsync(prefix, Text, once));
+        Assert.IsType<WriteResult.IdempotencyMismatch>(await client.TryPushAsync(prefix, Value.FromText("8"), once));
+        Assert.Equal(2, await client.CountAsync(new KeyRange { Prefix = prefix }));
+        Assert.Equal(first, (await client.TakeAsync(new() { Prefix = prefix }))!.Key);
+        await Assert.ThrowsAsync<ArgumentException>(() => client.TryPushAsync(prefix, Text, WriteOptions.IfAbsent));
+    }
+
+    [Fact]
+    public async Task A_repeat_whose_receipt_may_have_been_erased_is_not_applied()
+    {
+        var put = Change.Set(node.Engine.Ids.Next(), Text) with { RepeatAge = node.Store.Grace };
+        var pushed = await new SequenceWriter(node.Engine)
+            .PushAsync(new(Grant.Everything("the test"), DoorRules.Default), Key.From("late/"), put);
+        Assert.True(pushed.Value is WriteResult.Unknown { IsForgotten: true }, $"{pushed.Value}");
+    }
+}
