@@ -18,6 +18,7 @@ usage() {
   soak                                 memory under load: one reading per round, --rounds 120 --seconds 60
   grain-state [--grains N]             writes of grain state: embedded, Redis and PostgreSQL
   grain-state stop [--grains N]        last states when silos stop: embedded and Redis (see StopRun.cs)
+  grain-state streams [--queues N]     events of streams beside writes of grain state (see StreamRun.cs)
   micro [FILTER]                       micro-benchmarks of single parts
   store [KEYS ROWS BYTES SECONDS]      commits of so many rows to one store (1000 12 280 5)
   self-test                            tests of the load generator

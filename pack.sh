@@ -25,7 +25,8 @@ if [[ -n $built ]]; then
   exit
 fi
 
-for project in Core Client Grains.Abstractions Client.Orleans Orleans Orleans.Embedded AspNetCore DistributedLock; do
+for project in Core Client Grains.Abstractions Client.Orleans Orleans Orleans.Embedded Orleans.Streaming AspNetCore \
+  DistributedLock; do
   dotnet pack "$root/src/$project" "${pack[@]}"
 done
 for project in Orleans.TestingHost Aspire.Hosting; do dotnet pack "$root/src/$project" "${pack[@]}"; done

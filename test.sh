@@ -21,11 +21,11 @@ TEXT
 
 fail() { echo "$*" >&2; exit 1; }
 
-folder_of() { if [[ -d bench/$1 ]]; then echo "bench/$1"; else echo "tests/$1"; fi; }
+folder_of() { local top; for top in bench samples tests; do [[ ! -d $top/$1 ]] || break; done; echo "$top/$1"; }
 
 projects=(Core.Tests Simulation.Tests Consensus.Tests Storage.Tests Replication.Tests Engine.Tests Api.Tests
   Redis.Tests Hosting.Tests Client.Tests Cli.Tests Style.Tests Load.Tests Faults.Tests Process.Tests Cluster.Tests
-  Orleans.Tests)
+  Orleans.Tests Bank.Tests)
 # The product runs in the process of the test; the simulation would take hours with every line counted.
 covered=(Core.Tests Consensus.Tests Storage.Tests Replication.Tests Engine.Tests Api.Tests Redis.Tests Hosting.Tests
   Client.Tests Cli.Tests Cluster.Tests Orleans.Tests)
@@ -194,7 +194,7 @@ rm -f "$logs"/*.count
 nodes=(Faults.Tests Process.Tests)
 simulated=(Cluster.Tests Simulation.Tests)
 rest=(Core.Tests Consensus.Tests Api.Tests Redis.Tests Style.Tests Storage.Tests Replication.Tests Hosting.Tests
-  Engine.Tests Load.Tests Client.Tests Cli.Tests Orleans.Tests)
+  Engine.Tests Load.Tests Client.Tests Cli.Tests Orleans.Tests Bank.Tests)
 # These do not depend on real time and leave the processor to the others.
 patient=' Simulation.Tests Core.Tests Consensus.Tests Style.Tests '
 lane() {

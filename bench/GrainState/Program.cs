@@ -2,6 +2,8 @@
 //   GrainState FOLDER [--rounds 6] [--seconds 3] [--grains 64]
 // Last states at a stop, with the options of StopRun:
 //   GrainState FOLDER stop
+// Events of streams, with the options of StreamRun:
+//   GrainState FOLDER streams
 using System.Diagnostics;
 using System.Net;
 using Microsoft.Extensions.Configuration;
@@ -15,6 +17,11 @@ var settings = new ConfigurationBuilder().AddCommandLine(args[1..]).Build();
 if (args is [_, "stop" or "silo", ..])
 {
     await (args[1] == "stop" ? StopRun.RunAsync(args[0], settings, args[2..]) : StopSilo.RunAsync(settings));
+    return;
+}
+if (args is [_, "streams" or "stream-silo", ..])
+{
+    await (args[1] == "streams" ? StreamRun.RunAsync(args[0], settings) : StreamSilo.RunAsync(args[0], settings));
     return;
 }
 var (rounds, grains) = (settings.GetValue("rounds", 6), settings.GetValue("grains", Busy));

@@ -1,3 +1,5 @@
+using Orleans.Streams;
+
 namespace Bank;
 
 public interface IAccount : IGrainWithStringKey
@@ -23,12 +25,19 @@ public sealed class AccountState
 
     /// <summary>Not worth a write of its own: saved with the next booking, or when the grain is deactivated.</summary>
     [Id(2)] public long Views { get; set; }
+
+    [Id(3)] public long Bookings { get; set; }
+
+    /// <summary>
+    /// Stored with the balance, so that a crash between the write and the event does not lose the event.
+    /// </summary>
+    [Id(4)] public List<Booking> Unpublished { get; set; } = [];
 }
 
 /// <summary>The settings of this silo.</summary>
 public sealed record Branch(int Number, TimeSpan InterestPeriod);
 
-/// <summary>An ordinary grain: nothing in it knows where its state and its reminder are kept.</summary>
+/// <summary>An ordinary grain: nothing in it knows where its state, its reminder and its events are kept.</summary>
 public sealed class Account([PersistentState("account")] IPersistentState<AccountState> stored, Branch branch)
     : Grain, IAccount, IRemindable
 {
@@ -48,8 +57,7 @@ public sealed class Account([PersistentState("account")] IPersistentState<Accoun
         if (stored.State.Balance + cents < 0) return null;
         if (!stored.RecordExists)
             await this.RegisterOrUpdateReminder("interest", branch.InterestPeriod, branch.InterestPeriod);
-        stored.State.Balance += cents;
-        await SaveAsync();
+        await AddAsync(cents);
         return Statement;
     }
 
@@ -58,13 +66,32 @@ public sealed class Account([PersistentState("account")] IPersistentState<Accoun
     {
         var interest = stored.State.Balance / 1000;
         if (interest == 0) return;
-        stored.State.Balance += interest;
         stored.State.Interest += interest;
-        await SaveAsync();
+        await AddAsync(interest);
     }
+
+    public override Task OnActivateAsync(CancellationToken cancellationToken) => PublishAsync();
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken) =>
         _hasUnsavedViews ? stored.WriteStateAsync(cancellationToken) : Task.CompletedTask;
+
+    private async Task AddAsync(long cents)
+    {
+        stored.State.Balance += cents;
+        stored.State.Unpublished.Add(new(++stored.State.Bookings, cents));
+        await SaveAsync();
+        await PublishAsync();
+    }
+
+    /// <summary>
+    /// The list is empty on disk only after the next write, so a new activation may send a booking again.
+    /// </summary>
+    private async Task PublishAsync()
+    {
+        await this.GetStreamProvider(History.Bookings).GetStream<Booking>(History.Bookings, this.GetPrimaryKeyString())
+            .OnNextBatchAsync(stored.State.Unpublished);
+        stored.State.Unpublished.Clear();
+    }
 
     /// <summary>After a failed write the state in memory is ahead of the stored one: the next call reads it.</summary>
     private async Task SaveAsync()

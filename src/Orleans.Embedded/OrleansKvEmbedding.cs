@@ -66,11 +66,7 @@ public static class OrleansKvEmbedding
         services.AddSingleton(s => s.GetRequiredKeyedService<IHostedService>(ClientName));
         services.AddKeyedSingleton(ClientName, (s, _) => s.GetRequiredService<EmbeddedNode>().ClientOf(
             ProviderKeys.Application(s.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId)));
-        Connect<OrleansKvClusteringOptions>(services);
-        Connect<OrleansKvStorageOptions>(services);
-        Connect<OrleansKvTransactionalStateOptions>(services);
-        Connect<OrleansKvReminderOptions>(services);
-        Connect<OrleansKvDirectoryOptions>(services);
+        services.AddSingleton(typeof(IPostConfigureOptions<>), typeof(EmbeddedByDefault<>));
         silo.UseOrleansKvClustering().AddOrleansKvGrainStorageAsDefault().UseOrleansKvReminderService();
         // Under a name that no grain uses, it still removes the entries from the time when it was the default.
         return useGrainDirectory
@@ -78,10 +74,14 @@ public static class OrleansKvEmbedding
             : silo.AddOrleansKvGrainDirectory(ClientName);
     }
 
-    private static void Connect<TOptions>(IServiceCollection services) where TOptions : OrleansKvProviderOptions =>
-        services.PostConfigureAll<TOptions>(options =>
+    /// <summary>Connects every provider that names no nodes, also those of other packages.</summary>
+    private sealed class EmbeddedByDefault<TOptions> : IPostConfigureOptions<TOptions>
+        where TOptions : OrleansKvProviderOptions
+    {
+        public void PostConfigure(string? name, TOptions options)
         {
             if (options.Nodes.Count == 0)
                 options.GetClient ??= (s, application) => s.GetRequiredService<EmbeddedNode>().ClientOf(application);
-        });
+        }
+    }
 }

@@ -88,7 +88,7 @@ internal static class ProviderKeys
             ? revision
             : null;
 
-    private static string Part(string text) => Part(Encoding.UTF8.GetBytes(text));
+    public static string Part(string text) => Part(Encoding.UTF8.GetBytes(text));
 
     /// <summary>A part that is too long keeps its start, and ends with the SHA-256 of all of it.</summary>
     private static string Part(ReadOnlySpan<byte> bytes)

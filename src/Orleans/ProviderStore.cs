@@ -38,6 +38,9 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
         else _client = new(_own = Connect(options.Http, application, services));
     }
 
+    /// <summary>For a caller that handles the exceptions of the client itself.</summary>
+    public IKeyValueClient Client => _client.Value;
+
     public SiloStop Stop { get; }
 
     public StorageFailures Failures { get; }
@@ -168,7 +171,7 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
     public void Dispose() => _own?.Dispose();
 
 #pragma warning disable RS0030 // it must differ from those of all other silos
-    private static string NewId() => Guid.NewGuid().ToString("N");
+    public static string NewId() => Guid.NewGuid().ToString("N");
 #pragma warning restore RS0030
 
     private HttpKeyValueClient Connect(OrleansKvHttpOptions given, string application, IServiceProvider services)

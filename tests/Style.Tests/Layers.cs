@@ -25,6 +25,7 @@ public partial class Layers
         ["DistributedLock"] = ["Client"],
         ["Orleans.Membership"] = ["Core"],
         ["Orleans"] = ["Core", "Client", "Orleans.Membership"],
+        ["Orleans.Streaming"] = ["Core", "Client", "Orleans"],
         ["Hosting"] = ["Core", "Replication", "Api"],
         ["Orleans.Embedded"] =
         [

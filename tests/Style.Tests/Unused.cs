@@ -5,7 +5,7 @@ public class Unused
     private static readonly string[] Published =
     [
         "Core", "Client", "Client.Orleans", "Grains.Abstractions", "Orleans", "Orleans.Embedded",
-        "Orleans.TestingHost", "Aspire.Hosting",
+        "Orleans.TestingHost", "Aspire.Hosting", "Orleans.Streaming",
     ];
 
     private static readonly string[] Programs =

@@ -135,7 +135,7 @@ public static class OrleansKvProviders
 
     /// <summary>The container owns the store, and a silo checks at its start that the store answers.</summary>
     /// <param name="provider">For messages; unique among the providers of a program.</param>
-    private static Func<IServiceProvider, ProviderStore> AddStore<TOptions>(
+    internal static Func<IServiceProvider, ProviderStore> AddStore<TOptions>(
         this IServiceCollection services, string provider, string name, Action<TOptions>? configure)
         where TOptions : OrleansKvProviderOptions, new()
     {

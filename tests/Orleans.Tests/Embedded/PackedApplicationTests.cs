@@ -19,6 +19,7 @@ public sealed class PackedApplicationTests
           </PropertyGroup>
           <ItemGroup>
             <PackageReference Include="OrleansKv.Orleans.Embedded" Version="{Version}" />
+            <PackageReference Include="OrleansKv.Orleans.Streaming" Version="{Version}" />
           </ItemGroup>
         </Project>
         """;
@@ -27,17 +28,40 @@ public sealed class PackedApplicationTests
         using System.Net;
         using Microsoft.Extensions.DependencyInjection;
         using Microsoft.Extensions.Hosting;
+        using Orleans.Streams;
 
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.UseOrleans(silo => silo.ConfigureEndpoints(IPAddress.Loopback, int.Parse(args[0]), 0).UseOrleansKv(o =>
         {
             o.Nodes.Add(args[1]);
             o.DataFolder = args[2];
-        }));
+        }).AddOrleansKvStreams("events"));
         using var host = builder.Build();
         await host.StartAsync();
-        Console.WriteLine(await host.Services.GetRequiredService<IGrainFactory>().GetGrain<IStarts>(0).CountAsync());
+        var client = host.Services.GetRequiredService<IClusterClient>();
+        var starts = new Log(await client.GetGrain<IStarts>(0).CountAsync());
+        var stream = client.GetStreamProvider("events").GetStream<int>("starts", 0);
+        await stream.OnNextAsync(starts.Count);
+        var subscription = await stream.SubscribeAsync(starts, StreamSubscriptionStartPosition.EarliestAvailable);
+        Console.WriteLine(await starts.Task);
+        await subscription.UnsubscribeAsync();
         await host.StopAsync();
+
+        public class Log(int count) : TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously),
+            IAsyncObserver<int>
+        {
+            private readonly List<int> _seen = [];
+
+            public int Count => count;
+
+            public async Task OnNextAsync(int item, StreamSequenceToken token)
+            {
+                _seen.Add(item);
+                if (item == count) SetResult(string.Join(' ', _seen));
+            }
+
+            public async Task OnErrorAsync(Exception error) => SetException(error);
+        }
 
         public interface IStarts : IGrainWithIntegerKey
         {
@@ -58,10 +82,10 @@ public sealed class PackedApplicationTests
     private static readonly string Configuration = new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name;
 
     [LongFact]
-    public async Task It_keeps_its_state_over_a_restart_and_cannot_compile_against_the_replica()
+    public async Task It_keeps_state_and_events_over_a_restart_and_cannot_compile_against_the_replica()
     {
         using var folder = new TempFolder();
-        foreach (var project in new[] { "Core", "Client", "Orleans", "Orleans.Embedded" })
+        foreach (var project in new[] { "Core", "Client", "Orleans", "Orleans.Embedded", "Orleans.Streaming" })
             await OkAsync(
                 "pack", Path.Combine(Repository.Root, "src", project), "--no-build", "-c", Configuration, "-o",
                 folder["packed"], $"-p:MinVerVersionOverride={Version}", $"-p:Version={Version}");
@@ -72,7 +96,7 @@ public sealed class PackedApplicationTests
         await OkAsync("build", source, "-o", folder["out"]);
         string[] start = [Path.Combine(folder["out"], "shop.dll"), $"{FreePorts.Next()}", FreePorts.NextAddress()];
         Assert.Equal("1", await OkAsync([.. start, folder["data"]]));
-        Assert.Equal("2", await OkAsync([.. start, folder["data"]]));
+        Assert.Equal("1 2", await OkAsync([.. start, folder["data"]]));
 
         await File.WriteAllTextAsync(
             Path.Combine(source, "Inside.cs"), "record Inside(OrleansKv.Replication.ReplicaHost Host);");

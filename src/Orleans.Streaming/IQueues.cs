@@ -1,0 +1,12 @@
+namespace OrleansKv.Streaming;
+
+/// <summary>The queues of a provider, as a producer reaches them.</summary>
+/// <remarks>Every failure is an <see cref="OrleansException"/>, which can travel to the caller of a grain.</remarks>
+internal interface IQueues
+{
+    Task<int> CountAsync(CancellationToken cancellation);
+
+    /// <param name="id">The same in all attempts, so that the entry is stored once.</param>
+    /// <returns>When it completes, the entry is on the disks of a majority.</returns>
+    Task AppendAsync(int queue, byte[] entry, string id);
+}

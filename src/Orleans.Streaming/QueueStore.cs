@@ -1,0 +1,146 @@
+using System.Text.Json;
+using Microsoft.Extensions.Logging;
+using Orleans.Serialization;
+using OrleansKv.Client;
+using OrleansKv.Providers;
+
+namespace OrleansKv.Streaming;
+
+/// <summary>The batches of the entries from one position up to another, which is not included.</summary>
+internal sealed record Page(long From, long To, List<EventBatch> Batches);
+
+/// <summary>One queue in the store, as its reader uses it.</summary>
+/// <remarks>
+/// Calls throw a <see cref="KeyValueException"/> or an <see cref="OrleansException"/> if the store fails. While a queue
+/// moves to another silo it may have two readers; whatever one of them has delivered is delivered.
+/// </remarks>
+internal sealed class QueueStore(StoredQueues queues, int queue, Serializer serializer, ILogger log)
+{
+    /// <summary>The store also ends a page at 4 MiB.</summary>
+    private const int PageEntries = 200;
+
+    /// <summary>Entries that are deleted together: more would delay the writes of producers.</summary>
+    private const int TrimEntries = 100;
+
+    /// <summary>Each second; a queue takes fewer entries than that.</summary>
+    private const int TrimPages = 20;
+
+    private readonly ProviderStore _store = queues.Store;
+    private readonly string _prefix = queues.EntriesOf(queue);
+    private readonly string _checkpointKey = queues.CheckpointOf(queue);
+    private volatile Checkpoint _checkpoint = Checkpoint.Start;
+
+    /// <summary>Of the checkpoint; 0: it is not stored yet.</summary>
+    private long _revision;
+
+    /// <summary>No entry is left below this position.</summary>
+    private long _trimmed = 1;
+
+    public string Name => _prefix;
+
+    public Checkpoint Checkpoint => _checkpoint;
+
+    private string HeadKey => SequenceKeys.HeadOf(_prefix);
+
+    /// <returns>The last position; 0 if there never was an entry.</returns>
+    public async Task<long> ReadHeadAsync(CancellationToken cancellation) =>
+        await _store.GetAsync(HeadKey, cancellation).ConfigureAwait(false) is { } head
+            ? SequenceKeys.PositionIn(head.Value) ?? 0
+            : 0;
+
+    /// <summary>The last position whenever it has changed. A watch may skip some.</summary>
+    public IAsyncEnumerable<long> WatchHeadAsync(CancellationToken cancellation) =>
+        _store.Client.WatchAsync(HeadKey, new() { Snapshot = true }, cancellation).OfType<StoreEvent.Put>()
+            .Select(head => SequenceKeys.PositionIn(head.Value!) ?? 0);
+
+    /// <param name="to">At most one above a position that the head has had, so that no entry is still to come.</param>
+    public async Task<Page> ReadAsync(long from, long to, CancellationToken cancellation)
+    {
+        var range = new ListQuery(_prefix, null, (int)Math.Min(PageEntries, to - from))
+        {
+            From = SequenceKeys.KeyAt(_prefix, from),
+            To = SequenceKeys.KeyAt(_prefix, to),
+        };
+        EntryPage page;
+        while ((page = await _store.Client.ListPageAsync(range, values: true, cancellation).ConfigureAwait(false)) is
+            { Entries: [], Cursor: { } cursor })
+            range = range with { After = cursor };
+        var (batches, next) = (new List<EventBatch>(), from);
+        foreach (var entry in page.Entries)
+        {
+            if (SequenceKeys.PositionOf(_prefix, entry.Key) is not { } position) continue;
+            batches.AddRange(Decode(entry).Select((stored, index) =>
+                new EventBatch(serializer) { Stored = stored, Sequence = position * EventBatch.PerEntry + index }));
+            next = position + 1;
+        }
+        return new(from, page.Cursor is null ? to : Math.Max(next, from + 1), batches);
+    }
+
+    public async Task LoadCheckpointAsync(CancellationToken cancellation)
+    {
+        var found = await _store.GetAsync(_checkpointKey, cancellation).ConfigureAwait(false);
+        try
+        {
+            _checkpoint = found is null ? Checkpoint.Start : Checkpoint.Parse(found.Value);
+            _revision = found?.Revision ?? 0;
+        }
+        catch (JsonException)
+        {
+            throw new OrleansException(
+                $"The key '{_checkpointKey}' is not a checkpoint. Delete it to deliver all stored events again.");
+        }
+    }
+
+    /// <param name="needed">The first position that a subscriber still needs.</param>
+    public async Task SaveCheckpointAsync(long needed, CancellationToken cancellation)
+    {
+        while (_checkpoint.Advance(needed, RealTime.Clock.GetUtcNow(), queues.Retention) is var moved
+            && !ReferenceEquals(moved, _checkpoint))
+        {
+            var unchanged = _revision == 0 ? WriteOptions.IfAbsent : WriteOptions.IfRevision(_revision);
+            var result = await _store.Client.TrySetAsync(_checkpointKey, Value.FromJson(moved), unchanged, cancellation)
+                .ConfigureAwait(false);
+            if (result is WriteResult.ConditionFailed) await LoadCheckpointAsync(cancellation).ConfigureAwait(false);
+            else (_revision, _checkpoint) = (result.OrThrow(_checkpointKey).Revision, moved);
+        }
+    }
+
+    /// <summary>
+    /// Deletes entries below the oldest position of the checkpoint, or a part of them if they are many.
+    /// </summary>
+    public async Task TrimAsync(CancellationToken cancellation)
+    {
+        var oldest = _checkpoint.Oldest;
+        if (_trimmed >= oldest) return;
+        var range = new ListQuery(_prefix, null, TrimEntries)
+        {
+            From = SequenceKeys.KeyAt(_prefix, _trimmed),
+            To = SequenceKeys.KeyAt(_prefix, oldest),
+        };
+        for (var pages = 0; pages < TrimPages && _trimmed < oldest; pages++)
+        {
+            var page = await _store.Client.ListPageAsync(range, values: false, cancellation).ConfigureAwait(false);
+            var results = await _store.Client.BatchAsync(
+                [.. page.Entries.Select(entry => new BatchOperation.Delete(entry.Key))], null, cancellation)
+                .ConfigureAwait(false);
+            if (results.Any(result =>
+                result is not BatchResult.Written { Result: WriteResult.Committed or WriteResult.ConditionFailed }))
+                return;
+            _trimmed = page.Cursor is null ? oldest : SequenceKeys.PositionOf(_prefix, page.Cursor) ?? _trimmed;
+            range = range with { After = page.Cursor };
+        }
+    }
+
+    private StoredEvents[] Decode(KeyEntry entry)
+    {
+        try
+        {
+            return serializer.Deserialize<StoredEvents[]>(entry.Value!.Bytes.Span) ?? [];
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            log.EntryUnreadable(entry.Key, e.Message);
+            return [];
+        }
+    }
+}

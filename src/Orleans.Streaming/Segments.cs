@@ -1,0 +1,127 @@
+namespace OrleansKv.Streaming;
+
+/// <summary>
+/// The parts of a queue that are in memory. When they take too much, the least recently used one drops its batches and
+/// keeps the hashes of their streams: a subscriber that resumes then reads only the parts that have events for it.
+/// </summary>
+/// <param name="maxBytes">For the batches. A subscriber that is further behind reads from the store.</param>
+internal sealed class Segments(long maxBytes)
+{
+    /// <summary>New entries are added to the last segment up to this size.</summary>
+    private const int TailBytes = 256 * 1024;
+
+    /// <summary>A gigabyte of the queue or more, in at most a few kilobytes of hashes each.</summary>
+    private const int MaxCount = 4096;
+
+    /// <summary>What the objects of a batch take.</summary>
+    private const int Overhead = 128;
+
+    /// <summary>In order, without overlaps, and with gaps where nothing has been read.</summary>
+    private readonly List<Segment> _all = [];
+    private long _bytes;
+    private long _uses;
+
+    /// <summary>Adds the batches of a stream, from a sequence number to the end of its segment.</summary>
+    /// <returns>The position after that segment; null if it has to be read first.</returns>
+    public long? Collect(StreamId stream, long sequence, List<EventBatch> into)
+    {
+        var position = sequence / EventBatch.PerEntry;
+        if (IndexAt(position) is var index && (index == _all.Count || _all[index].From > position)) return null;
+        var segment = _all[index];
+        if (segment.Batches is null)
+            return Array.BinarySearch(segment.Hashes, stream.GetHashCode()) < 0 ? segment.To : null;
+        if (!segment.Batches.TryGetValue(stream, out var batches)) return segment.To;
+        var first = batches.FindLastIndex(batch => batch.Sequence < sequence) + 1;
+        into.AddRange(batches[first..]);
+        segment.Used = ++_uses;
+        return segment.To;
+    }
+
+    /// <summary>The positions to read for one that is not in memory.</summary>
+    /// <param name="end">The position after the newest segment.</param>
+    public (long From, long To) Around(long position, long end) =>
+        IndexAt(position) is var index && index == _all.Count ? (position, end)
+        : _all[index].From > position ? (position, _all[index].From)
+        : (_all[index].From, _all[index].To);
+
+    /// <param name="page">Follows everything that was added before.</param>
+    public void Append(Page page)
+    {
+        if (_all is not [.., { Batches: not null, Bytes: < TailBytes } tail] || tail.To != page.From)
+            _all.Add(tail = new(page.From));
+        Fill(tail, page);
+    }
+
+    /// <param name="page">Begins where a range of <see cref="Around"/> begins, and may end earlier.</param>
+    public void Insert(Page page)
+    {
+        var index = IndexAt(page.From);
+        if (index < _all.Count && _all[index] is var replaced && replaced.From < page.To)
+        {
+            if (replaced.Batches is not null) return;
+            if (replaced.To > page.To) replaced.From = page.To;
+            else _all.RemoveAt(index);
+        }
+        _all.Insert(index, new(page.From));
+        Fill(_all[index], page);
+    }
+
+    public void RemoveBelow(long position)
+    {
+        var count = IndexAt(position);
+        _bytes -= _all.Take(count).Sum(segment => segment.Bytes);
+        _all.RemoveRange(0, count);
+    }
+
+    /// <returns>The index of the first segment that ends above the position.</returns>
+    private int IndexAt(long position)
+    {
+        var (low, high) = (0, _all.Count);
+        while (low < high)
+        {
+            var middle = (low + high) / 2;
+            (low, high) = _all[middle].To > position ? (low, middle) : (middle + 1, high);
+        }
+        return low;
+    }
+
+    private void Fill(Segment segment, Page page)
+    {
+        foreach (var batch in page.Batches.Where(batch => batch.Stored.Count > 0))
+        {
+            if (!segment.Batches!.TryGetValue(batch.StreamId, out var batches))
+                segment.Batches[batch.StreamId] = batches = [];
+            batches.Add(batch);
+            segment.Bytes += batch.Stored.Bytes + Overhead;
+            _bytes += batch.Stored.Bytes + Overhead;
+        }
+        (segment.To, segment.Used) = (page.To, ++_uses);
+        while (_bytes > maxBytes
+            && _all.Where(other => other.Bytes > 0 && other != segment).MinBy(other => other.Used) is { } unused)
+        {
+            unused.Hashes = [.. unused.Batches!.Keys.Select(stream => stream.GetHashCode()).Order()];
+            (_bytes, unused.Batches, unused.Bytes) = (_bytes - unused.Bytes, null, 0);
+        }
+        if (_all.Count > MaxCount
+            && _all.FindIndex(other => other.Bytes == 0 && other != segment) is >= 0 and var first)
+            _all.RemoveAt(first);
+    }
+
+    /// <summary>The entries from one position up to another, which is not included.</summary>
+    private sealed class Segment(long from)
+    {
+        public long From { get; set; } = from;
+
+        public long To { get; set; } = from;
+
+        /// <summary>Null once they were evicted.</summary>
+        public Dictionary<StreamId, List<EventBatch>>? Batches { get; set; } = [];
+
+        /// <summary>Of the streams of the evicted batches, sorted.</summary>
+        public int[] Hashes { get; set; } = [];
+
+        public long Bytes { get; set; }
+
+        public long Used { get; set; }
+    }
+}
