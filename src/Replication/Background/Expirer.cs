@@ -163,10 +163,12 @@ internal sealed class Expirer(
     /// <returns>The value or lock that this node must end now; null if it is gone, or was queued for later.</returns>
     private Entry? DueEntry(Key key, long now)
     {
-        var (entry, before) = (replica.ReadLocal(key), NodesBefore(key));
-        if (entry is { IsExpiry: true } && before.Count > 0) _working[before[0]] = now;
+        var entry = replica.ReadLocal(key);
         if (entry?.Lock is null) _stuck.TryRemove(key, out _);
-        var at = entry?.Lock is { } held ? Math.Min(held.ArrivedAt + cluster.Timing.Suspicion, now)
+        if (entry is null or { Lock: null, ExpiresAt: 0 }) return null;
+        var before = NodesBefore(key);
+        if (entry.IsExpiry && before.Count > 0) _working[before[0]] = now;
+        var at = entry.Lock is { } held ? Math.Min(held.ArrivedAt + cluster.Timing.Suspicion, now)
             : entry is { IsTombstone: false } ? entry.ExpiresAt
             : 0;
         if (at == 0) return null;

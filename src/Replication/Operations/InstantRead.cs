@@ -14,7 +14,7 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
     private const int Tries = 2;
 
     /// <returns>Null if the keys kept changing: then they have to be locked.</returns>
-    public async Task<WriteResult?> TryAsync(TransactionPlan plan, long deadline)
+    public async Task<WriteResult?> TryAsync(TransactionPlan plan, UnixTime now, long deadline)
     {
         var (began, before) = (cluster.Now, (KeyState[]?)null);
         for (var gets = 0; gets <= Tries; gets++)
@@ -30,7 +30,7 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
             if (states.Length == 1
                 || (before is not null && IsOneInstant(before, states, elapsed, cluster.Timing.Grace)))
             {
-                await plan.Decide(states, new(cluster.Clock.Latest));
+                await plan.Decide(states, now);
                 return TransactionRules.Done;
             }
             before = states;

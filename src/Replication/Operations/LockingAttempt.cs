@@ -41,7 +41,9 @@ internal sealed class LockingAttempt(
             }
             if (_entries.Any(entry => entry.Epoch != _entries[0].Epoch)) return null; // rule R90
             if (TransactionRules.Earlier(plan, stamp, _entries) is { } earlier) return earlier;
-            var decision = await plan.Decide(TransactionRules.States(_entries), new(cluster.Clock.Latest));
+            // The clocks are measured again after a pause: another attempt waits for that.
+            if (cluster.Clock is not { IsKnown: true, Latest: var now }) return null;
+            var decision = await plan.Decide(TransactionRules.States(_entries), new(now));
             var writes = TransactionRules.Writes(plan, stamp, _entries, decision);
             if (LockCodec.WriteRecord(writes) is not { } record) return TransactionRules.TooMuchWritten;
             isDecided = true;
