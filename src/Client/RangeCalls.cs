@@ -9,9 +9,6 @@ namespace OrleansKv.Client;
 /// </remarks>
 public static class RangeCalls
 {
-    /// <summary>A page with values is also bounded in bytes; fewer keys keep a page of small values fast.</summary>
-    private const int KeysWithValues = 200;
-
     /// <summary>
     /// Lists the keys of a range. Each is read linearizably; the list as a whole is not a snapshot. Pages are fetched
     /// during the enumeration.
@@ -77,7 +74,7 @@ public static class RangeCalls
     {
         do
         {
-            query = query with { Limit = (int)Math.Min(limit, values ? KeysWithValues : Limits.PageKeys) };
+            query = query with { Limit = (int)Math.Min(limit, Limits.PageKeys) };
             var page = await client.ListPageAsync(query, values, cancellationToken).ConfigureAwait(false);
             foreach (var entry in page.Entries) yield return entry;
             (query, limit) = (query with { After = page.Cursor }, limit - page.Entries.Count);

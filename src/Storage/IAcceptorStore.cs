@@ -125,12 +125,9 @@ public interface IAcceptorStore : IRows, IDisposable
     /// </summary>
     IStoreSnapshot Snapshot();
 
-    /// <summary>Changes whenever rows are erased.</summary>
-    long Erasures => 0;
-
-    /// <summary>Whether a key that a scan has found has a value in its clear epoch. Any thread.</summary>
-    /// <param name="erasures"><see cref="Erasures"/> before that scan: since then, its row may be gone.</param>
-    bool HasValue(Key key, long erasures) => Read(key).HasValueIn(ClearEpochs.Of(key, State.Epoch));
+    /// <summary>The same keys as <see cref="Scan"/>, and whether each has a value in its clear epoch.</summary>
+    IReadOnlyList<(Key Key, bool HasValue)> ScanValues(KeySpan span, bool descending, int limit) =>
+        [.. Scan(span, descending, limit).Select(key => (key, Read(key).HasValueIn(ClearEpochs.Of(key, State.Epoch))))];
 
     /// <summary>
     /// At least the highest ballot and revision of all rows other than system keys, for a <see cref="Sweep"/>. Null:

@@ -66,8 +66,6 @@ public sealed class RocksStore : IAcceptorStore
 
     public long? HighestRevision => _keys.HighestRevision is { } rows ? Math.Max(rows, State.Floor.Revision) : null;
 
-    public long Erasures => _keys.Erasures;
-
     public long DiskBytes => _folder.DiskBytes;
 
     public DiskRoom Room => _reserve.Room;
@@ -192,27 +190,20 @@ public sealed class RocksStore : IAcceptorStore
         }
     }
 
-    public IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit)
+    public IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit) =>
+        Scan(span, descending, limit, rows => DecodeKey(rows.Key));
+
+    public IReadOnlyList<(Key Key, bool HasValue)> ScanValues(KeySpan span, bool descending, int limit)
     {
-        ObjectDisposedException.ThrowIf(_isDisposed, this);
-        var keys = new List<Key>();
-        if (span.IsEmpty || limit == 0) return keys;
-        try
+        var erasures = Erasures;
+        return Scan(span, descending, limit, rows =>
         {
-            using var use = _database.Use();
-            using var rows = _database.Registers.Keys(span);
-            for (rows.Begin(descending); rows.IsValid; rows.Step(descending))
-            {
-                keys.Add(DecodeKey(rows.Key));
-                if (keys.Count >= limit) break; // the next step could pass many erased rows
-            }
-            _database.Check(rows);
-            return keys;
-        }
-        catch (StoreException e) when (e.IsDamage)
-        {
-            throw Recorded(e);
-        }
+            var key = DecodeKey(rows.Key);
+            if (IsKnownToHaveValue(key, erasures)) return (key, true);
+            // A small record comes with its key; a large one is in a file of its own, and looks empty here.
+            var row = rows.Value.IsEmpty ? Read(key) : Published(rows.Value).Register;
+            return (key, row.HasValueIn(ClearEpochs.Of(key, State.Epoch)));
+        });
     }
 
     public void Visit(KeySpan span, bool descending, Func<Key, Register, bool> next) =>
@@ -234,9 +225,6 @@ public sealed class RocksStore : IAcceptorStore
             throw Recorded(e);
         }
     }
-
-    public bool HasValue(Key key, long erasures) =>
-        _keys.IsKnownToHaveValue(key, erasures) || Read(key).HasValueIn(ClearEpochs.Of(key, State.Epoch));
 
     public RangeDigest Digest(string? after, string? upTo)
     {
@@ -304,32 +292,15 @@ public sealed class RocksStore : IAcceptorStore
         _folder.Dispose();
     }
 
+    /// <summary>Changes whenever rows are erased.</summary>
+    internal long Erasures => _keys.Erasures;
+
+    /// <param name="erasures"><see cref="Erasures"/> before the scan that found the key: its row may be gone.</param>
+    internal bool IsKnownToHaveValue(Key key, long erasures) => _keys.IsKnownToHaveValue(key, erasures);
+
     /// <param name="open">Returns null if there are no rows.</param>
-    internal void Visit(Func<RocksIterator?> open, bool descending, Func<Key, Register, bool> next)
-    {
-        ObjectDisposedException.ThrowIf(_isDisposed, this);
-        try
-        {
-            using var use = _database.Use();
-            using var rows = open();
-            if (rows is null) return;
-            for (rows.Begin(descending); rows.IsValid; rows.Step(descending))
-            {
-                var row = RecordCodec.Decode(rows.Value);
-                AwaitPublished(row.Change);
-                if (row.Register is { } register && !next(row.Key, register)) break;
-            }
-            _database.Check(rows);
-        }
-        catch (CodecException e)
-        {
-            throw Recorded(StoreErrors.Damaged(_folder.Path, $"a record: {e.Message}", e));
-        }
-        catch (StoreException e) when (e.IsDamage)
-        {
-            throw Recorded(e);
-        }
-    }
+    internal void Visit(Func<RocksIterator?> open, bool descending, Func<Key, Register, bool> next) => Walk(
+        open, descending, rows => Published(rows.Value) is not { Register: { } row, Key: var key } || next(key, row));
 
     internal RocksDatabase Database => _database;
 
@@ -344,6 +315,47 @@ public sealed class RocksStore : IAcceptorStore
         {
             throw Recorded(e);
         }
+    }
+
+    /// <summary>It stops at the limit: the next step could pass many erased rows.</summary>
+    private List<T> Scan<T>(KeySpan span, bool descending, int limit, Func<RocksIterator, T> read)
+    {
+        var found = new List<T>();
+        Walk(() => span.IsEmpty || limit == 0 ? null : _database.Registers.Keys(span), descending, rows =>
+        {
+            found.Add(read(rows));
+            return found.Count < limit;
+        });
+        return found;
+    }
+
+    private void Walk(Func<RocksIterator?> open, bool descending, Func<RocksIterator, bool> next)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        try
+        {
+            using var use = _database.Use();
+            using var rows = open();
+            if (rows is null) return;
+            for (rows.Begin(descending); rows.IsValid && next(rows);) rows.Step(descending);
+            _database.Check(rows);
+        }
+        catch (CodecException e)
+        {
+            throw Recorded(StoreErrors.Damaged(_folder.Path, $"a record: {e.Message}", e));
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw Recorded(e);
+        }
+    }
+
+    /// <summary>A record of an iterator, once peers can learn its change number (rule R39).</summary>
+    private StoredRow Published(ReadOnlySpan<byte> record)
+    {
+        var row = RecordCodec.Decode(record);
+        AwaitPublished(row.Change);
+        return row;
     }
 
     /// <summary>

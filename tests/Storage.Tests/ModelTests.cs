@@ -51,8 +51,9 @@ public sealed class ModelTests
         var span = new KeySpan(after ?? "", random.Next(3) == 0 ? null : Samples.Key(random.Next(45)).Text);
         Assert.Equal(model.Scan(span, descending: true, limit), store.Scan(span, descending: true, limit));
         if (random.Next(10) == 0) store.CountKeys();
-        foreach (var found in model.Scan(KeySpan.All, descending: false, 100))
-            Assert.Equal(model.Read(found).HasValueIn(1), store.HasValue(found, store.Erasures));
+        var all = model.Scan(KeySpan.All, descending: false, 100);
+        Assert.Equal(
+            all.Select(found => (found, model.Read(found).HasValueIn(1))), store.ScanValues(KeySpan.All, false, 100));
         var key = Samples.Key(random.Next(45));
         Assert.True(model.Read(key) == store.Read(key), $"{context}: {key}");
     }

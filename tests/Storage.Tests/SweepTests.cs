@@ -32,7 +32,7 @@ public sealed class SweepTests : IDisposable
         {
             await replica.HandleAsync(new Request.InstallEpoch(2), 0);
             await Poll.UntilAsync("the rows are erased", () => store.Count == 1);
-            Assert.False(store.HasValue(Samples.Key(2), erasures)); // a scan has found it just before
+            Assert.False(store.IsKnownToHaveValue(Samples.Key(2), erasures)); // a scan has found it just before
             await Poll.UntilAsync("the cache is emptied", () => store.Read(Samples.Key(1)) is null);
             await Poll.UntilAsync("their space is returned", () => store.Database.RegisterBytes < 100_000);
         }

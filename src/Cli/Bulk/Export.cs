@@ -50,7 +50,7 @@ internal sealed class Export(
         var isScreen = _isOutput ? terminal.OutputIsTerminal : Devices.Has(file) && ScreenWriter.IsScreen(file);
         var lines = new ArrayBufferWriter<byte>();
         var query = new ListQuery(prefix, null, Limits.PageKeys);
-        await foreach (var page in client.PagesAsync(servers, query, values: true, cancellation))
+        await foreach (var page in client.PagesAsync(servers, query, values: true, cancellation, readsAhead: true))
         {
             foreach (var entry in KeyListing.EntriesOf(page)) BulkWriter.Write(lines, entry);
             var written = isScreen ? ScreenWriter.Escape(lines.WrittenSpan) : lines.WrittenMemory;

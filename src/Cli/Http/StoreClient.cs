@@ -71,20 +71,26 @@ internal sealed class StoreClient : IDisposable
         return reply.Succeeded ? reply : throw FailureOf(reply);
     }
 
+    /// <param name="readsAhead">The nodes read the next page while the caller works on this one.</param>
     /// <returns>Each page, valid until the next page is requested.</returns>
     /// <exception cref="CliException">A page could not be read.</exception>
     public async IAsyncEnumerable<JsonElement> PagesAsync(
-        ServerChoice choice, ListQuery query, bool values, [EnumeratorCancellation] CancellationToken cancellation)
+        ServerChoice choice, ListQuery query, bool values, [EnumeratorCancellation] CancellationToken cancellation,
+        bool readsAhead = false)
     {
+        Task<KvReply>? next = null;
         do
         {
-            var reply = await SendAndCheckAsync(choice, KeyListing.Page(query, values), cancellation);
+            var reply = await (next ?? ReadAsync());
             using var page = JsonDocument.Parse(reply.Body, ValueJson.Deep);
             if (!KeyListing.Answers(query, page.RootElement)) throw CliException.Usage(KeyListing.NoRanges);
-            yield return page.RootElement;
             query = query with { After = KeyListing.CursorOf(page.RootElement) };
+            if (readsAhead && query.After is not null) next = ReadAsync();
+            yield return page.RootElement;
         }
         while (query.After is not null);
+
+        Task<KvReply> ReadAsync() => SendAndCheckAsync(choice, KeyListing.Page(query, values), cancellation);
     }
 
     public static CliException FailureOf(KvReply reply) =>

@@ -10,7 +10,7 @@ internal sealed class ReplicaPage(IRows source, int level, PeerRequest.Page requ
     /// <summary>Seeks in one answer: a range may alternate between runs and gaps without any row.</summary>
     private const int MaxSeeks = 512;
 
-    private readonly List<PageRow> _rows = [];
+    private readonly List<PageRow> _rows = new(request.Values);
     private readonly ReplicaState _state = source.State;
     private KeySpan _rest = request.Keys.Span;
     private long _highest;

@@ -31,15 +31,15 @@ internal static class ReplicaScan
             var gap = runs.FirstGap(rest, descending);
             if (gap.IsEmpty) return Answer(null);
             var wanted = Math.Min(mostRows - rows.Count, request.Values - values + rows.Count + (4 * seeks));
-            var (erasures, keys) = (store.Erasures, store.Scan(gap, descending, wanted));
-            foreach (var key in keys)
+            var keys = store.ScanValues(gap, descending, wanted);
+            foreach (var (key, hasValue) in keys)
             {
                 if (key.IsSystem && !showsSystem) continue; // rule R51
                 if (!showsSystem && FeatureLevel.Hides(store.Level, key)) continue; // no run may cover its value
-                rows.Add(new(key, store.HasValue(key, erasures)));
-                if (rows[^1].HasValue && ++values == request.Values) return AnswerUpTo(key);
+                rows.Add(new(key, hasValue));
+                if (hasValue && ++values == request.Values) return AnswerUpTo(key);
             }
-            if (keys.Count == wanted) rest = Beyond(keys[^1], rest, request.Keys);
+            if (keys.Count == wanted) rest = Beyond(keys[^1].Key, rest, request.Keys);
             else if ((descending ? gap.From : gap.To) is { } end) rest = rest.Beyond(end, descending);
             else return Answer(null);
         }
