@@ -7,10 +7,11 @@ using Grpc.Net.Client;
 namespace OrleansKv.Load;
 
 /// <summary>
-/// The two calls of etcd's API that a load needs (etcdserverpb.KV in its rpc.proto), with messages written by hand:
-/// they have two fields. Clients of a node share one channel, as etcd's own clients do.
+/// The calls of etcd's API that a load needs (etcdserverpb.KV in its rpc.proto), with messages written by hand: they
+/// have few fields. Clients of a node share one channel, as etcd's own clients do.
 /// </summary>
-internal sealed class EtcdGrpc : Protocol
+/// <param name="transactions">Null: each call is about one key.</param>
+internal sealed class EtcdGrpc(TransactionKeys? transactions = null) : Protocol
 {
     private const byte FirstField = 0x0a; // field 1, with a length
     private const byte SecondField = 0x12;
@@ -18,17 +19,56 @@ internal sealed class EtcdGrpc : Protocol
     private static readonly Marshaller<byte[]> Bytes = Marshallers.Create(bytes => bytes, bytes => bytes);
     private static readonly Method<byte[], byte[]> Put = Method("Put");
     private static readonly Method<byte[], byte[]> Range = Method("Range");
+    private static readonly Method<byte[], byte[]> Txn = Method("Txn");
 
     private readonly ConcurrentDictionary<IPEndPoint, GrpcChannel> _channels = new();
 
     public override ValueTask<IConnection> ConnectAsync(IPEndPoint server, CancellationToken cancellation)
     {
         var channel = _channels.GetOrAdd(server, static s => GrpcChannel.ForAddress($"http://{s}"));
-        return new(new Connection(channel.CreateCallInvoker()));
+        var connection = new Connection(channel.CreateCallInvoker());
+        return new(transactions is null ? connection : new TransactionConnection(connection, transactions));
     }
 
     private static Method<byte[], byte[]> Method(string name) =>
         new(MethodType.Unary, "etcdserverpb.KV", name, Bytes, Bytes);
+
+    private static byte[] Name(long key) => Encoding.ASCII.GetBytes(KeyName(key));
+
+    private static byte[] Field(byte tag, ReadOnlySpan<byte> content)
+    {
+        if (content.Length > sbyte.MaxValue) throw new ArgumentException("Longer than a length of one byte");
+        return [tag, (byte)content.Length, .. content];
+    }
+
+    /// <summary>A TxnRequest has its comparisons in the first field, and what follows from them in the second.</summary>
+    private sealed class TransactionConnection(Connection calls, TransactionKeys keys) : IConnection
+    {
+        public ValueTask<Outcome> PutAsync(long key, ReadOnlyMemory<byte> value, CancellationToken cancellation)
+        {
+            var names = Array.ConvertAll(keys.Written(key), Name);
+            // The version of the key is greater (field 1 is 1) than 0 (field 4).
+            var comparisons = names.SelectMany(name => Field(FirstField, [0x08, 1, .. Field(0x1a, name), 0x20, 0]));
+            var puts = names.SelectMany(name => Field(
+                SecondField, Field(SecondField, [.. Field(FirstField, name), .. Field(SecondField, value.Span)])));
+            return TransactAsync([.. comparisons, .. puts], cancellation);
+        }
+
+        public ValueTask<Outcome> GetAsync(long key, CancellationToken cancellation) => TransactAsync(
+            [.. keys.Reads(key).SelectMany(one => Field(SecondField, Field(FirstField, Field(FirstField, Name(one)))))],
+            cancellation);
+
+        public void Dispose()
+        {
+        }
+
+        /// <summary>After the header, the answer has "succeeded" (field 2) only if that is true.</summary>
+        private async ValueTask<Outcome> TransactAsync(byte[] request, CancellationToken cancellation) =>
+            await calls.CallAsync(Txn, request, cancellation) is { } answer
+            && answer.AsSpan(2 + answer[1]) is [0x10, 1, ..]
+                ? Outcome.Success
+                : Outcome.Failure;
+    }
 
     private sealed class Connection(CallInvoker channel) : IConnection
     {
@@ -52,15 +92,7 @@ internal sealed class EtcdGrpc : Protocol
         {
         }
 
-        private static byte[] Name(long key) => Encoding.ASCII.GetBytes(KeyName(key));
-
-        private static byte[] Field(byte tag, ReadOnlySpan<byte> content)
-        {
-            if (content.Length > sbyte.MaxValue) throw new ArgumentException("Longer than a length of one byte");
-            return [tag, (byte)content.Length, .. content];
-        }
-
-        private async Task<byte[]?> CallAsync(
+        public async Task<byte[]?> CallAsync(
             Method<byte[], byte[]> method, byte[] request, CancellationToken cancellation)
         {
             try

@@ -24,6 +24,12 @@ public abstract class Protocol
     public static Protocol RedisPipelined(int depth, long keys, bool waitsForReplica) =>
         new Tcp(() => new RedisPipeline(depth, keys, waitsForReplica));
 
+    /// <inheritdoc cref="TransactionKeys"/>
+    public static Protocol Transactions(long keys) => new Tcp(() => new HttpTransactions(new(keys)));
+
+    /// <inheritdoc cref="TransactionKeys"/>
+    public static Protocol EtcdTransactions(long keys) => new EtcdGrpc(new(keys));
+
     /// <summary>The key-value buckets of NATS JetStream.</summary>
     public static Protocol Nats { get; } = new Tcp(() => new NatsConnection());
 
