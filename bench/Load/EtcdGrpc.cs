@@ -41,7 +41,7 @@ internal sealed class EtcdGrpc(TransactionKeys? transactions = null) : Protocol
         return [tag, (byte)content.Length, .. content];
     }
 
-    /// <summary>A TxnRequest has its comparisons in the first field, and what follows from them in the second.</summary>
+    /// <summary>A TxnRequest has its comparisons in the first field, and its operations in the second.</summary>
     private sealed class TransactionConnection(Connection calls, TransactionKeys keys) : IConnection
     {
         public ValueTask<Outcome> PutAsync(long key, ReadOnlyMemory<byte> value, CancellationToken cancellation)

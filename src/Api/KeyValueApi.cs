@@ -41,6 +41,7 @@ public static class KeyValueApi
         services.AddSingleton<PushEndpoint>();
         services.AddSingleton<TakeEndpoint>();
         services.AddSingleton<BatchEndpoint>();
+        services.AddSingleton<TransactionEndpoint>();
         services.AddSingleton<BackupEndpoint>();
         services.AddSingleton<DocsEndpoint>();
         services.AddSingleton<WatchMemory>();

@@ -23,6 +23,7 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
         DELETE /{key}            delete
         POST   /{key}?op=        {{WriteEndpoint.Posted}}; &by= &ttl=
         POST   /_/batch          many operations in one request
+        POST   /_/txn            compare keys, then change several atomically
         POST   /clear            delete everything
         GET    /_/keys           list; ?prefix= &limit= &cursor= &values=true &from= &to= &reverse=true &count=true
         POST   /_/push           ?prefix=: store the body under the next numbered key
@@ -59,10 +60,12 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
         return null;
     }
 
-    /// <summary>The status names keys that differed between replicas: only those that the caller may read.</summary>
+    /// <summary>The status names keys that are locked or differed: only those that the caller may read.</summary>
     private ClusterStatus StatusFor(Grant caller)
     {
         var status = view.Status;
+        if (status.StuckLock is not null && !caller.Allows(new(Role.Read, "")))
+            status = status with { StuckLock = "A key stays locked; a token for all keys shows which" };
         return caller is { Prefixes.Count: > 0 } && status.Verification is { Found.Count: > 0 } last
             ? status with
             {

@@ -23,7 +23,8 @@ internal sealed class Routes
     public Routes(
         KeyEndpoint keys, ListEndpoint listing, WatchEndpoint watch, NodeEndpoint node, WriteEndpoint writes,
         BatchEndpoint batches, BackupEndpoint backups, DocsEndpoint docs, ConsoleEndpoint console,
-        TokenEndpoint tokens, MetricsEndpoint metrics, TakeEndpoint takes, PushEndpoint pushes)
+        TokenEndpoint tokens, MetricsEndpoint metrics, TakeEndpoint takes, PushEndpoint pushes,
+        TransactionEndpoint transactions)
     {
         Route[] ofKeys =
         [
@@ -34,6 +35,7 @@ internal sealed class Routes
             new(Any, "_/*", Role.Admin, keys.AnswerReservedAsync),
             new(Post, Clear, Role.Admin, writes.ClearAsync),
             new(Post, "_/batch", Role.Read, batches.AnswerAsync), // each operation needs what it would need alone
+            new(Post, "_/txn", Role.Read, transactions.AnswerAsync), // likewise, those of both lists
             new(Get, "_/keys", Role.Read, listing.AnswerAsync, KeysIn.PrefixParameter),
             new(Post, "_/push", Role.Write, pushes.AnswerAsync, KeysIn.PrefixParameter),
             new(Post, "_/take", Role.Write, takes.AnswerAsync, KeysIn.PrefixParameter),

@@ -53,6 +53,33 @@ internal sealed class GrainAttempts(IGrainFactory grains, TimeProvider time)
         }
     }
 
+    public Task<Attempt<TransactionResult>> TransactAsync(
+        PreparedTransaction transaction, TransactionCall call, TimeSpan maxWait, CancellationToken cancellation)
+    {
+        return TryAsync<TransactionReply, TransactionResult>(
+            CallAsync, reply => TransactionAttempts.Classify(ResultOf(reply)), maxWait, cancellation);
+
+        static BatchResult StepOf(StepResult step) =>
+            PreparedTransaction.ResultOf(step.Read?.ToResult(), step.Written?.ToResult());
+
+        TransactionResult ResultOf(TransactionReply reply) => reply.Outcome.Kind == WriteKind.Committed
+            ? new(reply.Outcome.ToResult(), reply.Succeeded, Array.ConvertAll(reply.Results, StepOf))
+            : transaction.Failed(reply.Outcome.ToResult(), reply.RefusedAt, reply.Succeeded);
+
+        async Task<TransactionReply> CallAsync(IStoreGrain store, CancellationToken stop)
+        {
+            try
+            {
+                return await store.AsReference<ITransactionGrain>().TransactAsync(call, stop).ConfigureAwait(false);
+            }
+            catch (TypeLoadException)
+            {
+                var old = new WriteResult.NotApplied("The node runs an older program, which has no transactions.");
+                return new(KeyWrite.From(old), false, [], null);
+            }
+        }
+    }
+
     /// <summary>Of a node that knows no other clear: it must not be sent twice.</summary>
     public Task<Attempt<WriteResult>> ClearAsync(TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(
@@ -121,7 +148,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, TimeProvider time)
             throw new RequestRefusedException(400, "bad-request", e.Message);
         }
         // After any other exception the message may have been sent: a lost gateway does not report more.
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e) when (e is not (OutOfMemoryException or RequestRefusedException))
         {
             if (cancellation.IsCancellationRequested) throw Attempts.Canceled(e, cancellation);
             return new Attempt<TResult>.Lost(timeout.IsCancellationRequested

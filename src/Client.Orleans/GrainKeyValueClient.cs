@@ -75,6 +75,20 @@ internal sealed class GrainKeyValueClient : IChangeClient
             .ConfigureAwait(false);
     }
 
+    public async Task<TransactionResult> TryTransactAsync(
+        Transaction transaction, CancellationToken cancellationToken = default)
+    {
+        var (prepared, age) = (new PreparedTransaction(transaction), new RepeatAge(_time));
+        var call = new TransactionCall(
+            [.. prepared.If.Select(test => TransactionStep.From(test.Key, new(default, null, test.Condition)))],
+            [.. prepared.Then.Select(step => TransactionStep.From(step.Key, step.Change))],
+            [.. prepared.Else.Select(step => TransactionStep.From(step.Key, step.Change))], prepared.IdempotencyKey);
+        return prepared.EndOf(await RunAsync<TransactionResult>(
+            prepared.AsOperation(),
+            (p, c) => age.TryAsync(since => _store.TransactAsync(prepared, call with { Age = since ?? default }, p, c)),
+            cancellationToken).ConfigureAwait(false));
+    }
+
     public IAsyncEnumerable<KeyEntry> ListAsync(
         string prefix = "", bool values = false, CancellationToken cancellationToken = default) =>
         RangeCalls.EntriesAsync(this, new(Key.CheckPrefix(prefix), null, 1), values, long.MaxValue, cancellationToken);

@@ -76,6 +76,16 @@ public interface IKeyValueClient
         CancellationToken cancellationToken = default);
 
     /// <summary>
+    /// Compares keys, and carries out one of two lists of operations, atomically and strictly serializably. The methods
+    /// of <see cref="TransactionCalls"/> are built on it.
+    /// </summary>
+    /// <exception cref="ArgumentException">It cannot be sent; the message says why.</exception>
+    /// <exception cref="RequestRefusedException">A node rejected it, for example because it is too long.</exception>
+    /// <exception cref="NotSupportedException">A client of your own lacks the method.</exception>
+    Task<TransactionResult> TryTransactAsync(Transaction transaction, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} has no transactions: implement TryTransactAsync.");
+
+    /// <summary>
     /// Lists keys in byte order. Each is read linearizably; the list as a whole is not a snapshot. Pages are fetched
     /// during the enumeration; each has the deadline of one operation.
     /// </summary>

@@ -8,6 +8,9 @@ namespace OrleansKv.Client;
 internal readonly record struct PreparedOperation(
     Key Key, Change? Change, string? IdempotencyKey = null, TimeSpan? Deadline = null)
 {
+    /// <summary>The condition of the caller; that of the change may also say that its key must exist.</summary>
+    public Condition Given { get; private init; }
+
     /// <param name="timeToLive">Of an operation that sets the expiry; the others take that of the options.</param>
     /// <exception cref="ArgumentException">An argument cannot be sent; the message says which.</exception>
     public static PreparedOperation Of(
@@ -24,7 +27,7 @@ internal readonly record struct PreparedOperation(
         var ttl = (operation.NeedsTtl ? timeToLive : given.TimeToLive)?.TotalMilliseconds ?? 0;
         var change = operation.NewChange(
             given.Condition, value, by, (long)Math.Ceiling(ttl), given.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
-        return new(valid, change, given.IdempotencyKey, given.Deadline);
+        return new(valid, change, given.IdempotencyKey, given.Deadline) { Given = given.Condition };
     }
 
     /// <summary>Validates the whole batch, so that nothing is sent if a part of it is invalid.</summary>

@@ -142,7 +142,7 @@ public static class TypedCalls
     [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "Only where reflection is enabled.")]
     private static void Complete(JsonSerializerOptions options) => options.MakeReadOnly(populateMissingResolver: true);
 
-    private static T Decode<T>(string key, Value value, JsonTypeInfo<T> type)
+    internal static T Decode<T>(string key, Value value, JsonTypeInfo<T> type)
     {
         try
         {

@@ -12,7 +12,8 @@ namespace OrleansKv.Grains;
 [StatelessWorker(1), Reentrant]
 [GrainDirectory(ComputedDirectory.Name)]
 [GrainType(TypeName)]
-internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, IClusterView view) : Grain, IStoreGrain
+internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, IClusterView view)
+    : Grain, IStoreGrain, ITransactionGrain
 {
     public static readonly GrainType Type = GrainType.Create(TypeName);
 
@@ -46,6 +47,27 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
         cancellationToken.ThrowIfCancellationRequested();
         var pushed = await _sequences.PushAsync(caller, key.OrThrow(nameof(prefix)), put.ToChange());
         return KeyWrite.From(pushed.OrThrow(nameof(put)));
+    }
+
+    public async Task<TransactionReply> TransactAsync(TransactionCall call, CancellationToken cancellationToken)
+    {
+        if (call.IdempotencyKey is { } given && !IdempotencyKeys.IsValid(given))
+            throw new ArgumentException("The idempotency key is not valid.", nameof(call));
+        var request = new TransactionRequest(
+            [.. call.If.Select(test => new KeyCondition(KeyOf(test.Key, true), test.Change!.ToChange().Condition))],
+            [.. call.Then.Select(OperationOf)], [.. call.Else.Select(OperationOf)])
+        {
+            Idempotency = call.IdempotencyKey is { } text ? new(text, call.Age) : null,
+        };
+        cancellationToken.ThrowIfCancellationRequested();
+        var ended = (await engine.TransactAsync(Client, request, _ => 0, cancellationToken)).OrThrow();
+        return new(KeyWrite.From(ended.Result), ended.Succeeded, [.. ended.Results.Select(ResultOf)], ended.RefusedAt);
+
+        KeyOperation OperationOf(TransactionStep step) => new(KeyOf(step.Key, true), step.Change?.ToChange());
+
+        static StepResult ResultOf(OperationResult result) => new(
+            result.Read is { } read ? KeyRead.From(read) : null,
+            result.Written is { } written ? KeyWrite.From(written) : null);
     }
 
     public async Task<KeyWrite> ClearAsync(CancellationToken cancellationToken)

@@ -79,6 +79,16 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
             this, prepared, deadline ?? Policy.Deadline, time, ChangeAsync, cancellationToken).ConfigureAwait(false);
     }
 
+    public async Task<TransactionResult> TryTransactAsync(
+        Transaction transaction, CancellationToken cancellationToken = default)
+    {
+        var (prepared, age) = (new PreparedTransaction(transaction), new RepeatAge(time));
+        foreach (var key in prepared.Keys) KeyOf(key.Text, nameof(transaction));
+        return prepared.EndOf(await RunAsync<TransactionResult>(
+            prepared.AsOperation(), stop => age.TryAsync(since => AttemptAsync(prepared, since, stop)),
+            cancellationToken).ConfigureAwait(false));
+    }
+
     public IAsyncEnumerable<KeyEntry> ListAsync(
         string prefix = "", bool values = false, CancellationToken cancellationToken = default) =>
         RangeCalls.EntriesAsync(this, new(Key.CheckPrefix(prefix), null, 1), values, long.MaxValue, cancellationToken);
@@ -154,6 +164,27 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
             WriteResult.Unknown { IsForgotten: false, Reason: var reason } => new Attempt<WriteResult>.Lost(reason),
             var result => new Attempt<WriteResult>.Answered(result, result is WriteResult.Committed),
         };
+    }
+
+    /// <param name="age">Of a repeat after an unknown outcome.</param>
+    private async Task<Attempt<TransactionResult>> AttemptAsync(
+        PreparedTransaction transaction, TimeSpan? age, CancellationToken stop)
+    {
+        if (node.IsStranded)
+            return new Attempt<TransactionResult>.Answered(
+                transaction.Failed(new WriteResult.NotApplied(Stranded)), false);
+        var request = new Engine.TransactionRequest(
+            [.. transaction.If.Select(test => new KeyCondition(test.Key, test.Condition))],
+            [.. transaction.Then.Select(step => new KeyOperation(step.Key, step.Change))],
+            [.. transaction.Else.Select(step => new KeyOperation(step.Key, step.Change))])
+        {
+            Idempotency = transaction.IdempotencyKey is { } text ? new(text, age ?? default) : null,
+        };
+        var ended = (await node.Engine.TransactAsync(_caller, request, _ => 0, stop)).OrThrow();
+        return TransactionAttempts.Classify(ended.Result is WriteResult.Committed
+            ? new(ended.Result, ended.Succeeded,
+                [.. ended.Results.Select(step => PreparedTransaction.ResultOf(step.Read, step.Written))])
+            : transaction.Failed(ended.Result, ended.RefusedAt, ended.Succeeded));
     }
 
     /// <summary>Ends with the node: there is no other one to resume at.</summary>

@@ -26,6 +26,7 @@ public sealed class OpenApiTests : ApiTest
         await ProvokeTokensAsync();
         await ProvokePushesAsync();
         await ProvokeTakesAsync();
+        await ProvokeTransactionsAsync();
         await using var scripted = await Node.StartAsync(_script, View, Clock, metrics: new FixedMetrics());
         await scripted.SendAsync("GET", "/_/metrics");
         foreach (var path in Paths) await ProvokeByResultsAsync(scripted, path);
@@ -261,6 +262,38 @@ public sealed class OpenApiTests : ApiTest
         while ((await node.SendAsync("POST", Take)).Status != 429) store.Pages.Clear();
     }
 
+    private async Task ProvokeTransactionsAsync()
+    {
+        const string Txn = "/_/txn", Put = """{"op":"put","key":"t","value":"x"}""";
+        static StringContent Then(string operations) => Json($$"""{"then":[{{operations}}]}""");
+        string[] lists =
+        [
+            Put, "7", """{"op":"touch","key":"none","ttl":1}""", """{"op":"increment","key":"t"}""",
+            """{"op":"delete","key":"t","ifMatch":99}""", $$"""{"op":"get","key":"{{new string('k', 2000)}}"}""",
+        ];
+        foreach (var list in lists) await Node.SendAsync("POST", Txn, Then(list));
+        foreach (var list in new[] { Put, $"{Put},{Put}" })
+            await Node.SendAsync("POST", Txn, Then(list), ("Idempotency-Key", "x"));
+        await Node.SendAsync("POST", Txn, Text("{}"));
+        await Node.SendAsync("POST", Txn, Then(Put), ("Origin", "null"));
+        var store = new ScriptedStore();
+        await using var node = await Node.StartAsync(store, View, Clock);
+        WriteResult[] ends =
+            [new WriteResult.NotApplied("x"), new WriteResult.Unknown("x"), new WriteResult.InsufficientStorage("x")];
+        foreach (var end in ends)
+        {
+            store.Write = end;
+            await node.SendAsync("POST", Txn, Then(Put));
+        }
+        store.Pages.Enqueue(new([], null));
+        await node.SendAsync("POST", "/_/take?prefix=q", null, ("Idempotency-Key", "x"));
+        foreach (var failure in new Exception[] { new BadHttpRequestException("slow", 408), new IOException() })
+        {
+            store.Failure = failure;
+            await node.SendAsync("POST", Txn, Then(Put));
+        }
+    }
+
     private async Task ProvokeWatchesAsync()
     {
         var watch = new ScriptedWatch();
@@ -357,7 +390,7 @@ public sealed class OpenApiTests : ApiTest
         string[] operations =
         [
             "GET /_/keys", "GET /_/apps", "GET /_/backup", "POST /_/restore", "POST /clear", "POST /_/batch",
-            "GET /k", "HEAD /k", "PUT /k", "DELETE /k", "POST /k",
+            "GET /k", "HEAD /k", "PUT /k", "DELETE /k", "POST /k", "POST /_/txn",
             "GET /_/key?name=k", "HEAD /_/key?name=k", "PUT /_/key?name=k", "DELETE /_/key?name=k",
             "POST /_/key?name=k",
         ];

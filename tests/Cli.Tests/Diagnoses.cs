@@ -29,6 +29,7 @@ public class Diagnoses
         Check(a => a with { Silo = "down" }, "A serves without grains, because its silo is down", "Orleans clients");
         Check(a => a with { CertificateExpires = Now.AddDays(3) }, "of A expires on 2026-12-04", "certs renew", true);
         Check(a => a with { CertificateExpires = Now.AddDays(20) }, "of A expires on 2026-12-21", "kv certs renew");
+        Check(a => a with { StuckLock = "The key 'k' is locked" }, "The key 'k' is locked.", "cannot be changed", true);
         Check(a => a with { Disk = new(5, 100, 0, 0, null) }, "The disk of A has 0 KiB left", "Free some space");
         Check(a => a with { Disk = new(50, 100, 1, 1.5, null) }, "the last minute took 1.5 s", "a faster one");
         Check(a => a with { Disk = new(50, 100, 12, 0.2, null) }, "and 12 took over 100 ms", "a faster one");

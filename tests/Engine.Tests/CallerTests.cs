@@ -31,7 +31,7 @@ public sealed class CallerTests : IDisposable
             (await _engine.ChangeAsync(caller, Other, Put, default)).Refusal,
             (await _engine.ListAsync(caller, range, default)).Refusal,
             (await _engine.ListValuesAsync(caller, range, _ => 0, default)).Refusal,
-            (await _engine.TakeAsync(caller, range, _ => 0, default)).Refusal,
+            (await _engine.TakeAsync(caller, range, null, _ => 0, default)).Refusal,
             (await _engine.WatchAsync(caller, new("other/"), default)).Refusal,
             (await _engine.ApplicationsAsync(caller, default)).Refusal,
             (await _engine.ClearAsync(caller, 0, default)).Refusal,
@@ -66,7 +66,7 @@ public sealed class CallerTests : IDisposable
         var caller = new Caller(Grant.Everything("a test"), DoorRules.Default);
         await engine.ChangeAsync(caller, Other, Put, default);
         var limited = caller with { Rules = new() { HasNodeLimits = true } };
-        var taken = (await engine.TakeAsync(limited, new("other/", null, 1), _ => 0, default)).OrThrow();
+        var taken = (await engine.TakeAsync(limited, new("other/", null, 1), null, _ => 0, default)).OrThrow();
         Assert.Equal((true, Other), (taken!.Outcome is WriteResult.Committed, taken.Entry!.Key));
     }
 

@@ -42,7 +42,8 @@ internal sealed class BackupEndpoint(StoreEngine engine)
         if (header is not [{ } id] || !IdempotencyKeys.IsValid(id))
             return Problems.BadRequest("A restore needs one Idempotency-Key, the same for all parts of a file.");
         var limit = engine.Options.MaxBatchBytes;
-        var body = await RequestBody.ReadAsync(request.Context, limit, () => Problems.BatchTooLong(limit));
+        var body = await RequestBody.ReadAsync(
+            request.Context, limit, () => Problems.TooLong("batch", $"{limit:N0} bytes"));
         if (body.Problem is { } noBody) return noBody;
         Parsed<List<BackupItem.Entry>> entries;
         using (body.Value) entries = EntriesOf(body.Value!.Bytes);

@@ -28,7 +28,7 @@ internal static class BatchAnswer
     }
 
     /// <summary>With the status that the operation would have had as a request of its own.</summary>
-    private static void Write(Utf8JsonWriter json, BatchItem item, OperationResult result)
+    public static void Write(Utf8JsonWriter json, BatchItem item, OperationResult result)
     {
         var (key, change) = item.Operation;
         switch (result)
@@ -50,8 +50,11 @@ internal static class BatchAnswer
                 json.WriteNumber("status"u8, ResultMap.StatusOf(change!.Operation, committed));
                 ResultJson.Write(json, key, change.Operation, committed);
                 break;
+            case { Written: null }:
+                WriteProblem(json, Problems.NotKept(), key);
+                break;
             default:
-                WriteProblem(json, ResultMap.ProblemOf(result.Written!, key, change!, item.Given)!, key);
+                WriteProblem(json, ResultMap.ProblemOf(result.Written, key, change!, item.Given)!, key);
                 break;
         }
     }

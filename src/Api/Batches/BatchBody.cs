@@ -1,25 +1,57 @@
 using System.Text.Json;
+using Microsoft.AspNetCore.Http;
 
 namespace OrleansKv.Api.Batches;
 
 /// <summary>
-/// Splits the body of POST /_/batch into its operations. The body as a whole must be valid JSON; each operation is
-/// validated later, and independently of the others.
+/// Reads a body that is an object of lists, as batches and transactions have it, and splits it into their items. The
+/// body as a whole must be valid JSON; each item is validated later.
 /// </summary>
-internal static class BatchBody
+/// <param name="Noun">What the body is, for messages.</param>
+/// <param name="Names">Of the lists. At least one must be there.</param>
+/// <param name="Shape">An example, for messages.</param>
+internal sealed record BatchBody(string Noun, string[] Names, string Shape)
 {
-    private const string Shape = "Send {\"operations\": [{\"op\": \"get\", \"key\": \"a\"}, ...]}.";
+    public static readonly BatchBody OfBatch = new(
+        "batch", ["operations"], "Send {\"operations\": [{\"op\": \"get\", \"key\": \"a\"}, ...]}.");
+
+    public static readonly BatchBody OfTransaction = new(
+        "transaction", ["if", "then", "else"],
+        "Send {\"if\": [{\"key\": \"a\", \"ifMatch\": 7}], \"then\": [{\"op\": \"delete\", \"key\": \"a\"}], "
+        + "\"else\": []}.");
 
     private static readonly JsonReaderOptions Options = new() { MaxDepth = ValueJson.Depth + 3 };
 
-    /// <returns>The range of each operation in the body.</returns>
-    public static Parsed<List<Range>> Parse(ReadOnlySpan<byte> body, int maxOperations)
+    /// <param name="lists">For each name, the range of each item in the body.</param>
+    public delegate Parsed<T> Parser<T>(ReadOnlySpan<byte> body, List<Range>[] lists);
+
+    private string Members => Problems.Either(Names.Select(name => $"\"{name}\""));
+
+    public async ValueTask<Parsed<T>> ReadAsync<T>(HttpContext context, LimitOptions limits, Parser<T> parse)
+    {
+        var type = MediaTypes.OfBody(context.Request.ContentType);
+        if (type.Problem is { } noType) return noType;
+        if (type.Value != Value.Json)
+            return Problems.UnsupportedType($"A {Noun} is JSON: send it with 'Content-Type: application/json'.");
+        var limit = limits.MaxBatchBytes;
+        var body = await RequestBody.ReadAsync(context, limit, () => Problems.TooLong(Noun, $"{limit:N0} bytes"));
+        if (body.Problem is { } problem) return problem;
+        using (body.Value)
+        {
+            if (JsonCharset.ProblemOf(context.Request.ContentType, body.Value!.Bytes) is { } notUtf8) return notUtf8;
+            var json = JsonText.WithoutMark(body.Value.Bytes);
+            var lists = Split(json, limits.MaxBatchOperations);
+            return lists.Problem is { } noLists ? noLists : parse(json, lists.Value!);
+        }
+    }
+
+    private Parsed<List<Range>[]> Split(ReadOnlySpan<byte> body, int maxItems)
     {
         if (JsonText.ProblemOf(body) is { } problem) return problem;
         var reader = new Utf8JsonReader(body, Options);
         try
         {
-            return Read(ref reader, maxOperations);
+            return Read(ref reader, maxItems);
         }
         catch (JsonException error)
         {
@@ -29,26 +61,30 @@ internal static class BatchBody
         }
     }
 
-    private static Parsed<List<Range>> Read(ref Utf8JsonReader reader, int maxOperations)
+    private Parsed<List<Range>[]> Read(ref Utf8JsonReader reader, int maxItems)
     {
         reader.Read();
         if (reader.TokenType != JsonTokenType.StartObject)
             return Problems.BadRequest("The JSON body is not an object. " + Shape);
-        List<Range>? operations = null;
+        var lists = new List<Range>?[Names.Length];
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            if (operations is not null || !reader.ValueTextEquals("operations"u8))
-                return Problems.BadRequest("The JSON body may have no member other than \"operations\". " + Shape);
+            var at = 0;
+            while (at < Names.Length && !reader.ValueTextEquals(Names[at])) at++;
+            if (at == Names.Length || lists[at] is not null)
+                return Problems.BadRequest(
+                    $"The JSON body may have no member other than {Members}. None may occur twice. {Shape}");
             reader.Read();
-            if (reader.TokenType != JsonTokenType.StartArray)
-                return Problems.BadRequest("\"operations\" is not an array. " + Shape);
-            operations = Elements(ref reader, maxOperations + 1);
-            if (operations.Count > maxOperations) return Problems.TooManyOperations(maxOperations);
+            // Serializers write null for a list that was left out.
+            if (reader.TokenType == JsonTokenType.Null && Names.Length > 1) lists[at] = [];
+            else if (reader.TokenType == JsonTokenType.StartArray) lists[at] = Elements(ref reader, maxItems + 1);
+            else return Problems.BadRequest($"\"{Names[at]}\" is not an array. {Shape}");
+            if (lists[at]!.Count > maxItems) return Problems.TooLong(Noun, $"{maxItems:N0} operations");
         }
         reader.Read(); // Detects text after the object, which is an error.
-        return operations is not null
-            ? operations
-            : Problems.BadRequest("The JSON body has no \"operations\". " + Shape);
+        return Array.TrueForAll(lists, list => list is null)
+            ? Problems.BadRequest($"The JSON body has no {Members}. {Shape}")
+            : Array.ConvertAll(lists, list => list ?? []);
     }
 
     private static List<Range> Elements(ref Utf8JsonReader reader, int most)

@@ -52,7 +52,7 @@ internal sealed record BatchItem(KeyOperation Operation, Condition Given = defau
         return ["op", "key", .. value, .. by, .. ttl, .. expiry, "ifMatch", .. absent, "idempotencyKey"];
     }
 
-    private static Parsed<Key> KeyOf(Members members, StoreEngine engine, Caller caller, bool mustExist)
+    public static Parsed<Key> KeyOf(Members members, StoreEngine engine, Caller caller, bool mustExist)
     {
         var name = members.Text("key");
         if (name.Problem is { } problem) return problem;

@@ -23,6 +23,11 @@ internal static class IdempotencyHeaders
         return Of(parameter.Value ?? (string?)header, age.Value, received.Value);
     }
 
+    /// <summary>For the answer to a first attempt whose outcome is unknown.</summary>
+    /// <param name="received">Unix milliseconds, by the clocks of the store.</param>
+    public static void SayReceived(HttpResponse response, long received) =>
+        response.Headers[ReceivedHeader] = received.ToString(CultureInfo.InvariantCulture);
+
     /// <param name="text">Null: there is none.</param>
     public static Parsed<Idempotency?> Of(string? text, TimeSpan age = default, UnixTime received = default) =>
         text is null ? (Idempotency?)null

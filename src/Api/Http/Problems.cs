@@ -29,6 +29,7 @@ internal static class Problems
                 As(413, "key-too-long", "The key is too long"),
             Refusal.ValueTooLong => As(413, "value-too-long", "The value is too long"),
             Refusal.AnswerTooLong => As(413, "answer-too-long", "The batch's answer is too long"),
+            Refusal.TooManyKeys => TooLong("transaction") with { Detail = refusal.Message },
             Refusal.TokensUnknown => As(503, "unavailable", "The token cannot be checked"),
             Refusal.Unavailable => As(503, "unavailable", "No majority of the nodes answered"),
             Refusal.Overloaded => As(503, "overloaded", "The node is overloaded"),
@@ -48,7 +49,7 @@ internal static class Problems
 
     /// <returns>"a, b or c", for a message.</returns>
     public static string Either(IEnumerable<string> words) =>
-        $"{string.Join(", ", words.SkipLast(1))} or {words.Last()}";
+        words.Skip(1).Any() ? $"{string.Join(", ", words.SkipLast(1))} or {words.Last()}" : words.First();
 
     public static Problem WrongHost(string host) => new(
         StatusCodes.Status421MisdirectedRequest, "wrong-host", "The host name is not known to the node",
@@ -70,6 +71,11 @@ internal static class Problems
 
     public static Problem NoSuchKey(Key key) => new(
         StatusCodes.Status404NotFound, "no-such-key", "There is no such key", $"'{key}' has no value.");
+
+    /// <summary>In place of what a get has read, in the answer to a repeat of a transaction.</summary>
+    public static Problem NotKept() => new(
+        StatusCodes.Status410Gone, "not-kept", "The result of the get was not kept",
+        "An earlier attempt has committed the transaction, and only the results of its changes were kept.");
 
     public static Problem NotReplaced(string why) => new(
         StatusCodes.Status409Conflict, "not-replaced", "The disk replacement was not started", why);
@@ -111,13 +117,13 @@ internal static class Problems
 
     public static Problem ValueTooLong(int limit) => Of(new Refusal.ValueTooLong(limit));
 
-    public static Problem BatchTooLong(int limit) => new(
-        StatusCodes.Status413PayloadTooLarge, "batch-too-long", "The batch is too long",
-        $"A batch may have at most {limit:N0} bytes; none of it was carried out.");
+    /// <param name="noun">"batch" or "transaction".</param>
+    /// <param name="limit">With its unit.</param>
+    public static Problem TooLong(string noun, string limit) =>
+        TooLong(noun) with { Detail = $"A {noun} may have at most {limit}; none of it was carried out." };
 
-    public static Problem TooManyOperations(int limit) => new(
-        StatusCodes.Status413PayloadTooLarge, "batch-too-long", "The batch is too long",
-        $"A batch may have at most {limit:N0} operations; none of it was carried out.");
+    public static Problem TooLong(string noun) =>
+        new(StatusCodes.Status413PayloadTooLarge, $"{noun}-too-long", $"The {noun} is too long", "");
 
     public static Problem UnsupportedType(string detail) => new(
         StatusCodes.Status415UnsupportedMediaType, "unsupported-type", "The body is not supported", detail);

@@ -39,8 +39,7 @@ internal sealed class WriteEndpoint(StoreEngine engine)
         var written = await engine.ChangeAsync(request.Caller, key, change, request.Aborted);
         if (written.Refusal is { } refusal) return Problems.Of(refusal);
         if (written.Value is WriteResult.Unknown && received > 0)
-            request.Context.Response.Headers[IdempotencyHeaders.ReceivedHeader] =
-                received.ToString(CultureInfo.InvariantCulture);
+            IdempotencyHeaders.SayReceived(request.Context.Response, received);
         if (written.Value is not WriteResult.Committed committed)
             return ResultMap.ProblemOf(written.Value, key, change, given);
         await SendAsync(request, key, operation, committed);

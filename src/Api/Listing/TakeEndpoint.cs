@@ -8,18 +8,20 @@ internal sealed class TakeEndpoint(StoreEngine engine)
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request)
     {
         var (context, query) = (request.Context, request.Query);
-        const string Usage = "POST /_/take has no parameters other than prefix, from, to and reverse, and no body.";
-        if (Preconditions.AreForOneKey(context.Request.Headers))
-            return Problems.BadRequest(
-                "POST /_/take takes neither a condition nor an Idempotency-Key: a repeat takes another key. To repeat"
-                + " safely, ask GET /_/keys?next=true&values=true for a key, and DELETE it with If-Match.");
-        if (!query.HasOnly("prefix", "from", "to", "reverse")) return Problems.BadRequest(Usage);
+        const string Usage =
+            "POST /_/take has no parameters other than prefix, from, to, reverse and idempotencyKey, and no body.";
+        if (request.Headers.IfMatch.Count + request.Headers.IfNoneMatch.Count > 0)
+            return Problems.BadRequest("POST /_/take takes no condition: it chooses the key itself.");
+        if (!query.HasOnly("prefix", "from", "to", "reverse", "idempotencyKey")) return Problems.BadRequest(Usage);
+        var idempotency = IdempotencyHeaders.Of(request.Headers, query);
+        if (idempotency.Problem is { } noId) return noId;
         if (!query.Has("prefix"))
             return Problems.BadRequest("Name the queue, as in ?prefix=jobs/. An empty prefix takes any key.");
         var range = ListRequest.RangeOf(query);
         if (range.Problem is { } noRange) return noRange;
         if (await RequestBody.UnwantedAsync(context, Usage) is { } unwanted) return unwanted;
-        var taken = await engine.TakeAsync(request.Caller, range.Value!, JsonBody.BytesOf, request.Aborted);
+        var taken = await engine.TakeAsync(
+            request.Caller, range.Value!, idempotency.Value, JsonBody.BytesOf, request.Aborted);
         if (taken.Refusal is { } refusal) return Problems.Of(refusal);
         switch (taken.Value)
         {

@@ -79,6 +79,7 @@ internal sealed class StoreCommandLine(Terminal terminal)
             "persist", "Remove the time to live.", key => StoreCommand.Write.Of(OperationTable.Touch, key));
         yield return GetMany();
         yield return SetMany();
+        yield return Transact();
         yield return Watch();
     }
 
@@ -275,6 +276,26 @@ internal sealed class StoreCommandLine(Terminal terminal)
                         pair[0], await Content.FromArgumentAsync(pair[1], null, terminal, cancellation)));
                 return new StoreCommand.SetMany(all);
             });
+    }
+
+    private Command Transact()
+    {
+        var file = new Argument<string>("file")
+        {
+            Description = $"A file with JSON such as {TransactionOperation.Example}; - is standard input.",
+            DefaultValueFactory = _ => "-",
+        };
+        const string does = "Compare keys, then read and change several atomically.";
+        return Make(new("txn", does) { file }, async (parsed, cancellation) =>
+        {
+            var path = parsed.GetRequiredValue(file);
+            if (path.StartsWith('{') && !File.Exists(path)) return StoreCommand.Transact.Of(Content.Text(path));
+            if (path == "-" && terminal.Interactive)
+                terminal.Error.WriteLine("(type the transaction as JSON, and end it with Ctrl-D)");
+            return StoreCommand.Transact.Of(Content.Guess(path == "-"
+                ? await Content.ReadInputAsync(terminal, cancellation, TransactionOperation.Longest)
+                : FileValue.Read(path, TransactionOperation.Longest)));
+        });
     }
 
     private Command Watch()

@@ -153,6 +153,10 @@ internal sealed partial class Examination(
                 + $"{(peer.Lag == 1 ? "change is" : "changes are")} missing.",
                 "It is fetching them. Do not stop another node until it has caught up.")
             { IsTransient = HasNewNode };
+        if (node.StuckLock is { } stuck)
+            yield return new(
+                $"{stuck.TrimEnd('.')}.",
+                "Until then the key cannot be changed. Start the nodes that are down, and free disk space.", true);
         foreach (var finding in Disk(node)) yield return finding;
         if (node.CertificateExpires is { } expires && expires - now < CertificateWarning)
             yield return new(

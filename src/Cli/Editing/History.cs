@@ -49,7 +49,7 @@ internal sealed class History(string? path)
         if (tokens.Count == 0 || tokens[^1].IsOpen) return null;
         // An unknown word may be a mistyped SET that has a value.
         if (Vocabulary.Find(tokens[0].Text) is not { } word) return null;
-        if (word.Name == "MSET") return null;
+        if (word.Name is "MSET" or "TXN") return null;
         var hasValue = word.TakesValue
             || tokens.Skip(1).Any(token => ConditionOption.Find(token.Text) is { TakesValue: true });
         var kept = hasValue && tokens.Count > 2 ? line[..tokens[1].End] + " " : line;

@@ -21,7 +21,7 @@ internal sealed record WordHelp(
     /// <summary>The words allowed at a position of kind <see cref="Completes.Option"/>.</summary>
     public string[] Options { get; init; } = [];
 
-    public bool TakesValue => Usage.Contains(" value", StringComparison.Ordinal);
+    public bool TakesValue => Usage.Contains(" value", StringComparison.Ordinal) || Name == "TXN";
 }
 
 /// <summary>The prompt's words, for help and completion; docs/cli.md has the same list.</summary>
@@ -62,6 +62,8 @@ internal static class Vocabulary
         new("MGET", "MGET key...", "show several values", "MGET a b c", Completes.Key),
         new("MSET", "MSET key value...", "store several values, each independently", "MSET a 1 b 2",
             Completes.Key, Completes.Value),
+        new("TXN", "TXN json", "compare keys, then change several atomically",
+            """TXN {"then": [{"op": "delete", "key": "a"}]}""", Completes.Value, Completes.Nothing),
         new("PUSH", "PUSH prefix value [EX s] [TYPE t]", "store a value under the next key of a sequence",
             "PUSH jobs/ \"send mail\"", Completes.Key, Completes.Value, Completes.Option)
         { Options = ["EX", "TYPE"] },

@@ -16,6 +16,7 @@ internal static class ForeignCommands
         ["DECR"] = ["decrby", "dec", "decrement"],
         ["TTL"] = ["pttl", "expiretime", "pexpiretime"],
         ["TOUCH"] = ["expire", "pexpire", "expireat", "pexpireat"],
+        ["TXN"] = ["multi", "exec", "begin", "commit", "transaction", "tx"],
         ["WATCH"] = ["subscribe", "psubscribe", "monitor", "follow", "tail"],
         ["CLEAR"] = ["flushall", "flushdb", "flush", "purge", "wipe", "reset"],
         ["STATUS"] = ["ping", "info", "health", "member", "members", "endpoint", "cluster", "nodes", "top", "ps"],

@@ -101,6 +101,7 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
         ("PERSIST", [var key]) => StoreCommand.Write.Of(OperationTable.Touch, key.Text),
         ("MGET", { Length: > 0 }) => new StoreCommand.GetMany([.. rest.Select(t => t.Text)]),
         ("MSET", { Length: > 0 } pairs) when pairs.Length % 2 == 0 => SetMany(pairs),
+        ("TXN", [var json]) => StoreCommand.Transact.Of(ContentOf(json)),
         ("KEYS", { Length: < 2 }) => new StoreCommand.Keys(new() { Prefix = PrefixOf(rest) }, null),
         ("WATCH", { Length: < 2 }) => new StoreCommand.Watch(PrefixOf(rest)),
         ("CLEAR", []) => new StoreCommand.Clear(),

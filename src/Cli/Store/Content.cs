@@ -36,6 +36,9 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
 
     public bool IsJson => ValueJson.IsJson(Type);
 
+    /// <summary>What messages call it.</summary>
+    public string Noun { get; init; } = "value";
+
     private bool IsFile { get; init; }
 
     /// <exception cref="CliException">It is longer than any value may be.</exception>
@@ -64,14 +67,14 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
     {
         var bytes = IsFile && SavedText.Decode(Bytes.Span, type) is { } text ? Encoding.UTF8.GetBytes(text) : Bytes;
         // The parser accepts any bytes inside a string.
-        if (!Utf8.IsValid(bytes.Span)) throw CliException.Usage("The value is not JSON: it is not UTF-8.");
+        if (!Utf8.IsValid(bytes.Span)) throw CliException.Usage($"The {Noun} is not JSON: it is not UTF-8.");
         try
         {
             return ParseJson(bytes);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            throw CliException.Usage($"The value is not JSON: {e.Message}");
+            throw CliException.Usage($"The {Noun} is not JSON: {e.Message}");
         }
     }
 
@@ -94,10 +97,11 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
         }
     }
 
-    private static async Task<byte[]> ReadInputAsync(Terminal terminal, CancellationToken cancellation)
+    public static async Task<byte[]> ReadInputAsync(
+        Terminal terminal, CancellationToken cancellation, int? longest = null)
     {
         await using var input = terminal.OpenIn();
         // Input that is typed may take any time; an interrupt does not wait for it.
-        return await Task.Run(() => FileValue.Read(input), CancellationToken.None).WaitAsync(cancellation);
+        return await Task.Run(() => FileValue.Read(input, longest), CancellationToken.None).WaitAsync(cancellation);
     }
 }

@@ -8,24 +8,28 @@ internal static class FileValue
 
     private const string Escape = " To store text that begins with @, write @@.";
 
-    public static byte[] Read(string path) => Guard(path, () =>
+    /// <param name="longest">For a file that is not a value, and is named without an @.</param>
+    public static byte[] Read(string path, int? longest = null) => Guard(path, longest is null ? Escape : "", () =>
     {
         using var file = File.OpenRead(Full(path));
-        return Read(file);
+        return Read(file, longest);
     });
 
     /// <exception cref="CliException">
     /// There is more than any value may have. If it were sent, the node would close the connection, and the outcome
     /// would be unknown.
     /// </exception>
-    public static byte[] Read(Stream stream)
+    public static byte[] Read(Stream stream, int? longest = null)
     {
         var whole = new MemoryStream();
         var part = new byte[64 * 1024];
         while (stream.Read(part) is > 0 and var length)
         {
             whole.Write(part, 0, length);
-            if (whole.Length > Longest) throw Content.TooLong();
+            if (whole.Length > (longest ?? Longest))
+                throw longest is null
+                    ? Content.TooLong()
+                    : CliException.Usage($"The input is too long: the limit is {longest:N0} bytes.");
         }
         return whole.ToArray();
     }
@@ -47,16 +51,17 @@ internal static class FileValue
     private static string Full(string path) => path.StartsWith("~/", StringComparison.Ordinal)
         && Environment.GetEnvironmentVariable("HOME") is { Length: > 0 } home ? home + path[1..] : path;
 
-    private static T Guard<T>(string path, Func<T> read)
+    private static T Guard<T>(string path, string advice, Func<T> read)
     {
-        if (path.Length == 0) throw CliException.Usage("Name a file after '@'." + Escape);
+        if (path.Length == 0)
+            throw CliException.Usage(advice == "" ? "Name a file." : "Name a file after '@'." + advice);
         try
         {
             return read();
         }
         catch (Exception e) when (IsOfPath(e))
         {
-            throw CliException.Usage(Why(path, e) + Escape);
+            throw CliException.Usage(Why(path, e) + advice);
         }
     }
 

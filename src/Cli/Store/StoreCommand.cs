@@ -27,6 +27,14 @@ internal abstract record StoreCommand
 
     public sealed record SetMany(IReadOnlyList<KeyValuePair<string, Content>> Pairs) : StoreCommand;
 
+    /// <param name="Json">Standard JSON in UTF-8.</param>
+    public sealed record Transact(ReadOnlyMemory<byte> Json) : StoreCommand
+    {
+        /// <exception cref="CliException">It is not JSON.</exception>
+        public static Transact Of(Content content) =>
+            new((content with { Noun = "transaction" }).As(Value.Json).Bytes);
+    }
+
     /// <param name="Limit">Most keys to list; null for all.</param>
     public sealed record Keys(KeyRange Range, int? Limit) : StoreCommand;
 

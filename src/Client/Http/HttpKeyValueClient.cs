@@ -108,6 +108,16 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IDispos
     }
 
     /// <inheritdoc/>
+    public async Task<TransactionResult> TryTransactAsync(
+        Transaction transaction, CancellationToken cancellationToken = default)
+    {
+        var prepared = new PreparedTransaction(transaction);
+        var sending = SendAsync(
+            PreparedTransaction.Name, TransactionRequests.Request(prepared), prepared.Deadline, cancellationToken);
+        return TransactionRequests.Read(prepared, await sending.ConfigureAwait(false));
+    }
+
+    /// <inheritdoc/>
     public IAsyncEnumerable<KeyEntry> ListAsync(
         string prefix = "", bool values = false, CancellationToken cancellationToken = default) =>
         RangeCalls.EntriesAsync(this, new(Key.CheckPrefix(prefix), null, 1), values, long.MaxValue, cancellationToken);

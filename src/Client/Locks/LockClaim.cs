@@ -30,6 +30,12 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
 
     public long Token { get; private set; }
 
+    /// <summary>What renewals write. No request creates the key with it, so once it is gone it never returns.</summary>
+    public Value Renewal => new LockRecord(options.Value, _id, Token).ToValue();
+
+    /// <summary>The key has had the value <see cref="Renewal"/>.</summary>
+    public bool WasRenewed { get; private set; }
+
     /// <summary>The timestamp up to which the store does not let the lock expire, with a margin.</summary>
     public long Deadline => Volatile.Read(ref _deadline);
 
@@ -68,7 +74,7 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
             if (result is not WriteResult.ConditionFailed failed)
             {
                 Confirm(result.OrThrow(key).Revision, sent);
-                return true;
+                return WasRenewed = true;
             }
             if (failed.Revision is null) return false;
             // An earlier renewal may have been applied. The id alone would not prove it: a delayed request can create

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization.Metadata;
+
 namespace OrleansKv.Client;
 
 /// <summary>A lock that this process holds. It is renewed in the background until it is disposed or lost.</summary>
@@ -87,6 +89,50 @@ public sealed class LockLease : IAsyncDisposable
     private TimeSpan UntilRenewal => _claim.Left - (_options.Validity - Period);
 
     /// <summary>
+    /// Carries out a transaction only while this lease holds the lock. The store checks that at the instant of the
+    /// commit, so no pause of this process lets it write after another holder has begun.
+    /// </summary>
+    /// <param name="transaction">Of up to 127 keys. Its second list may only read.</param>
+    /// <exception cref="LockLostException">The lock was lost or released; nothing was written.</exception>
+    /// <exception cref="KeyValueException">As for <see cref="TransactionCalls.TransactAsync"/>.</exception>
+    public async Task<TransactionResult> TransactAsync(
+        Transaction transaction, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        if (transaction.Otherwise.Any(operation => operation is not BatchOperation.Get))
+            throw new ArgumentException(
+                "Under a lease, Else may only read: it also runs when the lock is lost.", nameof(transaction));
+        var guarded = transaction.Copy().If(_keys.Holder, Condition.ValueEquals(_claim.Renewal.Bytes.Span))
+            .Else(new BatchOperation.Get(_keys.Holder));
+        if (Lost.IsCancellationRequested) throw new LockLostException(Name);
+        if (_claim.WasRenewed
+            || await RenewForWriteAsync(transaction.Deadline, cancellationToken).ConfigureAwait(false))
+        {
+            var result = await _client.TransactAsync(guarded, cancellationToken).ConfigureAwait(false);
+            if (result.Succeeded) return result;
+            if (result.Results[^1] is BatchResult.Read(ReadResult.Found holder) && _claim.IsRenewal(holder.Value))
+                return result with { Results = [.. result.Results.SkipLast(1)] };
+        }
+        EndAsRemoved();
+        throw new LockLostException(Name);
+    }
+
+    /// <summary>Stores a value as JSON, only while this lease holds the lock.</summary>
+    /// <returns>The new revision of the key.</returns>
+    /// <inheritdoc cref="TransactAsync" path="/exception"/>
+    public Task<long> SetAsync<T>(string key, T value, CancellationToken cancellationToken = default) =>
+        SetAsync(key, value, TypedCalls.InfoOf<T>(_client), cancellationToken);
+
+    /// <inheritdoc cref="SetAsync{T}(string, T, CancellationToken)"/>
+    public async Task<long> SetAsync<T>(
+        string key, T value, JsonTypeInfo<T> type, CancellationToken cancellationToken = default)
+    {
+        var set = new BatchOperation.Set(key, value as Value ?? TypedCalls.Encode(key, value, type));
+        var result = await TransactAsync(new Transaction().Then(set), cancellationToken).ConfigureAwait(false);
+        return ((BatchResult.Written)result.Results[0]).Result.OrThrow(key).Revision;
+    }
+
+    /// <summary>
     /// Cancels <see cref="Lost"/> and releases the lock. It never throws, and never removes the lock of another holder.
     /// If the store does not answer for 5 s, the lock is left to expire.
     /// </summary>
@@ -123,6 +169,25 @@ public sealed class LockLease : IAsyncDisposable
         }
     }
 
+    private void EndAsRemoved()
+    {
+        WasRemoved = _claim.Left > TimeSpan.Zero;
+        End();
+    }
+
+    /// <summary>Until its first renewal, the key has a value that a delayed request could create again.</summary>
+    private async Task<bool> RenewForWriteAsync(TimeSpan? deadline, CancellationToken cancellation)
+    {
+        try
+        {
+            return await _claim.RenewAsync(deadline, cancellation).ConfigureAwait(false);
+        }
+        catch (KeyValueException e) when (LockClaim.IsOutage(e))
+        {
+            throw new ChangeNotAppliedException($"the lock could not be confirmed. {e.Message}");
+        }
+    }
+
     private async Task KeepAsync()
     {
         await KeySignal.PauseAsync(WatchAfter < UntilRenewal ? WatchAfter : UntilRenewal, Time, _ended.Token)
@@ -152,8 +217,7 @@ public sealed class LockLease : IAsyncDisposable
                 Renewed?.Invoke();
                 return true;
             }
-            WasRemoved = _claim.Left > TimeSpan.Zero;
-            End();
+            EndAsRemoved();
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -162,3 +226,7 @@ public sealed class LockLease : IAsyncDisposable
         return false;
     }
 }
+
+/// <summary>The lease of a write no longer holds its lock; nothing was written.</summary>
+public sealed class LockLostException(string name)
+    : KeyValueException($"The lock '{name}' was lost or released; nothing was written.");

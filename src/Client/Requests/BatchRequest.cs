@@ -4,7 +4,7 @@ using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Client;
 
-/// <summary>The body of POST /_/batch.</summary>
+/// <summary>The body of POST /_/batch, whose operations are also those of a transaction.</summary>
 internal static class BatchRequest
 {
     private static readonly JsonWriterOptions Writing = new() { MaxDepth = ValueJson.Deep.MaxDepth };
@@ -15,7 +15,7 @@ internal static class BatchRequest
     public static KvRequest Request(IReadOnlyList<PreparedOperation> operations) =>
         new(HttpMethod.Post, "/_/batch")
         {
-            Body = Body(operations),
+            Body = Body(json => WriteList(json, "operations", operations, isBatch: true)),
             ContentType = Value.Json,
             Operations = operations.Count,
             RepeatedAs = operations.Select(RepetitionOf).DefaultIfEmpty(Repetition.Read).Max(),
@@ -24,34 +24,50 @@ internal static class BatchRequest
     private static Repetition RepetitionOf(PreparedOperation operation) =>
         operation.Change is { } change ? Operation.OfChange(change.Condition) : Repetition.Read;
 
-    private static ReadOnlyMemory<byte> Body(IReadOnlyList<PreparedOperation> operations)
+    /// <summary>An object with the members that the action writes.</summary>
+    public static ReadOnlyMemory<byte> Body(Action<Utf8JsonWriter> members)
     {
         var buffer = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(buffer, Writing))
         {
             json.WriteStartObject();
-            json.WriteStartArray("operations"u8);
-            for (var i = 0; i < operations.Count; i++)
-            {
-                try
-                {
-                    Write(json, operations[i]);
-                }
-                catch (Exception e) when (e is JsonException or ArgumentException)
-                {
-                    throw new ArgumentException(
-                        $"Operation {i}: The value is not valid JSON, although its media type is JSON.",
-                        nameof(operations),
-                        e);
-                }
-            }
-            json.WriteEndArray();
+            members(json);
             json.WriteEndObject();
         }
         return buffer.WrittenMemory;
     }
 
-    private static void Write(Utf8JsonWriter json, PreparedOperation prepared)
+    /// <param name="isBatch">Each change has an idempotency key of its own.</param>
+    /// <exception cref="ArgumentException">A value of the type application/json is not JSON.</exception>
+    public static void WriteList(
+        Utf8JsonWriter json, string name, IReadOnlyList<PreparedOperation> operations, bool isBatch)
+    {
+        json.WriteStartArray(name);
+        for (var i = 0; i < operations.Count; i++)
+        {
+            try
+            {
+                Write(json, operations[i], isBatch);
+            }
+            catch (Exception e) when (e is JsonException or ArgumentException)
+            {
+                throw new ArgumentException(
+                    $"Operation {i}: The value is not valid JSON, although its media type is JSON.",
+                    isBatch ? nameof(operations) : "transaction", e);
+            }
+        }
+        json.WriteEndArray();
+    }
+
+    public static void WriteCondition(Utf8JsonWriter json, Condition condition)
+    {
+        if (condition.Tag is { } tag) json.WriteString("ifMatch"u8, tag);
+        else if (condition.Kind == ConditionKind.Revision) json.WriteNumber("ifMatch"u8, condition.Revision);
+        else if (condition.Kind == ConditionKind.Absent) json.WriteString("ifNoneMatch"u8, "*"u8);
+        else if (condition == Condition.Exists) json.WriteString("ifMatch"u8, "*"u8);
+    }
+
+    private static void Write(Utf8JsonWriter json, PreparedOperation prepared, bool isBatch)
     {
         json.WriteStartObject();
         json.WriteString("op"u8, prepared.Change?.Operation.Name ?? "get");
@@ -60,20 +76,12 @@ internal static class BatchRequest
         {
             if (change.Value is { } value) ValueJson.WriteToStore(json, value);
             if (change.Operation.Has(Takes.By)) json.WriteNumber("by"u8, change.By);
-            WriteCondition(json, change);
-            json.WriteString("idempotencyKey"u8, prepared.ChooseIdempotencyKey());
+            var isImplied = isBatch && change.Operation.NeedsKey && change.Condition == Condition.Exists;
+            if (!isImplied) WriteCondition(json, change.Condition);
+            if (isBatch) json.WriteString("idempotencyKey"u8, prepared.ChooseIdempotencyKey());
             WriteExpiry(json, change);
         }
         json.WriteEndObject();
-    }
-
-    private static void WriteCondition(Utf8JsonWriter json, Change change)
-    {
-        var condition = change.Condition;
-        if (condition.Tag is { } tag) json.WriteString("ifMatch"u8, tag);
-        else if (condition.Kind == ConditionKind.Revision) json.WriteNumber("ifMatch"u8, condition.Revision);
-        else if (condition.Kind == ConditionKind.Absent) json.WriteString("ifNoneMatch"u8, "*"u8);
-        else if (condition == Condition.Exists && !change.Operation.NeedsKey) json.WriteString("ifMatch"u8, "*"u8);
     }
 
     private static void WriteExpiry(Utf8JsonWriter json, Change change)

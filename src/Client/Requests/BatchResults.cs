@@ -26,7 +26,7 @@ internal static class BatchResults
     /// <param name="lost">
     /// How the answer to an earlier attempt of the batch was lost: what a retry refuses, that attempt may have done.
     /// </param>
-    private static BatchResult Of(PreparedOperation operation, JsonElement result, string? lost)
+    public static BatchResult Of(PreparedOperation operation, JsonElement result, string? lost)
     {
         var status = result.GetProperty("status"u8).GetInt32();
         if (operation.Change is not { } change) return Read(status, result);
@@ -44,6 +44,7 @@ internal static class BatchResults
         200 => new BatchResult.Read(new ReadResult.Found(
             ValueJson.Read(result)!, RevisionOf(result) ?? 0, ValueJson.ExpiryOf(result))),
         404 when TypeOf(result) != "reserved" => new BatchResult.Read(new ReadResult.Absent()),
+        410 => PreparedTransaction.ResultOf(),
         429 or >= 500 => new BatchResult.Read(new ReadResult.Unavailable(Describe(result))),
         _ => Refusal(status, result),
     };

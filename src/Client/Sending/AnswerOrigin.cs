@@ -106,6 +106,7 @@ internal static class AnswerOrigin
             _ when request.IsRaw => reply.IsMarked || (reply.Revision is not null && !IsPage(reply.ContentType)),
             _ when request.IsAnswer is { } isAnswer => isAnswer(body),
             "/_/batch" => HasResults(reply.Body, request.Operations),
+            "/_/txn" => Has(body, ("succeeded", JsonTokenType.None), ("results", JsonTokenType.StartArray)),
             "/_/keys" => Has(body, ("keys", JsonTokenType.StartArray), ("cursor", JsonTokenType.None)),
             "/_/push" => Has(body, ("key", text), ("position", JsonTokenType.Number)),
             "/_/cluster" => Has(body, ("node", text), ("nodes", JsonTokenType.StartArray)),

@@ -4,9 +4,6 @@ namespace OrleansKv.Engine;
 /// <remarks>Where a door passes <c>bytesOf</c>, that is the memory which a value takes in its answer.</remarks>
 public static class Listings
 {
-    /// <summary>Each round of a take was lost to another worker, so the queue moves on.</summary>
-    private const int TakeRounds = 100;
-
     private const string NoFloor =
         "The highest revision is not known yet: this node reaches no majority, is catching up, or the replicas are "
         + "still reading their keys after a start or a clear.";
@@ -40,27 +37,6 @@ public static class Listings
         }
     }
 
-    /// <summary>Deletes the first key of a range that no other worker is after.</summary>
-    /// <returns>Null if the range is empty.</returns>
-    public static async ValueTask<Result<Taken?>> TakeAsync(
-        this StoreEngine engine, Caller caller, ListQuery range, Func<Value, long> bytesOf,
-        CancellationToken cancellation)
-    {
-        if (caller.Lacks(Role.Write, range.Prefix) is { } forbidden) return forbidden;
-        var next = range with { Limit = 1, Mode = ListMode.Next };
-        for (var round = 0; round < TakeRounds; round++)
-        {
-            var listed = await engine.ListValuesAsync(caller, next, bytesOf, cancellation);
-            if (listed.Refusal is { } noPage) return noPage;
-            if (listed.Value.Error is { } error) return new Taken(new WriteResult.NotApplied(error), null);
-            if (listed.Value.Keys is not [var first, ..]) return (Taken?)null;
-            var deleted = await DeleteAsync(engine, caller, first, cancellation);
-            if (deleted.Refusal is { } refusal) return refusal;
-            if (deleted.Value is not WriteResult.ConditionFailed) return new Taken(deleted.Value, first);
-        }
-        return new Refusal.Overloaded();
-    }
-
     /// <summary>The applications that have keys: one short listing for each.</summary>
     public static async ValueTask<Result<List<string>>> ApplicationsAsync(
         this StoreEngine engine, Caller caller, CancellationToken cancellation)
@@ -91,21 +67,4 @@ public static class Listings
             ? revision
             : new Refusal.Unavailable(NoFloor);
     }
-
-    /// <summary>An unknown outcome is settled by a repeat with the same id, if that is recognized or applied.</summary>
-    private static async ValueTask<Result<WriteResult>> DeleteAsync(
-        StoreEngine engine, Caller caller, ListedKey listed, CancellationToken cancellation)
-    {
-        var delete = Change.Delete(engine.Ids.Next(), listed.Entry.Revision);
-        // The caller did not name the key, and a longer one than it may name must not block the queue.
-        caller = caller with { Rules = caller.Rules with { HasNodeLimits = false } };
-        var first = await engine.ChangeAsync(caller, listed.Key, delete, cancellation);
-        if (first.Value is not WriteResult.Unknown) return first;
-        var again = await engine.ChangeAsync(caller, listed.Key, delete, cancellation);
-        return again.Value is WriteResult.Committed ? again : first;
-    }
 }
-
-/// <summary>How a take ended that did not find its range empty.</summary>
-/// <param name="Entry">What was deleted, or may have been; null if no entry could be read.</param>
-public sealed record Taken(WriteResult Outcome, ListedKey? Entry);

@@ -22,6 +22,7 @@ public sealed class AuthorizationTests : SecuredTest
         ["DELETE /_/key"] = (2, "/_/key?name=k"),
         ["POST /_/key"] = (2, "/_/key?name=k&op=increment"),
         ["POST /_/batch"] = (1, "/_/batch"),
+        ["POST /_/txn"] = (1, "/_/txn"),
         ["POST /clear"] = (3, "/clear"),
         ["GET /_/keys"] = (1, "/_/keys"),
         ["POST /_/push"] = (2, "/_/push?prefix=none"),

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using OrleansKv.Cli.Tests.Support;
 using OrleansKv.Client;
+using OrleansKv.Client.Retrying;
 using StackExchange.Redis;
 using static OrleansKv.Client.BatchOperation;
 
@@ -45,7 +46,23 @@ public abstract class Door : IDisposable
     public virtual Task<string> PushAsync(string prefix, Value value, TimeSpan? timeToLive = null) =>
         throw new NotSupportedException("The door has no sequences.");
 
+    /// <returns>The list that was carried out with the outcome of each of its operations, or why none was.</returns>
+    public virtual Task<string> RunAsync(Transaction transaction) => throw new NotSupportedException();
+
     public virtual void Dispose() => GC.SuppressFinalize(this);
+
+    protected static string Of(BatchOperation operation, BatchResult ended) => ended switch
+    {
+        BatchResult.Read(ReadResult.Found found) => Bytes(found.Value.Bytes),
+        BatchResult.Read(var read) => read is ReadResult.Absent ? Unmet : Unavailable,
+        BatchResult.Written(var result) => Of(operation, result),
+        var other => throw ((BatchResult.Refused)other).Reason,
+    };
+
+    protected static string Of(Transaction sent, TransactionResult result) => result.Outcome is WriteResult.Committed
+        ? $"{(result.Succeeded ? "then" : "else")}: "
+            + string.Join("; ", (result.Succeeded ? sent.IfSo : sent.Otherwise).Zip(result.Results, Of))
+        : Of(result.Refused!, result.Outcome);
 
     protected static ConditionKind ConditionOf(WriteOptions? options) => options?.Condition.Kind ?? default;
 }
@@ -62,13 +79,19 @@ public sealed class ClientDoor(IKeyValueClient client, bool isBatch) : Door
             var ended = isBatch
                 ? (await client.BatchAsync([operation], deadline))[0]
                 : await CallAsync(operation, deadline);
-            return ended switch
-            {
-                BatchResult.Read(ReadResult.Found found) => Bytes(found.Value.Bytes),
-                BatchResult.Read(var read) => read is ReadResult.Absent ? Unmet : Unavailable,
-                BatchResult.Written(var result) => Of(operation, result),
-                var other => throw ((BatchResult.Refused)other).Reason,
-            };
+            return Of(operation, ended);
+        }
+        catch (Exception e) when (e is RequestRefusedException or ArgumentException)
+        {
+            return e is RequestRefusedException { Status: 403 } ? Forbidden : Refused;
+        }
+    }
+
+    public override async Task<string> RunAsync(Transaction transaction)
+    {
+        try
+        {
+            return Of(transaction, await client.TryTransactAsync(transaction));
         }
         catch (Exception e) when (e is RequestRefusedException or ArgumentException)
         {
@@ -191,12 +214,39 @@ public sealed class CommandDoor(string server, string caFile, string token, Temp
             0 when operation is Get or GetAndDelete => Bytes(terminal.Bytes),
             0 when operation is Increment or Append => Number(long.Parse($"{terminal.Out}")),
             0 => Done,
-            1 => $"{terminal.Error}".Contains("this token allows", StringComparison.Ordinal) ? Forbidden : Refused,
-            2 or 3 => Unmet,
-            4 => Unavailable,
-            _ => $"{terminal.Error}",
+            var code => FailureOf(code, terminal),
         };
     }
+
+    /// <summary>The client's code writes the JSON, and reads what the command prints.</summary>
+    public override async Task<string> RunAsync(Transaction transaction)
+    {
+        PreparedTransaction prepared;
+        try
+        {
+            prepared = new(transaction);
+        }
+        catch (ArgumentException)
+        {
+            return Refused;
+        }
+        await File.WriteAllBytesAsync(folder["txn"], TransactionRequests.Request(prepared).Body!.Value);
+        var terminal = NewTerminal();
+        var code = await terminal.RunAsync("txn", folder["txn"], "--server", server, "--json");
+        if ($"{terminal.Out}" is not [_, ..] printed) return FailureOf(code, terminal);
+        var reply = new KvReply(new("", ""), 200, Encoding.UTF8.GetBytes(printed), null, null, null);
+        var result = TransactionRequests.Read(prepared, new RetryResult<KvReply>.Answered(reply));
+        Assert.Equal(result.Succeeded ? 0 : 3, code);
+        return Of(transaction, result);
+    }
+
+    private static string FailureOf(int code, FakeTerminal terminal) => code switch
+    {
+        1 => $"{terminal.Error}".Contains("this token allows", StringComparison.Ordinal) ? Forbidden : Refused,
+        2 or 3 => Unmet,
+        4 => Unavailable,
+        _ => $"{terminal.Error}",
+    };
 
     private static string[] If(WriteOptions? options) => ConditionOf(options) switch
     {

@@ -1,0 +1,86 @@
+using System.Text.Json;
+
+namespace OrleansKv.Cli.Store;
+
+/// <summary>TXN: sends the JSON of a transaction as the user wrote it, and lets the node check it.</summary>
+internal sealed class TransactionOperation(CommandContext context)
+{
+    /// <summary>What a node accepts by default.</summary>
+    public const int Longest = 8 * 1024 * 1024;
+
+    public const string Example =
+        """{"if": [{"key": "a", "ifNoneMatch": "*"}], "then": [{"op": "put", "key": "a", "value": 1}]}""";
+
+    /// <exception cref="CliException">It did not commit, or a comparison failed.</exception>
+    public async Task RunAsync(StoreCommand.Transact command, ServerChoice servers, CancellationToken cancellation)
+    {
+        using var given = JsonDocument.Parse(command.Json, ValueJson.Deep);
+        var lists = given.RootElement;
+        var id = MayWrite(lists) ? default(PreparedOperation).ChooseIdempotencyKey() : null;
+        var reply = await context.Client.SendAndCheckAsync(
+            servers, TransactionRequests.Request(command.Json, id), cancellation);
+        using var answer = BatchResults.Parse(reply.Body);
+        var succeeded = answer.RootElement.GetProperty("succeeded").GetBoolean();
+        List<(OperationInfo? Operation, JsonElement Result)> steps =
+            [.. Items(lists, succeeded ? "then" : "else").Select(OperationOf).Zip(BatchResults.ResultsIn(answer))];
+        if (reply.Lost is { } lost && PreparedTransaction.LeavesOpen(
+            steps.Any(step => step.Operation is not null && StatusOf(step.Result) < 300), succeeded,
+            Items(lists, "if").All(IsOfRevision)))
+            throw new CliException(
+                ExitCode.Unknown,
+                $"Outcome unknown: the transaction may still take effect ({lost}; the retry changed nothing).");
+        if (context.Json) Print.Element(context.Out, answer.RootElement);
+        else foreach (var (operation, result) in steps) context.Out.WriteLine(Line(operation, result));
+        if (succeeded) return;
+        var instead = steps.Count == 0 ? "nothing was changed" : "\"else\" was carried out";
+        throw new CliException(ExitCode.ConditionFailed, $"A comparison failed: {instead}.");
+    }
+
+    private static bool MayWrite(JsonElement lists)
+    {
+        try
+        {
+            return Items(lists, "then").Concat(Items(lists, "else")).Any(item => OperationOf(item) is not null);
+        }
+        catch (InvalidOperationException)
+        {
+            return true; // a name with an unpaired surrogate, which the node reports
+        }
+    }
+
+    /// <summary>What is not in the form of a transaction has no items; the node says what is wrong with it.</summary>
+    private static IEnumerable<JsonElement> Items(JsonElement lists, string name) =>
+        lists.ValueKind == JsonValueKind.Object && lists.TryGetProperty(name, out var list)
+        && list.ValueKind == JsonValueKind.Array
+            ? list.EnumerateArray().Where(item => item.ValueKind == JsonValueKind.Object)
+            : [];
+
+    /// <returns>Null for a get.</returns>
+    private static OperationInfo? OperationOf(JsonElement item) =>
+        item.TryGetProperty("op", out var op) && op.ValueKind == JsonValueKind.String
+            ? OperationTable.All.FirstOrDefault(row => op.ValueEquals(row.Name))
+            : null;
+
+    private static bool IsOfRevision(JsonElement comparison) =>
+        comparison.TryGetProperty("ifMatch", out var match) && long.TryParse(match.ToString().Trim('"'), out _);
+
+    private static int StatusOf(JsonElement result) => result.GetProperty("status").GetInt32();
+
+    private static string Line(OperationInfo? operation, JsonElement result)
+    {
+        var (key, status) = (Print.Visible(result.GetProperty("key").GetString()!), StatusOf(result));
+        if (status == 404) return $"{key}: no such key";
+        if (status >= 300) return $"{key}: {ValueJson.Text(result, "detail")}";
+        if (operation is null)
+            return $"{key} = {Print.Value(ValueJson.Read(result)!)}  (revision {result.GetProperty("revision")})";
+        var done = ResultJson.Read(result, operation, isCreated: status == 201);
+        return operation.Returns switch
+        {
+            Returns.Nothing => $"{key}: deleted",
+            Returns.Value => $"{key}: deleted, was {Print.Value(done.Value!)}",
+            Returns.Number => $"{key}: {operation.NumberName} {done.Number}, revision {done.Revision}",
+            Returns.Expiry => $"{key}: touched, revision {done.Revision}",
+            _ => $"{key}: {(done.Created ? "created" : "replaced")}, revision {done.Revision}",
+        };
+    }
+}

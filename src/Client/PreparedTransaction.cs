@@ -1,0 +1,122 @@
+namespace OrleansKv.Client;
+
+/// <summary>A transaction whose arguments are valid, in the form from which every transport sends it.</summary>
+internal sealed class PreparedTransaction
+{
+    public const string Name = "transact";
+
+    private const string NotKept =
+        "An earlier attempt has committed the transaction, and only the results of its changes were kept.";
+
+    private readonly Transaction _given;
+
+    /// <exception cref="ArgumentException">It cannot be sent; the message says why.</exception>
+    public PreparedTransaction(Transaction transaction)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        _given = transaction.Copy();
+        try
+        {
+            new WriteOptions { IdempotencyKey = _given.IdempotencyKey, Deadline = Deadline }.Checked();
+        }
+        catch (ArgumentException e)
+        {
+            throw new ArgumentException(OptionChecks.Plain(e), nameof(transaction), e);
+        }
+        If = Each(_given.Comparisons, nameof(Transaction.If), Comparison);
+        Then = Each(_given.IfSo, nameof(Transaction.Then), Operation);
+        Else = Each(_given.Otherwise, nameof(Transaction.Else), Operation);
+        if (Keys.Distinct().Count() is > Limits.TransactionKeys and var count)
+            throw new ArgumentException(
+                $"A transaction has at most {Limits.TransactionKeys} keys; this one has {count}.", nameof(transaction));
+        if (Then.Concat(Else).Any(operation => operation.Change is not null))
+            IdempotencyKey = new PreparedOperation(default, null, _given.IdempotencyKey).ChooseIdempotencyKey();
+
+        static T[] Each<TGiven, T>(List<TGiven> list, string name, Func<TGiven, T> prepare) =>
+        [
+            .. list.Select((item, i) =>
+            {
+                try
+                {
+                    return i < OptionChecks.BatchOperations
+                        ? prepare(item)
+                        : throw new ArgumentException($"A list has at most {OptionChecks.BatchOperations} items.");
+                }
+                catch (ArgumentException e)
+                {
+                    throw new ArgumentException($"{name}, item {i}: {OptionChecks.Plain(e)}", nameof(transaction), e);
+                }
+            }),
+        ];
+    }
+
+    public (Key Key, Condition Condition)[] If { get; }
+
+    /// <summary>With copies of the values. A delete has the condition that its caller gave, if any.</summary>
+    public PreparedOperation[] Then { get; }
+
+    /// <inheritdoc cref="Then"/>
+    public PreparedOperation[] Else { get; }
+
+    public IEnumerable<Key> Keys => If.Select(test => test.Key).Concat(Then.Concat(Else).Select(step => step.Key));
+
+    /// <summary>The same in all attempts; null if it only reads.</summary>
+    public string? IdempotencyKey { get; }
+
+    public TimeSpan? Deadline => _given.Deadline;
+
+    /// <summary>
+    /// A retry that writes nothing leaves no id behind, so an attempt whose answer was lost may still commit. That is
+    /// ruled out only if a comparison has failed that can never hold again: one of a revision.
+    /// </summary>
+    /// <param name="hasWritten">Whether the answer to the retry has a committed change.</param>
+    /// <returns>Whether the answer to a retry leaves the outcome unknown.</returns>
+    public static bool LeavesOpen(bool hasWritten, bool succeeded, bool comparesOnlyRevisions) =>
+        !hasWritten && (succeeded || !comparesOnlyRevisions);
+
+    /// <summary>The result of one operation. A get has none in the answer to a repeat.</summary>
+    public static BatchResult ResultOf(ReadResult? read = null, WriteResult? written = null) => written is null
+        ? new BatchResult.Read(read ?? new ReadResult.Unavailable(NotKept))
+        : new BatchResult.Written(written);
+
+    /// <summary>The result of a transaction whose lists were not carried out.</summary>
+    /// <param name="refusedAt">The index of the operation that failed, if one did.</param>
+    /// <param name="isThen">Whether that is in the first list.</param>
+    /// <exception cref="RequestRefusedException">The transaction is over a limit.</exception>
+    public TransactionResult Failed(WriteResult outcome, int? refusedAt = null, bool isThen = false) =>
+        refusedAt is null && outcome is WriteResult.TooLong(var reason)
+            ? throw new RequestRefusedException(413, "transaction-too-long", reason)
+            : new(outcome, false, [])
+            {
+                Refused = refusedAt is { } at ? (isThen ? _given.IfSo : _given.Otherwise).ElementAtOrDefault(at) : null,
+            };
+
+    /// <param name="lost">How the answer to an earlier attempt was lost; null: none was.</param>
+    public TransactionResult Settled(TransactionResult answer, string? lost) =>
+        lost is not null && LeavesOpen(
+            answer.Results.Any(result => result is BatchResult.Written(WriteResult.Committed)), answer.Succeeded,
+            If.All(test => test.Condition.Kind == ConditionKind.Revision))
+            ? Failed(new WriteResult.Unknown($"{lost}; the retry changed nothing"))
+            : answer;
+
+    private static (Key, Condition) Comparison((string Key, Condition Condition) given) =>
+        given.Condition is { Kind: ConditionKind.Always } or { Kind: ConditionKind.Revision, Revision: < 1 }
+            ? throw new ArgumentException("Compare with a revision above 0, a value, or Condition.Absent or Exists.")
+            : (Key.Existing(given.Key), new WriteOptions { Condition = given.Condition }.Checked().Condition);
+
+    private static PreparedOperation Operation(BatchOperation operation)
+    {
+        ArgumentNullException.ThrowIfNull(operation);
+        var prepared = operation.Prepare();
+        if (prepared.IdempotencyKey is not null)
+            throw new ArgumentException("An operation has no idempotency key of its own: give the transaction one.");
+        return prepared.Change is not { } change ? prepared : prepared with
+        {
+            Change = change with
+            {
+                Condition = change.IsDelete ? prepared.Given : change.Condition,
+                Value = change.Value is { } value ? new(value.Bytes.ToArray(), value.ContentType) : null,
+            },
+        };
+    }
+}

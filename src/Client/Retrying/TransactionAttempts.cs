@@ -1,0 +1,25 @@
+namespace OrleansKv.Client.Retrying;
+
+/// <summary>How a transaction is retried, on every transport.</summary>
+internal static class TransactionAttempts
+{
+    extension(PreparedTransaction transaction)
+    {
+        public Operation AsOperation() => new(
+            PreparedTransaction.Name, transaction.IdempotencyKey is null ? Repetition.Read : Repetition.InWindow,
+            transaction.Deadline);
+
+        public TransactionResult EndOf(RetryResult<TransactionResult> ended) =>
+            ended is RetryResult<TransactionResult>.Answered(var answer, var lost)
+                ? transaction.Settled(answer, lost)
+                : transaction.Failed(ended.Unanswered);
+    }
+
+    /// <summary>For the transports that get results, and not statuses.</summary>
+    public static Attempt<TransactionResult> Classify(TransactionResult result) => result.Outcome switch
+    {
+        WriteResult.NotApplied(var reason) => new Attempt<TransactionResult>.Busy(reason, null),
+        WriteResult.Unknown { IsForgotten: false, Reason: var reason } => new Attempt<TransactionResult>.Lost(reason),
+        var outcome => new Attempt<TransactionResult>.Answered(result, outcome is WriteResult.Committed),
+    };
+}

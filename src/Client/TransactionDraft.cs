@@ -1,0 +1,68 @@
+using System.Text.Json.Serialization.Metadata;
+
+namespace OrleansKv.Client;
+
+/// <summary>
+/// The keys of one round of UpdateManyAsync, as they were at one instant, with the changes made so far. Valid only
+/// during the call of the function.
+/// </summary>
+public sealed class TransactionDraft
+{
+    private readonly IKeyValueClient _client;
+    private readonly Dictionary<string, KeyEntry?> _read;
+    private readonly Dictionary<string, BatchOperation> _changes = [];
+    private bool _hasEnded;
+
+    internal TransactionDraft(IKeyValueClient client, Dictionary<string, KeyEntry?> read) =>
+        (_client, _read) = (client, read);
+
+    /// <returns>Null if the key is absent.</returns>
+    /// <exception cref="ArgumentException">The key was neither named in the call nor written.</exception>
+    public Value? GetValue(string key) =>
+        _changes.TryGetValue(key, out var change) ? (change as BatchOperation.Set)?.Value
+        : _read.TryGetValue(key, out var entry) ? entry?.Value
+        : throw new ArgumentException($"The key {key} was not read: name it among the keys of the call.", nameof(key));
+
+    /// <returns>The value from its JSON; the type's default if the key is absent.</returns>
+    /// <exception cref="ArgumentException">The key was neither named in the call nor written.</exception>
+    /// <exception cref="System.Text.Json.JsonException">The value is not JSON of this type.</exception>
+    public T? Get<T>(string key) => Get(key, TypedCalls.InfoOf<T>(_client));
+
+    /// <inheritdoc cref="Get{T}(string)"/>
+    public T? Get<T>(string key, JsonTypeInfo<T> type) =>
+        GetValue(key) is { } value ? TypedCalls.Decode(key, value, type) : default;
+
+    /// <param name="timeToLive">Null: the key never expires, even if it had a time to live.</param>
+    public void SetValue(string key, Value value, TimeSpan? timeToLive = null) =>
+        Add(new BatchOperation.Set(key, value, new() { TimeToLive = timeToLive }));
+
+    /// <summary>Stores a value as JSON.</summary>
+    /// <param name="timeToLive">Null: the key never expires, even if it had a time to live.</param>
+    public void Set<T>(string key, T value, TimeSpan? timeToLive = null) =>
+        Set(key, value, TypedCalls.InfoOf<T>(_client), timeToLive);
+
+    /// <inheritdoc cref="Set{T}(string, T, TimeSpan?)"/>
+    public void Set<T>(string key, T value, JsonTypeInfo<T> type, TimeSpan? timeToLive = null) =>
+        SetValue(key, value as Value ?? TypedCalls.Encode(key, value, type), timeToLive);
+
+    /// <summary>Deletes the key, if it exists.</summary>
+    public void Delete(string key) => Add(new BatchOperation.Delete(key));
+
+    /// <returns>The changes, on condition that no key that was read has changed; null if there are none.</returns>
+    internal Transaction? End()
+    {
+        _hasEnded = true;
+        if (_changes.Count == 0) return null;
+        var transaction = new Transaction().Then(_changes.Values);
+        foreach (var (key, entry) in _read)
+            transaction.If(key, entry is null ? Condition.Absent : Condition.At(entry.Revision));
+        return transaction;
+    }
+
+    private void Add(BatchOperation change)
+    {
+        if (_hasEnded) throw new InvalidOperationException("The function has returned: this change would be lost.");
+        change.Prepare(); // throws where the mistake is
+        _changes[change.Key] = change;
+    }
+}

@@ -1,0 +1,117 @@
+using System.Security.Cryptography;
+using System.Text;
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Engine;
+
+/// <summary>Takes entries from a range of keys.</summary>
+public static class Queues
+{
+    /// <summary>Each round of a take was lost to another worker, so the queue moves on.</summary>
+    private const int TakeRounds = 100;
+
+    /// <summary>Of keys that never have a value. Their tombstones keep what was taken, until they are erased.</summary>
+    private const string Receipts = "_takes/";
+
+    /// <summary>Deletes the first key of a range that no other worker is after.</summary>
+    /// <param name="idempotency">With it, a repeat for the same range returns the same entry, or none again.</param>
+    /// <param name="bytesOf">The memory that a value takes in the door's answer.</param>
+    /// <returns>Null if the range is empty.</returns>
+    public static async ValueTask<Result<Taken?>> TakeAsync(
+        this StoreEngine engine, Caller caller, ListQuery range, Idempotency? idempotency, Func<Value, long> bytesOf,
+        CancellationToken cancellation)
+    {
+        if (caller.Lacks(Role.Write, range.Prefix) is { } forbidden) return forbidden;
+        var next = range with { Limit = 1, Mode = ListMode.Next };
+        // The caller names neither the entry nor the receipt, and a longer key than it may name must not block it.
+        var taker = caller with
+        {
+            Grant = Grant.Everything(caller.Grant.Holder),
+            Rules = caller.Rules with { HasNodeLimits = false },
+        };
+        for (var round = 0; round < TakeRounds; round++)
+        {
+            var listed = await engine.ListValuesAsync(caller, next, bytesOf, cancellation);
+            if (listed.Refusal is { } noPage) return noPage;
+            if (listed.Value.Error is { } error) return new Taken(new WriteResult.NotApplied(error), null);
+            var first = listed.Value.Keys is [var found, ..] ? found : null;
+            var taken = idempotency is { } given
+                ? await DeleteOnceAsync(engine, taker, range, first, given, cancellation)
+                : first is { } entry ? await DeleteAsync(engine, taker, entry, cancellation)
+                : (Taken?)null;
+            if (taken.Value?.Outcome is not WriteResult.ConditionFailed) return taken;
+        }
+        return new Refusal.Overloaded();
+    }
+
+    /// <summary>An unknown outcome is settled by a repeat with the same id, if that is recognized or applied.</summary>
+    private static async ValueTask<Result<Taken?>> DeleteAsync(
+        StoreEngine engine, Caller caller, ListedKey listed, CancellationToken cancellation)
+    {
+        var delete = Change.Delete(engine.Ids.Next(), listed.Entry.Revision);
+        var ended = await engine.ChangeAsync(caller, listed.Key, delete, cancellation);
+        if (ended.Value is WriteResult.Unknown)
+        {
+            var again = await engine.ChangeAsync(caller, listed.Key, delete, cancellation);
+            if (again.Value is WriteResult.Committed) ended = again;
+        }
+        return ended.Refusal is { } refusal ? refusal : new Taken(ended.Value, listed);
+    }
+
+    /// <summary>
+    /// One transaction deletes the entry and leaves a receipt at a key that every attempt locks. An empty range gets a
+    /// receipt too: otherwise a delayed first attempt could take an entry after its repeat was answered without one.
+    /// </summary>
+    private static async ValueTask<Result<Taken?>> DeleteOnceAsync(
+        StoreEngine engine, Caller caller, ListQuery range, ListedKey? listed, Idempotency idempotency,
+        CancellationToken cancellation)
+    {
+        var scope = $"{range.Prefix.Length} {range.From?.Length} {range.To?.Length} {range.Descending} "
+            + $"{range.Prefix}{range.From}{range.To}{idempotency.Text}";
+        var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(scope)), 0, 16);
+        Key[] keys = listed is { } entry ? [Key.From(Receipts + hash), entry.Key] : [Key.From(Receipts + hash)];
+        var isGone = false;
+        var plan = new TransactionPlan(keys, Enumerable.Range(0, keys.Length).ToHashSet(), (states, _) =>
+        {
+            isGone = listed is { } wanted && states[1].Found?.Revision != wanted.Entry.Revision;
+            return new(isGone
+                ? TransactionDecision.None
+                : new([.. keys.Select((_, i) => new KeyUpdate(i, null))], ReceiptOf(listed)));
+        })
+        {
+            Identity = (idempotency with { Text = Receipts + hash }).IdentifyTransaction(1),
+        };
+        var ended = await engine.TransactAsync(caller, plan, cancellation);
+        if (ended.Refusal is { } refusal) return refusal;
+        if (ended.Value is not WriteResult.Committed committed) return new Taken(ended.Value, null);
+        if (committed.Value is { } receipt) listed = Read(receipt.Bytes.Span);
+        else if (isGone) return new Taken(new WriteResult.ConditionFailed(null), null);
+        return listed is null ? null : new Taken(committed, listed);
+    }
+
+    /// <summary>These bytes are stored (src/Consensus/Codec/FORMAT.md).</summary>
+    private static ReadOnlyMemory<byte> ReceiptOf(ListedKey? taken)
+    {
+        var to = new ByteWriter(64 + (taken?.Entry.Value.Bytes.Length ?? 0));
+        to.Flag(taken is not null);
+        if (taken is not var (key, entry)) return to.WrittenMemory;
+        to.Text(key.Text);
+        to.Number(entry.Revision);
+        to.Number(entry.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
+        to.Value(entry.Value);
+        return to.WrittenMemory;
+    }
+
+    private static ListedKey? Read(ReadOnlySpan<byte> receipt)
+    {
+        var from = new ByteReader(receipt);
+        if (!from.Flag()) return null;
+        var (key, revision, expiry) = (Key.Existing(from.Text(Limits.KeyBytes)), from.Number(), from.Number());
+        DateTimeOffset? expiresAt = expiry == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(expiry);
+        return new(key, new(from.Value(), revision, expiresAt));
+    }
+}
+
+/// <summary>How a take ended that did not find its range empty.</summary>
+/// <param name="Entry">What was deleted, or may have been; null if there is none to show.</param>
+public sealed record Taken(WriteResult Outcome, ListedKey? Entry);

@@ -1,0 +1,42 @@
+using Orleans.Concurrency;
+
+namespace OrleansKv.Grains;
+
+/// <summary>The transactions of <see cref="IStoreGrain"/>, for the client of this library.</summary>
+[Alias("OrleansKv.Transactions")]
+internal interface ITransactionGrain : IGrainWithIntegerKey
+{
+    /// <exception cref="ArgumentException">It is not valid; nothing was changed.</exception>
+    [AlwaysInterleave]
+    [Alias("Transact")]
+    Task<TransactionReply> TransactAsync(TransactionCall call, CancellationToken cancellationToken = default);
+}
+
+/// <summary>A transaction in the form sent between processes.</summary>
+/// <param name="If">Only the conditions of their changes count.</param>
+/// <param name="Age">Of a repeat after a lost answer: the time since the first attempt was sent.</param>
+[GenerateSerializer, Immutable, Alias("OrleansKv.Transaction")]
+internal sealed record TransactionCall(
+    [property: Id(0)] TransactionStep[] If, [property: Id(1)] TransactionStep[] Then,
+    [property: Id(2)] TransactionStep[] Else, [property: Id(3)] string? IdempotencyKey,
+    [property: Id(4)] TimeSpan Age = default);
+
+/// <param name="Change">Null for a get. Its id is not used.</param>
+[GenerateSerializer, Immutable, Alias("OrleansKv.TransactionStep")]
+internal sealed record TransactionStep([property: Id(0)] string Key, [property: Id(1)] KeyChange? Change)
+{
+    public static TransactionStep From(Key key, Change? change) =>
+        new(key.Text, change is null ? null : KeyChange.From(change with { Id = new(0, 1) }));
+}
+
+/// <summary>How a transaction ended, in the form sent between processes.</summary>
+/// <param name="Succeeded">Whether the comparisons held.</param>
+/// <param name="RefusedAt">The index of the operation whose failure is the outcome.</param>
+[GenerateSerializer, Immutable, Alias("OrleansKv.TransactionReply")]
+internal sealed record TransactionReply(
+    [property: Id(0)] KeyWrite Outcome, [property: Id(1)] bool Succeeded, [property: Id(2)] StepResult[] Results,
+    [property: Id(3)] int? RefusedAt);
+
+/// <summary>One of the two; neither for a get in the reply to a repeat.</summary>
+[GenerateSerializer, Immutable, Alias("OrleansKv.StepResult")]
+internal sealed record StepResult([property: Id(0)] KeyRead? Read, [property: Id(1)] KeyWrite? Written);

@@ -1,0 +1,179 @@
+using OrleansKv.Client;
+using static OrleansKv.Client.BatchOperation;
+
+namespace OrleansKv.Engine.Tests.Doors;
+
+/// <summary>The same transactions through every door of one node that has them in this form.</summary>
+/// <remarks>docs/transactions.md.</remarks>
+public sealed class TransactionDoorTests(DoorNode node) : IClassFixture<DoorNode>
+{
+    private static readonly Value Seven = Value.FromText("7"), Word = Value.FromText("word");
+
+    public static TheoryData<string> Clients => ["HTTP", "Orleans", "embedded"];
+
+    public static TheoryData<string> Doors => ["HTTP", "Orleans", "embedded", "kv"];
+
+    [Theory, MemberData(nameof(Doors))]
+    public async Task Every_operation_has_the_outcome_that_it_has_alone_and_a_failure_undoes_the_others(string name)
+    {
+        // A transaction cannot write the longest value: its limit includes the keys.
+        foreach (var given in OperationCases.All.Where(
+            given => given.After?.Bytes.Length != Limits.ValueBytes || given.Result is not WriteResult.Committed))
+        {
+            var operation = given.Spelling.Operation;
+            await ArrangeAsync(name, (operation.Key, given.Before), ("other", null));
+            var outcome = await node.Open(name).RunAsync(new Transaction().Then(new Set("other", Word), operation));
+            var alone = Door.Of(operation, given.Result);
+            var isCarriedOut = given.Result is WriteResult.Committed
+                || operation is Delete(_, null) or GetAndDelete(_, null);
+            Assert.Equal(
+                (given.Name, isCarriedOut ? $"then: done; {alone}" : alone, given.After, isCarriedOut ? Word : null),
+                (given.Name, outcome, await ValueAsync(name, operation.Key), await ValueAsync(name, "other")));
+        }
+    }
+
+    [Theory, MemberData(nameof(Doors))]
+    public async Task The_first_list_is_carried_out_only_if_every_comparison_holds(string name)
+    {
+        var revision = await ArrangeAsync(name, ("none", null), ("a", Seven));
+        (string Key, Condition Condition, bool Holds)[] comparisons =
+        [
+            ("a", Condition.At(revision), true), ("a", Condition.At(revision + 1), false),
+            ("a", Condition.Exists, true), ("none", Condition.Exists, false),
+            ("none", Condition.Absent, true), ("a", Condition.Absent, false),
+            ("a", Condition.ValueEquals("7"), true), ("a", Condition.ValueEquals("8"), false),
+        ];
+        foreach (var (key, condition, holds) in comparisons)
+        {
+            var transaction = new Transaction().If("a", Condition.Exists).If(key, condition)
+                .Then(new Set("branch", Seven)).Else(new Set("branch", Word), new Get("a"));
+            Assert.Equal(
+                (condition, holds ? "then: done" : $"else: done; {Door.Bytes(Seven.Bytes)}", holds ? Seven : Word),
+                (condition, await node.Open(name).RunAsync(transaction), await ValueAsync(name, "branch")));
+        }
+    }
+
+    [Theory, MemberData(nameof(Doors))]
+    public async Task Operations_see_those_before_them_and_only_a_plain_delete_may_find_nothing(string name)
+    {
+        await ArrangeAsync(name, ("a", null));
+        var steps = new Transaction().Then(new Delete("a"), new Get("a"), new Set("a", Seven), new Increment("a", 2));
+        Assert.Equal(
+            $"then: {Door.Unmet}; {Door.Unmet}; done; {Door.Number(9)}", await node.Open(name).RunAsync(steps));
+
+        var strict = new Transaction().Then(new Delete("a"), new Delete("a", WriteOptions.IfExists));
+        Assert.Equal(Door.Unmet, await node.Open(name).RunAsync(strict));
+        Assert.NotNull(await ValueAsync(name, "a"));
+    }
+
+    [Theory, MemberData(nameof(Doors))]
+    public async Task Past_a_limit_or_with_a_key_of_the_store_nothing_is_written(string name)
+    {
+        await ArrangeAsync(name, ("a", null));
+        var large = new Value(new byte[600_000], Value.Binary);
+        BatchOperation[][] refused =
+        [
+            [.. Enumerable.Range(0, Limits.TransactionKeys).Select(i => new Get($"k{i}"))],
+            [new Set("b", large), new Set("c", large)], [new Get("_/tokens")], [new Set("_/new", Word)],
+        ];
+        foreach (var more in refused)
+            Assert.Equal(
+                Door.Refused, await node.Open(name).RunAsync(new Transaction().Then(new Set("a", Word)).Then(more)));
+        Assert.Null(await ValueAsync(name, "a"));
+    }
+
+    [Theory]
+    [InlineData("HTTP"), InlineData("kv")]
+    public async Task A_token_must_allow_every_key_also_in_the_list_that_is_not_carried_out(string name)
+    {
+        await ArrangeAsync(name, ("mine/a", null), ("a", null));
+        var (limited, reader) = (node.Open(name, DoorNode.Limited), node.Open(name, DoorNode.Reader));
+        static Transaction Own() => new Transaction().Then(new Set("mine/a", Word));
+        Transaction[] forbidden =
+            [Own().If("a", Condition.Absent), Own().Then(new Get("a")), Own().Else(new Delete("a"))];
+        foreach (var transaction in forbidden) Assert.Equal(Door.Forbidden, await limited.RunAsync(transaction));
+        Assert.Equal(Door.Forbidden, await reader.RunAsync(new Transaction().Else(new Delete("a"))));
+        Assert.Null(await ValueAsync(name, "mine/a"));
+
+        Assert.Equal("then: done", await limited.RunAsync(Own()));
+        Assert.Equal($"then: {Door.Unmet}", await reader.RunAsync(new Transaction().Then(new Get("a"))));
+    }
+
+    [Theory, MemberData(nameof(Clients))]
+    public async Task A_repeat_with_the_idempotency_key_is_applied_once_and_a_refusal_names_its_operation(string name)
+    {
+        await ArrangeAsync(name, ("n", null), ("word", Word));
+        var client = ClientOf(name);
+        var transaction = new Transaction { IdempotencyKey = name }.Then(new Increment("n", 5), new Get("n"));
+        var (first, again) = (await client.TransactAsync(transaction), await client.TransactAsync(transaction));
+        Assert.Equal((true, first.Results[0]), (again.Succeeded, again.Results[0]));
+        Assert.IsType<ReadResult.Unavailable>(((BatchResult.Read)again.Results[1]).Result);
+        await Assert.ThrowsAsync<IdempotencyMismatchException>(
+            () => client.TransactAsync(transaction.Then(new Get("m"))));
+        Assert.Equal(5, await client.GetAsync<int>("n"));
+
+        var wrong = new Increment("word");
+        var refused = await client.TryTransactAsync(
+            new Transaction().If("n", Condition.Absent).Then(new Get("a"), new Get("b")).Else(new Get("n"), wrong));
+        Assert.Equal((false, wrong), (refused.Succeeded, refused.Refused));
+        Assert.IsType<WriteResult.NotANumber>(refused.Outcome);
+    }
+
+    [Theory, MemberData(nameof(Clients))]
+    public async Task Concurrent_updates_lose_nothing_and_no_read_sees_one_in_part(string name)
+    {
+        string[] accounts = ["from", "to"];
+        await ArrangeAsync(name, ("from", null), ("to", null));
+        var client = ClientOf(name);
+        var transfers = Task.WhenAll(Enumerable.Range(0, 12).Select(_ => client.UpdateManyAsync(accounts, keys =>
+        {
+            keys.Set("from", keys.Get<int>("from") - 1);
+            keys.Set("to", keys.Get<int>("to") + 1);
+        })));
+        do Assert.Equal(0, (await client.GetManyAsync<int>(accounts)).Sum(entry => entry?.Value ?? 0));
+        while (!transfers.IsCompleted);
+        await transfers;
+        Assert.Equal([-12, 12], (await client.GetManyAsync<int>(accounts)).Select(entry => entry!.Value));
+    }
+
+    [Fact]
+    public async Task Of_takes_that_are_repeated_at_the_same_time_each_gets_one_entry_of_its_own()
+    {
+        var caller = new Caller(new("worker", Role.Write, ["jobs/"]), DoorRules.Default);
+        string[] jobs = [.. Enumerable.Range(0, 6).Select(i => $"jobs/{i}")];
+        await ArrangeAsync("HTTP", [.. jobs.Select(job => (job, (Value?)Word))]);
+        var taken = await Task.WhenAll(Enumerable.Range(0, 12).Select(i => TakeAsync($"{i % 4}")));
+        Assert.Equal([.. taken[..4], .. taken[..4], .. taken[..4]], taken);
+        var left = await ClientOf("HTTP").ListAsync("jobs/").Select(entry => entry.Key).ToListAsync();
+        Assert.Equal(jobs, left.Concat(taken[..4]).Order());
+
+        async Task<string> TakeAsync(string id)
+        {
+            Taken? ended = null;
+            await Poll.UntilAsync("the take is answered", async () => (ended = (await node.Engine.TakeAsync(
+                caller, new("jobs/", null, 1), new(id), _ => 0, default)).OrThrow())!.Entry is not null);
+            return ended!.Entry!.Key.Text;
+        }
+    }
+
+    private IKeyValueClient ClientOf(string name) => ((ClientDoor)node.Open(name)).Client;
+
+    /// <returns>The revision of the last key.</returns>
+    private async Task<long> ArrangeAsync(string name, params (string Key, Value? Value)[] entries)
+    {
+        var revision = 0L;
+        foreach (var (key, value) in entries)
+        {
+            var change = Change.Set(node.Engine.Ids.Next(), value!);
+            revision = (await node.Store.Inner.ChangeAsync(Stored(name, key), change, default)).OrThrow(key).Revision;
+        }
+        return revision;
+    }
+
+    private async Task<Value?> ValueAsync(string name, string key) =>
+        (await node.Store.Inner.GetAsync(Stored(name, key), Consistency.Linearizable, default)).OrThrow()?.Value;
+
+    private Key Stored(string name, string key) => StoreEngine.Stored(
+        new(Grant.Everything("the test"), DoorRules.Default) { Application = node.Open(name).Application },
+        Key.From(key));
+}
