@@ -26,6 +26,12 @@ internal sealed record Options
     /// <summary>Likewise: what ten times the keys cost in this store.</summary>
     public const string BulkGrowth = "bulk-growth";
 
+    /// <summary>Likewise: transactions beside etcd's.</summary>
+    public const string Txn = "txn";
+
+    /// <summary>Likewise: the .NET client, with and without going to the owner, and with transfers.</summary>
+    public const string DotNet = "dotnet";
+
     public IReadOnlyList<string> Parts { get; init; } = AllParts;
 
     public IReadOnlyList<string> Systems { get; init; } = ["store"];
@@ -74,7 +80,8 @@ internal sealed record Options
         if (rest.Contains("--quick")) options = options.Quick();
         while (rest.TryDequeue(out var word))
         {
-            if (word is Soak or Lists or Resp or Cold or Bulk or BulkGrowth || AllParts.Contains(word)) parts.Add(word);
+            if (word is Soak or Lists or Resp or Cold or Bulk or BulkGrowth or Txn or DotNet || AllParts.Contains(word))
+                parts.Add(word);
             else options = options.With(word, rest);
         }
         return parts.Count == 0 ? options : options with { Parts = parts };

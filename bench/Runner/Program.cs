@@ -19,6 +19,8 @@ try
     foreach (var (name, value) in machine) Console.WriteLine($"{name}: {value}");
     if (options.Has(Options.Lists)) await ListsPart.RunAsync(options);
     if (options.Has(Options.Resp)) await RespPart.RunAsync(options);
+    if (options.Has(Options.Txn)) await TransactionsPart.RunAsync(options);
+    if (options.Has(Options.DotNet)) await ClientPart.RunAsync(options);
     if (options.Has(Options.Cold)) await ColdPart.RunAsync(options);
     if (options.Has(Options.Bulk)) await BulkPart.CompareAsync(options);
     if (options.Has(Options.BulkGrowth)) await BulkPart.GrowAsync(options);

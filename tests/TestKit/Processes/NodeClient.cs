@@ -98,7 +98,7 @@ public sealed class NodeClient(
 
     public void Dispose() => _http.Dispose();
 
-    private static async ValueTask<Stream> ConnectAsync(
+    public static async ValueTask<Stream> ConnectAsync(
         Surroundings around, SocketsHttpConnectionContext context, CancellationToken cancellation)
     {
         var to = new IPEndPoint(around.Resolve(context.DnsEndPoint.Host), context.DnsEndPoint.Port);
