@@ -21,8 +21,9 @@ public abstract class Protocol
     public static Protocol RedisWait { get; } = new Tcp(() => new RedisConnection(waitsForReplica: true));
 
     /// <inheritdoc cref="RedisPipeline"/>
-    public static Protocol RedisPipelined(int depth, long keys, bool waitsForReplica) =>
-        new Tcp(() => new RedisPipeline(depth, keys, waitsForReplica));
+    public static Protocol RedisPipelined(
+        int depth, long keys, bool waitsForReplica, string? first = null, string? read = null) =>
+        new Tcp(() => new RedisPipeline(depth, keys, waitsForReplica, first, read));
 
     /// <inheritdoc cref="TransactionKeys"/>
     public static Protocol Transactions(long keys) => new Tcp(() => new HttpTransactions(new(keys)));

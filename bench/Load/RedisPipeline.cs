@@ -8,13 +8,20 @@ namespace OrleansKv.Load;
 /// which fails if any of them does.
 /// </summary>
 /// <param name="waitsForReplica">One WAIT follows the SETs of a packet.</param>
-internal sealed class RedisPipeline(int depth, long keys, bool waitsForReplica) : TcpConnection
+/// <param name="first">A plain line that precedes the first SETs of a connection.</param>
+/// <param name="read">The plain line that is sent in place of GET; the key follows it.</param>
+internal sealed class RedisPipeline(int depth, long keys, bool waitsForReplica, string? first, string? read)
+    : TcpConnection
 {
+    private string? _first = first;
     private int _replies;
 
     protected override int WritePut(Span<byte> request, long key, ReadOnlySpan<byte> value)
     {
         var length = 0;
+        _replies = depth + (waitsForReplica ? 1 : 0) + (_first is null ? 0 : 1);
+        if (_first is not null) Utf8.TryWrite(request, $"{_first}\r\n", out length);
+        _first = null;
         for (var i = 0; i < depth; i++)
         {
             var name = NameOf(key, i);
@@ -25,7 +32,6 @@ internal sealed class RedisPipeline(int depth, long keys, bool waitsForReplica) 
             length += written + value.Length + 2;
             "\r\n"u8.CopyTo(request[(length - 2)..]);
         }
-        _replies = waitsForReplica ? depth + 1 : depth;
         if (!waitsForReplica) return length;
         RedisConnection.Wait.CopyTo(request[length..]);
         return length + RedisConnection.Wait.Length;
@@ -37,7 +43,9 @@ internal sealed class RedisPipeline(int depth, long keys, bool waitsForReplica) 
         for (var i = 0; i < depth; i++)
         {
             var name = NameOf(key, i);
-            Utf8.TryWrite(request[length..], $"*2\r\n$3\r\nGET\r\n${name.Length}\r\n{name}\r\n", out var written);
+            int written;
+            if (read is not null) Utf8.TryWrite(request[length..], $"{read}{name}\r\n", out written);
+            else Utf8.TryWrite(request[length..], $"*2\r\n$3\r\nGET\r\n${name.Length}\r\n{name}\r\n", out written);
             length += written;
         }
         _replies = depth;

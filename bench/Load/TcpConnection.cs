@@ -9,7 +9,7 @@ namespace OrleansKv.Load;
 /// </summary>
 internal abstract class TcpConnection : IConnection
 {
-    private const int BufferBytes = 16 * 1024;
+    private const int BufferBytes = 32 * 1024;
 
     private readonly Socket _socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
     {

@@ -27,6 +27,11 @@ public sealed record TransactionPlan(
     /// </summary>
     public Func<IReadOnlyList<KeyState>, IReadOnlyList<Key>>? MoreKeys { get; init; }
 
+    /// <summary>
+    /// Its caller can do without it, so it ends as not applied as soon as it loses to others, and never locks to read.
+    /// </summary>
+    public bool GivesWay { get; init; }
+
     /// <summary>The most bytes that the values of its keys may have together.</summary>
     public long MaxReadBytes { get; init; } = long.MaxValue;
 }

@@ -44,6 +44,9 @@ public static class FeatureLevel
     /// <summary>Backups are of one instant (rules R79 to R85), and their files say so.</summary>
     public const int Snapshots = 3;
 
+    /// <summary>Messages between the Redis ports. They store nothing, so any peer that knows it gets them.</summary>
+    public const int Messages = 3;
+
     /// <summary>The highest level that this program knows.</summary>
     public const int Latest = 3;
 

@@ -50,6 +50,12 @@ public sealed record ClusterStatus(
     public long? ApplicationKeys { get; init; }
 
     /// <summary>
+    /// How often the Redis port of the node that answers has refused a command that it does not support, by name, since
+    /// the start of the process. Null without that port.
+    /// </summary>
+    public IReadOnlyDictionary<string, long>? RefusedRedisCommands { get; init; }
+
+    /// <summary>
     /// The nodes that own keys, as the node that answers sees them: a change that is sent to its key's owner saves a
     /// hop. Null without grains.
     /// </summary>

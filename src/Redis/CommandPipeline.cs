@@ -17,6 +17,9 @@ internal sealed class ReplySlot(CommandPipeline pipeline) : TaskCompletionSource
     /// <summary>The memory that was taken for the reply while its command ran.</summary>
     public long Reserved { get; set; }
 
+    /// <summary>The memory that was taken for its request.</summary>
+    public long RequestBytes { get; set; }
+
     /// <summary>All earlier replies have been sent.</summary>
     public bool IsDue { get; set; }
 
@@ -27,11 +30,12 @@ internal sealed class ReplySlot(CommandPipeline pipeline) : TaskCompletionSource
 }
 
 /// <summary>
-/// The commands of one connection between their arrival and their replies. They run side by side, except that each
-/// waits for earlier ones on the same keys. While any runs, the connection counts as one request of the node.
+/// The commands of one connection between their arrival and their replies. They take effect in order
+/// (<see cref="OrderedCommands"/>), or, if the connection has chosen so, wait only for earlier ones on the same keys.
+/// While any runs, the connection counts as one request of the node.
 /// </summary>
 /// <param name="activity">See <see cref="RedisHosting.Activity"/>.</param>
-internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
+internal sealed class CommandPipeline(RedisNode node, Action<bool> activity) : IPushes
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<Key, ReplySlot> _lastOfKey = [];
@@ -50,6 +54,8 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
 
     /// <summary>Used by the reader of the connection only.</summary>
     private bool _isBatchOpen;
+
+    private OrderedCommands Ordered => field ??= new(RunAloneAsync, End);
 
     /// <summary>In order; null follows the replies to requests that arrived together.</summary>
     public ChannelReader<ReplySlot?> Replies => _replies.Reader;
@@ -92,16 +98,17 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
     }
 
     /// <param name="bytes">What the request has taken from the memory of the node.</param>
-    /// <returns>Completes when the command has ended.</returns>
+    /// <returns>For a command that runs alone: completes when it has ended.</returns>
     public Task Start(RedisCall call, long bytes)
     {
         var slot = new ReplySlot(this);
-        call.Slot = slot;
+        (call.Slot, slot.RequestBytes) = (slot, bytes);
         List<Task>? earlier = null;
+        var isOrdered = !call.Session.OrdersByKey && !call.Command.RunsAlone;
         lock (_gate)
         {
             Add(bytes);
-            foreach (var key in call.Keys)
+            foreach (var key in isOrdered ? [] : call.Keys)
             {
                 if (_lastOfKey.TryGetValue(key, out var last) && last != slot) (earlier ??= []).Add(last.Task);
                 _lastOfKey[key] = slot;
@@ -109,28 +116,38 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
         }
         _isBatchOpen = true;
         _replies.Writer.TryWrite(slot);
-        return RunAsync(call, slot, bytes, earlier);
+        if (!isOrdered) return RunAsync(call, earlier);
+        Ordered.Add(call);
+        return Task.CompletedTask;
     }
 
-    /// <summary>Answers a request that is not carried out.</summary>
-    public void Answer(RespReply error)
+    /// <summary>Answers a request that is refused or queued.</summary>
+    public void Answer(RespReply reply)
     {
         _isBatchOpen = true;
-        Enqueue(new(this) { Reply = error });
+        Enqueue(new(this) { Reply = reply });
     }
 
-    /// <summary>Sends a notification, when the client has accepted enough of the earlier ones.</summary>
     public async Task PushAsync(RespReply message, bool isResp3, CancellationToken unwanted)
     {
         await WaitAsync(() => _bytes < EngineLimits.SentAtATime).WaitAsync(unwanted);
-        Enqueue(new(this) { Reply = message, IsResp3 = isResp3, Unwanted = unwanted });
-        _replies.Writer.TryWrite(null);
+        Push(message, isResp3, unwanted);
     }
 
+    public bool TryPush(RespReply message, bool isResp3, CancellationToken unwanted)
+    {
+        if (!HasMemory) return false;
+        Push(message, isResp3, unwanted);
+        return true;
+    }
+
+    /// <summary>No more requests have arrived, or the reader must wait.</summary>
     public void EndBatch()
     {
-        if (_isBatchOpen) _replies.Writer.TryWrite(null);
+        if (!_isBatchOpen) return;
+        _replies.Writer.TryWrite(null);
         _isBatchOpen = false;
+        Ordered.Start();
     }
 
     public void Complete()
@@ -181,23 +198,31 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
         }
     }
 
-    private async Task RunAsync(RedisCall call, ReplySlot slot, long bytes, List<Task>? earlier)
+    private static async ValueTask<RespReply> RunAloneAsync(RedisCall call)
+    {
+        var reply = await call.RunAsync();
+        if (((ReplySlot)call.Slot!).BecameDue is not { } due || reply.ErrorKind != ErrorKind.TryAgain) return reply;
+        // Nothing was changed, and later commands on its keys still wait.
+        await due.Task;
+        return await call.RunAsync();
+    }
+
+    private async Task RunAsync(RedisCall call, List<Task>? earlier)
     {
         if (earlier is not null) await Task.WhenAll(earlier);
-        var reply = await call.RunAsync();
-        if (slot.BecameDue is { } due && reply.ErrorKind == ErrorKind.TryAgain)
-        {
-            // Nothing was changed, and later commands on its keys still wait.
-            await due.Task;
-            reply = await call.RunAsync();
-        }
-        call.Session.NoteOutcome(call.Command, reply);
-        var growth = reply.Size - slot.Reserved - bytes;
+        End(call, await RunAloneAsync(call));
+    }
+
+    private void End(RedisCall call, RespReply reply)
+    {
+        var slot = (ReplySlot)call.Slot!;
+        call.Session.NoteOutcome(call, reply);
+        var growth = reply.Size - slot.Reserved - slot.RequestBytes;
         node.Admission.Take(growth);
         (slot.Reply, slot.IsResp3) = (reply, call.Session.IsResp3);
         lock (_gate)
         {
-            foreach (var key in call.Keys)
+            foreach (var key in _lastOfKey.Count > 0 ? call.Keys : [])
                 if (_lastOfKey.GetValueOrDefault(key) == slot)
                     _lastOfKey.Remove(key);
             _bytes += growth;
@@ -216,7 +241,13 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity)
         node.Admission.Take(slot.Reply.Size);
         lock (_gate) Add(slot.Reply.Size);
         slot.SetResult();
-        _replies.Writer.TryWrite(slot);
+        if (!_replies.Writer.TryWrite(slot)) Sent(slot); // a message that comes as the connection ends
+    }
+
+    private void Push(RespReply message, bool isResp3, CancellationToken unwanted)
+    {
+        Enqueue(new(this) { Reply = message, IsResp3 = isResp3, Unwanted = unwanted });
+        _replies.Writer.TryWrite(null);
     }
 
     private void Add(long bytes)

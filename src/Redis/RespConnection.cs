@@ -32,7 +32,7 @@ internal sealed class RespConnection : IDisposable
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default);
         _parser = new(Limits.ValueBytes, node.Limits.MaxBatchBytes);
         _pipeline = new(node, node.Hosting.Activity(connection));
-        _session = new(connection, node, _pipeline.PushAsync, _end.Cancel);
+        _session = new(connection, node, _pipeline, _end.Cancel);
     }
 
     public async Task RunAsync()
@@ -53,6 +53,7 @@ internal sealed class RespConnection : IDisposable
         finally
         {
             _node.Admission.Return(_taken);
+            _session.Transaction.End();
             await _session.Subscriptions.EndAllAsync();
             _pipeline.Complete();
             await sending;
@@ -81,9 +82,7 @@ internal sealed class RespConnection : IDisposable
             }
             if (read.IsCompleted) return;
             unconsumed = buffer.Length;
-            // After a refused MULTI go-redis reads no further reply. It drops the connection if more has arrived with
-            // that one; otherwise it would take the later replies for those of its next commands.
-            if (!_session.IsInTransaction || !(unconsumed > 0 || _parser.IsInRequest)) _pipeline.EndBatch();
+            _pipeline.EndBatch();
             Reserve(_parser.Holds(unconsumed));
             input.AdvanceTo(buffer.Start, read.Buffer.End);
         }
@@ -129,20 +128,28 @@ internal sealed class RespConnection : IDisposable
         {
             if (request.Refusal is { } refusal) throw refusal;
             call = new(_node, _session, CommandTable.Find(request.Arguments), request.Arguments);
-            // Whether or not they are admitted: the client has sent what follows them already.
-            _session.IsInTransaction = call.Command.OpensTransaction ?? _session.IsInTransaction;
+            if (!_node.Admission.IsWithinRate(_session.Address))
+                throw CommandException.NotDone("There are too many requests from this address.");
             call.Check(call.Command.Role == Role.None ? null : await _session.CallerAsync());
+            if (_session.Transaction.Take(call, request.Size) is { } reply)
+            {
+                Reserve(0);
+                _pipeline.Answer(reply);
+                return;
+            }
+            if (call.Keys.Length > 0) _node.Admission.CountServed();
             if (call.Command.RunsAlone) await _pipeline.WaitForAllAsync();
-            var missing = request.Size - _taken;
-            if (!_pipeline.TryAdmit(missing)) await _pipeline.AdmitAsync(missing);
+            var bytes = request.Size + (call.Queued?.Bytes ?? 0);
+            if (!_pipeline.TryAdmit(bytes - _taken)) await _pipeline.AdmitAsync(bytes - _taken);
             _taken = 0;
-            var running = _pipeline.Start(call, request.Size);
+            var running = _pipeline.Start(call, bytes);
             if (call.Command.RunsAlone) await running;
         }
         catch (CommandException e)
         {
             Reserve(0);
-            _session.NoteOutcome(call?.Command, e.Reply);
+            _session.Transaction.Refused(call);
+            _session.NoteOutcome(call, e.Reply);
             _pipeline.Answer(e.Reply);
         }
     }

@@ -12,8 +12,11 @@ namespace OrleansKv.Redis;
 public static class RespServer
 {
     /// <summary>The host registers <see cref="StoreEngine"/> and <see cref="IClusterView"/>.</summary>
-    public static IServiceCollection AddRedis(this IServiceCollection services, RedisHosting hosting) =>
-        services.AddSingleton(hosting).AddSingleton<RedisNode>();
+    public static IServiceCollection AddRedis(
+        this IServiceCollection services, RedisHosting hosting, IPeerMessages peers, RefusedCommands refused) =>
+        services.AddSingleton(hosting).AddSingleton(refused).AddSingleton(new PeerPorts(peers))
+            .AddSingleton<ChannelHub>().AddSingleton<Sentinel>().AddSingleton<RedisNode>()
+            .AddHostedService(provider => provider.GetRequiredService<Sentinel>());
 
     /// <summary>Makes a listener speak RESP instead of HTTP. TLS and the limit of connections come before it.</summary>
     public static void UseRedis(this ListenOptions listen) => listen.Run(async connection =>

@@ -49,6 +49,7 @@ internal sealed class LocalNode(
         else if (request is PeerRequest.Forward forward) Answer(forward, reply);
         else if (request is PeerRequest.Reconfigure reconfigure) _ = AnswerAsync(reconfigure, reply);
         else if (request is PeerRequest.ForwardStep step) _ = store.Owners.AnswerStepAsync(step, reply);
+        else if (request is PeerRequest.Message message) _ = store.Messages.AnswerAsync(message, reply);
         else if (request is PeerRequest.Wound wound) reply(Wound(wound.Attempt));
         else if (request is PeerRequest.Cut cut) store.Snapshots.Chain.Answer(cut, reply);
         else if (request is PeerRequest.AskCopyPoint) reply(background.CopyPoint);

@@ -78,6 +78,8 @@ public sealed class ReplicaHost : IAsyncDisposable
 
     public WatchHub Watches { get; }
 
+    public IPeerMessages Messages => Store.Messages;
+
     /// <summary>The cluster whose store this is (rule R34); null until it is formed.</summary>
     public Guid? ClusterId => _voters.Configuration?.ClusterId;
 

@@ -84,7 +84,7 @@ internal static class NodeProgram
                 Hosts = hosts,
                 FirstToken = file.Tls?.FirstToken,
             };
-            await ServeAsync(setup, silo, stop);
+            await ServeAsync(setup, silo, file.RedisOrdersByKey, stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -93,7 +93,7 @@ internal static class NodeProgram
         Log.Stopped(log, options.Node, TimeProvider.System.GetElapsedTime(since).TotalSeconds);
     }
 
-    private static async Task ServeAsync(NodeSetup setup, SiloSettings? silo, CancellationToken stop)
+    private static async Task ServeAsync(NodeSetup setup, SiloSettings? silo, bool ordersByKey, CancellationToken stop)
     {
         var (options, logs, log, time, fatal) = setup;
         await using var node = await HostedNode.OpenAsync(setup, () =>
@@ -105,10 +105,10 @@ internal static class NodeProgram
         });
         var (replica, http) = (node.Replica, node.Http!);
         await using var runner = new SiloRunner(replica, options, silo, logs, time, fatal);
-        RedisPort.Add(http, options.Self, replica);
-        var view = new NodeView(replica, runner, node.Engine);
+        var refused = RedisPort.Add(http, setup, replica, ordersByKey);
+        var view = new NodeView(replica, runner, node.Engine, refused);
         using var telemetry = NodeTelemetry.Start(http.Builder.Services, node.Disk, Version);
-        await node.StartAsync(view, () => telemetry?.Measure(replica, view, http.Services), stop);
+        await node.StartAsync(view, () => telemetry?.Measure(replica, view, http.Services, refused), stop);
         RedisPort.Announce(options, log);
         runner.Start(node.Engine, view);
         var readiness = new ReadinessLog(

@@ -1,9 +1,11 @@
+using System.Net;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Hosting;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Redis;
+using OrleansKv.Redis.Commands;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
 
@@ -24,12 +26,26 @@ internal static class RedisPort
         redis.EnsureFree();
     }
 
-    public static void Add(NodeHttp http, NodeAddress self, ReplicaHost host)
+    /// <returns>Null if the node has no such port.</returns>
+    public static RefusedCommands? Add(NodeHttp http, NodeSetup setup, ReplicaHost host, bool ordersByKey)
     {
-        http.Builder.WebHost.ConfigureKestrel(kestrel => self.RedisListener?.Listen(kestrel, RespServer.UseRedis));
-        http.Builder.Services.AddRedis(new(
+        var self = setup.Options.Self;
+        if (self.RedisListener is not { } redis) return null;
+        http.Builder.WebHost.ConfigureKestrel(kestrel => redis.Listen(kestrel, RespServer.UseRedis));
+        var listensEverywhere = IPAddress.TryParse(redis.Host, out var address)
+            && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any));
+        var name = listensEverywhere ? new ListenAddress("http", self.Http).Host : redis.Host;
+        var hosting = new RedisHosting(
             () => host.Cluster.Clock is { IsKnown: true } clock ? clock.Latest : host.Cluster.UnixNow,
-            ConnectionLimit.ActivityOf));
+            ConnectionLimit.ActivityOf)
+        {
+            Address = new(name.Trim('[', ']'), redis.Port),
+            AbsenceHolds = TimeSpan.FromMilliseconds(setup.Options.Timing.Grace / 2),
+            OrdersByKey = ordersByKey,
+        };
+        var refused = new RefusedCommands(setup.Logs);
+        http.Builder.Services.AddRedis(hosting, host.Messages, refused);
+        return refused;
     }
 
     public static void Announce(NodeOptions options, ILogger log)

@@ -9,6 +9,7 @@ using OrleansKv.Engine;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Hosting;
 using OrleansKv.Hosting.Options;
+using OrleansKv.Redis.Commands;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
@@ -241,14 +242,20 @@ internal sealed class SiloFatalErrorHandler(TaskCompletionSource<string> dead) :
 }
 
 /// <summary>A node with the state of its silo. While the silo is not up, the node proposes changes itself.</summary>
-internal sealed class NodeView(ReplicaHost host, SiloRunner runner, StoreEngine engine) : ReplicaView(host, engine)
+internal sealed class NodeView(
+    ReplicaHost host, SiloRunner runner, StoreEngine engine, RefusedCommands? refused = null) : ReplicaView(host, engine)
 {
     public override ClusterStatus Status
     {
         get
         {
             var replica = runner.AddTo(base.Status);
-            return replica with { Silo = Name(runner.State), Problem = replica.Problem ?? runner.Problem };
+            return replica with
+            {
+                Silo = Name(runner.State),
+                Problem = replica.Problem ?? runner.Problem,
+                RefusedRedisCommands = refused?.Counts,
+            };
         }
     }
 

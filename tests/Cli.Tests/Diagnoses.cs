@@ -14,6 +14,13 @@ public class Diagnoses
     private static readonly DateTimeOffset Now = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
 
     [Fact]
+    public void Refused_Redis_commands_are_named() => Assert.EndsWith(
+        "does not support: XADD (1,200).",
+        Assert.Single(Find(
+            Healthy("A") with { RefusedRedisCommands = new Dictionary<string, long> { ["XADD"] = 1200 } },
+            Healthy("B") with { RefusedRedisCommands = new Dictionary<string, long>() }, Healthy("C"))).Problem);
+
+    [Fact]
     public void A_healthy_cluster_has_no_findings()
     {
         Assert.Empty(Find(Healthy("A"), Healthy("B") with { Disk = new(50, 100, 3, 0.2, null) }, Healthy("C")));

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Redis.Commands;
 
@@ -54,12 +55,34 @@ public sealed class AuthTests : RespTest
     [InlineData("app", "SUBSCRIBE __keyevent@0__:set", false)]
     [InlineData("app", "PSUBSCRIBE *", false)]
     [InlineData("app", "FLUSHDB", false)]
+    [InlineData("app", "RENAME app/a k", false)]
+    [InlineData("app", "WATCH k", false)]
+    [InlineData("app", "SUBSCRIBE app/news", true)]
+    [InlineData("app", "SUBSCRIBE +switch-master", true)]
+    [InlineData("app", "SUBSCRIBE news", false)]
+    [InlineData("app", "PSUBSCRIBE app*", false)]
+    [InlineData("app", "PUBLISH news x", false)]
+    [InlineData("app", "PUBSUB NUMSUB news", false)]
+    [InlineData("app", "EVAL \"redis.call('publish', 'news', 1)\" 0", false)]
+    [InlineData("reader", "PUBLISH news x", false)]
+    [InlineData("reader", "EVAL \"return redis.call('get', KEYS[1])\" 1 k", true)]
+    [InlineData("reader", "EVAL \"return redis.call('set', KEYS[1], 1)\" 1 k", false)]
     public async Task Roles_and_prefixes_hold(string token, string command, bool isAllowed)
     {
         var client = await ConnectAsync(await SecuredAsync());
         await client.AskAsync($"AUTH {token}");
         Assert.Matches(isAllowed ? "^[+$*]" : "^-NOPERM", await client.AskAsync(command));
         if (!isAllowed) Assert.Equal("+OK | :0", await client.AskAsync("AUTH admin", "DBSIZE"));
+    }
+
+    [Fact]
+    public async Task A_token_with_prefixes_reaches_no_other_database_and_no_other_channel()
+    {
+        var node = await SecuredAsync();
+        var (client, admin) = (await ConnectAsync(node), await ConnectAsync(node));
+        Assert.Matches(@"^\+OK \| \+OK \| -NOPERM", await client.AskAsync("AUTH app", "SELECT 1", "GET app/a"));
+        await client.AskAsync("PSUBSCRIBE +*");
+        Assert.Equal("+OK | :0", await admin.AskAsync("AUTH admin", "PUBLISH +secret x"));
     }
 
     [Fact]
@@ -76,6 +99,8 @@ public sealed class AuthTests : RespTest
         var node = await SecuredAsync();
         var (client, subscriber) = (await ConnectAsync(node), await ConnectAsync(node));
         Watch.Tell(new(WatchKind.Ready, "t"));
+        var listener = await ConnectAsync(node);
+        await listener.AskAsync("AUTH reader", "SUBSCRIBE news");
         await client.AskAsync("AUTH reader");
         await subscriber.AskAsync("AUTH reader", "SUBSCRIBE __keyspace@0__:k");
         await _system.CompareAndSetAsync(TokenTable.Name, new TokenTable([]).ToValue()!, 1, default);
@@ -83,6 +108,8 @@ public sealed class AuthTests : RespTest
         Watch.Tell(new(WatchKind.Put, "t", Key.From("k")));
         Assert.StartsWith("-NOAUTH", await client.AskAsync("GET k"));
         Assert.Equal(RespClient.Closed, await subscriber.ReadAsync());
+        Assert.Equal(0, await node.App.Services.GetRequiredService<ChannelHub>().PublishAsync("news"u8.ToArray(), []));
+        Assert.Equal(RespClient.Closed, await listener.ReadAsync());
     }
 
     private Task<RespNode> SecuredAsync() => StartAsync(time: _time, system: _system);

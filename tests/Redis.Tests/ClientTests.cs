@@ -16,7 +16,7 @@ public sealed class ClientTests : RespTest
     [Theory]
     [InlineData(RedisProtocol.Resp2)]
     [InlineData(RedisProtocol.Resp3)]
-    public async Task StackExchange_Redis_works_with_its_locks_and_is_refused_a_transaction(RedisProtocol protocol)
+    public async Task StackExchange_Redis_works_with_its_locks_and_transactions(RedisProtocol protocol)
     {
         await using var redis = await MultiplexAsync(protocol);
         var db = redis.GetDatabase();
@@ -30,15 +30,16 @@ public sealed class ClientTests : RespTest
         Assert.False(await db.LockReleaseAsync("lock", "you"));
         Assert.True(await db.LockReleaseAsync("lock", "me"));
 
-        var transaction = db.CreateTransaction();
-        _ = transaction.StringSetAsync("k0", "changed");
-        var refusal = await Assert.ThrowsAnyAsync<RedisException>(() => transaction.ExecuteAsync());
-        Assert.Contains("there are no transactions", refusal.Message);
-        var conditional = db.CreateTransaction();
-        conditional.AddCondition(StackExchange.Redis.Condition.KeyExists("k0"));
-        _ = conditional.StringSetAsync("k0", "changed");
-        await Assert.ThrowsAnyAsync<RedisException>(() => conditional.ExecuteAsync());
-        Assert.Equal(1, await db.StringIncrementAsync("k0"));
+        var other = redis.GetDatabase(3);
+        foreach (var isFirst in new[] { true, false })
+        {
+            var transaction = other.CreateTransaction();
+            transaction.AddCondition(StackExchange.Redis.Condition.KeyNotExists("k0"));
+            _ = transaction.ScriptEvaluateAsync("return redis.call('incr', KEYS[1])", ["k0"]);
+            _ = transaction.SetAddAsync("set", "a");
+            Assert.Equal(isFirst, await transaction.ExecuteAsync());
+        }
+        Assert.Equal("1 0", $"{await other.StringGetAsync("k0")} {await db.StringGetAsync("k0")}");
     }
 
     [Fact]
@@ -102,22 +103,19 @@ public sealed class ClientTests : RespTest
         Assert.Equal("2\nf 2", await RunAsync("INCR a\nHGETALL b\n", "-3"));
     }
 
-    [NodeRedisFact]
-    public async Task The_client_for_Node_works()
+    [NodeFact("redis", "ioredis", "keyv", "@keyv/redis", "rate-limiter-flexible", "redlock")]
+    public Task The_libraries_for_Node_work() => RunAsync("node", "node.js");
+
+    [PythonFact("redis", "django", "django_redis", "flask_limiter")]
+    public Task The_libraries_for_Python_work() => RunAsync(PythonFactAttribute.Program, "python.py");
+
+    /// <summary>The script gets two nodes. An error that its library swallows would still be counted.</summary>
+    private async Task RunAsync(string program, string script)
     {
-        const string script = """
-            (async () => {
-              const redis = await require("redis").createClient({ url: process.argv[1] }).connect();
-              await Promise.all([redis.set("a", "1", { EX: 60 }), redis.hSet("b", { f: "2" })]);
-              const refusal = await redis.multi().del("a").exec().catch(error => error.message.slice(0, 9));
-              const keys = [];
-              for await (const page of redis.scanIterator({ COUNT: 1 })) keys.push(page);
-              console.log([await redis.incr("a"), (await redis.hGetAll("b")).f, keys.flat(), refusal].join(" "));
-              await redis.quit();
-            })();
-            """;
-        var run = await ProgramRun.EndAsync(new("node", ["-e", script, $"redis://{(await StartAsync()).Address}"]));
-        Assert.Equal("2 2 a,b ERR MULTI", run.Output + run.Error);
+        var (nodes, file) = (await StartTwoAsync(), Path.Combine(AppContext.BaseDirectory, "Libraries", script));
+        var run = await ProgramRun.EndAsync(new(program, [file, .. nodes.Select(node => node.Address)]));
+        Assert.True(run is { Code: 0, Output: "done" }, $"{run}");
+        Assert.Empty(nodes.SelectMany(node => node.Refused.Counts));
     }
 
     private static (HookedStore Store, Task Extended) Extensions()
@@ -144,11 +142,30 @@ public sealed class ClientTests : RespTest
     }
 }
 
-/// <summary>Skipped, with the reason, unless NODE_PATH names a folder with the npm package "redis".</summary>
-public sealed class NodeRedisFactAttribute : FactAttribute
+/// <summary>Skipped, with the reason, unless NODE_PATH names folders with these npm packages.</summary>
+public sealed class NodeFactAttribute : FactAttribute
 {
-    public NodeRedisFactAttribute() => Skip = (Environment.GetEnvironmentVariable("NODE_PATH") ?? "")
-        .Split(Path.PathSeparator).Any(folder => File.Exists(Path.Combine(folder, "redis", "package.json")))
-        ? null
-        : "The npm package redis is not in NODE_PATH.";
+    public NodeFactAttribute(params string[] packages)
+    {
+        var folders = (Environment.GetEnvironmentVariable("NODE_PATH") ?? "").Split(Path.PathSeparator);
+        Packages = packages;
+        var missing = packages.Where(name => !folders.Any(one => File.Exists(Path.Combine(one, name, "package.json"))));
+        Skip = missing.Any() ? $"NODE_PATH lacks the npm packages {string.Join(", ", missing)}." : null;
+    }
+
+    public string[] Packages { get; }
+}
+
+/// <summary>Skipped, with the reason, unless KV_PYTHON names a Python, which must have these modules.</summary>
+public sealed class PythonFactAttribute : FactAttribute
+{
+    public PythonFactAttribute(params string[] modules)
+    {
+        Modules = modules;
+        Skip = File.Exists(Program) ? null : $"KV_PYTHON does not name a Python with {string.Join(", ", modules)}.";
+    }
+
+    public static string Program => Environment.GetEnvironmentVariable("KV_PYTHON") ?? "";
+
+    public string[] Modules { get; }
 }

@@ -14,7 +14,10 @@ public sealed class CommandTests : RespTest
         .Select(part => part.TrimEnd().Split('\n'))
         .ToDictionary(lines => lines[0][2..], lines => lines[1..].Select(line => line.Split("  =>  ")).ToArray());
 
-    /// <summary>k: a key; n: a small number; v: a value; p: a pattern; o and e: options of SET and of EXPIRE.</summary>
+    /// <summary>
+    /// k: a key; n: a small number; v: a value; p: a pattern; s and r: a score and a bound; o, e and z: options of SET,
+    /// EXPIRE and ZADD.
+    /// </summary>
     private static readonly string[] Shapes =
     [
         "GET k", "SET k v", "SET k v o", "SET k v o o", "GETDEL k", "DEL k k", "DELEX k IFEQ v", "APPEND k v", "INCR k",
@@ -22,9 +25,21 @@ public sealed class CommandTests : RespTest
         "EXPIREAT k 4102444800 e", "EXPIREAT k 4102444900 e", "EXPIRETIME k", "HSET k v v", "HDEL k v v", "HGETALL k",
         "HINCRBY k v n", "HSCAN k 0 MATCH p", "RPUSH k v v v", "LPUSH k v", "LPOP k n", "RPOP k", "LRANGE k n n",
         "LTRIM k n n", "LREM k n v", "LSET k n v", "LINDEX k n", "LINSERT k AFTER v v",
+        "MSETNX k v k v", "RENAME k k", "RENAMENX k k", "COPY k k", "COPY k k REPLACE", "EXISTS k k", "LPOS k v RANK n",
+        "LMOVE k k LEFT RIGHT", "RPOPLPUSH k k", "LMPOP 2 k k LEFT COUNT n", "SADD k v v", "SREM k v", "SCARD k",
+        "SMOVE k k v", "SMISMEMBER k v v", "SINTERSTORE k k k", "SUNIONSTORE k k k", "SDIFFSTORE k k k",
+        "SINTERCARD 2 k k", "ZADD k s v s v", "ZADD k z z s v", "ZINCRBY k s v", "ZREM k v", "ZRANK k v",
+        "ZRANGE k n n WITHSCORES", "ZREVRANGE k n n", "ZRANGE k r r BYSCORE REV LIMIT n n", "ZCOUNT k r r",
+        "ZREMRANGEBYSCORE k r r", "ZREMRANGEBYRANK k n n", "ZRANGESTORE k k n n", "ZPOPMIN k", "ZPOPMAX k n",
+        "ZUNIONSTORE k 2 k k WEIGHTS n n", "ZINTER 2 k k AGGREGATE MAX WITHSCORES", "ZDIFF 2 k k WITHSCORES",
+        "MULTI", "EXEC", "EXEC", "DISCARD",
+        "EVAL 'return {redis.pcall(\"rpush\",KEYS[1],ARGV[1]..1/3),redis.pcall(\"incr\",KEYS[2])}' 2 k k v",
     ];
 
     public static TheoryData<string> Names => [.. Parts.Keys];
+
+    /// <summary>The parts that a cluster without transactions can answer.</summary>
+    public static TheoryData<string> OfSingleKeys => [.. Parts.Keys.TakeWhile(name => name != "Sets")];
 
     [Theory]
     [MemberData(nameof(Names))]
@@ -33,7 +48,7 @@ public sealed class CommandTests : RespTest
 
     /// <summary>The store refuses every change that is no compare-and-set, so each command runs its handler.</summary>
     [Theory]
-    [MemberData(nameof(Names))]
+    [MemberData(nameof(OfSingleKeys))]
     public async Task A_handler_does_to_a_draft_what_its_shortcut_does_to_the_store(string part)
     {
         var time = new FakeTimeProvider();
@@ -97,9 +112,10 @@ public sealed class CommandTests : RespTest
     }
 
     [Theory]
-    [InlineData("SADD s a", "SADD is not supported by OrleansKv: use the fields of a hash")]
-    [InlineData("EVAL 'return 1' 0", "this script is not supported")]
-    [InlineData("SUBSCRIBE news", "subscribe to __keyspace@0__:KEY")]
+    [InlineData("BLPOP l 0", "BLPOP is not supported by OrleansKv: no command blocks")]
+    [InlineData("SUBSCRIBE __keyevent@0__:hset", "there are set, del and expired")]
+    [InlineData("PUBLISH __keyspace@0__:k set", "choose another name")]
+    [InlineData("COPY a b DB 1", "nothing is atomic across databases")]
     [InlineData("CONFIG SET maxmemory 1", "cluster file")]
     [InlineData("CONFIG SET notify-keyspace-events ''", "always g$xKE")]
     [InlineData("CONFIG SET notify-keyspace-events xg", "always g$xKE")]
@@ -120,9 +136,30 @@ public sealed class CommandTests : RespTest
             "CONFIG SET notify-keyspace-events Ex"));
 
     [Fact]
-    public async Task No_change_of_a_refused_transaction_is_applied() => Assert.Matches(
-        @"^-ERR MULTI is not supported.* \| -ERR not carried out.* \| -EXECABORT .* \| :0 \| \+OK$",
-        await (await ConnectAsync()).AskAsync("MULTI", "SET k v", "EXEC", "EXISTS k", "SET k v"));
+    public async Task A_refused_command_is_counted_by_name_and_logged_once()
+    {
+        var node = await StartAsync();
+        await (await ConnectAsync(node)).AskAsync(
+            "XADD s * a 1", "xadd s * a 2", "JSON.GET k", "s3cr3t", "GET", "COMMAND DOCS", "MULTI", "KEYS *", "EXEC",
+            "EVAL \"pcall(redis.call, 'get', 'k')\" 0");
+        Assert.Equal(
+            "(others) 1, EVAL with an undeclared key 1, JSON.GET 1, KEYS in MULTI 1, XADD 2",
+            string.Join(", ", node.Refused.Counts.Select(one => $"{one.Key} {one.Value}")));
+        Assert.Single(Refusals.Errors, line => line.Contains("refused XADD from 127.0.0.1"));
+    }
+
+    [Fact]
+    public void A_score_is_read_back_as_it_was_printed()
+    {
+        foreach (var seed in Fuzz.Seeds(5000, inputs: 1))
+        {
+            var random = new Random(seed);
+            var score = seed % 2 == 0
+                ? BitConverter.Int64BitsToDouble(random.NextInt64(0x7ff0_0000_0000_0001))
+                : random.Next(-1000, 1000) * Math.Pow(10, random.Next(-12, 28));
+            Assert.True(Scores.TryParse(Scores.Format(score), out var read) && read == score, $"{score}");
+        }
+    }
 
     [Fact]
     public async Task Both_doors_show_the_same_bytes()
@@ -131,6 +168,10 @@ public sealed class CommandTests : RespTest
         var redis = await ConnectAsync(node);
         using var http = new HttpClient { BaseAddress = node.Http };
         http.DefaultRequestHeaders.Accept.Add(new(Value.Binary));
+        await redis.AskAsync("SADD s a \"\\xff\"", "ZADD z inf b 1.5 a", "SELECT 2", "SET k v", "SELECT 0");
+        Assert.Equal("""["a","base64:/w=="]""", await http.GetStringAsync("s"));
+        Assert.Equal("""{"a":"1.5","b":"inf"}""", await http.GetStringAsync("z"));
+        Assert.Equal("v", await http.GetStringAsync("_/apps/redis.db2/k"));
         await redis.AskAsync("SET bytes \"\\x00\\xff\"", "HSET h name \"Zo\\xc3\\xab\" photo \"\\xff\"", "RPUSH l a b");
         Assert.Equal([0, 255], await http.GetByteArrayAsync("bytes"));
         Assert.Equal("""{"name":"Zoë","photo":"base64:/w=="}""", await http.GetStringAsync("h"));
@@ -175,10 +216,10 @@ public sealed class CommandTests : RespTest
         foreach (var row in Parts[part]) Assert.Equal((row[0], row[1]), (row[0], await client.AskAsync(row[0])));
     }
 
-    /// <summary>All commands of a seed are sent together: the order within each key is tested as well.</summary>
+    /// <summary>All commands of a seed are sent together: their order is tested as well.</summary>
     private static async Task CompareAsync(RespClient real, RespClient own)
     {
-        foreach (var seed in Fuzz.Seeds(60, inputs: 100))
+        foreach (var seed in Fuzz.Seeds(200, inputs: 100))
         {
             var random = new Random(seed);
             string One(params string[] choices) => choices[random.Next(choices.Length)];
@@ -189,14 +230,18 @@ public sealed class CommandTests : RespTest
                 "v" => One("1", "x", "xy", "''", "\"\\xff\""),
                 "p" => "'" + string.Concat(Enumerable.Range(0, 3).Select(_ => One("*", "x", "?", "[^1]", "\\y"))) + "'",
                 "o" => One("NX", "XX", "GET", "KEEPTTL", "EXAT 4102444850", "IFEQ x", "IFNE x"),
+                "s" => One("1", "-2.5", "0.1", "1e17", "inf"),
+                "r" => One("1", "(1", "-inf", "+inf", "(0.1"),
+                "z" => One("NX", "XX", "GT", "LT", "CH", "INCR"),
                 "e" => One("NX", "XX", "GT", "LT", ""),
                 _ => word,
             };
-            string[] lines = ["FLUSHALL", .. Enumerable.Range(0, 100)
-                .Select(_ => string.Join(' ', One(Shapes).Split(' ').Select(Fill)))];
+            string[] lines = ["FLUSHALL", $"SELECT {seed % 2}", $"HELLO {One("2", "3")}", .. Enumerable.Range(0, 100)
+                .Select(_ => string.Join(' ', One(Shapes).Split(' ').Select(Fill))), "EXEC"];
             var (expected, actual) = (await real.AskAsync(lines), await own.AskAsync(lines));
             foreach (var (line, one, other) in lines.Zip(expected.Split(" | "), actual.Split(" | ")))
-                Assert.True(one == other, $"Seed {seed}, {line}: Redis answers {one}, and the port {other}");
+                Assert.True(one == other || line.StartsWith("HELLO", StringComparison.Ordinal),
+                    $"Seed {seed}, {line}: Redis answers {one}, and the port {other}");
         }
     }
 

@@ -22,8 +22,9 @@ public sealed class ConnectionTests : RespTest
     };
 
     [Fact]
-    public async Task Commands_run_side_by_side_except_on_one_key_and_around_a_flush()
+    public async Task Ordered_by_key_commands_run_side_by_side_except_on_one_key_and_around_a_flush()
     {
+        OrdersByKey = true;
         var client = await ConnectAsync(await StartAsync(_store));
         var replies = client.AskAsync(
             "SET slow 1", "INCR slow", "MGET b slow", "SET b 1", "SET c 1", "FLUSHALL", "SET d 1", "DBSIZE");
@@ -131,7 +132,7 @@ public sealed class ConnectionTests : RespTest
     [Fact]
     public async Task Both_doors_share_the_budgets_of_the_node()
     {
-        Limits.MaxRequests = 1;
+        (Limits.MaxRequests, OrdersByKey) = (1, true);
         var time = new FakeTimeProvider();
         var node = await StartAsync(_store, time);
         var (client, other) = (await ConnectAsync(node), await ConnectAsync(node));

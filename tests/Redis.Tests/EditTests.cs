@@ -10,6 +10,9 @@ public sealed class EditTests : RespTest
     private int _changes;
     private ulong _overtaken;
 
+    /// <summary>So that each command of a pipeline is carried out by itself.</summary>
+    public EditTests() => OrdersByKey = true;
+
     [Fact]
     public async Task A_change_between_the_read_and_the_write_is_not_lost()
     {

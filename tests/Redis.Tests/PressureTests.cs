@@ -12,16 +12,19 @@ public sealed class PressureTests : RespTest
     private readonly FakeTimeProvider _time = new();
 
     [Theory]
-    [InlineData("EXEC")]
-    [InlineData("DISCARD")]
-    public async Task A_transaction_begins_and_ends_even_if_the_node_has_no_room_for_that(string end)
+    [InlineData("EXEC", "-ERR EXEC without MULTI")]
+    [InlineData("SET other v", "-EXECABORT")]
+    public async Task No_part_of_a_transaction_is_applied_if_the_node_has_no_room_for_another(
+        string refused, string next)
     {
         var node = await StartAsync(time: _time);
         var client = await ConnectAsync(node);
-        Assert.StartsWith("-TRYAGAIN", await WithRoomAsync(node, 0, () => client.AskAsync("MULTI")));
-        Assert.StartsWith("-ERR not carried out", await client.AskAsync("SET k v"));
-        Assert.StartsWith("-TRYAGAIN", await WithRoomAsync(node, 0, () => client.AskAsync(end)));
-        Assert.Equal("+OK", await client.AskAsync("SET k v NX"));
+        Assert.Equal("+OK | +QUEUED", await client.AskAsync("MULTI", "SET k v"));
+        node.Admission.Take(Limits.MaxRequestBytes);
+        var reply = await WhileTimePassesAsync(_time, client.AskAsync(refused));
+        node.Admission.Return(Limits.MaxRequestBytes);
+        Assert.StartsWith("-TRYAGAIN", reply);
+        Assert.Matches($@"^{next}.* \| \+OK$", await client.AskAsync("EXEC", "SET k v NX"));
     }
 
     [Fact]
@@ -33,21 +36,19 @@ public sealed class PressureTests : RespTest
         await client.SendAsync("*1\r\n$5\r\nMU");
         await Poll.UntilAsync("it is kept", () => node.Admission.Bytes == Limits.MaxRequestBytes + 2);
         node.Admission.Return(Limits.MaxRequestBytes);
-        Assert.Matches(@"^-ERR MULTI .* \| -ERR not carried out", await client.AskAsync("LTI", "SET k v"));
+        Assert.Equal("+OK | +QUEUED", await client.AskAsync("LTI", "SET k v"));
     }
 
-    /// <remarks>Otherwise go-redis takes the second reply for that of its next command.</remarks>
     [Fact]
-    public async Task The_refusal_of_MULTI_waits_for_the_reply_to_a_request_that_began_with_it()
+    public async Task Large_replies_of_an_ordered_pipeline_all_arrive_although_they_exceed_the_share_of_a_client()
     {
-        var node = await StartAsync(time: _time);
-        var (client, other) = (await ConnectAsync(node), await ConnectAsync(node));
-        await client.SendAsync("MULTI\r\n" + RespClient.Frame("SET", "k", Large)[..^2]);
-        await Poll.UntilAsync("it is kept", () => node.Admission.Bytes >= Large.Length);
-        Assert.Equal("+PONG", await other.AskAsync("PING"));
-        Assert.Equal(0, client.Socket.Available);
-        await client.SendAsync("\r\n");
-        Assert.Matches(@"^-ERR MULTI .* \| -ERR not carried out", await client.ReadAsync(2));
+        (Limits.MaxBatchAnswerBytes, Limits.MaxRequestBytes) = (1024 * 1024, 4 * 1024 * 1024);
+        var client = await ConnectAsync(await StartAsync(time: _time));
+        string[] keys = [.. Enumerable.Range(0, 60).Select(i => $"k{i}")];
+        await client.AskAsync([.. keys.Select(key => $"SETRANGE {key} {Large.Length} x")]);
+        await client.SendAsync(string.Concat(keys.Select(key => $"GETDEL {key}\r\n")));
+        foreach (var _ in keys) Assert.StartsWith($"${Large.Length + 1} ", await client.ReadAsync());
+        Assert.Equal(":0", await client.AskAsync("DBSIZE"));
     }
 
     [Theory]
@@ -138,6 +139,7 @@ public sealed class PressureTests : RespTest
         string command, string left)
     {
         (Limits.MaxBatchAnswerBytes, Limits.MaxRequestBytes) = (1024 * 1024, 4 * 1024 * 1024);
+        OrdersByKey = true;
         var (begun, released) = (new TaskCompletionSource(), new TaskCompletionSource());
         var store = new HookedStore();
         var node = await StartAsync(store, _time);

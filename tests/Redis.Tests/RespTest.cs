@@ -5,13 +5,17 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.Redis;
+using OrleansKv.Redis.Commands;
 
 namespace OrleansKv.Redis.Tests;
 
 /// <summary>Both doors of a node in a real server, on free ports of the loopback.</summary>
-public sealed record RespNode(WebApplication App, string Address, Uri Http, NodeLog Log)
+public sealed record RespNode(WebApplication App, string Address, Uri Http, NodeLog Log, MemoryPeer Peer)
 {
+    public FixedView View => (FixedView)App.Services.GetRequiredService<IClusterView>();
+
+    public RefusedCommands Refused => App.Services.GetRequiredService<RefusedCommands>();
+
     internal Admission Admission => App.Services.GetRequiredService<StoreEngine>().Admission;
 }
 
@@ -23,7 +27,12 @@ public abstract class RespTest : IAsyncLifetime
 
     protected ScriptedWatch Watch { get; } = new();
 
+    protected NodeLog Refusals { get; } = new(LogLevel.Warning);
+
     protected LimitOptions Limits { get; } = new();
+
+    /// <summary>Of the nodes that start from now on.</summary>
+    protected bool OrdersByKey { get; set; }
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -65,15 +74,32 @@ public abstract class RespTest : IAsyncLifetime
         });
         builder.Logging.AddProvider(log);
         var engine = TestEngine.Over(store ?? new MemoryStore(time), time, Limits, watch ?? Watch, system);
+        var peer = new MemoryPeer($"{(char)('A' + _nodes.Count)}", _nodes);
+        var view = new FixedView();
+        view.Status = view.Status with { Node = peer.Name };
+        var refused = new RefusedCommands(new LoggerFactory([Refusals]));
+        var hosting = new RedisHosting(() => time.GetUtcNow().ToUnixTimeMilliseconds(), _ => _ => { })
+        {
+            Address = new($"kv-{peer.Name}", 6379),
+            OrdersByKey = OrdersByKey,
+        };
         builder.Services.AddEngine(engine)
-            .AddSingleton<IClusterView>(new FixedView()).AddSingleton<IClusterControl>(new ScriptedControl())
+            .AddSingleton<IClusterView>(view).AddSingleton<IClusterControl>(new ScriptedControl())
             .AddKeyValueApi()
-            .AddRedis(new(() => time.GetUtcNow().ToUnixTimeMilliseconds(), _ => _ => { }));
+            .AddRedis(hosting, peer, refused);
         var app = builder.Build();
         app.MapKeyValueApi();
         await app.StartAsync();
-        _nodes.Add(new(app, $"{listeners[0].IPEndPoint}", new($"http://{listeners[1].IPEndPoint}"), log));
+        _nodes.Add(new(app, $"{listeners[0].IPEndPoint}", new($"http://{listeners[1].IPEndPoint}"), log, peer));
         return _nodes[^1];
+    }
+
+    /// <summary>Two nodes of one store. Their time stands still, so that no limit applies on a busy machine.</summary>
+    protected async Task<RespNode[]> StartTwoAsync()
+    {
+        var time = new FakeTimeProvider(DateTimeOffset.UtcNow);
+        var store = new MemoryStore(time);
+        return [await StartAsync(store, time), await StartAsync(store, time)];
     }
 
     /// <param name="node">Null: a new one.</param>
@@ -83,6 +109,26 @@ public abstract class RespTest : IAsyncLifetime
         lock (_clients) _clients.Add(client);
         return client;
     }
+}
+
+/// <summary>Messages between the nodes of a test.</summary>
+public sealed class MemoryPeer(string name, List<RespNode> nodes) : IPeerMessages
+{
+    private Func<byte[], Task<byte[]>>? _answer;
+
+    public string Name => name;
+
+    /// <summary>It answers no other node.</summary>
+    public bool IsSilent { get; set; }
+
+    public async Task<IReadOnlyDictionary<string, byte[]>> AskAllAsync(byte[] message)
+    {
+        MemoryPeer[] others = [.. nodes.Select(node => node.Peer).Where(peer => peer != this && !peer.IsSilent)];
+        var answers = await Task.WhenAll([.. others.Select(peer => peer._answer!(message))]);
+        return others.Select(peer => peer.Name).Zip(answers).ToDictionary();
+    }
+
+    public void Listen(Func<byte[], Task<byte[]>> answer) => _answer = answer;
 }
 
 /// <summary>A store in memory whose calls a test can hold back, or end otherwise.</summary>

@@ -54,12 +54,14 @@ internal static class Comparison
 }
 
 /// <param name="Commands">In one operation of the generator.</param>
-internal sealed record Turn(string Name, Cluster Cluster, LoadTarget Target, Workload Workload, int Commands = 1)
+internal sealed record Turn(
+    string Name, Cluster Cluster, LoadTarget Target, Workload Workload, int Commands = 1,
+    int Connections = Comparison.Clients)
 {
     public List<double> Rates { get; } = [];
 
     public long Errors { get; set; }
 
     public Task<LoadResult> RunAsync(TimeSpan time) =>
-        new Generator(Target, Workload).ClosedAsync(Comparison.Clients, time);
+        new Generator(Target, Workload).ClosedAsync(Connections, time);
 }

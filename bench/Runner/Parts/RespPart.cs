@@ -7,6 +7,8 @@ namespace OrleansKv.Runner.Parts;
 internal static class RespPart
 {
     private const int Depth = 16;
+    private const int Window = 128;
+    private const string Script = "EVAL \"return redis.call('incr', KEYS[1])\" 1 n";
 
     public static async Task RunAsync(Options options)
     {
@@ -24,8 +26,16 @@ internal static class RespPart
             new("GET, 16 in a pipeline", store, piped, gets, Depth),
             new("etcd, put", etcd, OwnOf(etcd), puts), new("etcd, get", etcd, OwnOf(etcd), gets),
             new("Redis, 16 SET and WAIT 1", redis, waiting, puts, Depth),
+            new("16 SETs, ordered by key", store, Piped(Depth, first: "CLIENT ORDER KEY"), puts, Depth),
+            new("one client, SET", store, single, puts, Connections: 1),
+            new("one client, 128 SETs", store, Piped(Window), puts, Window, Connections: 1),
+            new("INCR", store, Piped(1, read: "INCR n"), gets),
+            new("a script with INCR", store, Piped(1, read: Script), gets),
         ];
-        await Comparison.RunAsync(options, puts, loads, [(0, 1), (0, 4), (2, 6), (3, 5)]);
+        await Comparison.RunAsync(options, puts, loads, [(0, 1), (0, 4), (2, 6), (3, 5), (2, 7), (9, 8), (11, 10)]);
+
+        LoadTarget Piped(int depth, string? first = null, string? read = null) =>
+            new(store.RedisPorts, Protocol.RedisPipelined(depth, options.Keys, false, first, read));
     }
 
     private static LoadTarget OwnOf(Cluster cluster) => new(cluster.Nodes, cluster.Protocol);

@@ -157,6 +157,12 @@ internal sealed partial class Examination(
             yield return new(
                 $"{stuck.TrimEnd('.')}.",
                 "Until then the key cannot be changed. Start the nodes that are down, and free disk space.", true);
+        if (node.RefusedRedisCommands is { Count: > 0 } refused)
+            yield return new(
+                $"The Redis port of {name} has refused commands that it does not support: "
+                + string.Join(", ", refused.Select(one => $"{one.Key} ({one.Value:N0})")) + ".",
+                "Libraries may ignore such errors, and then lose data silently. The node's log names the clients, and"
+                + " docs/redis.md what is supported. The counts begin with the start of the node.");
         foreach (var finding in Disk(node)) yield return finding;
         if (node.CertificateExpires is { } expires && expires - now < CertificateWarning)
             yield return new(

@@ -9,16 +9,18 @@ public static class DraftTransaction
     /// Gets a draft and the version of each key, and returns whether the drafts are to be stored. It may be called
     /// several times, each time with newer drafts. Others wait for it: after a second they abort it.
     /// </param>
+    /// <param name="givesWay">See <see cref="TransactionPlan.GivesWay"/>.</param>
     /// <returns>
     /// Committed if what its last call saw and did is true, also if there was nothing to store. TooLong if it reads or
     /// writes too much.
     /// </returns>
     public static async ValueTask<Result<WriteResult>> EditTogetherAsync(
         this StoreEngine engine, Caller caller, IReadOnlyList<Key> keys, IReadOnlySet<int> mayWrite,
-        Func<IReadOnlyList<KeyDraft>, IReadOnlyList<KeyVersion>, ValueTask<bool>> apply)
+        Func<IReadOnlyList<KeyDraft>, IReadOnlyList<KeyVersion>, ValueTask<bool>> apply, bool givesWay = false)
     {
         Refusal? refusal = null;
-        var ended = await engine.TransactAsync(caller, new(keys, mayWrite, DecideAsync), CancellationToken.None);
+        var plan = new TransactionPlan(keys, mayWrite, DecideAsync) { GivesWay = givesWay };
+        var ended = await engine.TransactAsync(caller, plan, CancellationToken.None);
         return ended.Value is WriteResult.Committed && refusal is not null ? refusal : ended;
 
         async ValueTask<TransactionDecision> DecideAsync(IReadOnlyList<KeyState> found, UnixTime now)

@@ -23,6 +23,9 @@ public sealed record ClusterSettings(
     JsonElement? Limits = null, IReadOnlyList<string>? Hosts = null, LogLevel Level = LogLevel.Information,
     LogFormat Format = LogFormat.Text, DiskOptions? Disk = null, ClusterTls? Tls = null, bool Insecure = false)
 {
+    /// <summary>On the Redis port only commands on the same key keep their order.</summary>
+    public bool RedisOrdersByKey { get; init; }
+
     /// <exception cref="StartException">
     /// The file cannot be read, or has an invalid value.
     /// </exception>
@@ -48,7 +51,10 @@ public sealed record ClusterSettings(
             nodes!, MembershipOf(given, nodes!.Values), timing, ApiLimits(given), hosts,
             new LogOptions(given.Text("log.level") ?? new LogOptions().Level).Lowest,
             Enum.Parse<LogFormat>(given.Text("log.format") ?? new LogOptions().Format, ignoreCase: true),
-            given.Section<DiskOptions>("disk"), tls, given["insecure"]?.Value.GetValue<bool>() ?? false);
+            given.Section<DiskOptions>("disk"), tls, given["insecure"]?.Value.GetValue<bool>() ?? false)
+        {
+            RedisOrdersByKey = "key".Equals(given.Text("redisOrder"), StringComparison.OrdinalIgnoreCase),
+        };
     }
 
     /// <returns>

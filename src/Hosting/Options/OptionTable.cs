@@ -39,6 +39,7 @@ public sealed class OptionTable(object? limits = null)
         new("nodes", OptionKind.Nodes, "hosts, or nodes with addresses", ""),
         new("hosts", OptionKind.List, "host names", ""),
         new("redis", OptionKind.Text, "a host and a port", "no Redis port"),
+        new("redisOrder", OptionKind.Text, "connection, key", "connection") { Words = ["connection", "key"] },
         .. Section("tls", new ClusterTls()),
         new("membership", OptionKind.Text, "quorum, none, or a database", "quorum")
         {

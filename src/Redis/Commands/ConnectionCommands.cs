@@ -7,24 +7,18 @@ namespace OrleansKv.Redis.Commands;
 /// <summary>Commands that concern the connection.</summary>
 internal static class ConnectionCommands
 {
-    public const string NoTransactions = "there are no transactions; change one key atomically with SET IFEQ or DELEX";
-
     private const string BadCharacters = "cannot contain spaces, newlines or special characters.";
 
     public static readonly RedisCommand[] All =
     [
         RedisCommand.Plain("ping", -1, Ping) with { IsForSubscribers = true },
         RedisCommand.Plain("echo", 2, call => Bulk(call[1])),
-        RedisCommand.Plain("select", 2, Select) with { RunsAlone = true },
-        RedisCommand.Plain("client", -2, Client) with { RunsAlone = true },
+        RedisCommand.Alone("select", 2, Role.Read, Select) with { OnDrafts = SelectAgain },
+        RedisCommand.Alone("client", -2, Role.Read, call => new(Client(call))) with { NoScript = true },
         RedisCommand.Alone("auth", -2, Role.None, AuthenticateAsync),
         RedisCommand.Alone("hello", -1, Role.None, HelloAsync),
         RedisCommand.Alone("reset", 1, Role.None, ResetAsync) with { IsForSubscribers = true },
         RedisCommand.Alone("quit", -1, Role.None, Quit) with { IsForSubscribers = true },
-        RedisCommand.Plain("multi", 1, RefuseTransaction) with { RunsAlone = true, OpensTransaction = true },
-        EndOfTransaction("exec", Error($"EXECABORT Transaction discarded because of: {NoTransactions}")),
-        EndOfTransaction("discard", Ok),
-        RedisCommand.Plain("unwatch", 1, _ => Ok),
     ];
 
     public static CommandException NoSubcommand(RedisCall call) =>
@@ -41,8 +35,16 @@ internal static class ConnectionCommands
         _ => Status("PONG"),
     };
 
-    private static RespReply Select(RedisCall call) =>
-        call.Integer(1) == 0 ? Ok : throw new CommandException("ERR DB index is out of range");
+    private static ValueTask<RespReply> Select(RedisCall call)
+    {
+        call.Session.Database = Databases.Of(call, 1);
+        return new(Ok);
+    }
+
+    /// <summary>StackExchange.Redis repeats its choice after a script, also within a transaction.</summary>
+    private static RespReply SelectAgain(RedisCall call, KeyDraft[] _) => Databases.Of(call, 1) == call.Session.Database
+        ? Ok
+        : throw CommandException.NotSupported("SELECT in MULTI or a script", Databases.AreApart);
 
     private static async ValueTask<RespReply> AuthenticateAsync(RedisCall call)
     {
@@ -72,7 +74,7 @@ internal static class ConnectionCommands
                 + " at the same time");
         (session.IsResp3, session.Name) = (version == 3, name);
         return Of(
-            RespType.Map, Bulk("server"), Bulk("redis"), Bulk("version"), Bulk(RedisNode.RedisVersion), Bulk("proto"),
+            RespType.Map, Bulk("server"), Bulk("redis"), Bulk("version"), Bulk(RedisLimits.RedisVersion), Bulk("proto"),
             version, Bulk("id"), session.Id, Bulk("mode"), Bulk("standalone"), Bulk("role"), Bulk("master"),
             Bulk("modules"), RespReply.Array());
     }
@@ -89,23 +91,10 @@ internal static class ConnectionCommands
         return new(Ok);
     }
 
-    /// <summary>
-    /// Clients send a whole transaction before they read. Its changes must be refused too, or they would be applied
-    /// one by one while the client sees an error.
-    /// </summary>
-    private static RespReply RefuseTransaction(RedisCall call) =>
-        throw CommandTable.NotSupported(call.Word(0), NoTransactions);
-
-    private static RedisCommand EndOfTransaction(string name, RespReply reply) =>
-        RedisCommand.Plain(name, 1, call => call.FollowsMulti ? reply : Error($"ERR {call.Word(0)} without MULTI")) with
-        {
-            RunsAlone = true,
-            OpensTransaction = false,
-        };
-
     private static RespReply Client(RedisCall call)
     {
         var session = call.Session;
+        session.IsOfSentinel ??= false;
         switch (call.Word(1), call.Count)
         {
             case ("ID", 2): return session.Id;
@@ -113,19 +102,24 @@ internal static class ConnectionCommands
             case ("INFO", 2):
                 return Verbatim(
                     $"id={session.Id} addr={session.Connection.RemoteEndPoint} laddr={session.Connection.LocalEndPoint}"
-                    + $" name={session.Name} db=0 user={session.User} resp={(session.IsResp3 ? 3 : 2)}"
-                    + $" lib-name={session.Library} lib-ver={session.LibraryVersion}\n");
+                    + $" name={session.Name} db={session.Database} user={session.User}"
+                    + $" resp={(session.IsResp3 ? 3 : 2)} lib-name={session.Library}"
+                    + $" lib-ver={session.LibraryVersion}\n");
             case ("SETNAME", 3): session.Name = NameOf(call, 2, "Client names"); break;
             case ("SETINFO", 4) when call.Word(2) == "LIB-NAME": session.Library = NameOf(call, 3, call.Text(2)); break;
             case ("SETINFO", 4) when call.Word(2) == "LIB-VER":
                 session.LibraryVersion = NameOf(call, 3, call.Text(2));
                 break;
             case ("SETINFO", 4): throw new CommandException($"ERR Unrecognized option '{call.Text(2)}'");
+            case ("ORDER", 3) when call.Word(2) is "KEY" or "CONNECTION":
+                session.OrdersByKey = call.Word(2) == "KEY";
+                break;
+            case ("ORDER", _): throw new CommandException("ERR use CLIENT ORDER CONNECTION or CLIENT ORDER KEY");
             case ("ID" or "GETNAME" or "INFO" or "SETNAME" or "SETINFO", _): throw SubcommandArity(call);
             case ("TRACKING" or "CACHING", _):
-                throw CommandTable.NotSupported($"CLIENT {call.Word(1)}", "use keyspace notifications");
+                throw CommandException.NotSupported($"CLIENT {call.Word(1)}", "use keyspace notifications");
             case ("HELP" or "LIST" or "KILL" or "PAUSE" or "UNPAUSE" or "REPLY" or "NO-EVICT" or "NO-TOUCH", _):
-                throw CommandTable.NotSupported(
+                throw CommandException.NotSupported(
                     $"CLIENT {call.Word(1)}", "use CLIENT ID, INFO, GETNAME, SETNAME or SETINFO");
             default: throw NoSubcommand(call);
         }

@@ -43,6 +43,16 @@ internal sealed class GlobPattern(byte[] pattern, MatchBudget? budget = null)
         }
     }
 
+    /// <summary>Whether it can match a text that begins with this one.</summary>
+    public bool MayMatchAfter(string beginning)
+    {
+        var at = 0;
+        foreach (var one in Encoding.UTF8.GetBytes(beginning))
+            if (at < _pattern.Length && _pattern[at] == '*') return true;
+            else if (at == _pattern.Length || !MatchesOne(ref at, one)) return false;
+        return true;
+    }
+
     public bool Matches(string text) => Matches(Encoding.UTF8.GetBytes(text));
 
     /// <summary>Only the last star ever takes more, so no pattern takes exponential time.</summary>

@@ -25,11 +25,14 @@ internal static class HashCommands
         View("hlen", 2, (_, key) => key.Hash.Count),
         View("hexists", 3, (call, key) => Field(key, call[2]) is not null),
         View("hstrlen", 3, (call, key) => BytesOf(Field(key, call[2]) ?? "").Length),
-        View("hscan", -3, Scan),
+        View("hrandfield", -2, call => RandomPicks.Step(call, "WITHVALUES", key => [.. key.Hash.Keys], ValueOf)),
+        View("hscan", -3, call => ScanCommands.Whole(call, key => key.Hash.Keys, ValueOf)),
     ];
 
     private static string? Field(KeyDraft key, byte[] field) =>
         key.Hash.TryGetValue(Spell(field), out var value) ? value : null;
+
+    private static RespReply ValueOf(KeyDraft key, string field) => RespReply.Spelled(key.Hash[field]);
 
     private static IEnumerable<RespReply> Pairs(IEnumerable<KeyValuePair<string, string>> fields) =>
         fields.SelectMany(field => new[] { RespReply.Spelled(field.Key), RespReply.Spelled(field.Value) });
@@ -91,19 +94,4 @@ internal static class HashCommands
                 Set(key, call[2], Spell(sum));
                 return RespReply.Bulk(sum);
             });
-
-    /// <summary>Everything comes in the first page, as from a small hash of Redis.</summary>
-    private static KeyStep Scan(RedisCall call)
-    {
-        ScanCommands.CursorOf(call, 2);
-        return new(key =>
-        {
-            if (key.Hash.Count == 0) return RespReply.Array(RespReply.Bulk("0"), RespReply.Array());
-            var (pattern, _, _, hasValues) = ScanCommands.OptionsOf(call, 3);
-            var fields = key.Hash.Where(field => pattern.Matches(BytesOf(field.Key)));
-            return RespReply.Array(
-                RespReply.Bulk("0"),
-                RespReply.Array(hasValues ? Pairs(fields) : fields.Select(field => RespReply.Spelled(field.Key))));
-        });
-    }
 }

@@ -23,11 +23,11 @@ internal static class InfoCommands
     [
         RedisCommand.Plain("time", 1, Time),
         RedisCommand.Plain("info", -1, Info),
-        RedisCommand.Plain("config", -2, Config),
+        RedisCommand.Plain("config", -2, Config) with { NoScript = true, RunsAlone = true },
         RedisCommand.Plain("command", -1, Commands),
         RedisCommand.Plain("role", 1, _ => RespReply.Array(Bulk("master"), 0, RespReply.Array())),
         RedisCommand.Plain("cluster", -2, _ => Error("ERR This instance has cluster support disabled")),
-        RedisCommand.Plain("wait", 3, Wait) with { RunsAlone = true },
+        RedisCommand.Alone("wait", 3, Role.Read, call => new(Wait(call))),
     ];
 
     private static RespReply Number(long number) => Bulk(number.ToString(CultureInfo.InvariantCulture));
@@ -48,7 +48,7 @@ internal static class InfoCommands
         return call.Session.TakeFailure()
             ? throw new CommandException(
                 "ERR an earlier change on this connection was not stored, or may not have been: see its reply")
-            : call.Node.View.Status.Nodes.Count / 2;
+            : call.Node.View.Status.Nodes.Count(node => node.Voter) / 2;
     }
 
     private static RespReply Info(RedisCall call)
@@ -59,7 +59,8 @@ internal static class InfoCommands
         [
             ("Server",
             [
-                $"redis_version:{RedisNode.RedisVersion}", "redis_mode:standalone", "server_name:orleanskv",
+                $"redis_version:{RedisLimits.RedisVersion}", "server_name:orleanskv",
+                $"redis_mode:{(call.Session.IsOfSentinel == true ? "sentinel" : "standalone")}",
                 $"process_id:{Environment.ProcessId}",
                 $"tcp_port:{(call.Session.Connection.LocalEndPoint as IPEndPoint)?.Port}",
                 $"orleanskv_node:{status.Node}", $"orleanskv_ready:{(status.Ready ? 1 : 0)}",
@@ -85,10 +86,10 @@ internal static class InfoCommands
         ("SET", 4) when call.Text(2).Equals(Events, StringComparison.OrdinalIgnoreCase) =>
             call[3].AsSpan().ContainsAny("KE"u8) && !call[3].AsSpan().ContainsAnyExcept(Covered)
                 ? Ok
-                : throw CommandTable.NotSupported(
+                : throw CommandException.NotSupported(
                     $"this value of {Events}", $"it is always {EventFlags} (set, del and expired), so just subscribe"),
         ("GET", _) or ("SET", < 4) => throw ConnectionCommands.SubcommandArity(call),
-        ("SET" or "REWRITE" or "RESETSTAT" or "HELP", _) => throw CommandTable.NotSupported(
+        ("SET" or "REWRITE" or "RESETSTAT" or "HELP", _) => throw CommandException.NotSupported(
             $"CONFIG {call.Word(1)}", "read with CONFIG GET, and change options in the cluster file"),
         _ => throw ConnectionCommands.NoSubcommand(call),
     };
@@ -99,10 +100,11 @@ internal static class InfoCommands
         (string Name, RespReply Value)[] settings =
         [
             ("appendfsync", Bulk("always")), ("appendonly", Bulk("yes")), ("save", Bulk("")),
-            ("cluster-enabled", Bulk("no")), ("databases", Number(1)), ("timeout", Number(0)),
+            ("cluster-enabled", Bulk("no")), ("databases", Number(Databases.Count)), ("timeout", Number(0)),
             ("maxclients", Number(limits.MaxConnections)), ("proto-max-bulk-len", Number(limits.MaxValueBytes)),
             ("maxmemory", Number(0)), ("maxmemory-policy", Bulk("noeviction")), (Events, Bulk(EventFlags)),
         ];
+        call.Session.IsOfSentinel ??= false;
         var budget = new MatchBudget();
         var patterns = call.From(2)
             .Select(name => new GlobPattern([.. name.Select(one => (byte)char.ToLowerInvariant((char)one))], budget));
@@ -124,9 +126,10 @@ internal static class InfoCommands
         ("COUNT", 2) => CommandTable.All.Count,
         ("LIST", 2) => RespReply.Array(CommandTable.All.Keys.Select(name => Bulk(name))),
         ("COUNT", _) => throw ConnectionCommands.SubcommandArity(call),
-        // After this error redis-cli shows its own help, which is better than any that could be sent.
-        ("DOCS" or "HELP" or "GETKEYS" or "LIST", _) =>
-            throw CommandTable.NotSupported($"COMMAND {call.Word(1)}", "use COMMAND INFO, COUNT or LIST alone"),
+        // After this error redis-cli shows its own help. It asks at every start, so the refusal is not counted.
+        ("DOCS", _) => throw new CommandException("ERR COMMAND DOCS is not supported by OrleansKv: use COMMAND INFO"),
+        ("HELP" or "GETKEYS" or "LIST", _) =>
+            throw CommandException.NotSupported($"COMMAND {call.Word(1)}", "use COMMAND INFO, COUNT or LIST alone"),
         _ => throw ConnectionCommands.NoSubcommand(call),
     };
 
@@ -135,6 +138,7 @@ internal static class InfoCommands
         var (first, last, step) = command.Keys switch
         {
             KeyPlaces.First => (1, 1, 1),
+            KeyPlaces.Two => (1, 2, 1),
             KeyPlaces.All => (1, -1, 1),
             KeyPlaces.Pairs => (1, -1, 2),
             _ => (0, 0, 0),

@@ -3,7 +3,7 @@ using static OrleansKv.Redis.Commands.RedisCommand;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>Commands that delete keys, or ask whether they exist.</summary>
+/// <summary>Commands that delete, rename or copy keys, or ask whether they exist.</summary>
 internal static class KeyCommands
 {
     public static readonly RedisCommand[] All =
@@ -15,12 +15,15 @@ internal static class KeyCommands
         Each("exists", -2, Role.Read, (_, _) => new(key => key.Exists), Total),
         Each("touch", -2, Role.Read, (_, _) => new(key => key.Exists), Total),
         View("type", 2, (_, key) => RespReply.Status(key.Kind.Name())),
-        Alone("flushall", -1, Role.Admin, ClearAsync),
-        Alone("flushdb", -1, Role.Admin, ClearAsync),
+        Edit("rename", 3, KeyPlaces.Two, (_, keys) => Rename(keys[0], keys[1], replaces: true)),
+        Edit("renamenx", 3, KeyPlaces.Two, (_, keys) => Rename(keys[0], keys[1], replaces: false)),
+        Edit("copy", -3, KeyPlaces.Two, (call, keys) => Copy(call, keys[0], keys[1])),
+        Alone("flushall", -1, Role.Admin, call => ClearAsync(call, Enumerable.Range(0, Databases.Count))),
+        Alone("flushdb", -1, Role.Admin, call => ClearAsync(call, [call.Session.Database])),
     ];
 
     public static CommandException NoDigests(string option) =>
-        CommandTable.NotSupported(option, "compare the value itself with IFEQ or IFNE");
+        CommandException.NotSupported(option, "compare the value itself with IFEQ or IFNE");
 
     public static RespReply DeleteIf(KeyDraft key, bool holds)
     {
@@ -50,12 +53,46 @@ internal static class KeyCommands
 
     private static RespReply Total(List<RespReply> replies) => replies.Sum(reply => reply.Number);
 
-    private static async ValueTask<RespReply> ClearAsync(RedisCall call)
+    private static RespReply Rename(KeyDraft from, KeyDraft to, bool replaces)
+    {
+        if (!from.Exists) throw CommandException.NoSuchKey;
+        if (to.Exists && !replaces) return 0;
+        if (from == to) return RespReply.Ok;
+        to.CopyFrom(from);
+        from.Delete();
+        return replaces ? RespReply.Ok : 1;
+    }
+
+    private static RespReply Copy(RedisCall call, KeyDraft from, KeyDraft to)
+    {
+        var replaces = false;
+        for (var i = 3; i < call.Count; i++)
+            if (call.Word(i) == "REPLACE") replaces = true;
+            else if (call.Word(i) != "DB" || i + 1 == call.Count) throw CommandException.Syntax;
+            else if (Databases.Of(call, ++i) != call.Session.Database)
+                throw CommandException.NotSupported("COPY DB", Databases.AreApart);
+        if (from == to) throw new CommandException("ERR source and destination objects are the same");
+        if (!from.Exists || (to.Exists && !replaces)) return 0;
+        to.CopyFrom(from);
+        return 1;
+    }
+
+    /// <summary>Database 0 comes first, and by the store's clear: if that is refused, nothing is deleted.</summary>
+    private static async ValueTask<RespReply> ClearAsync(RedisCall call, IEnumerable<int> databases)
     {
         if (call.Count > 2 || (call.Count == 2 && call.Word(1) is not ("SYNC" or "ASYNC")))
             throw CommandException.Syntax;
         call.Audit();
-        CommandException.Checked(await call.Node.Engine.ClearAsync(call.Caller, 0, CancellationToken.None));
+        foreach (var caller in databases.Select(database => Databases.In(call.Caller, database)))
+            try
+            {
+                if (caller.Application is not null) await ScanCommands.DeleteAllAsync(call, caller);
+                else CommandException.Checked(await call.Node.Engine.ClearAsync(caller, 0, CancellationToken.None));
+            }
+            catch (CommandException e) when (caller.Application is not null && e.Kind != ErrorKind.Final)
+            {
+                throw CommandException.Unknown($"Some of the keys may be left: send it again. {e.Message}");
+            }
         return RespReply.Ok;
     }
 }

@@ -7,8 +7,6 @@ namespace OrleansKv.Redis.Commands;
 /// <summary>Commands on lists. A list is one value: each command reads all of it, and a change writes all.</summary>
 internal static class ListCommands
 {
-    private const string NotPositive = "ERR value is out of range, must be positive";
-
     public static readonly RedisCommand[] All =
     [
         Edit("lpush", -3, (call, key) => Push(call, key, atHead: true)),
@@ -21,22 +19,39 @@ internal static class ListCommands
         Edit("linsert", 5, Insert),
         Edit("lrem", 4, Remove),
         Edit("ltrim", 4, Trim),
+        Edit("lmove", 5, KeyPlaces.Two, (call, keys) => Move(call, keys[0], keys[1], IsLeft(call, 3), IsLeft(call, 4))),
+        Edit("rpoplpush", 3, KeyPlaces.Two, (call, keys) => Move(call, keys[0], keys[1], false, true)),
+        Edit("lmpop", -4, call => call.Counted(1, SyntaxError), PopFirst),
+        View("lpos", -3, Position),
         View("llen", 2, (_, key) => key.List.Count),
         View("lindex", 3, (call, key) => RespReply.Spelled(
             key.List.Count > 0 && IndexIn(key.List, call.Integer(2)) is { } index ? key.List[index] : null)),
         View("lrange", 4, Range),
     ];
 
+    /// <summary>Both ends belong to a range, and negative ones count from the tail.</summary>
+    public static (int First, int Count) RangeIn(int length, long start, long end)
+    {
+        var first = Math.Max(start < 0 ? length + start : start, 0);
+        var last = Math.Min(end < 0 ? length + end : end, length - 1);
+        return first > last ? (0, 0) : ((int)first, (int)(last - first + 1));
+    }
+
+    /// <summary>What follows the keys of LMPOP and ZMPOP: one of two words, and a count.</summary>
+    public static (bool IsFirst, long Count) PopOptions(RedisCall call, KeyDraft[] keys, string first, string second)
+    {
+        var at = 2 + keys.Length;
+        if (at == call.Count || (call.Word(at) != first && call.Word(at) != second)) throw CommandException.Syntax;
+        var hasCount = at + 2 < call.Count && call.Word(at + 1) == "COUNT";
+        var count = hasCount ? call.Integer(at + 2, 1, "ERR count should be greater than 0") : 1;
+        return call.Count == at + (hasCount ? 3 : 1) ? (call.Word(at) == first, count) : throw CommandException.Syntax;
+    }
+
     private static int? IndexIn(List<string> list, long index) =>
         index < -list.Count || index >= list.Count ? null : (int)(index < 0 ? list.Count + index : index);
 
-    /// <summary>Both ends belong to a range, and negative ones count from the tail.</summary>
-    private static (int First, int Count) RangeIn(List<string> list, long start, long end)
-    {
-        var first = Math.Max(start < 0 ? list.Count + start : start, 0);
-        var last = Math.Min(end < 0 ? list.Count + end : end, list.Count - 1);
-        return first > last ? (0, 0) : ((int)first, (int)(last - first + 1));
-    }
+    private static bool IsLeft(RedisCall call, int index) =>
+        call.Word(index) switch { "LEFT" => true, "RIGHT" => false, _ => throw CommandException.Syntax };
 
     private static int Push(RedisCall call, KeyDraft key, bool atHead)
     {
@@ -49,21 +64,71 @@ internal static class ListCommands
     private static KeyStep Pop(RedisCall call, bool atHead)
     {
         if (call.Count > 3) throw CommandException.Arity(call.Command.Name);
-        long? wanted = call.Count == 3 ? call.Integer(2, NotPositive) : null;
-        if (wanted < 0) throw new CommandException(NotPositive);
+        long? wanted = call.Count == 3 ? call.Positive(2) : null;
+        return new(key => key.List.Count == 0
+            ? wanted is null ? RespReply.Null : RespReply.NullArray
+            : Pop(call, key, atHead, wanted ?? 1, popped => wanted is null ? popped.Items[0] : popped));
+    }
+
+    private static RespReply PopFirst(RedisCall call, KeyDraft[] keys)
+    {
+        var (atHead, count) = PopOptions(call, keys, "LEFT", "RIGHT");
+        var index = Array.FindIndex(keys, key => key.List.Count > 0);
+        return index < 0
+            ? RespReply.NullArray
+            : Pop(call, keys[index], atHead, count, popped => RespReply.Array(RespReply.Bulk(call[2 + index]), popped));
+    }
+
+    private static RespReply Pop(
+        RedisCall call, KeyDraft key, bool atHead, long wanted, Func<RespReply, RespReply> replyOf)
+    {
+        var list = key.List;
+        var count = (int)Math.Min(wanted, list.Count);
+        var popped = list.GetRange(atHead ? 0 : list.Count - count, count);
+        if (!atHead) popped.Reverse();
+        var reply = call.Afford(replyOf(RespReply.Array(popped.Select(RespReply.Spelled))));
+        list.RemoveRange(atHead ? 0 : list.Count - count, count);
+        if (count > 0) key.Altered(ValueKind.List);
+        return reply;
+    }
+
+    private static RespReply Move(RedisCall call, KeyDraft from, KeyDraft to, bool fromHead, bool toHead)
+    {
+        if (from.List.Count == 0) return RespReply.Null;
+        var (target, index) = (to.List, fromHead ? 0 : from.List.Count - 1);
+        var element = from.List[index];
+        var reply = call.Afford(RespReply.Spelled(element));
+        from.List.RemoveAt(index);
+        target.Insert(toHead ? 0 : target.Count, element);
+        from.Altered(ValueKind.List);
+        to.Altered(ValueKind.List);
+        return reply;
+    }
+
+    private static KeyStep Position(RedisCall call)
+    {
+        var (element, rank, count, most) = (Spell(call[2]), 1L, (long?)null, 0L);
+        for (var i = 3; i < call.Count; i++)
+            switch (call.Word(i), i + 1 < call.Count)
+            {
+                case ("RANK", true) when (rank = call.Negatable(++i)) != 0: break;
+                case ("RANK", true):
+                    throw new CommandException(
+                        "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use"
+                        + " negative to start from the end of the list");
+                case ("COUNT", true): count = call.Integer(++i, 0, "ERR COUNT can't be negative"); break;
+                case ("MAXLEN", true): most = call.Integer(++i, 0, "ERR MAXLEN can't be negative"); break;
+                default: throw CommandException.Syntax;
+            }
         return new(key =>
         {
-            var list = key.List;
-            if (list.Count == 0) return wanted is null ? RespReply.Null : RespReply.NullArray;
-            var count = (int)Math.Min(wanted ?? 1, list.Count);
-            var popped = list.GetRange(atHead ? 0 : list.Count - count, count);
-            if (!atHead) popped.Reverse();
-            var reply = call.Afford(
-                wanted is null ? RespReply.Spelled(popped[0]) : RespReply.Array(popped.Select(RespReply.Spelled)));
-            list.RemoveRange(atHead ? 0 : list.Count - count, count);
-            if (count > 0) key.Altered(ValueKind.List);
-            return reply;
+            var all = Enumerable.Range(0, key.List.Count);
+            var found = (rank < 0 ? all.Reverse() : all).Take(OrAll(most)).Where(i => key.List[i] == element)
+                .Skip(int.CreateSaturating(Math.Abs(rank) - 1)).Select(i => (RespReply)i);
+            return count is { } many ? RespReply.Array(found.Take(OrAll(many))) : found.FirstOrDefault(RespReply.Null);
         });
+
+        static int OrAll(long count) => count == 0 ? int.MaxValue : int.CreateSaturating(count);
     }
 
     private static RespReply Set(RedisCall call, KeyDraft key)
@@ -107,7 +172,7 @@ internal static class ListCommands
         return new(key =>
         {
             var list = key.List;
-            var (first, count) = RangeIn(list, start, end);
+            var (first, count) = RangeIn(list.Count, start, end);
             if (count == list.Count) return RespReply.Ok;
             list.RemoveRange(first + count, list.Count - first - count);
             list.RemoveRange(0, first);
@@ -121,7 +186,7 @@ internal static class ListCommands
         var (start, end) = (call.Integer(2), call.Integer(3));
         return new(key =>
         {
-            var (first, count) = RangeIn(key.List, start, end);
+            var (first, count) = RangeIn(key.List.Count, start, end);
             return RespReply.Array(key.List.GetRange(first, count).Select(RespReply.Spelled));
         });
     }

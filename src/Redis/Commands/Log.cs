@@ -11,4 +11,9 @@ internal static partial class Log
 
     [LoggerMessage(281, LogLevel.Error, "Redis command {Command} failed because of an unexpected error")]
     public static partial void CommandFailed(ILogger log, Exception error, string command);
+
+    [LoggerMessage(282, LogLevel.Warning,
+        "The Redis port refused {Command} from {Address} ({Library}), and the client may ignore that: see"
+        + " docs/redis.md. Further refusals of it are only counted")]
+    public static partial void Refused(ILogger log, string command, IPAddress? address, string library);
 }

@@ -16,6 +16,9 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     private Caller? _caller;
     private long _held;
 
+    /// <summary>Its keys cannot be found. Redis says so when a command runs, and not when it is queued.</summary>
+    private CommandException? _malformed;
+
     public RedisNode Node => node;
 
     public RedisSession Session => session;
@@ -30,10 +33,19 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     /// <summary>Set by <see cref="Check"/>, unless the command needs no role.</summary>
     public Caller Caller => _caller!;
 
-    /// <summary>Whether a transaction was open when it arrived.</summary>
-    public bool FollowsMulti { get; } = session.IsInTransaction;
+    /// <summary>Whether it may change keys.</summary>
+    public bool Writes { get; private set; } = command.Role > Role.Read;
 
-    /// <summary>The place of its reply; set when it starts.</summary>
+    /// <summary>Of an EXEC.</summary>
+    public QueuedCommands? Queued { get; private set; }
+
+    /// <summary>While it works on drafts together with other commands or keys.</summary>
+    public DraftScope? Scope { get; private set; }
+
+    /// <summary>The protocol for which it shapes its reply: that of its connection, or of its script.</summary>
+    public bool IsResp3 { get; init; } = session.IsResp3;
+
+    /// <summary>The place of its reply; set when it starts. Null within a transaction or a script.</summary>
     public IReplyMemory? Slot { get; set; }
 
     public byte[] this[int index] => arguments[index];
@@ -46,12 +58,35 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
 
     public string Text(int index) => Quote(arguments[index]);
 
+    public string WholeText(int index) => Encoding.Latin1.GetString(arguments[index]);
+
     /// <summary>An option or a subcommand, in capitals.</summary>
     public string Word(int index) => Ascii.IsValid(arguments[index]) ? Text(index).ToUpperInvariant() : "";
 
     public long Integer(int index, string? error = null) => RespParser.TryInteger(arguments[index], out var number)
         ? number
         : throw (error is null ? CommandException.NotAnInteger : new(error));
+
+    public long Integer(int index, long least, string error) =>
+        Integer(index, error) is var number && number >= least ? number : throw new CommandException(error);
+
+    public long Positive(int index) => Integer(index, 0, "ERR value is out of range, must be positive");
+
+    public long Negatable(int index) => Integer(index) is > long.MinValue and var number
+        ? number
+        : throw new CommandException(
+            $"ERR value is out of range, value must between {-long.MaxValue} and {long.MaxValue}");
+
+    /// <summary>The arguments after a number of keys.</summary>
+    public IEnumerable<int> Counted(int index, string tooMany) =>
+        Integer(index, 1, "ERR numkeys should be greater than 0") is var count && count < Count - index
+            ? Enumerable.Range(index + 1, (int)count)
+            : throw new CommandException(tooMany);
+
+    /// <summary>Members with their values: each pair is an array in RESP3, and RESP2 has them in turn.</summary>
+    public RespReply Pairs(IEnumerable<(RespReply Name, RespReply Value)> pairs) => RespReply.Array(IsResp3
+        ? pairs.Select(pair => RespReply.Array(pair.Name, pair.Value))
+        : pairs.SelectMany(pair => new[] { pair.Name, pair.Value }));
 
     public Value Value(int index)
     {
@@ -73,48 +108,48 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     /// <exception cref="CommandException">It may not.</exception>
     public void Check(Caller? caller)
     {
-        _caller = caller;
-        if (!node.Admission.IsWithinRate(session.Address))
-            throw CommandException.NotDone("There are too many requests from this address.");
-        if (caller?.Lacks(command.Role) is not null)
+        _caller = caller is null ? null : Databases.In(caller, session.Database);
+        if (_caller?.Lacks(command.Role) is not null)
             throw new CommandException(
                 $"NOPERM User {session.User} has no permissions to run the '{command.Name}' command");
         if (session.OnlyListens && !command.IsForSubscribers)
             throw new CommandException(
                 $"ERR Can't execute '{command.Name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are"
                 + " allowed in this context");
-        if (FollowsMulti && command.Role > Role.Read)
-            throw new CommandException(
-                "ERR not carried out, because it follows MULTI and transactions are not supported: send DISCARD first");
-        var (first, count, step) = command.KeysIn(arguments);
-        if (count == 0) return;
-        Keys = new Key[count];
+        if (command.MayWrite) Writes = caller!.Lacks(Role.Write) is null;
+        IEnumerable<int> places = [];
+        try
+        {
+            places = command.KeysIn(this);
+        }
+        catch (CommandException e)
+        {
+            _malformed = e;
+        }
         // All keys are checked before one is changed.
-        for (var i = 0; i < count; i++)
-            Keys[i] = KeyOf(arguments[first + (i * step)], command.Role == Role.Read || command.OnlyDeletes);
-        node.Admission.CountServed();
+        Keys = [.. places.Select(index => KeyOf(arguments[index], command.Role == Role.Read || command.OnlyDeletes))];
     }
+
+    /// <summary>Makes it the EXEC of these commands.</summary>
+    public void Execute(QueuedCommands queued) => (Queued, Keys, Writes) = (queued, queued.Keys, queued.Writes);
 
     public void Audit() => Log.Requested(node.Audit, Caller.Grant.Holder, session.Address, command.Name);
 
+    /// <summary>Carries it out by itself.</summary>
     /// <returns>The reply, which may be an error.</returns>
     public async ValueTask<RespReply> RunAsync()
     {
         try
         {
-            var reply = await (command.Step is { } step ? StepRunner.RunAsync(this, step) : command.Run!(this));
+            if (_malformed is not null) throw _malformed;
+            Scope = null;
+            var reply = await (command.Run is { } run ? run(this) : StepRunner.RunAsync(this));
             ReturnHeld();
-            return command.Role == Role.Read ? Afford(reply) : reply;
-        }
-        catch (Exception e) when (ErrorOf(e) is { } error)
-        {
-            return error;
+            return Writes ? reply : Afford(reply);
         }
         catch (Exception e)
         {
-            Log.CommandFailed(node.Log, e, command.Name);
-            return CommandException.Unknown(
-                "The node failed unexpectedly, and its log says why; a change may or may not have taken effect.").Reply;
+            return ErrorOf(e) ?? Failed(e);
         }
         finally
         {
@@ -122,14 +157,45 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
         }
     }
 
+    /// <summary>Carries it out on drafts.</summary>
+    /// <returns>The reply, which is true once they are committed. After an error they are as they were.</returns>
+    public RespReply Apply(DraftScope scope)
+    {
+        try
+        {
+            if (_malformed is not null) throw _malformed;
+            Scope = scope;
+            var reply = command.OnDrafts?.Invoke(this, Array.ConvertAll(Keys, key => scope[key])) ?? ApplySteps(scope);
+            ReturnHeld();
+            return Writes ? reply : Afford(reply);
+        }
+        catch (Exception e) when (ErrorOf(e) is { } error)
+        {
+            return error;
+        }
+        finally
+        {
+            ReturnHeld();
+        }
+    }
+
+    /// <returns>The reply to a command that has met a bug.</returns>
+    public RespReply Failed(Exception e)
+    {
+        Log.CommandFailed(node.Log, e, command.Name);
+        return CommandException.Unknown(
+            "The node failed unexpectedly, and its log says why; a change may or may not have taken effect.").Reply;
+    }
+
     /// <summary>
     /// Reserves the memory of a large reply. A command that changes something, even a subscription, must call this
     /// while it can still fail without a trace: afterward its reply cannot be refused.
     /// </summary>
     /// <exception cref="CommandException">There is no room; the command may be run again.</exception>
-    public RespReply Afford(RespReply reply) => reply.Size <= EngineLimits.SmallValue || Slot!.TryReserve(reply.Size)
-        ? reply
-        : throw CommandException.Overloaded;
+    public RespReply Afford(RespReply reply) =>
+        reply.Size <= EngineLimits.SmallValue || Slot?.TryReserve(reply.Size) != false
+            ? reply
+            : throw CommandException.Overloaded;
 
     /// <summary>Accounts for a part of a reply that is collected over time.</summary>
     /// <param name="instead">What the client can do if the reply is too large.</param>
@@ -140,6 +206,13 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
             ? part
             : throw new CommandException(
                 $"ERR the reply would be larger than {node.Limits.MaxBatchAnswerBytes} bytes: {instead}");
+    }
+
+    private RespReply ApplySteps(DraftScope scope)
+    {
+        if (command.Combine is not { } combine) return command.Step!(this, 0).OnDraft(scope[Keys[0]]);
+        KeyStep[] steps = [.. Keys.Select((_, index) => command.Step!(this, index))]; // checks all arguments first
+        return combine([.. steps.Select((step, index) => step.OnDraft(scope[Keys[index]]))]);
     }
 
     private Key KeyOf(byte[] name, bool mustExist)

@@ -12,8 +12,11 @@ internal enum KeyPlaces
     /// <summary>Keys and values in turn.</summary>
     Pairs,
 
-    /// <summary>As many as the second argument says, after it.</summary>
-    Counted,
+    /// <summary>A source and a destination.</summary>
+    Two,
+
+    /// <summary>They depend on the arguments: see <see cref="RedisCommand.FindKeys"/>.</summary>
+    Movable,
 }
 
 /// <summary>A row of the table of commands.</summary>
@@ -22,14 +25,35 @@ internal enum KeyPlaces
 /// <param name="Role">What the client needs, for each of the keys.</param>
 internal sealed record RedisCommand(string Name, int Arity, Role Role, KeyPlaces Keys)
 {
+    public const string SyntaxError = "ERR syntax error";
+    public const string TooManyKeys = "ERR Number of keys can't be greater than number of args";
+
     /// <summary>Of a command on keys: checks the arguments, and says what it does to the key of an index.</summary>
     public Func<RedisCall, int, KeyStep>? Step { get; private init; }
 
     /// <summary>Makes one reply of those for each key. Null: the command works on its first key alone.</summary>
     public Func<List<RespReply>, RespReply>? Combine { get; private init; }
 
-    /// <summary>Of any other command: it concerns the connection, the node or all keys.</summary>
-    public Func<RedisCall, ValueTask<RespReply>>? Run { get; private init; }
+    /// <summary>
+    /// Of a command that needs the drafts of all its keys together, or none. Like the handler of a step, it may run
+    /// several times.
+    /// </summary>
+    public Func<RedisCall, KeyDraft[], RespReply>? OnDrafts { get; init; }
+
+    /// <summary>Of any other command: it concerns the connection, the nodes or all keys.</summary>
+    public Func<RedisCall, ValueTask<RespReply>>? Run { get; init; }
+
+    /// <summary>Which of the arguments are keys.</summary>
+    public Func<RedisCall, IEnumerable<int>>? FindKeys { get; private init; }
+
+    /// <summary>It can be part of a transaction or a script.</summary>
+    public bool WorksOnDrafts => Step is not null || OnDrafts is not null;
+
+    /// <summary>No script may call it.</summary>
+    public bool NoScript { get; init; }
+
+    /// <summary>It changes its keys if its caller may, although it needs only the role to read them.</summary>
+    public bool MayWrite { get; init; }
 
     /// <summary>Earlier commands of its connection end before it, later ones wait.</summary>
     public bool RunsAlone { get; init; }
@@ -39,9 +63,6 @@ internal sealed record RedisCommand(string Name, int Arity, Role Role, KeyPlaces
 
     /// <summary>It writes no value, so it may name a legacy key.</summary>
     public bool OnlyDeletes { get; init; }
-
-    /// <summary>True for MULTI, false for the commands that end a transaction.</summary>
-    public bool? OpensTransaction { get; init; }
 
     /// <summary>A command that reads its first argument, a key.</summary>
     public static RedisCommand View(string name, int arity, Func<RedisCall, KeyStep> step) =>
@@ -57,7 +78,25 @@ internal sealed record RedisCommand(string Name, int Arity, Role Role, KeyPlaces
     public static RedisCommand Edit(string name, int arity, Func<RedisCall, KeyDraft, RespReply> handler) =>
         View(name, arity, handler) with { Role = Role.Write };
 
-    /// <summary>A command on several keys.</summary>
+    public static RedisCommand View(
+        string name, int arity, KeyPlaces keys, Func<RedisCall, KeyDraft[], RespReply> handler) =>
+        new(name, arity, Role.Read, keys) { OnDrafts = handler };
+
+    public static RedisCommand View(
+        string name, int arity, Func<RedisCall, IEnumerable<int>> keys,
+        Func<RedisCall, KeyDraft[], RespReply> handler) =>
+        View(name, arity, KeyPlaces.Movable, handler) with { FindKeys = keys };
+
+    public static RedisCommand Edit(
+        string name, int arity, KeyPlaces keys, Func<RedisCall, KeyDraft[], RespReply> handler) =>
+        View(name, arity, keys, handler) with { Role = Role.Write };
+
+    public static RedisCommand Edit(
+        string name, int arity, Func<RedisCall, IEnumerable<int>> keys,
+        Func<RedisCall, KeyDraft[], RespReply> handler) =>
+        View(name, arity, keys, handler) with { Role = Role.Write };
+
+    /// <summary>A command on several keys that can also take them one by one, if they are too many.</summary>
     public static RedisCommand Each(
         string name, int arity, Role role, Func<RedisCall, int, KeyStep> step,
         Func<List<RespReply>, RespReply> combine) =>
@@ -65,25 +104,23 @@ internal sealed record RedisCommand(string Name, int Arity, Role Role, KeyPlaces
 
     /// <summary>A command without keys that does not wait for anything.</summary>
     public static RedisCommand Plain(string name, int arity, Func<RedisCall, RespReply> run) =>
-        new(name, arity, Role.Read, KeyPlaces.None) { Run = call => new(run(call)) };
+        View(name, arity, KeyPlaces.None, (call, _) => run(call));
 
     public static RedisCommand Alone(string name, int arity, Role role, Func<RedisCall, ValueTask<RespReply>> run) =>
         new(name, arity, role, KeyPlaces.None) { Run = run, RunsAlone = true };
 
-    public (int First, int Count, int Step) KeysIn(byte[][] arguments) => Keys switch
-    {
-        KeyPlaces.First => (1, 1, 1),
-        KeyPlaces.All => (1, arguments.Length - 1, 1),
-        KeyPlaces.Pairs =>
-            arguments.Length % 2 == 1 ? (1, arguments.Length / 2, 2) : throw CommandException.Arity(Name),
-        KeyPlaces.Counted => (3, Counted(arguments), 1),
-        _ => default,
-    };
+    public bool Takes(int arguments) => Arity < 0 ? arguments >= -Arity : arguments == Arity;
 
-    private static int Counted(byte[][] arguments) =>
-        !RespParser.TryInteger(arguments[2], out var count) ? throw CommandException.NotAnInteger
-        : count < 0 ? throw new CommandException("ERR Number of keys can't be negative")
-        : count > arguments.Length - 3
-            ? throw new CommandException("ERR Number of keys can't be greater than number of args")
-        : (int)count;
+    /// <returns>The arguments that are keys.</returns>
+    public IEnumerable<int> KeysIn(RedisCall call) => Keys switch
+    {
+        KeyPlaces.First => [1],
+        KeyPlaces.Two => [1, 2],
+        KeyPlaces.All => Enumerable.Range(1, call.Count - 1),
+        KeyPlaces.Pairs => call.Count % 2 == 1
+            ? Enumerable.Range(0, call.Count / 2).Select(pair => 1 + (2 * pair))
+            : throw CommandException.Arity(Name),
+        KeyPlaces.Movable => FindKeys!(call),
+        _ => [],
+    };
 }

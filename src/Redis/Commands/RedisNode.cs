@@ -1,5 +1,7 @@
+using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
+using OrleansKv.Redis.Scripting;
 
 namespace OrleansKv.Redis.Commands;
 
@@ -11,14 +13,23 @@ namespace OrleansKv.Redis.Commands;
 /// <param name="Activity">
 /// For a connection, what to call with true when it becomes busy and with false when it is idle again.
 /// </param>
-public sealed record RedisHosting(Func<long> Now, Func<ConnectionContext, Action<bool>> Activity);
+public sealed record RedisHosting(Func<long> Now, Func<ConnectionContext, Action<bool>> Activity)
+{
+    /// <summary>Where clients reach this port; null: a Sentinel cannot name this node.</summary>
+    public DnsEndPoint? Address { get; init; }
+
+    /// <summary>How long a watched key that is still unknown cannot have been written and erased meanwhile.</summary>
+    public TimeSpan AbsenceHolds { get; init; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>Of a new connection: only its commands on the same key keep their order.</summary>
+    public bool OrdersByKey { get; init; }
+}
 
 /// <summary>What all connections of a node share.</summary>
-internal sealed class RedisNode(StoreEngine engine, IClusterView view, RedisHosting hosting, ILoggerFactory logs)
+internal sealed class RedisNode(
+    StoreEngine engine, IClusterView view, RedisHosting hosting, ChannelHub channels, Sentinel sentinel,
+    RefusedCommands refused, ILoggerFactory logs)
 {
-    /// <summary>Clients choose commands by the version. This is the first with IFEQ and DELEX.</summary>
-    public const string RedisVersion = "8.4.0";
-
     /// <summary>Its clients expect no refusal in a burst, no expired key, and no type of a string.</summary>
     public static readonly DoorRules Rules =
         new() { HasNodeLimits = true, WaitsForRoom = true, HidesOverdue = true, IgnoresMediaTypes = true };
@@ -31,7 +42,15 @@ internal sealed class RedisNode(StoreEngine engine, IClusterView view, RedisHost
 
     public ScanCursors Cursors { get; } = new(engine.Ids);
 
-    public LockScripts Scripts { get; } = new();
+    public ScriptCache Scripts { get; } = new();
+
+    public LongScripts LongScripts { get; } = new(engine.Time);
+
+    public ChannelHub Channels => channels;
+
+    public Sentinel Sentinel => sentinel;
+
+    public RefusedCommands Refused => refused;
 
     public IClusterView View => view;
 
@@ -46,6 +65,8 @@ internal sealed class RedisNode(StoreEngine engine, IClusterView view, RedisHost
     public ILogger Log { get; } = logs.CreateLogger("OrleansKv.Redis");
 
     public ILogger Audit { get; } = logs.CreateLogger("OrleansKv.Audit");
+
+    public Random NewRandom() => new(engine.Ids.Next().GetHashCode());
 
     public long NextClient() => Interlocked.Increment(ref _lastClient);
 }

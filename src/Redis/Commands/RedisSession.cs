@@ -4,11 +4,19 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
 
+/// <summary>Sends a subscriber its messages, unless their token is canceled first.</summary>
+internal interface IPushes
+{
+    /// <summary>Waits until the client has accepted enough of the earlier ones.</summary>
+    Task PushAsync(RespReply message, bool isResp3, CancellationToken unwanted);
+
+    /// <returns>False if too much waits for the client already.</returns>
+    bool TryPush(RespReply message, bool isResp3, CancellationToken unwanted);
+}
+
 /// <summary>The state of one connection. Its settings change only through commands that run alone.</summary>
-/// <param name="push">Sends a notification in RESP3 or RESP2, unless the token is canceled first.</param>
 /// <param name="close">Reads no further request.</param>
-internal sealed class RedisSession(
-    ConnectionContext connection, RedisNode node, Func<RespReply, bool, CancellationToken, Task> push, Action close)
+internal sealed class RedisSession(ConnectionContext connection, RedisNode node, IPushes pushes, Action close)
 {
     private const string DefaultUser = "default";
 
@@ -42,23 +50,32 @@ internal sealed class RedisSession(
 
     public string? LibraryVersion { get; set; }
 
-    /// <summary>A MULTI has arrived, and its EXEC has not. The reader of the connection keeps track.</summary>
-    public bool IsInTransaction { get; set; }
+    public int Database { get; set; }
 
-    public KeyspaceEvents Subscriptions { get; } = new();
+    /// <summary>Commands on different keys may take effect in any order.</summary>
+    public bool OrdersByKey { get; set; } = node.Hosting.OrdersByKey;
+
+    /// <summary>Whether its first command that tells was one for a Sentinel; see <see cref="Sentinel"/>.</summary>
+    public bool? IsOfSentinel { get; set; }
+
+    /// <summary>The reader of the connection keeps it.</summary>
+    public TransactionState Transaction { get; } = new(node);
+
+    public Subscriptions Subscriptions { get; } = new();
+
+    public IPushes Pushes => pushes;
 
     /// <summary>In RESP2 a subscriber could not tell most replies from notifications.</summary>
     public bool OnlyListens => !IsResp3 && Subscriptions.Count > 0;
 
-    public Task PushAsync(RespReply message, CancellationToken unwanted) => push(message, IsResp3, unwanted);
-
     public void Close() => close();
 
-    /// <summary>Remembers for WAIT that a valid change was not stored, or may not have been.</summary>
-    /// <param name="command">Null if the request was dropped unread: it may have been a change.</param>
-    public void NoteOutcome(RedisCommand? command, RespReply reply)
+    /// <summary>Counts a refusal, and remembers for WAIT that a valid change may not have been stored.</summary>
+    /// <param name="call">Null if the request was dropped unread: it may have been a change.</param>
+    public void NoteOutcome(RedisCall? call, RespReply reply)
     {
-        if (command is null or { Role: > Role.Read } && reply.ErrorKind != ErrorKind.Final)
+        if (reply.Refused is { } name && !IsAnonymous) node.Refused.Note(name, this);
+        if (call is null or { Writes: true } && reply.ErrorKind != ErrorKind.Final)
             Volatile.Write(ref _hasFailedChange, true);
     }
 
@@ -100,7 +117,9 @@ internal sealed class RedisSession(
     public async Task ResetAsync()
     {
         await Subscriptions.EndAllAsync();
-        (_login, IsResp3, Name, IsInTransaction, _hasFailedChange) = (null, false, null, false, false);
+        Transaction.End();
+        (_login, IsResp3, Name, Database, _hasFailedChange) = (null, false, null, 0, false);
+        OrdersByKey = node.Hosting.OrdersByKey;
     }
 
     private async ValueTask<Login?> LoginAsync(string secret)

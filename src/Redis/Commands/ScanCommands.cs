@@ -15,23 +15,53 @@ internal static class ScanCommands
         RedisCommand.Alone("dbsize", 1, Role.Read, CountAsync),
     ];
 
-    public static long CursorOf(RedisCall call, int index) =>
+    /// <summary>HSCAN, SSCAN and ZSCAN: all comes in the first page, as from a small collection of Redis.</summary>
+    /// <param name="valueOf">Null if the members have none.</param>
+    public static KeyStep Whole(
+        RedisCall call, Func<KeyDraft, IEnumerable<string>> namesOf, Func<KeyDraft, string, RespReply>? valueOf)
+    {
+        CursorOf(call, 2);
+        return new(key =>
+        {
+            var names = namesOf(key);
+            if (!key.Exists) return RespReply.Array(RespReply.Bulk("0"), RespReply.Array());
+            var (pattern, _, _, hasValues) = OptionsOf(call, 3);
+            return RespReply.Array(RespReply.Bulk("0"), RespReply.Array(
+                names.Where(name => pattern.Matches(CollectionJson.BytesOf(name))).SelectMany(name =>
+                    hasValues && valueOf is not null
+                        ? new[] { RespReply.Spelled(name), valueOf(key, name) }
+                        : [RespReply.Spelled(name)])));
+        });
+    }
+
+    /// <summary>Deletes the keys of a caller's database, page by page.</summary>
+    public static async Task DeleteAllAsync(RedisCall call, Caller caller)
+    {
+        for (string? after = null; ;)
+        {
+            var page = await PageAsync(call, new("", after, Limits.PageKeys), caller);
+            foreach (var some in page.Keys.Chunk(RedisLimits.Window))
+                await Task.WhenAll(some.Select(async listed => CommandException.Checked(
+                    await call.Node.Engine.ChangeAsync(caller, listed.Key, Change.Delete(default), default))));
+            if ((after = page.Cursor) is null) return;
+        }
+    }
+
+    private static long CursorOf(RedisCall call, int index) =>
         ulong.TryParse(call[index], NumberStyles.None, CultureInfo.InvariantCulture, out var cursor)
             ? (long)cursor
             : throw new CommandException("ERR invalid cursor");
 
-    /// <summary>The options of SCAN, or of HSCAN.</summary>
-    public static (GlobPattern Pattern, int Count, string? Type, bool HasValues) OptionsOf(RedisCall call, int first)
+    private static (GlobPattern Pattern, int Count, string? Type, bool HasValues) OptionsOf(RedisCall call, int first)
     {
         var (pattern, count, type, hasValues) = (new GlobPattern([(byte)'*']), (long)DefaultCount, (string?)null, true);
-        var isOfHash = call.Keys.Length > 0;
         for (var i = first; i < call.Count; i++)
             switch (call.Word(i), i + 1 < call.Count)
             {
                 case ("MATCH", true): pattern = new(call[++i]); break;
                 case ("COUNT", true) when (count = call.Integer(++i)) > 0: break;
-                case ("TYPE", true) when !isOfHash: type = call.Text(++i).ToLowerInvariant(); break;
-                case ("NOVALUES", _) when isOfHash: hasValues = false; break;
+                case ("TYPE", true) when call.Keys.Length == 0: type = call.Text(++i).ToLowerInvariant(); break;
+                case ("NOVALUES", _) when call.Command.Name == "hscan": hasValues = false; break;
                 case ("NOVALUES", _): throw new CommandException("ERR NOVALUES option can only be used in HSCAN");
                 default: throw CommandException.Syntax;
             }
@@ -75,10 +105,10 @@ internal static class ScanCommands
         }
     }
 
-    private static async ValueTask<ListResult> PageAsync(RedisCall call, ListQuery query)
+    private static async ValueTask<ListResult> PageAsync(RedisCall call, ListQuery query, Caller? caller = null)
     {
         call.Node.Admission.CountServed();
-        var listed = await call.Node.Engine.ListAsync(call.Caller, query, CancellationToken.None);
+        var listed = await call.Node.Engine.ListAsync(caller ?? call.Caller, query, CancellationToken.None);
         var page = listed.Refusal is Refusal.NotAPrefix ? new([], null) : CommandException.Checked(listed);
         return page.Error is { } error ? throw CommandException.NotDone(error) : page;
     }

@@ -1,111 +1,101 @@
 using OrleansKv.Redis.Wire;
+using static OrleansKv.Engine.CollectionJson;
 using static OrleansKv.Redis.Commands.RedisCommand;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>SET with its options, and the commands that are SET with some of them.</summary>
+/// <summary>Commands on sets. A set is one value: each command reads all of it, and a change writes all.</summary>
 internal static class SetCommands
 {
     public static readonly RedisCommand[] All =
     [
-        Edit("set", -3, call => Set(call, call.Value(2), Options.Of(call, 3))),
-        Edit("getset", 3, call => Set(call, call.Value(2), new(Get: true))),
-        Edit("setex", 4, call => Set(call, call.Value(3), new(Expiry: ExpiryOf(call, 2, "EX")))),
-        Edit("psetex", 4, call => Set(call, call.Value(3), new(Expiry: ExpiryOf(call, 2, "PX")))),
-        Edit("setnx", 3, call => Set(call, call.Value(2), new("NX"), isSet => isSet)),
-        Edit("upd", 3, call => Set(call, call.Value(2), new("XX"), isSet =>
-            isSet ? RespReply.Ok : CommandException.NoSuchKey.Reply)),
-        Each("mset", -3, Role.Write, (call, i) => Set(call, call.Value(2 + (2 * i)), default), _ => RespReply.Ok) with
-        {
-            Keys = KeyPlaces.Pairs,
-        },
-        Edit("getex", -2, GetAndExpire),
+        Edit("sadd", -3, (call, key) => Altered(key, call.From(2).Select(Spell).Count(key.Members.Add))),
+        Edit("srem", -3, (call, key) => Altered(key, call.From(2).Select(Spell).Count(key.Members.Remove))),
+        Edit("spop", -2, Pop),
+        Edit("smove", 4, KeyPlaces.Two, (call, keys) => Move(keys[0], keys[1], Spell(call[3]))),
+        View("scard", 2, (_, key) => key.Members.Count),
+        View("smembers", 2, (_, key) => Reply(key.Members)),
+        View("sismember", 3, (call, key) => key.Members.Contains(Spell(call[2]))),
+        View("smismember", -3, (call, key) =>
+            RespReply.Array(call.From(2).Select(member => (RespReply)key.Members.Contains(Spell(member))))),
+        View("srandmember", -2, call => RandomPicks.Step(call, null, key => [.. key.Members], null)),
+        View("sscan", -3, call => ScanCommands.Whole(call, key => InOrder(key.Members), null)),
+        View("sintercard", -3, call => call.Counted(1, TooManyKeys), (call, keys) =>
+            Math.Min(LimitOf(call, keys), Combined(keys, Intersect).Count)),
+        .. WithStore("sinter", Intersect),
+        .. WithStore("sunion", (set, other) => set.UnionWith(other)),
+        .. WithStore("sdiff", (set, other) => set.ExceptWith(other)),
     ];
 
-    /// <param name="replyOf">By whether the value was set; null: OK, or no value.</param>
-    private static KeyStep Set(RedisCall call, Value value, Options options, Func<bool, RespReply>? replyOf = null)
+    /// <summary>The option of SINTERCARD and ZINTERCARD.</summary>
+    public static long LimitOf(RedisCall call, KeyDraft[] keys)
     {
-        replyOf ??= isSet => isSet ? RespReply.Ok : RespReply.Null;
-        var step = new KeyStep(key =>
-        {
-            var before = options.Get ? call.Afford(RespReply.Bulk(key.String)) : null;
-            var isSet = TrySet(key, value, options);
-            return before ?? replyOf(isSet);
-        });
-        if (options.Get || options.KeepsExpiry || options.Comparison is not null || options.Expiry == KeyExpiry.Past)
-            return step;
-        var condition = options.If switch { "NX" => Condition.Absent, "XX" => Condition.Exists, _ => default };
-        return step with
-        {
-            Shortcut = options.Expiry.On(Change.Set(call.Node.Engine.Ids.Next(), value, condition)),
-            Reply = result => replyOf(result is WriteResult.Committed),
-        };
+        var limit = 0L;
+        for (var i = 2 + keys.Length; i < call.Count; i += 2)
+            limit = call.Word(i) == "LIMIT" && i + 1 < call.Count
+                ? call.Integer(i + 1, 0, "ERR LIMIT can't be negative")
+                : throw CommandException.Syntax;
+        return limit == 0 ? long.MaxValue : limit;
     }
 
-    private static bool TrySet(KeyDraft key, Value value, Options options)
+    private static RedisCommand[] WithStore(string name, Action<HashSet<string>, HashSet<string>> combine) =>
+    [
+        View(name, -2, KeyPlaces.All, (_, keys) => Reply(Combined(keys, combine))),
+        Edit(name + "store", -3, KeyPlaces.All, (_, keys) =>
+        {
+            var members = Combined(keys[1..], combine);
+            KeyCommands.DeleteIf(keys[0], keys[0].Exists);
+            return Altered(keys[0], members.Count(keys[0].Members.Add));
+        }),
+    ];
+
+    private static void Intersect(HashSet<string> set, HashSet<string> other) => set.IntersectWith(other);
+
+    private static HashSet<string> Combined(KeyDraft[] keys, Action<HashSet<string>, HashSet<string>> combine)
     {
-        var holds = (options.If is null || key.Exists == (options.If == "XX"))
-            && (options.Comparison is null || key.Has(options.Operand!) == (options.Comparison == "IFEQ"));
-        if (!holds) return false;
-        key.Set(value);
-        if (!options.KeepsExpiry) key.Expire(options.Expiry);
-        return true;
+        var members = new HashSet<string>(keys[0].Members);
+        foreach (var key in keys.Skip(1).Distinct()) combine(members, key.Members);
+        return members;
     }
 
-    private static KeyStep GetAndExpire(RedisCall call)
+    private static int Altered(KeyDraft key, int members)
     {
-        var (unit, at) = ((string?)null, 0);
-        for (var i = 2; i < call.Count; i++)
-        {
-            var word = call.Word(i);
-            if (IsUnit(word) && i + 1 < call.Count) at = ++i;
-            else if (word != "PERSIST") throw CommandException.Syntax;
-            unit = OnlyOne(unit, word);
-        }
+        if (members > 0) key.Altered(ValueKind.Set);
+        return members;
+    }
+
+    /// <summary>No order is promised, but programs have come to rely on that of a small set of integers.</summary>
+    private static IEnumerable<string> InOrder(HashSet<string> members) =>
+        members.All(member => NumberOf(member) is not null) ? members.OrderBy(NumberOf) : members;
+
+    private static long? NumberOf(string member) =>
+        RespParser.TryInteger(BytesOf(member), out var number) ? number : null;
+
+    private static RespReply Reply(HashSet<string> members) =>
+        RespReply.Of(RespType.Set, InOrder(members).Select(RespReply.Spelled));
+
+    private static KeyStep Pop(RedisCall call)
+    {
+        if (call.Count > 3) throw CommandException.Syntax;
+        long? count = call.Count == 3 ? call.Positive(2) : null;
         return new(key =>
         {
-            var value = call.Afford(RespReply.Bulk(key.String));
-            if (key.Exists && unit is not null) key.Expire(at == 0 ? default : ExpiryOf(call, at, unit));
-            return value;
+            var popped = RandomPicks.Distinct(call, [.. key.Members], count ?? 1);
+            var reply = call.Afford(count is null ? RespReply.Spelled(popped.FirstOrDefault()) : Reply([.. popped]));
+            Altered(key, popped.Count(key.Members.Remove));
+            return reply;
         });
     }
 
-    private static bool IsUnit(string word) => word is "EX" or "PX" or "EXAT" or "PXAT";
-
-    /// <summary>An option may be repeated, but excludes the others of its group.</summary>
-    private static string OnlyOne(string? earlier, string word) =>
-        earlier is null || earlier == word ? word : throw CommandException.Syntax;
-
-    private static KeyExpiry ExpiryOf(RedisCall call, int index, string unit) => call.Integer(index) is > 0 and var time
-        ? ExpiryCommands.ExpiryOf(call, time, inSeconds: unit[0] == 'E', isDuration: unit.Length == 2)
-        : throw ExpiryCommands.Invalid(call);
-
-    /// <param name="If">NX or XX.</param>
-    /// <param name="Comparison">IFEQ or IFNE, with <paramref name="Operand"/>. NX or XX may follow it.</param>
-    private readonly record struct Options(
-        string? If = null, string? Comparison = null, byte[]? Operand = null, bool Get = false,
-        KeyExpiry Expiry = default, bool KeepsExpiry = false)
+    private static bool Move(KeyDraft from, KeyDraft to, string member)
     {
-        public static Options Of(RedisCall call, int first)
-        {
-            var (options, unit, at) = (default(Options), (string?)null, 0);
-            for (var i = first; i < call.Count; i++)
-            {
-                var (word, hasOperand) = (call.Word(i), i + 1 < call.Count);
-                if (word == "GET") options = options with { Get = true };
-                else if (word is "NX" or "XX") options = options with { If = OnlyOne(options.If, word) };
-                else if (word is "IFEQ" or "IFNE" && hasOperand && options.If is null)
-                    options = options with { Comparison = OnlyOne(options.Comparison, word), Operand = call[++i] };
-                else if (word is "IFDEQ" or "IFDNE" && hasOperand) throw KeyCommands.NoDigests(word);
-                else if (word == "KEEPTTL") unit = OnlyOne(unit, word);
-                else if (IsUnit(word) && hasOperand) (unit, at) = (OnlyOne(unit, word), ++i);
-                else throw CommandException.Syntax;
-            }
-            return options with
-            {
-                Expiry = at == 0 ? default : ExpiryOf(call, at, unit!),
-                KeepsExpiry = unit == "KEEPTTL",
-            };
-        }
+        if (from.Members.Count == 0) return false;
+        var target = to.Members;
+        if (!from.Members.Contains(member)) return false;
+        if (from == to) return true;
+        from.Members.Remove(member);
+        from.Altered(ValueKind.Set);
+        if (target.Add(member)) to.Altered(ValueKind.Set);
+        return true;
     }
 }

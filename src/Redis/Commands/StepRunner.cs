@@ -1,13 +1,43 @@
+using OrleansKv.Redis.Scripting;
 using OrleansKv.Redis.Wire;
 using static OrleansKv.Redis.Wire.CommandException;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>Runs the steps of a command on keys through the engine, each key by itself.</summary>
+/// <summary>Carries out one command that works on drafts, in the cheapest way that is atomic.</summary>
 internal static class StepRunner
 {
-    public static ValueTask<RespReply> RunAsync(RedisCall call, Func<RedisCall, int, KeyStep> stepOf) =>
-        call.Command.Combine is { } combine ? RunEachAsync(call, stepOf, combine) : RunAsync(call, 0, stepOf(call, 0));
+    public static ValueTask<RespReply> RunAsync(RedisCall call) => call.Command switch
+    {
+        { Step: { } step, Combine: null } => RunAsync(call, 0, step(call, 0)),
+        { Combine: not null } when call.Keys.Length == 1 || !call.Node.Engine.HasTransactions => RunEachAsync(call),
+        _ => RunTogetherAsync(call),
+    };
+
+    private static async ValueTask<RespReply> RunTogetherAsync(RedisCall call)
+    {
+        var reply = await RunTogetherAsync(call, ScriptLimits.Quick);
+        return reply.ErrorKind != ErrorKind.NeedsTime
+            ? reply
+            : await call.Node.LongScripts.RunAsync(() => RunTogetherAsync(call, ScriptLimits.Full)) ?? reply;
+    }
+
+    private static async ValueTask<RespReply> RunTogetherAsync(RedisCall call, ScriptLimits limits)
+    {
+        var run = new CommandRun([call], limits);
+        var ended = await run.CommitAsync(givesWay: false);
+        var tooLarge = (ended.Refusal as Refusal.TooManyKeys)?.Message ?? (ended.Value as WriteResult.TooLong)?.Reason;
+        // A full disk takes no locks, and deleting is the way out.
+        if (call.Command.Combine is not null
+            && (tooLarge is not null || ended.Value is WriteResult.InsufficientStorage))
+            return await RunEachAsync(call);
+        if (tooLarge is not null)
+            throw call.Queued is not null
+                ? TransactionState.TooLarge(tooLarge)
+                : new($"ERR {tooLarge}") { Refused = $"{call.Command.Name.ToUpperInvariant()} beyond its limits" };
+        Checked(ended);
+        return run.Postponed ?? run.Replies[0];
+    }
 
     private static ValueTask<RespReply> RunAsync(RedisCall call, int index, KeyStep step) =>
         call.Command.Role == Role.Read
@@ -48,9 +78,9 @@ internal static class StepRunner
     /// Some keys side by side. After a failure no further ones are started, and all that were started have ended when
     /// it returns.
     /// </summary>
-    private static async ValueTask<RespReply> RunEachAsync(
-        RedisCall call, Func<RedisCall, int, KeyStep> stepOf, Func<List<RespReply>, RespReply> combine)
+    private static async ValueTask<RespReply> RunEachAsync(RedisCall call)
     {
+        var (stepOf, combine) = (call.Command.Step!, call.Command.Combine!);
         // All arguments are checked before a key is changed, and of several steps for one key the last counts.
         var steps = call.Keys.Select((_, index) => (Index: index, Step: stepOf(call, index))).ToArray();
         if (call.Command.Role > Role.Read && steps.Length > 1)

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace OrleansKv.Redis.Wire;
 
 /// <summary>What an error means for the command, and so whether it may be sent again.</summary>
@@ -8,6 +10,9 @@ internal enum ErrorKind : byte
 
     /// <summary>Nothing was changed, and the same command may succeed soon.</summary>
     TryAgain,
+
+    /// <summary>The same, for a script that needs its full limits.</summary>
+    NeedsTime,
 
     /// <summary>The change may or may not have taken effect.</summary>
     Unknown,
@@ -22,7 +27,10 @@ internal sealed class CommandException(string message, ErrorKind kind = ErrorKin
 {
     public ErrorKind Kind => kind;
 
-    public RespReply Reply => RespReply.Error(Message, kind);
+    /// <summary>The name under which it is counted, if Redis would have carried the command out.</summary>
+    public string? Refused { get; init; }
+
+    public RespReply Reply => RespReply.Error(Message, kind, Refused);
 
     public static CommandException Syntax => new("ERR syntax error");
 
@@ -39,11 +47,21 @@ internal sealed class CommandException(string message, ErrorKind kind = ErrorKin
 
     public static CommandException Unknown(string what) => new($"UNKNOWN {what}", ErrorKind.Unknown);
 
+    public static CommandException MayHaveChanged(string reason) =>
+        Unknown($"The change may or may not have taken effect: read the key to find out. {reason}");
+
+    /// <param name="what">Never a text of the client that has not been recognized: it names a metric.</param>
+    public static CommandException NotSupported(string what, string instead) =>
+        new($"ERR {what} is not supported by OrleansKv: {instead}") { Refused = what };
+
     public static CommandException Arity(string command) =>
         new($"ERR wrong number of arguments for '{command}' command");
 
     public static CommandException TooLarge(int most) =>
         new($"ERR string exceeds maximum allowed size ({most} bytes): split the value among several keys");
+
+    public static CommandException Of(RespReply error) =>
+        new(Encoding.UTF8.GetString(error.Bytes.Span), error.ErrorKind) { Refused = error.Refused };
 
     public static CommandException Of(Refusal refusal) => refusal switch
     {
@@ -51,6 +69,7 @@ internal sealed class CommandException(string message, ErrorKind kind = ErrorKin
         Refusal.WrongKind => new("WRONGTYPE Operation against a key holding the wrong kind of value"),
         Refusal.ValueTooLong(var limit) => TooLarge(limit),
         Refusal.Overloaded => Overloaded,
+        Refusal.Unavailable(var reason) => NotDone(reason),
         Refusal.TokensUnknown => NotDone("No majority of the nodes answers, so the token cannot be checked."),
         _ => new($"ERR {refusal.Message}"),
     };
@@ -71,8 +90,7 @@ internal sealed class CommandException(string message, ErrorKind kind = ErrorKin
         WriteResult.NotApplied(var reason) => throw NotDone(reason),
         WriteResult.InsufficientStorage(var reason) =>
             throw new CommandException($"OOM The disks are full, and nothing was changed. {reason}", ErrorKind.Full),
-        WriteResult.Unknown(var reason) =>
-            throw Unknown($"The change may or may not have taken effect: read the key to find out. {reason}"),
+        WriteResult.Unknown(var reason) => throw MayHaveChanged(reason),
         var decided => decided,
     };
 }

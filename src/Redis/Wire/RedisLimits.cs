@@ -3,6 +3,11 @@ namespace OrleansKv.Redis.Wire;
 /// <summary>Bounds of the Redis port alone, each with its reason. The others are those of the engine.</summary>
 internal static class RedisLimits
 {
+    /// <summary>Clients choose commands by the version. This is the first with IFEQ and DELEX.</summary>
+    public const string RedisVersion = "8.4.0";
+
+    public const int RedisVersionNumber = 0x08_04_00;
+
     /// <summary>Commands of one connection that run side by side: enough to fill a commit.</summary>
     public const int Window = 128;
 
@@ -27,8 +32,17 @@ internal static class RedisLimits
     /// <summary>Further steps for each byte that is looked at, so that ordinary patterns never run out.</summary>
     public const int MatchStepsPerByte = 16;
 
-    /// <summary>Digests of scripts that a node remembers; a client sends a forgotten script again.</summary>
+    /// <summary>Scripts that a node remembers; a client sends a forgotten script again.</summary>
     public const int Scripts = 1024;
+
+    /// <summary>Their text together.</summary>
+    public const int CachedScriptBytes = 4 * 1024 * 1024;
+
+    /// <summary>The longest script: compiling cannot be interrupted.</summary>
+    public const int ScriptBytes = 128 * 1024;
+
+    /// <summary>Memory of all subscriptions of a node: about 200,000 with short names.</summary>
+    public const int SubscriptionBytes = 64 * 1024 * 1024;
 
     /// <summary>Longest name of a client or its library, and longest quote in an error, in bytes.</summary>
     public const int NameBytes = 128;

@@ -8,6 +8,8 @@ internal enum RespType : byte
     Status,
     Error,
     Integer,
+    Boolean,
+    Double,
     Bulk,
     Verbatim,
     Null,
@@ -37,7 +39,7 @@ internal sealed class RespReply
     private RespReply(RespType type, ReadOnlyMemory<byte> bytes = default, RespReply[]? items = null)
     {
         (Type, Bytes, Items, Size) = (type, bytes, items ?? [], Overhead + bytes.Length);
-        foreach (var item in Items) Size += item.Size;
+        foreach (var item in Items) (Size, Refused) = (Size + item.Size, Refused ?? item.Refused);
     }
 
     public RespType Type { get; }
@@ -47,6 +49,9 @@ internal sealed class RespReply
     public RespReply[] Items { get; }
 
     public ErrorKind ErrorKind { get; private init; }
+
+    /// <inheritdoc cref="CommandException.Refused"/>
+    public string? Refused { get; private init; }
 
     public long Number { get; private init; }
 
@@ -60,8 +65,16 @@ internal sealed class RespReply
     public static RespReply Status(string text) => new(RespType.Status, Encoding.UTF8.GetBytes(text));
 
     /// <param name="text">Begins with the code, such as ERR. It may quote a client, so line ends are replaced.</param>
-    public static RespReply Error(string text, ErrorKind kind = ErrorKind.Final) =>
-        new(RespType.Error, Encoding.UTF8.GetBytes(text.Replace('\r', ' ').Replace('\n', ' '))) { ErrorKind = kind };
+    public static RespReply Error(string text, ErrorKind kind = ErrorKind.Final, string? refused = null) =>
+        new(RespType.Error, OneLine(Encoding.UTF8.GetBytes(text))) { ErrorKind = kind, Refused = refused };
+
+    /// <summary>A status or an error that a script has made.</summary>
+    public static RespReply Line(RespType type, byte[] text) => new(type, OneLine(text));
+
+    public static RespReply Boolean(bool isTrue) => new(RespType.Boolean) { Number = isTrue ? 1 : 0 };
+
+    public static RespReply Double(double? number) =>
+        number is { } score ? new(RespType.Double, Encoding.ASCII.GetBytes(Scores.Format(score))) : Null;
 
     public static RespReply Bulk(ReadOnlyMemory<byte> bytes) => new(RespType.Bulk, bytes);
 
@@ -77,4 +90,11 @@ internal sealed class RespReply
     public static RespReply Array(params IEnumerable<RespReply> items) => Of(RespType.Array, items);
 
     public static RespReply Of(RespType type, params IEnumerable<RespReply> items) => new(type, items: [.. items]);
+
+    private static byte[] OneLine(byte[] text)
+    {
+        text.AsSpan().Replace((byte)'\r', (byte)' ');
+        text.AsSpan().Replace((byte)'\n', (byte)' ');
+        return text;
+    }
 }

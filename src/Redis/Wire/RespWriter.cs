@@ -24,12 +24,14 @@ internal static class RespWriter
         {
             case RespType.Status: to.Write("+"u8); break;
             case RespType.Error: to.Write("-"u8); break;
-            case RespType.Integer: Line(to, ':', reply.Number); break;
+            case RespType.Boolean when isResp3: to.Write(reply.Number == 0 ? "#f\r\n"u8 : "#t\r\n"u8); break;
+            case RespType.Double when isResp3: to.Write(","u8); break;
+            case RespType.Integer or RespType.Boolean: Line(to, ':', reply.Number); break;
             case RespType.Verbatim when isResp3:
                 Line(to, '=', reply.Bytes.Length + "txt:"u8.Length);
                 to.Write("txt:"u8);
                 break;
-            case RespType.Bulk or RespType.Verbatim: Line(to, '$', reply.Bytes.Length); break;
+            case RespType.Bulk or RespType.Verbatim or RespType.Double: Line(to, '$', reply.Bytes.Length); break;
             case RespType.Null or RespType.NullArray when isResp3: to.Write("_\r\n"u8); break;
             case RespType.Null: Line(to, '$', -1); break;
             case RespType.NullArray: Line(to, '*', -1); break;
@@ -43,7 +45,8 @@ internal static class RespWriter
 
     public static void WriteEnd(IBufferWriter<byte> to, RespReply reply)
     {
-        if (reply.Type is RespType.Status or RespType.Error or RespType.Bulk or RespType.Verbatim) to.Write("\r\n"u8);
+        if (reply.Type is RespType.Status or RespType.Error or RespType.Bulk or RespType.Verbatim or RespType.Double)
+            to.Write("\r\n"u8);
     }
 
     private static void Line(IBufferWriter<byte> to, char type, long number)

@@ -30,14 +30,16 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
         if (await quorum.Operations.WaitForClocksAsync(deadline) is not { } now)
             return cluster.ReachesMajority ? KeyOperations.ClocksUnknown : cluster.NoMajority;
         if (plan.MayWrite.Count == 0 && await _instant.TryAsync(plan, new(now), deadline) is { } read) return read;
+        if (plan.MayWrite.Count == 0 && plan.GivesWay) return Starved;
         var stamp = cluster.WithSentAfter(plan.Identity) with { LastSentBy = new(now) };
-        using var turn = await _turns.EnterAsync(plan.Keys, deadline);
+        using var turn = await _turns.EnterAsync(plan.Keys, plan.GivesWay ? cluster.Now : deadline);
         while (turn is not null && cluster.Now < deadline)
         {
             if (await quorum.Operations.WaitForClocksAsync(deadline) is null) break;
             if (await Slots.TakeAsync(deadline) is not { } slot) break;
             var attempt = new LockingAttempt(cluster, owners, Slots, slot, plan, stamp);
             if (await attempt.RunAsync(deadline) is { } result) return result;
+            if (plan.GivesWay) break;
         }
         return cluster.NoVote ?? (cluster.ReachesMajority ? Starved : cluster.NoMajority);
     }

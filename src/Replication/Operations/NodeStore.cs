@@ -54,6 +54,7 @@ public sealed class NodeStore : INodeStore
         Lister = new(cluster, key => ReadAsync(key, _cluster.Deadline));
         Snapshots = new(cluster, replica);
         Next = new(cluster, replica, Lister, key => ReadAsync(key, _cluster.Deadline));
+        Messages = new(cluster);
     }
 
     /// <summary>Set while this node's silo is active; null otherwise.</summary>
@@ -151,6 +152,8 @@ public sealed class NodeStore : INodeStore
             Metrics?.Transacted(result, start);
         }
     }
+
+    internal PeerMessages Messages { get; }
 
     /// <inheritdoc cref="OpenAttempts.Wound"/>
     internal void Wound(SlotAttempt attempt) => _cluster.Transactions.Wound(attempt);

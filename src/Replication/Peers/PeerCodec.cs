@@ -33,6 +33,7 @@ internal static class PeerCodec
         Count = 43,
         Step = 50,
         Wound = 51,
+        Message = 56,
     }
 
     public static void Write(ByteWriter to, PeerRequest request)
@@ -84,6 +85,10 @@ internal static class PeerCodec
             case PeerRequest.Wound m:
                 to.Byte((byte)Kind.Wound);
                 LockCodec.Write(to, m.Attempt);
+                break;
+            case PeerRequest.Message m:
+                to.Byte((byte)Kind.Message);
+                to.Bytes(m.Bytes);
                 break;
             case PeerRequest.Recall m:
                 to.Byte((byte)Kind.Recall);
@@ -196,6 +201,7 @@ internal static class PeerCodec
             Kind.Step =>
                 new PeerRequest.ForwardStep(EntryCodec.ReadKey(ref from), LockCodec.ReadStep(ref from), from.Number()),
             Kind.Wound => new PeerRequest.Wound(LockCodec.ReadAttempt(ref from)),
+            Kind.Message => new PeerRequest.Message(from.Bytes(Limits.FrameBytes).ToArray()),
             Kind.Recall => new PeerRequest.Recall(RecallCodec.ReadQuery(ref from)),
             _ => throw new CodecException($"Peer request kind {(byte)kind} is unknown."),
         };
@@ -230,6 +236,10 @@ internal static class PeerCodec
                 to.Byte((byte)Kind.Step);
                 OutcomeCodec.Write(to, m.Result);
                 EntryCodec.WriteOptional(to, m.Entry);
+                break;
+            case PeerReply.Message m:
+                to.Byte((byte)Kind.Message);
+                to.Bytes(m.Bytes);
                 break;
             case PeerReply.Recalled m:
                 to.Byte((byte)Kind.Recall);
@@ -320,6 +330,7 @@ internal static class PeerCodec
             Kind.ForwardedChange => new PeerReply.Written(OutcomeCodec.ReadWrite(ref from)),
             Kind.ForwardedRead => new PeerReply.Shown(OutcomeCodec.ReadRead(ref from)),
             Kind.Step => new PeerReply.Stepped(OutcomeCodec.ReadWrite(ref from), EntryCodec.ReadOptional(ref from)),
+            Kind.Message => new PeerReply.Message(from.Bytes(Limits.FrameBytes).ToArray()),
             Kind.Recall => new PeerReply.Recalled(RecallCodec.ReadAnswer(ref from)),
             Kind.CopyPoint => new PeerReply.CopyPoint(from.Number(), from.Number(), from.Flag()),
             Kind.Reconfigure => ReadReconfigured(ref from),

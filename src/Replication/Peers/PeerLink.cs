@@ -182,6 +182,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     {
         PeerRequest.Rows or PeerRequest.Ballots or PeerRequest.Next => !TakesRanges,
         PeerRequest.Page or PeerRequest.Count or PeerRequest.Cut or PeerRequest.Release => !TakesPages,
+        PeerRequest.Message => Level < FeatureLevel.Messages,
         PeerRequest.Recall or PeerRequest.Forward { Change.Fence: not null } => Level < FeatureLevel.Fences,
         _ => false,
     };

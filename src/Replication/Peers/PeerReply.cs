@@ -99,6 +99,9 @@ public abstract record PeerReply
     /// <summary>The result of a forwarded read.</summary>
     public sealed record Shown(ReadResult Result) : PeerReply;
 
+    /// <param name="Bytes">Empty if nothing listens.</param>
+    internal sealed record Message(byte[] Bytes) : PeerReply;
+
     internal sealed record Recalled(Recollection Answer) : PeerReply;
 
     /// <summary>No reply will arrive.</summary>

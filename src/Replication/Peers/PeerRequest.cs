@@ -100,6 +100,9 @@ public abstract record PeerRequest
     /// <summary>Asks the node of an attempt to give way to an older transaction (rule R95).</summary>
     public sealed record Wound(SlotAttempt Attempt) : PeerRequest;
 
+    /// <summary>See <see cref="IPeerMessages"/>.</summary>
+    internal sealed record Message(byte[] Bytes) : PeerRequest;
+
     /// <summary>Asks for a change among the ids that its key has dropped (rule R70).</summary>
     internal sealed record Recall(IdQuery Query) : PeerRequest;
 }

@@ -9,6 +9,7 @@ using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
 using OrleansKv.Api;
+using OrleansKv.Redis.Commands;
 using OrleansKv.Replication;
 using OrleansKv.Storage;
 
@@ -90,8 +91,12 @@ internal sealed class NodeTelemetry : IMetricsText, IDisposable
     }
 
     /// <summary>Called before the node starts.</summary>
-    public void Measure(ReplicaHost host, IClusterView view, IServiceProvider services) =>
-        host.AddMetrics(services.GetRequiredService<IMeterFactory>(), view);
+    public void Measure(ReplicaHost host, IClusterView view, IServiceProvider services, RefusedCommands? refused = null)
+    {
+        var meters = services.GetRequiredService<IMeterFactory>();
+        host.AddMetrics(meters, view);
+        refused?.Measure(meters.Create(NodeMetrics.MeterName));
+    }
 
     public Task WriteAsync(HttpContext context) => _scrape(context);
 

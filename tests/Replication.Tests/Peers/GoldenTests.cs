@@ -113,6 +113,7 @@ public sealed class GoldenTests
         },
         { new PeerReply.Ballots(3, [new(Second, true), default]), "17" + "03" + "02" + BallotHex + "01" + "0000" },
         { new PeerReply.Next(Z), "18" + "01" + "017A" },
+        { new PeerReply.Message([1, 2]), "38" + "020102" },
         { new PeerReply.Recalled(new(null, new(300, new(Time)))), "19" + "00" + "AC02" + TimeHex },
         { new PeerReply.Recalled(new(new WriteResult.Committed(7, true), new(7, new(5)))), "1901" + "010701" + "0705" },
         {

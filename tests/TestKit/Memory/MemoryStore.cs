@@ -51,6 +51,7 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
     /// <summary>Decides on a copy of the entries, and again if one of them has changed meanwhile.</summary>
     public async ValueTask<WriteResult> TransactAsync(TransactionPlan given)
     {
+        if (BeforeTransaction?.Invoke(given) is { } scripted) return scripted;
         while (true)
         {
             Entry[] entries;
@@ -76,6 +77,9 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
             }
         }
     }
+
+    /// <summary>Sees each transaction, and may return its result instead of carrying it out.</summary>
+    public Func<TransactionPlan, WriteResult?>? BeforeTransaction { get; set; }
 
     public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken)
     {

@@ -4,7 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace OrleansKv.TestKit.Memory;
 
 /// <summary>Keeps what a node logs as an error, and its audit log.</summary>
-public sealed class NodeLog : ILoggerProvider
+/// <param name="lowest">The level from which a line counts as an error.</param>
+public sealed class NodeLog(LogLevel lowest = LogLevel.Error) : ILoggerProvider
 {
     public ConcurrentQueue<string> Errors { get; } = [];
 
@@ -12,7 +13,7 @@ public sealed class NodeLog : ILoggerProvider
 
     public ILogger CreateLogger(string categoryName) => categoryName == "OrleansKv.Audit"
         ? new Lines(Audit, LogLevel.Information)
-        : new Lines(Errors, LogLevel.Error);
+        : new Lines(Errors, lowest);
 
     public void Dispose()
     {

@@ -1,0 +1,167 @@
+using System.Globalization;
+using System.Text;
+using OrleansKv.Redis.Wire;
+
+namespace OrleansKv.Redis.Commands;
+
+/// <summary>
+/// The subscriptions of a node, and the messages for them. A message is not stored: it goes to the nodes that are
+/// reachable, and each hands it to the subscribers that it has then.
+/// </summary>
+internal sealed class ChannelHub
+{
+    private const string Publish = "publish";
+    private const string Topics = "topics";
+
+    /// <summary>What a subscription takes in memory besides its name.</summary>
+    private const int Overhead = 256;
+
+    private readonly PeerPorts _peers;
+    private readonly Admission _admission;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<Topic, HashSet<Subscription>> _byTopic = [];
+    private readonly HashSet<Subscription> _patterns = [];
+    private long _bytes;
+
+    /// <summary>Each delivery follows the one before it.</summary>
+    private Task _delivered = Task.CompletedTask;
+
+    public ChannelHub(PeerPorts peers, StoreEngine engine)
+    {
+        (_peers, _admission) = (peers, engine.Admission);
+        peers.Answer(Publish, async said => [Text(await DeliverAsync(Bytes(said[0]), Bytes(said[1])))]);
+        peers.Answer(Topics, asked => Task.Run(() => OwnTopics(asked[0], asked[1..])));
+    }
+
+    public bool HasSubscribers => Volatile.Read(ref _bytes) > 0;
+
+    /// <summary>To a token, a channel is like an ordinary key of its name.</summary>
+    public static bool Allows(Caller caller, Role role, string prefix) =>
+        Databases.In(caller, 0).Lacks(role, prefix) is null;
+
+    public static void Demand(Caller caller, Role role, string prefix)
+    {
+        if (!Allows(caller, role, prefix)) throw new CommandException("NOPERM No permissions to access a channel");
+    }
+
+    public void Add(Subscription subscription)
+    {
+        lock (_gate)
+        {
+            if (_bytes + SizeOf(subscription) > RedisLimits.SubscriptionBytes)
+                throw CommandException.NotDone("The node has too many subscriptions.");
+            if (!_byTopic.TryGetValue(subscription.Topic, out var same)) _byTopic[subscription.Topic] = same = [];
+            same.Add(subscription);
+            if (subscription.Topic.IsPattern) _patterns.Add(subscription);
+            _bytes += SizeOf(subscription);
+        }
+    }
+
+    public void Remove(Subscription subscription)
+    {
+        lock (_gate)
+        {
+            if (!_byTopic.TryGetValue(subscription.Topic, out var same) || !same.Remove(subscription)) return;
+            if (same.Count == 0) _byTopic.Remove(subscription.Topic);
+            _patterns.Remove(subscription);
+            _bytes -= SizeOf(subscription);
+        }
+    }
+
+    /// <summary>Messages keep the order of the calls.</summary>
+    /// <returns>The subscriptions at all nodes that it was handed to.</returns>
+    public async Task<long> PublishAsync(byte[] channel, byte[] message)
+    {
+        var others = _peers.AskAsync(Publish, Encoding.Latin1.GetString(channel), Encoding.Latin1.GetString(message));
+        return await DeliverAsync(channel, message) + (await others).Values.Sum(answer => Number(answer[0]));
+    }
+
+    /// <summary>To the subscribers of this node only.</summary>
+    /// <param name="isForEveryone">Whatever the prefixes of their tokens.</param>
+    public Task<int> DeliverAsync(byte[] channel, byte[] message, bool isForEveryone = false)
+    {
+        if (!HasSubscribers) return Task.FromResult(0);
+        _admission.Take(message.Length);
+        lock (_gate)
+        {
+            var next = DeliverAfterAsync(_delivered, channel, message, isForEveryone);
+            _delivered = next;
+            return next;
+        }
+    }
+
+    public List<Subscription> SubscribersOf(byte[] channel)
+    {
+        lock (_gate)
+            return [.. _byTopic.GetValueOrDefault(Topic.Of(channel, false)) ?? [], .. _patterns.Where(Matches)];
+
+        bool Matches(Subscription subscription)
+        {
+            try
+            {
+                return subscription.Pattern!.Matches(channel);
+            }
+            catch (CommandException)
+            {
+                _ = Task.Run(subscription.Session.Connection.Abort); // its pattern is too costly
+                return false;
+            }
+        }
+    }
+
+    /// <param name="kind">CHANNELS, NUMPAT, or NUMSUB.</param>
+    /// <param name="filter">A pattern for CHANNELS, the channels for NUMSUB.</param>
+    /// <returns>The subscribers at all nodes, by the name of the topic.</returns>
+    public async Task<Dictionary<string, long>> TopicsAsync(string kind, string[] filter)
+    {
+        var own = OwnTopics(kind, filter);
+        return (await _peers.AskAsync(Topics, [kind, .. filter])).Values.Append(own)
+            .SelectMany(answer => answer.Chunk(2))
+            .AggregateBy(pair => pair[0], 0L, (sum, pair) => sum + Number(pair[1])).ToDictionary();
+    }
+
+    private static int SizeOf(Subscription subscription) => Overhead + (sizeof(char) * subscription.Topic.Name.Length);
+
+    private static byte[] Bytes(string text) => Encoding.Latin1.GetBytes(text);
+
+    private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
+
+    private static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
+
+    /// <returns>Names and counts in turn, as many as fit into a message.</returns>
+    private string[] OwnTopics(string kind, string[] filter)
+    {
+        (Topic Topic, int Count)[] all;
+        lock (_gate) all = [.. _byTopic.Select(one => (one.Key, one.Value.Count))];
+        var pattern = kind == "CHANNELS" ? new GlobPattern(Bytes(filter[0])) : null;
+        var (named, bytes) = (filter.ToHashSet(), 0L);
+        return [.. all.Where(one => one.Topic.IsPattern == (kind == "NUMPAT"))
+            .Where(one => pattern?.Matches(one.Topic.Bytes) ?? (one.Topic.IsPattern || named.Contains(one.Topic.Name)))
+            .TakeWhile(one => (bytes += one.Topic.Name.Length + 32) < 2 * Limits.ValueBytes)
+            .SelectMany(one => new[] { one.Topic.Name, Text(one.Count) })];
+    }
+
+    private async Task<int> DeliverAfterAsync(Task earlier, byte[] channel, byte[] message, bool isForEveryone)
+    {
+        // Yields, so that no subscriber is served under the lock or on the thread of a peer's stream.
+        await earlier.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.SuppressThrowing);
+        _admission.Return(message.Length);
+        var (count, name) = (0, Encoding.UTF8.GetString(channel));
+        foreach (var subscription in SubscribersOf(channel))
+        {
+            var session = subscription.Session;
+            try
+            {
+                if (!Allows(await session.CallerAsync(), Role.Read, name) && !isForEveryone) continue;
+                var push = subscription.Topic.Push(channel, message);
+                if (session.Pushes.TryPush(push, session.IsResp3, subscription.Ended)) count++;
+                else session.Connection.Abort(); // it does not read, and must learn that it has missed a message
+            }
+            catch (CommandException)
+            {
+                session.Connection.Abort(); // its token is revoked, or cannot be checked
+            }
+        }
+        return count;
+    }
+}

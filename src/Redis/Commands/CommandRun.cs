@@ -1,0 +1,101 @@
+using OrleansKv.Redis.Scripting;
+using OrleansKv.Redis.Wire;
+
+namespace OrleansKv.Redis.Commands;
+
+/// <summary>Commands of one connection that work on the same drafts, and are committed together.</summary>
+internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
+{
+    /// <summary>Of a compare-and-set on one key. After them it is locked, which is slower but cannot starve.</summary>
+    private const int Attempts = 4;
+
+    private static readonly WriteResult Done = new WriteResult.Committed(0, false);
+
+    private readonly RedisNode _node = calls[0].Node;
+    private readonly Caller _caller = calls[0].Caller;
+    private readonly Key[] _keys = [.. calls.SelectMany(call => call.Keys).Distinct()];
+    private readonly HashSet<Key> _written = [.. calls.Where(call => call.Writes).SelectMany(call => call.Keys)];
+    private DraftScope? _scope;
+
+    /// <summary>
+    /// Of the last attempt. They end before the first command that cannot be carried out now, which is
+    /// <see cref="Postponed"/>.
+    /// </summary>
+    public List<RespReply> Replies { get; } = [];
+
+    public RespReply? Postponed { get; private set; }
+
+    /// <summary>Commands of a pipeline, which would be as correct one by one.</summary>
+    /// <returns>The replies to the first of them; null if nothing was done, and they should go one by one.</returns>
+    public static async ValueTask<List<RespReply>?> TryAsync(RedisCall[] calls)
+    {
+        var run = new CommandRun(calls, ScriptLimits.Quick);
+        RespReply unknown;
+        try
+        {
+            var ended = await run.CommitAsync(givesWay: true);
+            if (ended.Value is not WriteResult.Unknown(var reason))
+                return ended.Value is WriteResult.Committed ? run.Replies : null;
+            unknown = CommandException.MayHaveChanged(reason).Reply;
+        }
+        catch (Exception e)
+        {
+            unknown = calls[0].Failed(e);
+        }
+        // Reads after the last change can still be answered. An earlier one would see later changes.
+        var between = CommandException.NotDone("The outcome of the commands around it is unknown.").Reply;
+        return [.. calls.Take(Math.Max(Array.FindLastIndex(calls, call => call.Writes) + 1, 1))
+            .Select(call => call.Writes ? unknown : between)];
+    }
+
+    /// <param name="givesWay">It ends as not applied when it loses to other changes.</param>
+    /// <returns>Committed if <see cref="Replies"/> are true.</returns>
+    public async ValueTask<Result<WriteResult>> CommitAsync(bool givesWay)
+    {
+        var ended = await StoreAsync(givesWay);
+        if (ended.Value is WriteResult.Committed && _scope!.Publications is [_, ..] messages)
+            await Task.WhenAll([.. messages.Select(one => _node.Channels.PublishAsync(one.Channel, one.Message))]);
+        return ended;
+    }
+
+    private async ValueTask<Result<WriteResult>> StoreAsync(bool givesWay)
+    {
+        var engine = _node.Engine;
+        if (_keys.Length == 0) return Apply([], []);
+        // One key needs no locks, unless its version matters.
+        if (_keys is [var key] && calls[0].Queued is not { Watched.Count: > 0 })
+        {
+            if (_written.Count == 0) return await ViewAsync(key);
+            var attempts = givesWay ? Attempts / 2 : engine.HasTransactions ? Attempts : int.MaxValue;
+            var edited = await _node.Editor.EditAsync(_caller, key, draft => Apply([draft], []), attempts);
+            if (edited.Value is not WriteResult.NotApplied || attempts != Attempts) return edited;
+        }
+        if (givesWay && !engine.HasTransactions) return new WriteResult.NotApplied("");
+        HashSet<int> written = [.. _keys.Index().Where(one => _written.Contains(one.Item)).Select(one => one.Index)];
+        return await engine.EditTogetherAsync(_caller, _keys, written, (drafts, versions) =>
+        {
+            Apply(drafts, versions);
+            return new(true);
+        }, givesWay);
+    }
+
+    private async ValueTask<Result<WriteResult>> ViewAsync(Key key)
+    {
+        var read = await _node.Engine.GetAsync(_caller, key, Consistency.Linearizable, CancellationToken.None);
+        if (read.Refusal is { } refusal) return refusal;
+        return read.Value is ReadResult.Unavailable(var reason)
+            ? new WriteResult.NotApplied(reason)
+            : Apply([new(_node.Engine, _caller, read.Value as ReadResult.Found)], []);
+    }
+
+    private WriteResult Apply(IReadOnlyList<KeyDraft> drafts, IReadOnlyList<KeyVersion> versions)
+    {
+        (_scope, Postponed) = (new(_keys.Zip(drafts).ToDictionary(), limits, _node.Time), null);
+        _scope.Versions = _keys.Zip(versions);
+        Replies.Clear();
+        for (var i = 0; i < calls.Length && Postponed is null; i++)
+            if (calls[i].Apply(_scope) is var reply && reply.ErrorKind == ErrorKind.Final) Replies.Add(reply);
+            else Postponed = reply;
+        return Done;
+    }
+}

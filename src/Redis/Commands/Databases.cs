@@ -1,0 +1,21 @@
+using OrleansKv.Redis.Wire;
+
+namespace OrleansKv.Redis.Commands;
+
+/// <summary>Database 0 is the ordinary keys, and each of the others an application (rule R61).</summary>
+internal static class Databases
+{
+    public const int Count = 16;
+
+    public const string AreApart = "nothing is atomic across databases; use one, with a prefix for each purpose";
+
+    private static readonly string?[] Names =
+        [null, .. Enumerable.Range(1, Count - 1).Select(number => $"{Applications.RedisDatabase}{number}")];
+
+    public static Caller In(Caller caller, int database) =>
+        caller.Application == Names[database] ? caller : caller with { Application = Names[database] };
+
+    public static int Of(RedisCall call, int index) => call.Integer(index) is >= 0 and < Count and var number
+        ? (int)number
+        : throw new CommandException("ERR DB index is out of range");
+}

@@ -1,0 +1,32 @@
+using OrleansKv.Redis.Scripting;
+
+namespace OrleansKv.Redis.Commands;
+
+/// <summary>One attempt of commands that are committed together: their drafts, and what waits for the commit.</summary>
+internal sealed class DraftScope(Dictionary<Key, KeyDraft> drafts, ScriptLimits limits, TimeProvider time)
+{
+    public ScriptBudget Budget => field ??= new(limits, time);
+
+    public List<(byte[] Channel, byte[] Message)> Publications { get; } = [];
+
+    /// <summary>As the keys are stored; empty unless they were read for a transaction.</summary>
+    public IEnumerable<(Key Key, KeyVersion Version)> Versions { get; set; } = [];
+
+    public KeyDraft this[Key key] => drafts[key];
+
+    /// <summary>Runs an edit of these drafts, and undoes all of it if it throws.</summary>
+    public T AllOrNothing<T>(KeyDraft[] keys, Func<T> edit)
+    {
+        var (checkpoints, published) = (keys.Distinct().Select(key => key.Checkpoint()).ToArray(), Publications.Count);
+        try
+        {
+            return edit();
+        }
+        catch
+        {
+            foreach (var undo in checkpoints) undo();
+            Publications.RemoveRange(published, Publications.Count - published);
+            throw;
+        }
+    }
+}

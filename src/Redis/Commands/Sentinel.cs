@@ -1,0 +1,131 @@
+using System.Globalization;
+using System.Text;
+using Microsoft.Extensions.Hosting;
+using OrleansKv.Redis.Wire;
+using static OrleansKv.Redis.Wire.RespReply;
+
+namespace OrleansKv.Redis.Commands;
+
+/// <summary>
+/// The node as a Redis Sentinel: it names a node that serves, and announces when it names another. Sentinels need not
+/// agree, because every node takes writes.
+/// </summary>
+/// <remarks>
+/// It names another node than itself whenever it can. Some clients listen to one Sentinel only, and one that is frozen
+/// announces nothing: this way a frozen node is either not the client's Sentinel, or not the node that it uses.
+/// </remarks>
+internal sealed class Sentinel : BackgroundService
+{
+    private const string Question = "serving";
+    private const string Switched = "+switch-master";
+    private const string Down = "+sdown";
+
+    /// <summary>Fixed, because some clients look for theirs in a list. The second is Redis' example.</summary>
+    private static readonly string[] Names = ["orleanskv", "mymaster"];
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
+
+    public static readonly RedisCommand[] Commands =
+        [RedisCommand.Alone("sentinel", -2, Role.Read, call => call.Node.Sentinel.AnswerAsync(call))];
+
+    private readonly PeerPorts _peers;
+    private readonly ChannelHub _channels;
+    private readonly IClusterView _view;
+    private readonly RedisHosting _hosting;
+    private readonly TimeProvider _time;
+    private readonly Lock _gate = new();
+    private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Task<Port[]>? _looking;
+    private volatile Port? _named;
+
+    public Sentinel(PeerPorts peers, ChannelHub channels, IClusterView view, RedisHosting hosting, StoreEngine engine)
+    {
+        (_peers, _channels, _view, _hosting, _time) = (peers, channels, view, hosting, engine.Time);
+        peers.Answer(Question, _ => Task.FromResult(Own()));
+        peers.Listen();
+    }
+
+    public static bool Announces(string channel) => channel is Switched or Down;
+
+    /// <summary>The topics that clients subscribe to by themselves when they connect, whatever their token.</summary>
+    public static bool IsForEveryone(string topic) =>
+        topic is ['+' or '-', ..] or ['[', '-', '+', ']', ..] or "switch-master" or "__Booksleeve_MasterChanged";
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        await _asked.Task.WaitAsync(stoppingToken);
+        while (true)
+        {
+            await Task.Delay(Interval, _time, stoppingToken);
+            if (_channels.HasSubscribers) await LookAsync();
+        }
+    }
+
+    private static RespReply Describe(string name, Port port, string flags, int others) => Of(
+        RespType.Map, new[]
+        {
+            "name", name, "ip", port.Host, "port", port.Number, "runid", port.Node, "flags", flags,
+            "role-reported", flags, "num-slaves", "0", "num-other-sentinels", $"{others}", "quorum", "1",
+        }.Select(text => Bulk(text)));
+
+    private async ValueTask<RespReply> AnswerAsync(RedisCall call)
+    {
+        // StackExchange.Redis asks every server, and takes one that answers for no store. Only when it does look for
+        // a Sentinel, it sends neither CLIENT nor CONFIG first; and then it wants INFO to confirm the mode.
+        if (call.Session.Library == "SE.Redis") throw new CommandException("ERR unknown command 'SENTINEL'");
+        var kind = call.Word(1);
+        if (kind == "MASTERS") call.Session.IsOfSentinel ??= true;
+        if (kind is not ("MASTERS" or "MASTER" or "GET-MASTER-ADDR-BY-NAME" or "SENTINELS" or "REPLICAS" or "SLAVES"))
+            throw ConnectionCommands.NoSubcommand(call);
+        if (call.Count != (kind == "MASTERS" ? 2 : 3)) throw ConnectionCommands.SubcommandArity(call);
+        if (call.Count == 3 && !Names.Contains(call.Text(2)))
+            throw new CommandException($"ERR No such master with that name: use '{Names[0]}'");
+        _asked.TrySetResult();
+        var others = await LookAsync();
+        if (kind is "REPLICAS" or "SLAVES") return RespReply.Array();
+        if (kind == "SENTINELS") return RespReply.Array(others.Select(one => Describe(one.Node, one, "sentinel", 0)));
+        if (_named is not { Serves: true } named) throw CommandException.NotDone("This node knows none that serves.");
+        return kind switch
+        {
+            "MASTERS" => RespReply.Array(Names.Select(name => Describe(name, named, "master", others.Length))),
+            "MASTER" => Describe(call.Text(2), named, "master", others.Length),
+            _ => RespReply.Array(Bulk(named.Host), Bulk(named.Number)),
+        };
+    }
+
+    private string[] Own() => _hosting.Address is { } own
+        ? [own.Host, own.Port.ToString(CultureInfo.InvariantCulture), _view.IsReady ? "1" : "0"]
+        : [];
+
+    /// <returns>The other nodes that answer. Whoever asks meanwhile shares the round.</returns>
+    private Task<Port[]> LookAsync()
+    {
+        lock (_gate) return _looking is { IsCompleted: false } running ? running : _looking = Task.Run(ChooseAsync);
+    }
+
+    private async Task<Port[]> ChooseAsync()
+    {
+        var (answers, self) = (await _peers.AskAsync(Question), _view.Status.Node);
+        answers[self] = Own();
+        // From the next name on, so that the nodes share the clients; itself last.
+        Port[] ports = [.. answers.Where(answer => answer.Value.Length >= 3)
+            .Select(answer => new Port(answer.Key, answer.Value[0], answer.Value[1], answer.Value[2] == "1"))
+            .OrderBy(port => string.CompareOrdinal(port.Node, self) <= 0)
+            .ThenBy(port => port.Node, StringComparer.Ordinal)];
+        var before = _named is { } last ? last with { Serves = true } : null;
+        var next = ports.Contains(before) && before!.Node != self ? before : ports.FirstOrDefault(port => port.Serves);
+        _named = next ?? (before is null ? null : before with { Serves = false });
+        if (before is not null && next is not null && next != before)
+            foreach (var name in Names)
+            {
+                await AnnounceAsync(Down, $"master {name} {before.Host} {before.Number}");
+                await AnnounceAsync(Switched, $"{name} {before.Host} {before.Number} {next.Host} {next.Number}");
+            }
+        return [.. ports.Where(port => port.Node != self)];
+    }
+
+    private Task<int> AnnounceAsync(string channel, string message) =>
+        _channels.DeliverAsync(Encoding.UTF8.GetBytes(channel), Encoding.UTF8.GetBytes(message), isForEveryone: true);
+
+    private sealed record Port(string Node, string Host, string Number, bool Serves);
+}

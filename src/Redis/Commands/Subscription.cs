@@ -1,0 +1,72 @@
+using System.Text;
+using OrleansKv.Redis.Wire;
+using static OrleansKv.Redis.Wire.RespReply;
+
+namespace OrleansKv.Redis.Commands;
+
+/// <summary>A channel or a pattern.</summary>
+/// <param name="Name">With a character for each byte.</param>
+internal readonly record struct Topic(string Name, bool IsPattern)
+{
+    public byte[] Bytes => Encoding.Latin1.GetBytes(Name);
+
+    /// <summary>The text that its channels begin with, to which the prefixes of a token apply.</summary>
+    public string Prefix => NewPattern()?.Prefix ?? Encoding.UTF8.GetString(Bytes);
+
+    public static Topic Of(byte[] name, bool isPattern) => new(Encoding.Latin1.GetString(name), isPattern);
+
+    public GlobPattern? NewPattern() => IsPattern ? new(Bytes) : null;
+
+    public RespReply Push(byte[] channel, byte[] message) => IsPattern
+        ? RespReply.Of(RespType.Push, Bulk("pmessage"), Bulk(Bytes), Bulk(channel), Bulk(message))
+        : RespReply.Of(RespType.Push, Bulk("message"), Bulk(channel), Bulk(message));
+}
+
+/// <summary>What one connection receives for one topic: published messages, and perhaps notifications.</summary>
+internal sealed class Subscription : IAsyncDisposable
+{
+    private readonly ChannelHub _hub;
+    private readonly CancellationTokenSource _end = new();
+    private Task _watching = Task.CompletedTask;
+
+    private Subscription(RedisCall call, Topic topic)
+    {
+        (_hub, Session, Ended) = (call.Node.Channels, call.Session, _end.Token);
+        (Topic, Pattern) = (topic, topic.NewPattern());
+    }
+
+    public RedisSession Session { get; }
+
+    public Topic Topic { get; }
+
+    /// <summary>For the hub, under its lock.</summary>
+    public GlobPattern? Pattern { get; }
+
+    public CancellationToken Ended { get; }
+
+    public static async Task<Subscription> OpenAsync(RedisCall call, Topic topic)
+    {
+        var subscription = new Subscription(call, topic);
+        try
+        {
+            if (KeyspaceWatch.For(subscription) is { } watch)
+                await watch.StartAsync(call, watching => subscription._watching = watching);
+            else if (!Sentinel.IsForEveryone(topic.Name)) ChannelHub.Demand(call.Caller, Role.Read, topic.Prefix);
+            subscription._hub.Add(subscription);
+            return subscription;
+        }
+        catch
+        {
+            await subscription.DisposeAsync();
+            throw;
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _hub.Remove(this);
+        await _end.CancelAsync();
+        await _watching;
+        _end.Dispose();
+    }
+}

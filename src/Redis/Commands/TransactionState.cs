@@ -1,0 +1,165 @@
+using OrleansKv.Redis.Wire;
+
+namespace OrleansKv.Redis.Commands;
+
+/// <summary>What an EXEC carries out.</summary>
+/// <param name="Watched">As they were when WATCH read them, and the timestamp before that.</param>
+/// <param name="Bytes">Of the requests.</param>
+internal sealed record QueuedCommands(
+    List<RedisCall> Calls, Dictionary<Key, (KeyVersion Version, long Since)> Watched, long Bytes)
+{
+    public Key[] Keys { get; } = [.. Calls.SelectMany(call => call.Keys).Union(Watched.Keys)];
+
+    public bool Writes => Calls.Any(call => call.Writes);
+}
+
+/// <summary>
+/// The open MULTI and the watched keys of a connection. Nothing is locked before EXEC. Only the reader of the
+/// connection, and commands that it waits for, use it.
+/// </summary>
+internal sealed class TransactionState(RedisNode node)
+{
+    /// <summary>The reader answers MULTI, DISCARD and UNWATCH itself, through <see cref="Take"/>.</summary>
+    public static readonly RedisCommand[] Commands =
+    [
+        .. new[] { "multi", "discard", "unwatch" }
+            .Select(name => RedisCommand.Plain(name, 1, _ => RespReply.Ok) with { NoScript = true }),
+        RedisCommand.View("exec", 1, KeyPlaces.None, Execute) with { NoScript = true },
+        RedisCommand.Alone("watch", -2, Role.Read, call => call.Session.Transaction.WatchAsync(call)) with
+        {
+            Keys = KeyPlaces.All,
+            NoScript = true,
+        },
+    ];
+
+    private static readonly RespReply IsQueued = RespReply.Status("QUEUED");
+
+    /// <summary>Null outside of MULTI.</summary>
+    private List<RedisCall>? _queued;
+
+    private Dictionary<Key, (KeyVersion Version, long Since)> _watched = [];
+    private int _watchedIn;
+    private long _bytes;
+
+    /// <summary>A command was refused, so EXEC must not carry out the others.</summary>
+    private bool _isDoomed;
+
+    /// <summary>A WATCH has failed. A client may have sent its transaction before it reads that.</summary>
+    private bool _isBlind;
+
+    private static CommandException OtherDatabase =>
+        CommandException.NotSupported("WATCH in another database", Databases.AreApart);
+
+    public static CommandException TooLarge(string why) =>
+        new($"EXECABORT Transaction discarded because of: {why} A pipeline without MULTI has no such limit.")
+        {
+            Refused = "MULTI beyond its limits",
+        };
+
+    /// <returns>The reply, if the command is queued or only concerns the transaction; null if it must run.</returns>
+    public RespReply? Take(RedisCall call, long bytes)
+    {
+        switch (call.Command.Name, _queued)
+        {
+            case ("multi", null):
+                _queued = [];
+                return RespReply.Ok;
+            case ("multi", _): return RespReply.Error("ERR MULTI calls can not be nested");
+            case ("exec" or "discard", null): return RespReply.Error($"ERR {call.Word(0)} without MULTI");
+            case ("discard", _) or ("unwatch", null):
+                End();
+                return RespReply.Ok;
+            case ("exec", { } queued):
+                Prepare(call, queued);
+                return null;
+            case ("reset" or "quit", _) or (_, null): return null;
+            case ("watch", _): return RespReply.Error("ERR WATCH inside MULTI is not allowed");
+        }
+        if (!call.Command.WorksOnDrafts) throw CommandTable.NotAtomic(call.Command, "MULTI");
+        if (_isDoomed) return IsQueued;
+        if (_bytes + bytes > node.Limits.MaxBatchBytes)
+            throw CommandException.NotSupported(
+                $"MULTI with more than {node.Limits.MaxBatchBytes} bytes of commands", "split the transaction");
+        // A client may stay in MULTI for as long as it likes, so such clients never get more than half of the memory.
+        if ((_bytes + bytes > EngineLimits.SentAtATime && node.Admission.IsScarce(isListing: false))
+            || !node.Admission.TryTake(bytes))
+            throw CommandException.Overloaded;
+        _bytes += bytes;
+        _queued.Add(call);
+        return IsQueued;
+    }
+
+    /// <summary>
+    /// Called for a request that did not start. The client has sent the rest of its transaction already, so even a
+    /// refused MULTI opens one, and a refused EXEC ends it: no part of it may be carried out by itself.
+    /// </summary>
+    /// <param name="call">Null if it is no command.</param>
+    public void Refused(RedisCall? call)
+    {
+        if (call?.Command.Name is "exec" or "discard") End();
+        else if (call is { Command.Name: "multi", Session.IsAnonymous: false, Session.OnlyListens: false })
+            _queued ??= [];
+        else if (call?.Command.Name is "watch") _isBlind = true;
+        _isDoomed = _queued is not null;
+    }
+
+    public void End()
+    {
+        node.Admission.Return(_bytes);
+        (_queued, _watched, _bytes, _isDoomed, _isBlind) = (null, [], 0, false, false);
+    }
+
+    private static RespReply Execute(RedisCall call, KeyDraft[] keys)
+    {
+        var (scope, queued, since) = (call.Scope!, call.Queued!, call.Node.Time.GetTimestamp());
+        if (queued.Watched.Count > 0 && scope.Versions.Any(HasChanged)) return RespReply.NullArray;
+        return scope.AllOrNothing(keys, () =>
+        {
+            var (replies, bytes) = (new List<RespReply>(), 0L);
+            foreach (var one in queued.Calls)
+            {
+                replies.Add(one.Apply(scope));
+                if (replies[^1].ErrorKind != ErrorKind.Final) throw CommandException.Of(replies[^1]);
+                if ((bytes += replies[^1].Size) > call.Node.Limits.MaxBatchAnswerBytes)
+                    throw TooLarge($"Its reply would be larger than {call.Node.Limits.MaxBatchAnswerBytes} bytes.");
+                if (call.Node.Time.GetElapsedTime(since) > EngineLimits.EditTimeout)
+                    throw TooLarge("Its commands take too long.");
+            }
+            return call.Afford(RespReply.Array(replies));
+        });
+
+        bool HasChanged((Key Key, KeyVersion Version) stored) => queued.Watched.TryGetValue(stored.Key, out var watched)
+            && (watched.Version != stored.Version || (watched.Version.Revision == 0
+                && call.Node.Time.GetElapsedTime(watched.Since) >= call.Node.Hosting.AbsenceHolds));
+    }
+
+    private static async Task<KeyVersion> VersionAsync(RedisCall call, Key key) =>
+        CommandException.Checked(await call.Node.Engine.ReadTogetherAsync(call.Caller, [key], default))[0].Version;
+
+    private void Prepare(RedisCall exec, List<RedisCall> queued)
+    {
+        if (_isDoomed) throw new CommandException("EXECABORT Transaction discarded because of previous errors.");
+        if (_isBlind) throw new CommandException("EXECABORT Transaction discarded because its WATCH has failed.");
+        if (_watched.Count > 0 && _watchedIn != exec.Session.Database) throw OtherDatabase;
+        exec.Execute(new(queued, _watched, _bytes));
+        End();
+    }
+
+    private async ValueTask<RespReply> WatchAsync(RedisCall call)
+    {
+        var wasBlind = _isBlind;
+        _isBlind = true; // unless it gets to its end
+        if (_watched.Count > 0 && _watchedIn != call.Session.Database) throw OtherDatabase;
+        Key[] keys = [.. call.Keys.Except(_watched.Keys)];
+        if (_watched.Count + keys.Length > Limits.TransactionKeys)
+            throw CommandException.NotSupported(
+                $"WATCH of more than {Limits.TransactionKeys} keys", "split the transaction");
+        var since = node.Time.GetTimestamp();
+        // One by one: they need not be of one instant, and together they might be too large, or take locks.
+        foreach (var some in keys.Chunk(RedisLimits.ParallelKeys))
+            foreach (var (key, version) in some.Zip(await Task.WhenAll(some.Select(key => VersionAsync(call, key)))))
+                _watched[key] = (version, since);
+        (_watchedIn, _isBlind) = (call.Session.Database, wasBlind);
+        return RespReply.Ok;
+    }
+}

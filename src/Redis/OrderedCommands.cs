@@ -1,0 +1,116 @@
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Wire;
+
+namespace OrleansKv.Redis;
+
+/// <summary>
+/// Lets the commands of a connection take effect in the order in which they were sent. A round trip for each would be
+/// too slow for clients that send everything on one connection, so a run of waiting commands is one transaction: it is
+/// atomic, and so every order that can be observed is the right one.
+/// </summary>
+/// <param name="runAlone">Carries out a command by itself.</param>
+/// <param name="end">Takes the reply of a command.</param>
+internal sealed class OrderedCommands(
+    Func<RedisCall, ValueTask<RespReply>> runAlone, Action<RedisCall, RespReply> end)
+{
+    /// <summary>A transaction takes two round trips, so it pays from this many commands on.</summary>
+    private const int ShortestRun = 3;
+
+    /// <summary>So many reads in a row make a run of their own, which needs no locks.</summary>
+    private const int ManyReads = 8;
+
+    /// <summary>The commands that go one by one after a run has lost; it doubles while runs keep losing.</summary>
+    private const int FirstPenalty = 32;
+
+    private const int HighestPenalty = 4096;
+
+    private readonly Lock _gate = new();
+    private readonly List<RedisCall> _waiting = [];
+    private bool _isRunning;
+    private int _penalty;
+    private int _oneByOne;
+
+    public void Add(RedisCall call)
+    {
+        lock (_gate) _waiting.Add(call);
+    }
+
+    /// <summary>Called when no further command is about to be added.</summary>
+    public void Start()
+    {
+        lock (_gate)
+        {
+            if (_isRunning || _waiting.Count == 0) return;
+            _isRunning = true;
+        }
+        _ = RunAllAsync();
+    }
+
+    /// <summary>A transaction that watches keys is left out: it must see them as they are stored.</summary>
+    private static bool MayJoin(RedisCall call, RedisCall first) =>
+        call.Command.Run is null && call.Queued is not { Watched.Count: > 0 }
+        && ReferenceEquals(call.Caller.Grant, first.Caller.Grant);
+
+    private async Task RunAllAsync()
+    {
+        while (NextRun() is { } run)
+        {
+            if (run is [var only]) end(only, await runAlone(only));
+            else if (run[0].Command.Run is not null) await PublishAsync(run);
+            else if (await RunTogetherAsync(run) is var done && done < run.Length)
+                lock (_gate)
+                    _waiting.InsertRange(0, run[done..]);
+        }
+    }
+
+    /// <summary>Messages keep the order in which they are started.</summary>
+    private async Task PublishAsync(RedisCall[] run)
+    {
+        var started = Array.ConvertAll(run, call => runAlone(call).AsTask());
+        foreach (var (call, reply) in run.Zip(started)) end(call, await reply);
+    }
+
+    /// <returns>How many of the commands have ended.</returns>
+    private async ValueTask<int> RunTogetherAsync(RedisCall[] run)
+    {
+        var replies = await CommandRun.TryAsync(run);
+        _penalty = replies is null ? Math.Clamp(2 * _penalty, FirstPenalty, HighestPenalty) : _penalty * 3 / 4;
+        // The command at which a run has stopped needs more time or memory than it gets among others.
+        _oneByOne = replies is null ? _penalty : replies.Count == 0 ? 1 : 0;
+        foreach (var (call, reply) in run.Zip(replies ?? [])) end(call, reply);
+        return replies?.Count ?? 0;
+    }
+
+    private RedisCall[]? NextRun()
+    {
+        lock (_gate)
+        {
+            if (!(_isRunning = _waiting.Count > 0)) return null;
+            var length = ReferenceEquals(_waiting[0].Command, ChannelCommands.Publish)
+                ? _waiting.TakeWhile(call => ReferenceEquals(call.Command, ChannelCommands.Publish)).Count()
+                : _waiting.Count >= ShortestRun && _oneByOne == 0 && LengthOfRun() is >= ShortestRun and var joined
+                    ? joined
+                    : 1;
+            _oneByOne = Math.Max(_oneByOne - 1, 0);
+            RedisCall[] run = [.. _waiting.Take(length)];
+            _waiting.RemoveRange(0, length);
+            return run;
+        }
+    }
+
+    private int LengthOfRun()
+    {
+        var (keys, bytes, reads) = (new HashSet<Key>(), 0L, 0);
+        foreach (var (i, call) in _waiting.Index())
+        {
+            keys.UnionWith(call.Keys);
+            bytes += call.Writes ? ((ReplySlot)call.Slot!).RequestBytes : 0;
+            if (!MayJoin(call, _waiting[0]) || keys.Count > Limits.TransactionKeys || bytes > Limits.ValueBytes / 2
+                || (call.Writes && reads >= ManyReads))
+                return i;
+            reads = call.Writes ? 0 : reads + 1;
+            if (reads == ManyReads && reads <= i) return i + 1 - reads;
+        }
+        return _waiting.Count;
+    }
+}

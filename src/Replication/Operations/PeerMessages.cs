@@ -1,0 +1,30 @@
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Carries the messages on the streams between the replicas, which keep their order.</summary>
+internal sealed class PeerMessages(ClusterContext cluster) : IPeerMessages
+{
+    private volatile Func<byte[], Task<byte[]>>? _answer;
+
+    public async Task<IReadOnlyDictionary<string, byte[]>> AskAllAsync(byte[] message)
+    {
+        var request = new PeerRequest.Message(message);
+        var asked = cluster.Links.Where(link => link.Node != cluster.Self)
+            .Select(link => (link.Node, Reply: link.AskAsync(request, cluster))).ToArray();
+        var answers = new Dictionary<string, byte[]>();
+        foreach (var (node, reply) in asked)
+            if (await reply is PeerReply.Message { Bytes: [_, ..] answer })
+                answers[node.ToString()] = answer;
+        return answers;
+    }
+
+    public void Listen(Func<byte[], Task<byte[]>> answer) => _answer = answer;
+
+    public async Task AnswerAsync(PeerRequest.Message request, Action<PeerReply> reply)
+    {
+        var answering = _answer?.Invoke(request.Bytes) ?? Task.FromResult<byte[]>([]);
+        await ((Task)answering).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        reply(new PeerReply.Message(answering.IsCompletedSuccessfully ? await answering : []));
+    }
+}

@@ -1,0 +1,87 @@
+using Microsoft.Extensions.Time.Testing;
+
+namespace OrleansKv.Redis.Tests;
+
+/// <summary>Messages across nodes, and the node as a Sentinel.</summary>
+/// <remarks>docs/redis.md, Publish and subscribe, and Failover.</remarks>
+public sealed class ChannelTests : RespTest
+{
+    [Fact]
+    public async Task Messages_reach_the_subscribers_of_all_nodes_in_order()
+    {
+        var (a, b) = (await StartAsync(), await StartAsync());
+        var (publisher, near, far) = (await ConnectAsync(a), await ConnectAsync(a), await ConnectAsync(b));
+        await near.AskAsync("SUBSCRIBE \"n\\xff\"");
+        await far.AskAsync("PSUBSCRIBE n*", "SUBSCRIBE other");
+        Assert.Equal(
+            @"*4 $2 n\xff :1 $5 other :1 | *1 $5 other | :1",
+            await publisher.AskAsync("PUBSUB NUMSUB \"n\\xff\" other", "PUBSUB CHANNELS o*", "PUBSUB NUMPAT"));
+        int[] numbers = [.. Enumerable.Range(100, 200)];
+        var counts = await publisher.AskAsync([.. numbers.Select(n => $"PUBLISH \"n\\xff\" {n}")]);
+        Assert.All(counts.Split(" | "), count => Assert.Equal(":2", count));
+        foreach (var n in numbers)
+        {
+            Assert.Equal($@"*3 $7 message $2 n\xff $3 {n}", await near.ReadAsync());
+            Assert.Equal($@"*4 $8 pmessage $2 n* $2 n\xff $3 {n}", await far.ReadAsync());
+        }
+        await far.AskAsync("PUNSUBSCRIBE");
+        Assert.Equal(":0", await publisher.AskAsync("PUBLISH news x"));
+    }
+
+    [Fact]
+    public async Task A_message_of_a_transaction_is_sent_only_after_its_commit()
+    {
+        var store = new MemoryStore(TimeProvider.System) { BeforeTransaction = _ => new WriteResult.NotApplied("") };
+        var node = await StartAsync(store);
+        var (client, subscriber) = (await ConnectAsync(node), await ConnectAsync(node));
+        await subscriber.AskAsync("SUBSCRIBE c");
+        Assert.Contains("-TRYAGAIN", await client.AskAsync("MULTI", "PUBLISH c lost", "MSET a 1 b 1", "EXEC"));
+        Assert.EndsWith("*2 :1 +OK", await client.AskAsync("MULTI", "PUBLISH c sent", "SET a 1", "EXEC"));
+        Assert.EndsWith("sent", await subscriber.ReadAsync());
+    }
+
+    [Fact]
+    public async Task A_subscriber_that_does_not_read_is_closed()
+    {
+        var node = await StartAsync(time: new FakeTimeProvider());
+        var (publisher, subscriber) = (await ConnectAsync(node), await ConnectAsync(node));
+        await subscriber.AskAsync("SUBSCRIBE c");
+        await Poll.UntilAsync("it has no subscriber", async () =>
+        {
+            await publisher.SendAsync(RespClient.Frame("PUBLISH", "c", new('x', 1_000_000)));
+            Assert.InRange(node.Admission.Bytes, 0, 2 * Limits.MaxBatchAnswerBytes);
+            return await publisher.ReadAsync() == ":0";
+        });
+        Assert.EndsWith(RespClient.Closed, await subscriber.ReadAsync(1000));
+    }
+
+    [Fact]
+    public async Task A_pattern_watches_keys_only_if_it_can_match_a_notification_and_in_the_database_that_it_names()
+    {
+        var client = await ConnectAsync();
+        await client.AskAsync("PSUBSCRIBE [-+]sdown");
+        Assert.Null(Watch.LastQuery);
+        Watch.Tell(new(WatchKind.Ready, "t"));
+        await client.AskAsync("PSUBSCRIBE __keyspace@3__:a*");
+        Assert.Equal("_/apps/redis.db3/a", Watch.LastQuery!.Prefix);
+    }
+
+    [Fact]
+    public async Task A_sentinel_names_another_node_lists_the_others_and_announces_a_switch()
+    {
+        const string ask = "SENTINEL GET-MASTER-ADDR-BY-NAME orleanskv";
+        var (a, b, c) = (await StartAsync(), await StartAsync(), await StartAsync());
+        var (client, listener) = (await ConnectAsync(a), await ConnectAsync(a));
+        Assert.Equal("*2 $4 kv-B $4 6379", await client.AskAsync(ask));
+        Assert.Matches(@"^\*2 .* kv-B .* kv-C ", await client.AskAsync("SENTINEL SENTINELS orleanskv"));
+        await listener.AskAsync("SUBSCRIBE +switch-master");
+        b.Peer.IsSilent = true;
+        Assert.Matches(@"orleanskv kv-B 6379 kv-C 6379 \| .* mymaster kv-B", await listener.ReadAsync(2));
+        b.Peer.IsSilent = false;
+        Assert.Equal("*2 $4 kv-C $4 6379", await client.AskAsync(ask));
+        c.View.Status = c.View.Status with { Ready = false };
+        Assert.Contains("orleanskv kv-C 6379 kv-B 6379", await listener.ReadAsync(2));
+        (b.Peer.IsSilent, a.View.Status) = (true, a.View.Status with { Ready = false });
+        await Poll.UntilAsync("it names none", async () => (await client.AskAsync(ask))[0] == '-');
+    }
+}

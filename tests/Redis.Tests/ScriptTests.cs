@@ -1,0 +1,107 @@
+using Microsoft.Extensions.Time.Testing;
+
+namespace OrleansKv.Redis.Tests;
+
+/// <summary>What a script cannot do. What it can is in commands.txt.</summary>
+/// <remarks>docs/redis.md, Scripts. Time stands still, so only steps and memory stop a script.</remarks>
+public sealed class ScriptTests : RespTest
+{
+    private const string Steps = "took more than 20,000,000 steps";
+    private const string Memory = "allocated more than 64 MiB";
+    private const string Depth = "nested its calls too deeply";
+
+    private readonly FakeTimeProvider _time = new();
+
+    [Theory]
+    [InlineData("while true do end", Steps)]
+    [InlineData("while true do xpcall(function() while true do end end, function() end) end", Steps)]
+    [InlineData("string.find(('a'):rep(100), ('a*'):rep(20) .. 'b')", Steps)]
+    [InlineData("table.insert({}, -2^31, 1)", Steps)]
+    [InlineData("local s = 'x' while true do s = s .. s .. s .. s end", Memory)]
+    [InlineData("pcall(string.rep, 'xx', 2^31 - 1)", Memory)]
+    [InlineData("local t = {} while true do t = {t} end", Memory)]
+    [InlineData("local s = ('x'):rep(1e5) return s:gsub('.', s)", Memory)]
+    [InlineData("local s, t = ('x'):rep(1e6), {} for i = 1, 1000 do t[i] = s end return table.concat(t)", Memory)]
+    [InlineData("local t = {('x'):rep(1e5)} for i = 1, 50 do t = {t, t} end return cjson.encode(t)", Memory)]
+    [InlineData("local t = {} t[1], t[2] = t, t return t", Memory)]
+    [InlineData("local function f() return 1 + f() end f()", Depth)]
+    [InlineData("local function f() pcall(f) end f()", Depth)]
+    [InlineData("local function f(...) return f(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, ...) end f()", "")]
+    [InlineData("return setmetatable({}, {__index = function(t, k) return t[k] .. '' end}).x", Depth)]
+    [InlineData("tostring(setmetatable({}, {__tostring = tostring}))", Depth)]
+    [InlineData("pairs(setmetatable({}, {__pairs = pairs}))", Depth)]
+    [InlineData("redis.pcall('get', 'other')", "'other', which it did not declare")]
+    [InlineData("redis.pcall('xadd', KEYS[1], '*', 'a', 1)", "XADD is not supported")]
+    [InlineData("redis.pcall('keys', '*')", "KEYS in a script is not supported")]
+    public async Task A_script_that_is_stopped_changes_nothing(string rest, string why)
+    {
+        var node = await StartAsync(time: _time);
+        var (client, subscriber) = (await ConnectAsync(node), await ConnectAsync(node));
+        await subscriber.AskAsync("SUBSCRIBE c");
+        await client.AskAsync("RPUSH k a");
+        var reply = await EvalAsync(client, $"redis.call('rpush', KEYS[1], 'b') redis.call('publish', 'c', 1) {rest}");
+        Assert.Matches($"^-ERR .*{why}", reply);
+        Assert.Equal(":1 | :1", await client.AskAsync("LLEN k", "PUBLISH c 2"));
+        Assert.EndsWith("$1 2", await subscriber.ReadAsync());
+    }
+
+    [Fact]
+    public async Task A_script_is_stopped_when_its_time_is_up()
+    {
+        _time.AutoAdvanceAmount = TimeSpan.FromMilliseconds(10);
+        Assert.StartsWith("-ERR the script ran for more than 800 ms", await EvalAsync(null, "while true do end"));
+    }
+
+    [Fact]
+    public async Task A_long_script_among_other_commands_is_applied_once_and_in_order()
+    {
+        const string eval = "EVAL \"local n = redis.call('incr', KEYS[1]) for i = 1, 1e6 do end return n\" 1 k";
+        Assert.Equal(
+            ":1 | :2 | :3 | +OK | +QUEUED | +QUEUED | *2 :4 :5",
+            await (await ConnectAsync(await StartAsync(time: _time))).AskAsync(
+                "INCR k", eval, "INCR k", "MULTI", "INCR k", eval, "EXEC"));
+    }
+
+    [Theory]
+    [InlineData("io")]
+    [InlineData("os")]
+    [InlineData("debug")]
+    [InlineData("require")]
+    [InlineData("package")]
+    [InlineData("load")]
+    [InlineData("loadstring")]
+    [InlineData("loadfile")]
+    [InlineData("dofile")]
+    [InlineData("print")]
+    [InlineData("string.dump()")]
+    public async Task Nothing_outside_can_be_named(string name) =>
+        Assert.StartsWith("-ERR ", await EvalAsync(null, $"return {name}"));
+
+    [Fact]
+    public async Task A_script_leaves_nothing_for_the_next()
+    {
+        var client = await ConnectAsync(await StartAsync(time: _time));
+        Assert.Equal(":1", await EvalAsync(client,
+            "rawset(_G, 'left', 1) redis.call, string.len, cjson.encode, table.concat, math.floor = nil"
+            + " getmetatable('').__index = nil setmetatable(_G, nil) return 1"));
+        Assert.Equal("*4 $-1 :1 $1 1 +PONG", await EvalAsync(client,
+            "return {rawget(_G, 'left') or false, ('a'):len(), cjson.encode(math.floor(1)), redis.call('ping')}"));
+    }
+
+    [Theory]
+    [InlineData("return (")]
+    [InlineData("\eLuaR")]
+    public async Task What_is_no_Lua_is_refused(string text) =>
+        Assert.StartsWith("-ERR Error compiling script", await EvalAsync(null, text));
+
+    [Fact]
+    public async Task A_script_that_is_nested_too_deeply_to_compile_is_refused() => Assert.StartsWith(
+        "-ERR Error compiling script", await EvalAsync(null, $"return {new string('(', 5000)}1{new string(')', 5000)}"));
+
+    private async Task<string> EvalAsync(RespClient? client, string script)
+    {
+        client ??= await ConnectAsync(await StartAsync(time: _time));
+        await client.SendAsync(RespClient.Frame("EVAL", script, "1", "k"));
+        return await client.ReadAsync();
+    }
+}

@@ -1,0 +1,133 @@
+using Microsoft.Extensions.Time.Testing;
+
+namespace OrleansKv.Redis.Tests;
+
+/// <summary>What is committed together: runs of a pipeline, MULTI, and commands on several keys.</summary>
+/// <remarks>docs/redis.md, Transactions and Pipelines.</remarks>
+public sealed class TransactionTests : RespTest
+{
+    private readonly FakeTimeProvider _time = new();
+    private readonly MemoryStore _store;
+    private readonly List<TransactionPlan> _plans = [];
+
+    public TransactionTests() => _store = new(_time) { BeforeTransaction = plan => Noted(plan, null) };
+
+    [Theory]
+    [InlineData("PING", "slow")]
+    [InlineData("CLIENT ORDER KEY", "slow b")]
+    public async Task A_command_waits_for_the_one_before_it_unless_the_connection_says_otherwise(
+        string setting, string begunMeanwhile)
+    {
+        var (begun, released) = (new List<string>(), new TaskCompletionSource());
+        var store = new HookedStore
+        {
+            Change = async (key, _, apply) =>
+            {
+                lock (begun) begun.Add(key);
+                if (key == "slow") await released.Task;
+                return await apply();
+            },
+        };
+        var node = await StartAsync(store);
+        var client = await ConnectAsync(node);
+        await client.AskAsync(setting);
+        var replies = client.AskAsync("SET slow 1", "SET b 1");
+        await Poll.UntilAsync("they have begun", () => begun.Count >= begunMeanwhile.Split(' ').Length);
+        await (await ConnectAsync(node)).AskAsync("PING");
+        Assert.Equal(begunMeanwhile, string.Join(' ', begun));
+        released.SetResult();
+        Assert.Equal("+OK | +OK", await replies);
+    }
+
+    [Fact]
+    public async Task Commands_that_arrive_together_are_one_transaction_and_many_reads_take_no_locks()
+    {
+        var client = await NewClientAsync();
+        Assert.StartsWith(":1 | :2 | -ERR syntax error | $1 2 | +OK | $1 1 | $-1", await client.AskAsync(
+            ["INCR a", "INCR a", "SET a 1 2", "GET a", "SET done 1", "GET done", .. Many(8, i => $"GET k{i}")]));
+        Assert.Equal([(2, 2), (9, 0)], _plans.Select(plan => (plan.Keys.Count, plan.MayWrite.Count)));
+    }
+
+    [Fact]
+    public async Task A_run_that_loses_goes_one_by_one_and_so_do_the_next_commands()
+    {
+        _store.BeforeTransaction = plan => Noted(plan, new WriteResult.NotApplied(""));
+        var client = await NewClientAsync();
+        Assert.Equal(":1 | :1 | :2", await client.AskAsync("INCR a", "INCR b", "INCR a"));
+        Assert.Equal(":3 | :2 | :4", await client.AskAsync("INCR a", "INCR b", "INCR a"));
+        Assert.True(Assert.Single(_plans).GivesWay);
+    }
+
+    [Fact]
+    public async Task A_run_with_an_unknown_outcome_is_not_repeated()
+    {
+        _store.BeforeTransaction = _ => new WriteResult.Unknown("");
+        Assert.Matches(
+            @"^-UNKNOWN [^|]* \| -TRYAGAIN [^|]* \| -UNKNOWN [^|]* \| \$-1$",
+            await (await NewClientAsync()).AskAsync("INCR a", "GET b", "INCR b", "GET a"));
+    }
+
+    [Theory]
+    [InlineData("MSET a 1 b 2", 2)]
+    [InlineData("DEL a b", 2)]
+    [InlineData("MGET a b", 0)]
+    [InlineData("EXISTS a b a", 0)]
+    public async Task A_command_on_several_keys_is_one_transaction(string command, int written)
+    {
+        await (await NewClientAsync()).AskAsync(command);
+        Assert.Equal([(2, written)], _plans.Select(plan => (plan.Keys.Count, plan.MayWrite.Count)));
+    }
+
+    [Fact]
+    public async Task Beyond_the_limits_of_a_transaction_older_commands_take_their_keys_one_by_one()
+    {
+        var client = await NewClientAsync();
+        var (keys, half) = (string.Join(' ', Many(200, i => $"k{i}")), new string('x', 600_000));
+        Assert.Equal("+OK", await client.AskAsync("MSET " + string.Join(' ', Many(200, i => $"k{i} v"))));
+        Assert.Equal(":200 | :200", await client.AskAsync($"EXISTS {keys}", $"DEL {keys}"));
+        await client.SendAsync(
+            RespClient.Frame("MSETNX", "a", half, "b", half) + RespClient.Frame("MSET", "a", half, "b", half));
+        Assert.Matches(@"^-ERR A transaction may write at most .* \| \+OK$", await client.ReadAsync(2));
+        _store.BeforeTransaction = _ => new WriteResult.InsufficientStorage("");
+        Assert.Equal(":2", await client.AskAsync("DEL a b"));
+    }
+
+    [Fact]
+    public async Task A_transaction_beyond_the_limits_changes_nothing() => Assert.Matches(
+        @"\| -EXECABORT .* at most 128 keys.* \| :0$",
+        await (await NewClientAsync()).AskAsync(["MULTI", .. Many(129, i => $"SET k{i} v"), "EXEC", "DBSIZE"]));
+
+    [Fact]
+    public async Task A_watch_sees_a_change_through_another_node_and_of_an_unknown_key_ends_in_time()
+    {
+        var (client, other) = (await NewClientAsync(), await NewClientAsync());
+        await client.AskAsync("SET k 1", "WATCH k");
+        await other.AskAsync("SET k 1");
+        Assert.Equal("+OK | +QUEUED | *-1", await client.AskAsync("MULTI", "INCR k", "EXEC"));
+        foreach (var (key, reply) in new[] { ("k", "*1 :2"), ("unknown", "*-1") })
+        {
+            await client.AskAsync($"WATCH {key}");
+            _time.Advance(TimeSpan.FromMinutes(5));
+            Assert.EndsWith(reply, await client.AskAsync("MULTI", "INCR k", "EXEC"));
+        }
+    }
+
+    [Fact]
+    public async Task A_transaction_whose_watch_has_failed_is_not_carried_out()
+    {
+        _store.BeforeTransaction = _ => new WriteResult.NotApplied("");
+        Assert.Matches(
+            @"^-TRYAGAIN .* \| -EXECABORT .* \| :0$",
+            await (await NewClientAsync()).AskAsync("WATCH k", "MULTI", "SET k v", "EXEC", "EXISTS k"));
+    }
+
+    private static IEnumerable<string> Many(int count, Func<int, string> one) => Enumerable.Range(0, count).Select(one);
+
+    private async Task<RespClient> NewClientAsync() => await ConnectAsync(await StartAsync(_store, _time));
+
+    private WriteResult? Noted(TransactionPlan plan, WriteResult? result)
+    {
+        _plans.Add(plan);
+        return result;
+    }
+}
