@@ -36,7 +36,7 @@ public sealed class SnapshotTests(BareCluster shared, ITestOutputHelper output) 
     {
         var cluster = await WholeAsync(shared);
         await using var writers = await DependentWriters.StartAsync(cluster.Home, [cluster.B, cluster.C]);
-        var backup = KvAsync(cluster, $"backup {File} --rate 300");
+        var backup = KvAsync(cluster, $"backup {File} --rate 150");
         await FirstPageAsync();
         await cluster.A.KillAsync();
         var before = writers.Acknowledged;

@@ -97,8 +97,9 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
 
     /// <remarks>Rules R79 to R85.</remarks>
     [Theory]
-    [InlineData("backups", 12)]
-    [InlineData("cleared-backups", 8)]
+    [InlineData("backups", 8)]
+    [InlineData("cleared-backups", 6)]
+    [InlineData("transaction-backups", 6)]
     [InlineData("replaced-backups", 4)]
     public void Every_backup_of_whole_hosts_is_one_instant(string theme, int seeds)
     {

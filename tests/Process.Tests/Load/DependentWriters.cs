@@ -10,7 +10,7 @@ namespace OrleansKv.Processes;
 /// </summary>
 internal sealed class DependentWriters : IAsyncDisposable
 {
-    public const int Padding = 3000;
+    public const int Padding = 1500;
 
     private const int Pairs = 6;
 

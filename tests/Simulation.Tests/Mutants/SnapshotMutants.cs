@@ -9,7 +9,15 @@ namespace OrleansKv.Simulation.Mutants;
 /// </summary>
 internal static class SnapshotMutants
 {
-    public static IEnumerable<Mutant> All => [.. OfBackups.Select(m => m with { Theme = "backups" }), .. OfPages];
+    public static IEnumerable<Mutant> All =>
+    [
+        .. OfBackups.Select(mutant => mutant with { Theme = "backups" }), .. OfPages,
+        new("a backup ignores locks", 300, new Edit(
+            typeof(SnapshotMerge), "ResolveAsync", "return slot.Resolve(key, locked);", "return locked;"))
+        {
+            Theme = "transaction-backups",
+        },
+    ];
 
     private static IEnumerable<Mutant> OfBackups =>
     [

@@ -53,6 +53,29 @@ internal sealed class ShellBackups(ShellWorld world)
     private void End(Backup backup)
     {
         (Complete, Disputed) = (Complete + 1, Disputed + (backup.IsDisputed ? 1 : 0));
+        if (world.Plan.TransactionClients > 0) CheckTransactions(backup);
+        else CheckKeys(backup);
+    }
+
+    /// <summary>
+    /// A request counts if the backup has one of its values, or if it was answered before the instant. No value that
+    /// such a request has replaced may be in the backup.
+    /// </summary>
+    private void CheckTransactions(Backup backup)
+    {
+        var saved = backup.Entries.ToDictionary(e => e.Key.Text, e => TransactionHistory.TextOf(e.Value.Value));
+        var inside = world.Transactions.All.Where(request => request.Writes.Any(Has)).ToList();
+        var instant = inside.Select(request => request.Invoked).Append(backup.Began).Max();
+        foreach (var request in inside.Concat(world.Transactions.All.Where(request => request.Returned < instant)))
+            if (request.Reads.Any(read => request.Writes.ContainsKey(read.Key) && Has(read)))
+                world.Fail(new(null, $"backup {backup.Began} has {string.Join(", ", saved)}: not all of {request}"));
+
+        bool Has(KeyValuePair<string, string?> pair) =>
+            pair.Value is not null && saved.GetValueOrDefault(pair.Key) == pair.Value;
+    }
+
+    private void CheckKeys(Backup backup)
+    {
         var instant = backup.Entries.Values.Select(RequestOf).Append(backup.Began).Max();
         var answered = world.History.Attempts.Where(attempt => attempt.Returned < instant).ToList();
         foreach (var key in world.ClientKeys)

@@ -18,6 +18,7 @@ internal static class ShellThemes
             ["cleared-pages"] = plan => Lists(plan) with { HasFences = true, Clear = 0.08, Floors = true },
             ["backups"] = Backups,
             ["cleared-backups"] = plan => Backups(plan) with { Clear = 0.03, Floors = true },
+            ["transaction-backups"] = plan => Transactions(plan) with { BackupEvery = 100 },
             ["replaced-backups"] = plan => Backups(Replaced(plan)) with { Keys = 3, Clients = 3, ThinkTime = 100 },
             ["missed"] = Missed,
             ["clears"] = Clears,

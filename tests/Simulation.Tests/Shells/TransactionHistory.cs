@@ -21,6 +21,8 @@ internal sealed class TransactionHistory(ShellWorld world)
 
     public int Requests => _requests.Count;
 
+    public IReadOnlyList<Transcribed> All => _requests;
+
     public bool IsUndecided { get; private set; }
 
     public static string? TextOf(Value? value) => value is null ? null : Encoding.ASCII.GetString(value.Bytes.Span);
