@@ -33,7 +33,7 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
         if (replica.TryRead(store => store.Snapshot()) is not { } snapshot) return $"{replica.Node} has stopped.";
         var isCurrent = snapshot.ConfigurationEpoch == cut.ConfigurationEpoch; // rule R81
         lock (_gate)
-            if (isCurrent && _kept.Count < MaxKept && _kept.TryAdd(cut.Id, new(snapshot, replica.Requests)))
+            if (isCurrent && Count < MaxKept && _kept.TryAdd(cut.Id, new(snapshot, replica.Requests)))
                 return null;
         snapshot.Dispose();
         return isCurrent
