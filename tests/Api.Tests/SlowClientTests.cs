@@ -36,9 +36,11 @@ public sealed class SlowClientTests : ApiTest
         var time = new RecordedTime();
         await using var node = await Node.StartAsync(
             new MemoryStore(time), View, time, limits => limits.MaxRequestBytes = mebibytes * 1024L * 1024);
-        for (var i = 0; i < 8; i++)
+        // A page holds four of them. With their escapes it is far longer than the buffers of a connection.
+        var escaped = new string('\0', Limits.ValueBytes / 3).PadRight(Limits.ValueBytes, 'x');
+        for (var i = 0; i < 4; i++)
         {
-            (await node.SendAsync("PUT", $"/k{i}", Bytes(Longest))).Is(201);
+            (await node.SendAsync("PUT", $"/k{i}", Text(escaped))).Is(201);
             await node.Ended.WaitAsync(Poll.Patience);
         }
         var slow = new List<SlowClient>();
