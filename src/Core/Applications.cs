@@ -19,6 +19,9 @@ internal static class Applications
     /// <summary>What the keys of reminders begin with. A restore creates them last.</summary>
     public const string Reminders = "reminders/";
 
+    /// <summary>What the keys begin with that own the chunks of a large state. They sort after the states.</summary>
+    public const string Generations = "~generations/";
+
     public const string NameRule =
         "The name of an application has 1 to 63 ASCII letters, digits, hyphens, underscores and dots, and begins with "
         + "a letter or a digit.";

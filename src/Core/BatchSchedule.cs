@@ -14,15 +14,16 @@ internal static class BatchSchedule
 
     /// <param name="run">Gets the time that is left.</param>
     /// <param name="notBegun">The result of an operation for which none is left.</param>
+    /// <param name="concurrent">The most operations at a time.</param>
     /// <returns>The results, in the order of the operations.</returns>
     public static async Task<TResult[]> RunAsync<T, TResult>(
         IReadOnlyList<T> operations, Func<T, Key> keyOf, TimeSpan within, TimeProvider time,
         Func<T, TimeSpan, CancellationToken, ValueTask<TResult>> run, Func<T, TResult> notBegun,
-        CancellationToken cancellation)
+        CancellationToken cancellation, int concurrent = Concurrent)
     {
         var (start, least) = (time.GetTimestamp(), within / 2 < LeastTime ? within / 2 : LeastTime);
         var results = new TResult[operations.Count];
-        var limit = new ParallelOptions { MaxDegreeOfParallelism = Concurrent, CancellationToken = cancellation };
+        var limit = new ParallelOptions { MaxDegreeOfParallelism = concurrent, CancellationToken = cancellation };
         var byKey = Enumerable.Range(0, results.Length).GroupBy(i => keyOf(operations[i]));
         await Parallel.ForEachAsync(byKey, limit, async (ofKey, stop) =>
         {

@@ -64,6 +64,12 @@ public sealed partial record Change
     /// <summary>Where this attempt may be applied (rule R68); null: anywhere.</summary>
     internal Fence? Fence { get; init; }
 
+    /// <summary>
+    /// It is one of many, as in an import, and its key is unlikely to change again soon. A hint: if the key is new, its
+    /// owner does not keep a proposer for it.
+    /// </summary>
+    internal bool IsBulk { get; init; }
+
     /// <summary>A <see cref="FirstSentAfter"/> that says no more than that it was long ago.</summary>
     internal static UnixTime SentLongAgo => new(1);
 

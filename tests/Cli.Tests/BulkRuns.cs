@@ -35,6 +35,18 @@ public class BulkRuns
     }
 
     [Fact]
+    public async Task An_import_stores_every_line_at_a_node_that_takes_only_short_batches()
+    {
+        await using var cluster = await StoreCluster.StartAsync(limits: new() { MaxBatchOperations = 16 });
+        await File.WriteAllLinesAsync(
+            cluster.PathOf("in"), Enumerable.Range(0, 2000).Select(i => $$"""{"key":"k{{i}}","value":{{i}}}"""));
+        await cluster.RunAsync("import", cluster.PathOf("in"));
+        var stored = await cluster.ListAsync();
+        Assert.Equal(2000, stored.Count);
+        Assert.All(stored, listed => Assert.Equal(1, listed.Entry.Revision));
+    }
+
+    [Fact]
     public async Task An_export_is_as_private_as_a_backup_and_leaves_no_part_when_it_fails()
     {
         await using var cluster = await FakeCluster.StartAsync();

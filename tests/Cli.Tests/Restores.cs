@@ -195,7 +195,7 @@ public class Restores
     [Fact]
     public async Task An_interrupted_restore_resumes_and_creates_each_key_once()
     {
-        const int Count = 3000;
+        const int Count = 6000;
         await using var cluster = await StoreCluster.StartAsync(2);
         for (var i = 0; i < Count; i++) await cluster.SetAsync($"k{i:0000}", new("1"u8.ToArray(), Value.Json));
         var file = cluster.PathOf("backup");
@@ -205,7 +205,7 @@ public class Restores
         var parts = 0;
         cluster.Fault = context =>
         {
-            if (IsPart(context) && Interlocked.Increment(ref parts) == 20) terminal.Interrupts.Raise();
+            if (IsPart(context) && Interlocked.Increment(ref parts) == 8) terminal.Interrupts.Raise();
             return Task.FromResult(false);
         };
         Assert.Equal(130, await terminal.RunAsync("restore", file));

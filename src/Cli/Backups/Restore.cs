@@ -17,10 +17,10 @@ internal sealed class Restore(
     Terminal terminal, StoreClient client, ServerChoice servers, BackupReader reader, RestoreOptions options)
 {
     /// <summary>Concurrent requests: enough to fill group commits, few enough to leave capacity for others.</summary>
-    private const int Requests = 8;
+    private const int Requests = 6;
 
     /// <summary>Entries in one request.</summary>
-    private const int PartKeys = 100;
+    private const int PartKeys = 500;
 
     /// <summary>Bytes after which a request ends early: far below the smallest useful <c>maxBatchBytes</c>.</summary>
     private const int PartBytes = 256 * 1024;
@@ -80,9 +80,13 @@ internal sealed class Restore(
             : $"A restore would leave out the applications that the cluster has: {string.Join(", ", present)}.";
     }
 
-    /// <summary>A reminder, or the head of a stream queue: running silos act on it as soon as it exists.</summary>
+    /// <summary>
+    /// Running silos act on it as soon as it exists: a reminder, the head of a stream queue, or a generation of chunks,
+    /// which they would remove if its state were missing.
+    /// </summary>
     private static bool IsTrigger(BackupItem.Entry entry) => Applications.TrySplit(entry.Key.Text, out _, out var key)
         && (key.StartsWith(Applications.Reminders, StringComparison.Ordinal)
+            || key.StartsWith(Applications.Generations, StringComparison.Ordinal)
             || key.StartsWith(SequenceKeys.Heads, StringComparison.Ordinal));
 
     /// <summary>Resumes an earlier run of the same file into the same cluster, or prepares an empty cluster.</summary>

@@ -17,6 +17,9 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
 {
     private const int IdempotencyMismatch = 422;
 
+    /// <summary>If a node refuses even so few lines together, they are sent one by one.</summary>
+    private const int ShortBatch = 16;
+
     private sealed record Put(ImportLine Line, PreparedOperation Operation);
 
     /// <exception cref="CliException">No server answered, or their disks are full: no line is at fault.</exception>
@@ -58,7 +61,13 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
     {
         var request = BatchRequest.Request([.. puts.Select(put => put.Operation)]);
         var reply = await client.SendAsync(servers, request, cancellation);
-        if (!reply.Succeeded) return new bool[puts.Count]; // a node may accept only shorter ones
+        if (reply.Status is 400 or 413 && puts.Count > ShortBatch) // a node may accept only shorter ones
+            return
+            [
+                .. await PutBatchAsync(puts[..(puts.Count / 2)], servers, cancellation),
+                .. await PutBatchAsync(puts[(puts.Count / 2)..], servers, cancellation),
+            ];
+        if (!reply.Succeeded) return new bool[puts.Count];
         using var answer = BatchResults.Parse(reply.Body);
         return [.. BatchResults.ResultsIn(answer)
             .Select(result => result.GetProperty("status").GetInt32() is >= 200 and < 300)];
@@ -83,7 +92,7 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
 internal sealed class ImportLane : IDisposable
 {
     /// <summary>Lines in one request, and lines that wait for the next.</summary>
-    private const int Lines = 64;
+    private const int Lines = 256;
 
     /// <summary>A request ends after so many bytes of values. With the longest value this bounds memory.</summary>
     private const int Bytes = 512 * 1024;

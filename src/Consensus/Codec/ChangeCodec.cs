@@ -12,6 +12,9 @@ public static class ChangeCodec
     /// <summary>In the byte of the kind: a fence follows.</summary>
     private const byte IsFenced = 0x40;
 
+    /// <summary>In the byte of the kind, and only with a fence, whose feature level it shares.</summary>
+    private const byte IsBulk = 0x20;
+
     private const int LongestTag = 128;
 
     public static void Write(ByteWriter to, Change change)
@@ -19,7 +22,8 @@ public static class ChangeCodec
         to.Number(change.Id.High);
         to.Number(change.Id.Low);
         var isRepeat = !change.FirstSentAfter.IsNone;
-        to.Byte((byte)((byte)change.Kind | (isRepeat ? IsRepeat : 0) | (change.Fence is null ? 0 : IsFenced)));
+        var fenced = change.Fence is null ? 0 : IsFenced | (change.IsBulk ? IsBulk : 0);
+        to.Byte((byte)((byte)change.Kind | (isRepeat ? IsRepeat : 0) | fenced));
         if (isRepeat) to.Number(change.FirstSentAfter.Milliseconds);
         if (change.Fence is { } fence) Write(to, fence);
         to.Byte((byte)change.Condition.Kind);
@@ -37,7 +41,8 @@ public static class ChangeCodec
     {
         var id = new OperationId(from.UnsignedNumber(), from.UnsignedNumber());
         var first = from.Byte();
-        var kind = (ChangeKind)(first & ~(IsRepeat | IsFenced));
+        var isBulk = (first & (IsFenced | IsBulk)) == (IsFenced | IsBulk);
+        var kind = (ChangeKind)(first & ~(IsRepeat | IsFenced | (isBulk ? IsBulk : 0)));
         var operation = OperationTable.Find(kind, hasValue: false)
             ?? throw new CodecException($"Change kind {(byte)kind} is unknown.");
         var sentAfter = (first & IsRepeat) != 0 ? from.Number() : 0;
@@ -57,6 +62,7 @@ public static class ChangeCodec
             TimeToLive = TimeSpan.FromMilliseconds(ttl),
             FirstSentAfter = new(sentAfter),
             Fence = fence,
+            IsBulk = isBulk,
         };
     }
 

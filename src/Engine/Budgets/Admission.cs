@@ -19,6 +19,7 @@ public sealed class Admission : IDisposable
     private long _served;
     private int _requests;
     private int _lists;
+    private int _bulks;
 
     public Admission(LimitOptions limits, TimeProvider clock)
     {
@@ -82,6 +83,21 @@ public sealed class Admission : IDisposable
     }
 
     internal void EndList() => Interlocked.Decrement(ref _lists);
+
+    /// <param name="run">Carries out a large batch of writes, with so many at a time.</param>
+    internal async Task<T> InBulkAsync<T>(Func<int, Task<T>> run)
+    {
+        try
+        {
+            return await run(Interlocked.Increment(ref _bulks) <= EngineLimits.ParallelBulks
+                ? EngineLimits.BulkWrites
+                : BatchSchedule.Concurrent);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _bulks);
+        }
+    }
 
     /// <summary>Whether more than half of the bytes, or for a listing of the listings, is in use.</summary>
     public bool IsScarce(bool isListing) =>

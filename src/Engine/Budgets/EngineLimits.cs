@@ -29,6 +29,15 @@ public static class EngineLimits
     /// </summary>
     public const int ScarceSeconds = 1;
 
+    /// <summary>Concurrent writes of a large batch: with fewer, frames and commits are small and cost more.</summary>
+    public const int BulkWrites = 128;
+
+    /// <summary>
+    /// Batches at a time that may have <see cref="BulkWrites"/>: those of an import. More would only lengthen the
+    /// queues, so the others get as many as a small batch.
+    /// </summary>
+    public const int ParallelBulks = 3;
+
     /// <summary>Edits of one key that share a read and a compare-and-set.</summary>
     public const int EditsTogether = 256;
 

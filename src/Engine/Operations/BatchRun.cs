@@ -12,13 +12,21 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
 
     private bool IsFull => Interlocked.Read(ref _answerBytes) >= _maxAnswerBytes;
 
-    public Task<OperationResult[]> RunAsync(IReadOnlyList<KeyOperation> operations, CancellationToken cancellation) =>
-        BatchSchedule.RunAsync(
+    /// <remarks>Only writes are bulk: what other operations return is bounded by how many run at a time.</remarks>
+    public Task<OperationResult[]> RunAsync(IReadOnlyList<KeyOperation> operations, CancellationToken cancellation)
+    {
+        var isBulk = operations.Count > BatchSchedule.Concurrent
+            && operations.All(operation => operation.Change is { Kind: ChangeKind.Write });
+        return isBulk ? engine.Admission.InBulkAsync(ScheduleAsync) : ScheduleAsync(BatchSchedule.Concurrent);
+
+        Task<OperationResult[]> ScheduleAsync(int concurrent) => BatchSchedule.RunAsync(
             operations, operation => operation.Key, EngineLimits.BatchTime, engine.Time,
             (operation, _, stop) => Forbidden(operation) is { } refusal ? new(new OperationResult(refusal))
-                : operation.Change is { } change ? ChangeAsync(operation.Key, change, stop)
+                : operation.Change is { } change ? ChangeAsync(operation.Key, change with { IsBulk = isBulk }, stop)
                 : ReadAsync(operation.Key, stop),
-            operation => new OperationResult(Forbidden(operation) ?? new Refusal.NotBegun()), cancellation);
+            operation => new OperationResult(Forbidden(operation) ?? new Refusal.NotBegun()), cancellation,
+            concurrent);
+    }
 
     /// <summary>It comes before the refusals of a batch, which advise sending the operation again.</summary>
     private Refusal? Forbidden(KeyOperation operation) =>

@@ -20,10 +20,10 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         foreach (var entry in entries)
             if (engine.RefusalOf(unlimited, entry.Key, mustExist: true) is { } refusal)
                 return refusal;
-        var fates = await BatchSchedule.RunAsync(
+        var fates = await engine.Admission.InBulkAsync(concurrent => BatchSchedule.RunAsync(
             entries, entry => entry.Key, EngineLimits.BatchTime, engine.Time,
             (entry, _, stop) => RestoreAsync(entry, stop),
-            _ => Fail(new WriteResult.Unknown("The request took too long.")), cancellation);
+            _ => Fail(new WriteResult.Unknown("The request took too long.")), cancellation, concurrent));
         return new Restored(Count(Fate.Created), Count(Fate.Existing), Count(Fate.Expired), _failure);
 
         int Count(Fate wanted) => fates.Count(fate => fate == wanted);
@@ -35,7 +35,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         if (entry.ExpiresAt != 0 && entry.ExpiresAt <= engine.Time.GetUtcNow().ToUnixTimeMilliseconds())
             return Fate.Expired;
         var create = idempotency.Identify(
-            entry.Key, Change.Set(default, entry.Value, Condition.Absent, entry.ExpiresAt));
+            entry.Key, Change.Set(default, entry.Value, Condition.Absent, entry.ExpiresAt) with { IsBulk = true });
         return await engine.Store.ChangeAsync(StoreEngine.Stored(caller, entry.Key), create, cancellation) switch
         {
             WriteResult.Committed => Fate.Created,

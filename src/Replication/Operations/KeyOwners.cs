@@ -167,9 +167,9 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
     /// nodes may see different silos for a moment, and a second hop would not help.
     /// </summary>
     private Task<WriteResult> ChangeHereAsync(Key key, Change change, long deadline) =>
-        _grains is { } grains && grains.OwnerOf(key) == cluster.Self
-            ? grains.ChangeAsync(key, change, deadline)
-            : quorum.ChangeAsync(key, change, deadline);
+        _grains is not { } grains || grains.OwnerOf(key) != cluster.Self ? quorum.ChangeAsync(key, change, deadline)
+        : change.IsBulk && quorum.IsNew(key) ? quorum.ChangeOnceAsync(key, change, deadline)
+        : grains.ChangeAsync(key, change, deadline);
 
     private async Task<ReadResult> ReadHereAsync(Key key, long deadline)
     {

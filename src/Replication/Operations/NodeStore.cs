@@ -219,16 +219,9 @@ public sealed class NodeStore : INodeStore
         string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken) =>
         new(Snapshots.ReadAsync(prefix, cursor, limit, cancellationToken));
 
-    /// <summary>
-    /// Deletes an overdue value (rule R25) without activating its grain, which would cost more than the delete. The
-    /// proposer resumes a parked term; if the grain is active and holds the term, the proposer takes it over.
-    /// </summary>
-    internal async Task<WriteResult> ExpireAsync(Key key, Entry overdue)
-    {
-        using var proposer = new KeyProposer(key, _cluster, _replica);
-        return await new KeyOperations(_cluster, proposer)
-            .ChangeAsync(key, KeyOperations.Expiry(_cluster, overdue), _cluster.Deadline);
-    }
+    /// <summary>Deletes an overdue value (rule R25) without activating its grain.</summary>
+    internal Task<WriteResult> ExpireAsync(Key key, Entry overdue) =>
+        Quorum.ChangeOnceAsync(key, KeyOperations.Expiry(_cluster, overdue), _cluster.Deadline);
 
     /// <returns>Null if the change may begin.</returns>
     private WriteResult? RefusalOf(Key key, Change change)

@@ -12,13 +12,14 @@ namespace OrleansKv.Replication.Operations;
 public sealed class QuorumOperations
 {
     private readonly ClusterContext _cluster;
+    private readonly Replica _replica;
     private readonly Clearing _clearing;
     private readonly ProposerPool _proposers;
     private readonly KeyOperations _operations;
 
     internal QuorumOperations(ClusterContext cluster, Replica replica)
     {
-        _cluster = cluster;
+        (_cluster, _replica) = (cluster, replica);
         _clearing = new(cluster);
         _proposers = new(cluster, replica);
         _operations = new(cluster, _proposers);
@@ -51,6 +52,19 @@ public sealed class QuorumOperations
 
     public Task<WriteResult> ChangeAsync(Key key, Change change, long deadline) =>
         _operations.ChangeAsync(key, change, deadline);
+
+    /// <summary>Whether this node's replica has no row of the key.</summary>
+    internal bool IsNew(Key key) => _replica.TryReadRow(key, out var row) && row is null;
+
+    /// <summary>
+    /// Proposes without a grain, whose activation would cost more than the change. The proposer resumes a parked term,
+    /// and parks its own; if the grain is active and holds the term, the proposer takes it over.
+    /// </summary>
+    internal async Task<WriteResult> ChangeOnceAsync(Key key, Change change, long deadline)
+    {
+        using var proposer = new KeyProposer(key, _cluster, _replica);
+        return await new KeyOperations(_cluster, proposer).ChangeAsync(key, change, deadline);
+    }
 
     /// <summary>Reads the epoch that a clear deletes in all its attempts.</summary>
     public Task<WriteResult> BeginClearAsync(long deadline) => _clearing.BeginAsync(deadline);

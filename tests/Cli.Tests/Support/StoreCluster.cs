@@ -38,13 +38,13 @@ internal sealed class StoreCluster : IAsyncDisposable, IClusterView
 
     private VerificationStatus? Verification { get; set; }
 
-    public static async Task<StoreCluster> StartAsync(int count = 1)
+    public static async Task<StoreCluster> StartAsync(int count = 1, Engine.LimitOptions? limits = null)
     {
         var cluster = new StoreCluster();
         var nodes = new SortedDictionary<string, NodeAddress>(StringComparer.Ordinal);
         for (var i = 0; i < count; i++)
         {
-            var server = await cluster.StartServerAsync();
+            var server = await cluster.StartServerAsync(limits);
             nodes.Add($"{(char)('A' + i)}", new(new Uri(server.Urls.Single()).Authority, "", "", ""));
         }
         new ClusterFile(nodes, null).Write(cluster._folder["cluster.json"]);
@@ -81,12 +81,12 @@ internal sealed class StoreCluster : IAsyncDisposable, IClusterView
         _folder.Dispose();
     }
 
-    private async Task<WebApplication> StartServerAsync()
+    private async Task<WebApplication> StartServerAsync(Engine.LimitOptions? limits)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Services.AddEngine(TestEngine.Over(Store, TimeProvider.System)).AddKeyValueApi();
+        builder.Services.AddEngine(TestEngine.Over(Store, TimeProvider.System, limits)).AddKeyValueApi();
         builder.Services.AddSingleton<IClusterView>(this).AddSingleton<IClusterControl>(new Control(this));
         var server = builder.Build();
         server.Use(AnswerAsync);

@@ -35,6 +35,21 @@ public sealed class NodeStoreTests
         Assert.Equal(Committed, await changing);
     }
 
+    [Theory]
+    [InlineData(FeatureLevel.Times, false)]
+    [InlineData(FeatureLevel.Fences, true)]
+    public async Task A_bulk_change_skips_the_grain_only_for_a_new_key_and_once_all_nodes_know_the_hint(
+        int level, bool skips)
+    {
+        await using var cluster = await TestCluster.AtLevelAsync(level);
+        var (a, b, grains) = (cluster["A"], cluster["B"], new FakeGrains(B));
+        (a.Store.Grains, b.Store.Grains) = (new FakeGrains(B), grains);
+        grains.Result.SetResult(Committed);
+        Assert.Equal(skips, await ChangeAsync(a, Set(a) with { IsBulk = true }) != Committed);
+        await Poll.UntilAsync("the owner has stored it", () => !skips || b.Replica.Store.Read(K)?.Entry is not null);
+        Assert.Equal(Committed, await ChangeAsync(a, Set(a) with { IsBulk = true }));
+    }
+
     [Fact]
     public async Task A_change_of_a_key_of_another_node_goes_to_its_grain_there()
     {

@@ -72,6 +72,10 @@ public sealed class GoldenTests
         { new PeerRequest.Ballots([Name, Z]), "17" + "02" + KeyHex + "017A" },
         { new PeerRequest.Next(new(new("", null), false, true)), "18" + "00" + "00" + "0001" },
         {
+            Forward(Change.Delete(Id) with { Fence = new(300, 3, new(Time)), IsBulk = true }),
+            Forwarded + "0102" + "60" + "AC0203" + TimeHex + "00" + "0100" + "00" + "00000000" + "00" + "00" + "00"
+        },
+        {
             Forward(Change.Delete(Id) with { Fence = new(300, 3, new(Time)) { IsClosing = true } }),
             Forwarded + "0102" + "40" + "AC0203" + TimeHex + "01" + "0100" + "00" + "00000000" + "00" + "00" + "00"
         },

@@ -106,7 +106,7 @@ internal sealed class ShellClient(ShellWorld world, int number)
         var change = world.Dice.Chance(world.Plan.Building)
             ? Build(id, condition)
             : Change.Set(id, Attempt.ValueOf(++_value), condition);
-        return change with { Fingerprint = 7, Ttl = ttl };
+        return change with { Fingerprint = 7, Ttl = ttl, IsBulk = _value % 2 == 0 };
     }
 
     private long NewTtl() => world.Dice.Chance(world.Plan.Expiring) ? world.Dice.Around(400) : 0;
