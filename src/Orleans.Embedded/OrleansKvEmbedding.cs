@@ -64,6 +64,7 @@ public static class OrleansKvEmbedding
         if (services.Any(each => each.ServiceType == typeof(IKeyValueClient) && ClientName.Equals(each.ServiceKey)))
             return silo;
         services.AddSingleton(s => s.GetRequiredKeyedService<IHostedService>(ClientName));
+        services.AddSingleton<IOrleansKvBackups, EmbeddedBackups>();
         services.AddKeyedSingleton(ClientName, (s, _) => s.GetRequiredService<EmbeddedNode>().ClientOf(
             ProviderKeys.Application(s.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId)));
         services.AddSingleton(typeof(IPostConfigureOptions<>), typeof(EmbeddedByDefault<>));

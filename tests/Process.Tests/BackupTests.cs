@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
+using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Processes;
 
@@ -33,6 +34,27 @@ public sealed class BackupTests(CommandLine kv) : IClassFixture<CommandLine>
             Assert.True(run.Code == 0, $"kv {words} ended with {run}");
             if (words.StartsWith("up ", StringComparison.Ordinal)) CommandLine.Watch(home);
         }
+    }
+
+    [Fact]
+    public async Task Up_restores_into_a_new_cluster_once_and_never_into_one_that_has_other_data()
+    {
+        using var folder = new TempFolder();
+        var (home, file) = (folder["home"], folder["kv.backup"]);
+        await File.WriteAllTextAsync(file, "{}");
+        Assert.Contains("is not a backup", (await KvCommand.RunAsync(home, $"up --restore {file}")).ToString());
+        await BackupFiles.WriteAsync(file, 40, BackupFiles.Entry("saved"));
+        Assert.Equal(3, (await KvCommand.RunAsync(kv.Home, $"up --detach --restore {file}")).Code);
+
+        var up = $"up --detach --standalone --ports {FreePorts.NextRange(400)} --restore {file}";
+        var first = await KvCommand.RunAsync(home, up);
+        Assert.True(first.Code == 0, first.ToString());
+        CommandLine.Watch(home);
+        Assert.Equal("saved", (await KvCommand.RunAsync(home, "get saved --server C")).Output);
+        Assert.Contains("\"revision\":42", (await KvCommand.RunAsync(home, "set saved newer --json")).Output);
+        Assert.Contains("not restored again", (await KvCommand.RunAsync(home, up)).ToString());
+        Assert.Equal("newer", (await KvCommand.RunAsync(home, "get saved")).Output);
+        Assert.Equal(0, (await KvCommand.RunAsync(home, "down")).Code);
     }
 
     [Fact]

@@ -98,6 +98,37 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         }
     }
 
+    /// <summary>docs/orleans-apps.md, Restoring.</summary>
+    [Fact]
+    public async Task A_backup_by_a_call_is_restored_before_a_startup_task_runs_and_only_once()
+    {
+        var (first, key, file) = (Build(0, 1), $"{Guid.NewGuid()}", _folder["shop.backup"]);
+        var backups = first.Services.GetRequiredService<IOrleansKvBackups>();
+        await Assert.ThrowsAsync<InvalidOperationException>(() => backups.WriteFileAsync(file));
+        await first.StartAsync().Soon();
+        await Poll.UntilAsync("it takes snapshots", async () => (await backups.WriteFileAsync(file)).IsSnapshot);
+        var large = new byte[1_000_000];
+        new Random(1).NextBytes(large);
+        await Savings(first, key).AddAsync(7, Convert.ToBase64String(large));
+        await using (var stream = File.Create(file)) await backups.WriteAsync(stream);
+        await first.StopAsync().Soon();
+
+        var other = Build(0, 1, Restoring, serviceId: "other");
+        var error = await Assert.ThrowsAsync<OrleansConfigurationException>(() => other.StartAsync().Soon());
+        Assert.Contains("no keys of the application other, which would start empty. It has: shop.", error.Message);
+        foreach (var expected in new[] { 8, 9 })
+        {
+            var seen = 0L;
+            var silo = Build(0, 1, Restoring, more: builder => builder.AddStartupTask(async (services, _) =>
+                seen = await services.GetRequiredService<IGrainFactory>().GetGrain<ISavingsGrain>(key).AddAsync(1)));
+            await silo.StartAsync().Soon();
+            Assert.Equal(expected, seen);
+            await silo.StopAsync().Soon();
+        }
+
+        void Restoring(OrleansKvEmbeddedOptions o) => (o.DataFolder, o.RestoreFrom) = (_folder["new"], file);
+    }
+
     /// <summary>docs/orleans-apps.md, Migrating from Redis or ADO.NET.</summary>
     [Fact]
     public async Task Reminders_that_are_copied_into_a_running_silo_fire_after_its_restart()
@@ -357,7 +388,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
 
     private IHost Build(
         int number, int nodes, Action<OrleansKvEmbeddedOptions>? configure = null, string serviceId = "shop",
-        bool useGrainDirectory = true)
+        bool useGrainDirectory = true, Action<ISiloBuilder>? more = null)
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Logging.AddProvider(this).SetMinimumLevel(LogLevel.Warning)
@@ -372,6 +403,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
                 (o.Self, o.DataFolder) = (o.Nodes[number], _folder[$"{number}"]);
                 configure?.Invoke(o);
             }, useGrainDirectory));
+        if (more is not null) builder.UseOrleans(more);
         _hosts.Add(builder.Build());
         return _hosts[^1];
     }

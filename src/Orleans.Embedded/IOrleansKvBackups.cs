@@ -1,0 +1,79 @@
+using OrleansKv.Backups;
+using OrleansKv.Engine;
+
+namespace OrleansKv.Embedded;
+
+/// <summary>
+/// Writes backups of the store in the silos, as 'kv backup' does, and needs no HTTP port. It is a service of every silo
+/// that holds a replica, and works once the host has started.
+/// </summary>
+public interface IOrleansKvBackups
+{
+    /// <summary>
+    /// Writes a backup for RestoreFrom or 'kv restore'. The file gets its name only when it is complete and on the
+    /// disk; until then, and after a failure, an older file of that name stays as it was.
+    /// </summary>
+    /// <exception cref="IOException">The file cannot be written, or the store has no majority.</exception>
+    /// <exception cref="InvalidOperationException">This silo has no replica, or has not started.</exception>
+    Task<OrleansKvBackup> WriteFileAsync(string path, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Writes a backup to a stream, which stays open. The backup is collected in the folder for temporary files, so the
+    /// stream gets nothing unless it is complete.
+    /// </summary>
+    /// <inheritdoc cref="WriteFileAsync" path="/exception"/>
+    Task<OrleansKvBackup> WriteAsync(Stream stream, CancellationToken cancellationToken = default);
+}
+
+/// <summary>A backup that was written.</summary>
+/// <param name="Keys">The keys in it.</param>
+/// <param name="Started">When it began; it has everything that was acknowledged before.</param>
+/// <param name="IsSnapshot">
+/// Whether it is of one instant. If not, each key was read by itself, as on a nearly full disk, and a large state that
+/// was being written may be incomplete in it.
+/// </param>
+public sealed record OrleansKvBackup(long Keys, DateTimeOffset Started, bool IsSnapshot);
+
+internal sealed class EmbeddedBackups(EmbeddedNode node) : IOrleansKvBackups
+{
+    private static readonly Caller Application = new(Grant.Everything("the application"), DoorRules.Default);
+
+    // Both leave the scheduler of a calling grain: the store's continuations must not wait for its turns.
+    public Task<OrleansKvBackup> WriteFileAsync(string path, CancellationToken cancellationToken)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(path);
+        return Task.Run(() => BackUpAsync(path, cancellationToken), cancellationToken);
+    }
+
+    public Task<OrleansKvBackup> WriteAsync(Stream stream, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(stream);
+        return Task.Run(() => CopyAsync(stream, cancellationToken), cancellationToken);
+    }
+
+    /// <summary>Asynchronously, because the body of an HTTP response allows nothing else.</summary>
+    private async Task<OrleansKvBackup> CopyAsync(Stream stream, CancellationToken cancellation)
+    {
+        var path = Path.GetTempFileName();
+        try
+        {
+            var backup = await BackUpAsync(path, cancellation);
+            await using var file = File.OpenRead(path);
+            await file.CopyToAsync(stream, cancellation);
+            return backup;
+        }
+        finally
+        {
+            File.Delete(path);
+        }
+    }
+
+    private async Task<OrleansKvBackup> BackUpAsync(string path, CancellationToken cancellation)
+    {
+        if (node.DataFolder is null)
+            throw new InvalidOperationException("This silo has no replica: write the backup in one with a DataFolder.");
+        var cluster = node.Host.ClusterId ?? throw new InvalidOperationException("The silo has not started yet.");
+        var header = await node.Engine.BackupAsync(Application, new PartFile(path), cluster, true, cancellation);
+        return new(header.Totals.Keys, header.Started, header.IsSnapshot);
+    }
+}
