@@ -21,6 +21,7 @@ usage() {
   grain-state [--grains N]             writes of grain state: embedded, Redis and PostgreSQL
   grain-state stop [--grains N]        last states when silos stop: embedded and Redis (see StopRun.cs)
   grain-state streams [--queues N]     events of streams beside writes of grain state (see StreamRun.cs)
+  grain-state large                    a long journal, many subscribers and a large state, through a kill of all silos
   micro [FILTER]                       micro-benchmarks of single parts
   store [KEYS ROWS BYTES SECONDS]      commits of so many rows to one store (1000 12 280 5)
   self-test                            tests of the load generator

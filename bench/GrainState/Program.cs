@@ -4,6 +4,8 @@
 //   GrainState FOLDER stop
 // Events of streams, with the options of StreamRun:
 //   GrainState FOLDER streams
+// Large states through a kill of all silos, with the options of LargeRun:
+//   GrainState FOLDER large
 using System.Diagnostics;
 using System.Net;
 using Microsoft.Extensions.Configuration;
@@ -22,6 +24,11 @@ if (args is [_, "stop" or "silo", ..])
 if (args is [_, "streams" or "stream-silo", ..])
 {
     await (args[1] == "streams" ? StreamRun.RunAsync(args[0], settings) : StreamSilo.RunAsync(args[0], settings));
+    return;
+}
+if (args is [_, "large" or "large-silo", ..])
+{
+    await (args[1] == "large" ? LargeRun.RunAsync(args[0], settings) : LargeSilo.RunAsync(settings));
     return;
 }
 var (rounds, grains) = (settings.GetValue("rounds", 6), settings.GetValue("grains", Busy));

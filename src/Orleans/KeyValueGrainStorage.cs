@@ -1,8 +1,7 @@
-using System.Text.Json;
-using System.Text.Unicode;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
-using OrleansKv.Client;
+using Orleans.Transactions;
+using OrleansKv.Providers.States;
 
 namespace OrleansKv.Providers;
 
@@ -15,6 +14,13 @@ internal sealed class KeyValueGrainStorage(
     ProviderStore store, IGrainStorageSerializer serializer, IActivatorProvider activators, TimeSpan? timeToLive)
     : IGrainStorage
 {
+    /// <summary>Of a serialized state. Every write sends all of it, and holds it in memory.</summary>
+    public const int StateBytes = 64 * 1024 * 1024;
+
+    public StoredStates States { get; } = new(store, timeToLive);
+
+    public T Deserialize<T>(StoredState state) => serializer.Deserialize<T>(new BinaryData(state.Bytes)) ?? Create<T>();
+
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
@@ -30,13 +36,12 @@ internal sealed class KeyValueGrainStorage(
         var key = ProviderKeys.State(grainId, stateName);
         try
         {
-            if (await store.GetAsync(key, cancellationToken) is not { } found)
+            if (await States.ReadAsync(key, cancellationToken) is not { } found)
             {
                 Reset(grainState);
                 return;
             }
-            grainState.State = serializer.Deserialize<T>(new BinaryData(found.Value.Bytes)) ?? Create<T>();
-            (grainState.ETag, grainState.RecordExists) = (ProviderKeys.ETag(found.Revision), true);
+            (grainState.State, grainState.ETag, grainState.RecordExists) = (Deserialize<T>(found), found.ETag, true);
         }
         catch (Exception e) when (IsFault(e))
         {
@@ -79,43 +84,29 @@ internal sealed class KeyValueGrainStorage(
     private async Task WriteAsync<T>(Row row, IGrainState<T> state, CancellationToken cancellation)
     {
         var bytes = serializer.Serialize(state.State).ToMemory();
-        if (bytes.Length > Limits.ValueBytes)
+        if (bytes.Length > StateBytes && LimitOf(typeof(T)) is var limit && bytes.Length > limit)
             throw new OrleansException(
-                $"The {row} has {bytes.Length} bytes, and the limit is {Limits.ValueBytes}. Nothing was written. "
+                $"The {row} has {bytes.Length} bytes, and the limit is {limit}. Nothing was written. "
                 + "Split it into several states or grains, or use a more compact serializer.");
-        var value = new Value(bytes, IsJson(bytes.Span) ? Value.Json : Value.Binary);
-        var options = new WriteOptions { Condition = row.Condition, TimeToLive = timeToLive };
-        var revision = row.Check(await store.TryChangeAsync(row.Key, value, options, cancellation));
-        (state.ETag, state.RecordExists) = (ProviderKeys.ETag(revision), true);
+        var (result, etag) = await States.ChangeAsync(row.Key, row.ETag, row.Condition, bytes, cancellation);
+        row.Check(result);
+        (state.ETag, state.RecordExists) = (etag, true);
     }
 
     private async Task ClearAsync<T>(Row row, IGrainState<T> state, CancellationToken cancellation)
     {
-        var options = new WriteOptions { Condition = row.Condition };
-        if (options.Condition != Condition.Absent)
-            row.Check(await store.TryChangeAsync(row.Key, null, options, cancellation));
-        else if (await store.GetAsync(row.Key, cancellation) is { } found)
+        if (row.Condition != Condition.Absent)
+            row.Check((await States.ChangeAsync(row.Key, row.ETag, row.Condition, null, cancellation)).Result);
+        else if (await store.GetAsync(row.Key, cancellation) is { } found && !StateHead.IsPlaceholder(found.Value))
             throw row.Conflict(found.Revision);
         Reset(state);
     }
 
-    /// <summary>
-    /// Only an object or an array without space around it, which every interface of the store returns byte for byte.
-    /// </summary>
-    private static bool IsJson(ReadOnlySpan<byte> bytes)
-    {
-        if (bytes is not ([(byte)'{', .., (byte)'}'] or [(byte)'[', .., (byte)']']) || !Utf8.IsValid(bytes))
-            return false;
-        try
-        {
-            var reader = new Utf8JsonReader(bytes);
-            return reader.Read() && reader.TrySkip() && reader.BytesConsumed == bytes.Length;
-        }
-        catch (JsonException)
-        {
-            return false;
-        }
-    }
+    /// <summary>The record of a transactional state holds the prepared states beside the committed one.</summary>
+    private static int LimitOf(Type state) =>
+        state.IsGenericType && state.GetGenericTypeDefinition() == typeof(TransactionalStateRecord<>)
+            ? StateHead.LongestState
+            : StateBytes;
 
     private void Reset<T>(IGrainState<T> state) =>
         (state.State, state.ETag, state.RecordExists) = (Create<T>(), null, false);
@@ -132,14 +123,13 @@ internal sealed class KeyValueGrainStorage(
             : Condition.At(ProviderKeys.Revision(ETag) ?? throw new InconsistentStateException(
                 $"The ETag '{ETag}' of the {this} is not from this store. Read the state again.", null, ETag));
 
-        /// <returns>The revision of a committed change.</returns>
-        public long Check(WriteResult result) => result switch
+        public void Check(WriteResult result)
         {
-            WriteResult.ConditionFailed failed => throw Conflict(failed.Revision),
-            WriteResult.Unknown unknown => throw new InconsistentStateException(
-                $"The {this} may or may not have been changed. Read it again. {unknown.Reason}", null, ETag),
-            _ => ((WriteResult.Committed)result).Revision,
-        };
+            if (result is WriteResult.ConditionFailed failed) throw Conflict(failed.Revision);
+            if (result is WriteResult.Unknown unknown)
+                throw new InconsistentStateException(
+                    $"The {this} may or may not have been changed. Read it again. {unknown.Reason}", null, ETag);
+        }
 
         public InconsistentStateException Conflict(long? stored) => stored is { } revision
             ? new($"The {this} was changed by another writer. Read it again.", ProviderKeys.ETag(revision), ETag)

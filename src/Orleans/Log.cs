@@ -33,6 +33,13 @@ internal static partial class Log
         707, LogLevel.Warning, "Grain storage failed for {Key} (failures since the last such line: {Count}). {Reason}")]
     public static partial void StorageFailed(this ILogger logger, string key, int count, string reason);
 
+    [LoggerMessage(709, LogLevel.Warning, "Unused chunks of large states were not removed this time. {Reason}")]
+    public static partial void ChunksNotSwept(this ILogger logger, string reason);
+
+    [LoggerMessage(
+        710, LogLevel.Warning, "A list of grains leaves out {Key}: the id of that grain is too long to be in its key.")]
+    public static partial void NotListed(this ILogger logger, string key);
+
     [LoggerMessage(708, LogLevel.Warning, "The keys of unused clusters were not removed this time. {Reason}")]
     public static partial void CleanupFailed(this ILogger logger, string reason);
 }

@@ -33,6 +33,11 @@ internal static class ProviderKeys
 
     public static string State(GrainId grain, string stateName) => $"state/{Of(grain)}/{Part(stateName)}";
 
+    public static string StatesOf(GrainType type) => $"state/{Part(type.AsSpan())}/";
+
+    /// <summary>Whether a part cannot be turned back into what it stands for.</summary>
+    public static bool IsShortened(string part) => part.Contains(Shortened, StringComparison.Ordinal);
+
     /// <summary>The hash comes first, so that the reminders that a silo owns are ranges of keys.</summary>
     public static string RemindersAt(uint hash) => $"{Reminders}{hash:x8}";
 

@@ -129,6 +129,33 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
         return Known(key, await TryChangeAsync(key, null, options, cancellation).ConfigureAwait(false)) is not null;
     }
 
+    /// <summary>Gives a key a new revision, and no expiry.</summary>
+    /// <returns>Whatever became of it.</returns>
+    public async Task<WriteResult> TouchAsync(string key, WriteOptions? options, CancellationToken cancellation)
+    {
+        try
+        {
+            return await _client.Value.TryTouchAsync(key, null, options, cancellation).ConfigureAwait(false);
+        }
+        catch (KeyValueException e)
+        {
+            throw Failed("change", key, e);
+        }
+    }
+
+    /// <summary>One page of keys with their values.</summary>
+    public async Task<EntryPage> ListPageAsync(ListQuery query, CancellationToken cancellation)
+    {
+        try
+        {
+            return await _client.Value.ListPageAsync(query, values: true, cancellation).ConfigureAwait(false);
+        }
+        catch (KeyValueException e)
+        {
+            throw Failed("list", query.Prefix, e);
+        }
+    }
+
     /// <returns>Null if the range is empty.</returns>
     public async Task<string?> FirstKeyAsync(KeyRange range, CancellationToken cancellation)
     {

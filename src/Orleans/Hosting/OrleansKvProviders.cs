@@ -12,6 +12,7 @@ using Orleans.Transactions.Abstractions;
 using OrleansKv;
 using OrleansKv.Providers;
 using OrleansKv.Providers.Membership;
+using OrleansKv.Providers.States;
 
 namespace Orleans.Hosting;
 
@@ -71,14 +72,19 @@ public static class OrleansKvProviders
         silo.Services.AddOptions<OrleansKvStorageOptions>(name).Validate(
             o => o.TimeToLive is not { } time || (time >= TimeSpan.FromMilliseconds(1) && time <= Limits.TimeToLive),
             $"TimeToLive of the OrleansKv grain storage '{name}' must be from 1 ms to 100 years, or null for never.");
-        silo.Services.AddGrainStorage(name, (s, _) =>
+        silo.Services.AddGrainStorage(name, (s, _) => NewStorage(s)).AddChunkSweep(store);
+        silo.Services.AddKeyedSingleton<IStoredGrains>(
+            name, (s, _) => Create<StoredGrains>(s, store(s), NewStorage(s)));
+        if (name == Default) silo.Services.TryAddSingleton(s => s.GetRequiredKeyedService<IStoredGrains>(name));
+        return silo;
+
+        KeyValueGrainStorage NewStorage(IServiceProvider s)
         {
             var options = s.GetOptionsByName<OrleansKvStorageOptions>(name);
-            return new KeyValueGrainStorage(
+            return new(
                 store(s), options.GrainStorageSerializer, s.GetRequiredService<IActivatorProvider>(),
                 options.TimeToLive);
-        });
-        return silo;
+        }
     }
 
     /// <summary>Adds the transactional state storage that is used where a grain names none.</summary>
@@ -96,6 +102,7 @@ public static class OrleansKvProviders
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         var store = silo.Services.AddStore($"transactional state storage '{name}'", name, configure);
         silo.Services.AddDefaultSerializer<OrleansKvTransactionalStateOptions>();
+        silo.Services.AddChunkSweep(store);
         silo.Services.AddKeyedSingleton<ITransactionalStateStorageFactory>(name, (s, _) =>
         {
             var serializer = s.GetOptionsByName<OrleansKvTransactionalStateOptions>(name).GrainStorageSerializer;
@@ -153,6 +160,10 @@ public static class OrleansKvProviders
 
         ProviderStore Get(IServiceProvider s) => s.GetRequiredKeyedService<ProviderStore>(provider);
     }
+
+    /// <summary>One for each provider, because providers may use different stores.</summary>
+    private static void AddChunkSweep(this IServiceCollection services, Func<IServiceProvider, ProviderStore> store) =>
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(s => Create<ChunkSweep>(s, store(s)));
 
     private static void AddDefaultSerializer<TOptions>(this IServiceCollection services)
         where TOptions : class, IStorageProviderSerializerOptions =>

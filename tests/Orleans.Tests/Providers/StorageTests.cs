@@ -217,11 +217,11 @@ public sealed class StorageTests(StoreCluster cluster) : ProviderTest(cluster)
     public async Task A_state_at_the_limit_is_stored_and_one_above_it_is_refused_with_grain_and_size()
     {
         var storage = Storage(serializer: new Verbatim());
-        var state = new GrainState<string>($"[\"{new string('x', Limits.ValueBytes - 4)}\"]");
+        var state = new GrainState<string>(new('x', KeyValueGrainStorage.StateBytes));
         await storage.WriteStateAsync(Name, Grain(), state);
         state.State += " ";
         var error = await Assert.ThrowsAsync<OrleansException>(() => storage.WriteStateAsync(Name, Grain(), state));
-        Assert.StartsWith("The state 'balance' of grain account/one has 1048577 bytes", error.Message);
+        Assert.StartsWith("The state 'balance' of grain account/one has 67108865 bytes", error.Message);
     }
 
     /// <summary>As Orleans' event sourcing does, which swallows the exception.</summary>
@@ -229,10 +229,10 @@ public sealed class StorageTests(StoreCluster cluster) : ProviderTest(cluster)
     public async Task A_refusal_is_logged_once_and_a_grain_that_repeats_it_without_a_pause_is_slowed_down()
     {
         var (time, storage) = (new FakeTimeProvider(), Storage(serializer: new Verbatim()));
-        var state = new GrainState<string>(new('x', Limits.ValueBytes + 1));
+        var state = new GrainState<string>(new('x', KeyValueGrainStorage.StateBytes + 1));
         for (var i = 0; i < 2; i++)
             await Assert.ThrowsAsync<OrleansException>(() => storage.WriteStateAsync(Name, Grain(), state));
-        Assert.Matches("^Warning: .*state/account/one/balance.* has 1048577 bytes", Assert.Single(Log.Lines));
+        Assert.Matches("^Warning: .*state/account/one/balance.* has 67108865 bytes", Assert.Single(Log.Lines));
 
         var failures = new StorageFailures(Log, time);
         Assert.Equal([0, 50, 100, 200, 400, 800, 1600, 3200, 5000, 5000], [.. Enumerable.Range(0, 10).Select(Fail)]);
@@ -299,12 +299,5 @@ public sealed class StorageTests(StoreCluster cluster) : ProviderTest(cluster)
         var state = State(-1);
         await Subject.ReadStateAsync(name, grain ?? Grain(), state);
         return state;
-    }
-
-    private sealed class Verbatim : IGrainStorageSerializer
-    {
-        public BinaryData Serialize<T>(T? input) => new((string)(object)input!);
-
-        public T? Deserialize<T>(BinaryData input) => (T)(object)Encoding.UTF8.GetString(input);
     }
 }

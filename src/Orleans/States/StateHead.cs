@@ -1,0 +1,106 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.IO.Compression;
+
+namespace OrleansKv.Providers.States;
+
+/// <summary>
+/// What the key of a state holds if the state is too large for a value: the compressed state, or where its chunks are.
+/// docs/large-states.md has the bytes.
+/// </summary>
+/// <param name="Length">Of the serialized state.</param>
+/// <param name="Checksum">CRC-32C of the serialized state.</param>
+/// <param name="Generation">Names the chunks; empty if there are none.</param>
+/// <param name="Inline">The compressed state, if there are no chunks.</param>
+internal sealed record StateHead(int Length, uint Checksum, Guid Generation, int Chunks, ReadOnlyMemory<byte> Inline)
+{
+    /// <summary>No serializer's output gets this type, so a head is never mistaken for a state.</summary>
+    public const string MediaType = "application/vnd.orleanskv.state";
+
+    /// <summary>The most bytes of any head's state, which bounds what a reader allocates.</summary>
+    public const int LongestState = 256 * 1024 * 1024;
+
+    /// <summary>Half of a value, so that other writes do not wait long behind one.</summary>
+    private const int ChunkBytes = Limits.ValueBytes / 2;
+
+    private const int FixedBytes = 36;
+
+    /// <summary>Brotli's fast mode, with its default window.</summary>
+    private const int Quality = 1, Window = 22;
+
+    /// <summary>Takes the key of a state that has never been written, and reads as no state.</summary>
+    public static Value Placeholder { get; } = new StateHead(0, 0, Guid.Empty, 0, default).ToValue();
+
+    /// <summary>Neither JSON nor Orleans' binary format begins like this, so an older provider fails on it.</summary>
+    private static ReadOnlySpan<byte> Magic => [0xFF, 0xFF, 0x4F, 0x4B, 0x56, 0x53, 0x54, 0x31];
+
+    public static bool IsPlaceholder(Value value) => value.Equals(Placeholder);
+
+    /// <param name="value">Of the <see cref="MediaType"/>.</param>
+    /// <returns>Null if its format is unknown.</returns>
+    public static StateHead? Of(Value value)
+    {
+        var bytes = value.Bytes.Span;
+        if (bytes.Length >= FixedBytes && bytes.StartsWith(Magic)
+            && BinaryPrimitives.ReadInt32LittleEndian(bytes[8..]) is >= 0 and <= LongestState and var length
+            && BinaryPrimitives.ReadInt32LittleEndian(bytes[32..]) is >= 0 and var chunks
+            && chunks <= 2 + (length / ChunkBytes))
+            return new(
+                length, BinaryPrimitives.ReadUInt32LittleEndian(bytes[12..]), new(bytes[16..32]), chunks,
+                value.Bytes[FixedBytes..]);
+        return null;
+    }
+
+    /// <returns>The head, and the chunks that it lacks a <see cref="Generation"/> for.</returns>
+    public static (StateHead Head, IReadOnlyList<ReadOnlyMemory<byte>> Chunks) Pack(ReadOnlySpan<byte> state)
+    {
+        var head = new StateHead(state.Length, Crc32C.Of(state), Guid.Empty, 0, default);
+        using var encoder = new BrotliEncoder(Quality, Window);
+        // An array for each chunk: an embedded store caches values, and a slice would keep the whole state alive.
+        var (chunks, chunk, filled) = (new List<ReadOnlyMemory<byte>>(), NewChunk(), 0);
+        while (true)
+        {
+            var status = encoder.Compress(state, chunk.AsSpan(filled), out var read, out var written, true);
+            state = state[read..];
+            filled += written;
+            if (status == OperationStatus.Done) break;
+            if (status == OperationStatus.InvalidData) throw new InvalidOperationException("The compression failed.");
+            if (filled < ChunkBytes) continue;
+            chunks.Add(chunk);
+            (chunk, filled) = (NewChunk(), 0);
+        }
+        if (filled > 0) chunks.Add(chunk.AsMemory(0, filled));
+        return chunks is [var only] ? (head with { Inline = only }, []) : (head with { Chunks = chunks.Count }, chunks);
+
+        static byte[] NewChunk() => GC.AllocateUninitializedArray<byte>(ChunkBytes);
+    }
+
+    /// <returns>The serialized state; null if the chunks are not those that were written.</returns>
+    public ReadOnlyMemory<byte>? Unpack(IEnumerable<ReadOnlyMemory<byte>> chunks)
+    {
+        using var decoder = new BrotliDecoder();
+        // One byte more: without room, the decoder would not read a last chunk that holds only the end.
+        var (state, filled, status) = (new byte[Length + 1], 0, OperationStatus.NeedMoreData);
+        foreach (var chunk in Chunks == 0 ? [Inline] : chunks)
+        {
+            if (status != OperationStatus.NeedMoreData) return null;
+            status = decoder.Decompress(chunk.Span, state.AsSpan(filled), out _, out var written);
+            filled += written;
+        }
+        var whole = state.AsMemory(0, filled);
+        if (status != OperationStatus.Done || filled != Length || Crc32C.Of(whole.Span) != Checksum) return null;
+        return whole;
+    }
+
+    public Value ToValue()
+    {
+        var bytes = new byte[FixedBytes + Inline.Length];
+        Magic.CopyTo(bytes);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(8), Length);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(12), Checksum);
+        Generation.TryWriteBytes(bytes.AsSpan(16));
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(32), Chunks);
+        Inline.Span.CopyTo(bytes.AsSpan(FixedBytes));
+        return new(bytes, MediaType);
+    }
+}

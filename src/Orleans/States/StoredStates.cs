@@ -1,0 +1,234 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Unicode;
+using OrleansKv.Client;
+
+namespace OrleansKv.Providers.States;
+
+/// <summary>
+/// Serialized states of any size, each under one key. A state that fits is the value of that key. A larger one is
+/// compressed and, if need be, written as chunks first; either way one compare-and-set of the key decides the write.
+/// </summary>
+internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
+{
+    /// <summary>A change begins again only after a placeholder or a fence, and neither comes often.</summary>
+    private const int Attempts = 4;
+
+    /// <summary>A placeholder whose writer has died expires. It outlasts any write that makes progress.</summary>
+    private static readonly WriteOptions ForPlaceholder =
+        WriteOptions.IfAbsent with { TimeToLive = TimeSpan.FromMinutes(10) };
+
+    /// <summary>A long write shows in this interval that it is alive: see <see cref="ChunkSweep"/>.</summary>
+    private static readonly TimeSpan Renewal = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// The chunks that belong to an ETag, for as long as a grain holds that very string. So a change knows what it
+    /// replaces without a read. If the ETag is a copy, the chunks are left to the sweep.
+    /// </summary>
+    private readonly ConditionalWeakTable<string, Replaced> _chunks = [];
+
+    /// <returns>Null if there is no state.</returns>
+    public async Task<StoredState?> ReadAsync(string key, CancellationToken cancellation) =>
+        await OpenAsync(key, await store.GetAsync(key, cancellation), cancellation);
+
+    /// <param name="found">What the key held when it was read or listed.</param>
+    /// <returns>That state, or a later one if it has been replaced; null if there is none.</returns>
+    public async ValueTask<StoredState?> OpenAsync(string key, ReadResult.Found? found, CancellationToken cancellation)
+    {
+        while (found is not null && !StateHead.IsPlaceholder(found.Value))
+        {
+            if (found.Value.ContentType != StateHead.MediaType)
+                return new(found.Value.Bytes, ProviderKeys.ETag(found.Revision));
+            var head = StateHead.Of(found.Value) ?? throw new OrleansException(
+                $"The large state '{key}' has an unknown format: it was changed, or written by a newer OrleansKv.");
+            if (await ReadChunksAsync(head, cancellation) is { } chunks && head.Unpack(chunks) is { } state)
+                return new(state, ETagOf(key, found.Revision, head));
+            var again = await store.GetAsync(key, cancellation);
+            found = again?.Revision != found.Revision
+                ? again
+                : throw new OrleansException(
+                    $"Chunks of the state '{key}' are missing or were changed. Restore it from a backup, or delete "
+                    + "that key to start the grain without a state.");
+        }
+        return null;
+    }
+
+    /// <param name="etag">What the caller last read or wrote; <paramref name="expected"/> says the same.</param>
+    /// <param name="state">Null deletes it.</param>
+    /// <returns>Committed with the new ETag, ConditionFailed or Unknown.</returns>
+    /// <exception cref="OrleansException">The state was definitely not changed.</exception>
+    public async Task<(WriteResult Result, string? ETag)> ChangeAsync(
+        string key, string? etag, Condition expected, ReadOnlyMemory<byte>? state, CancellationToken cancellation)
+    {
+        var (head, chunks) = state is { Length: > Limits.ValueBytes } large ? StateHead.Pack(large.Span) : default;
+        for (var attempt = 1; ; attempt++)
+        {
+            WriteResult result;
+            if (head is { Chunks: > 0 })
+            {
+                head = head with { Generation = NewGeneration() };
+                (result, expected) = await WriteChunkedAsync(key, expected, head, chunks, cancellation);
+            }
+            else
+            {
+                var value = head?.ToValue() ?? (state is { } small ? ValueOf(small) : null);
+                result = await SwapAsync(key, expected, value, cancellation);
+            }
+            if (result is WriteResult.Committed committed)
+            {
+                if (etag is not null && _chunks.TryGetValue(etag, out var old) && old.Key == key)
+                    await TryDeleteAsync(old.Generation, old.Chunks, cancellation);
+                return (result, ETagOf(key, committed.Revision, head));
+            }
+            if (result is not WriteResult.ConditionFailed failed || attempt == Attempts) return (result, null);
+            if (await SameStateAsync(key, etag, expected, failed, cancellation) is not { } next) return (result, null);
+            expected = next;
+        }
+    }
+
+    /// <summary>
+    /// Ends every write that builds on this revision, by a change that keeps the state. Its id depends on nothing but
+    /// the revision, so a repeat tells whether the next revision came about in this way.
+    /// </summary>
+    /// <returns>Committed if the next revision is the fence.</returns>
+    public static Task<WriteResult> FenceAsync(
+        ProviderStore store, string key, long revision, CancellationToken stop) =>
+        store.TouchAsync(key, WriteOptions.IfRevision(revision) with { IdempotencyKey = $"fence {revision}" }, stop);
+
+    /// <summary>
+    /// Only an object or an array without space around it, which every interface of the store returns byte for byte.
+    /// </summary>
+    private static bool IsJson(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes is not ([(byte)'{', .., (byte)'}'] or [(byte)'[', .., (byte)']']) || !Utf8.IsValid(bytes))
+            return false;
+        try
+        {
+            var reader = new Utf8JsonReader(bytes);
+            return reader.Read() && reader.TrySkip() && reader.BytesConsumed == bytes.Length;
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
+
+    private static Value ValueOf(ReadOnlyMemory<byte> state) =>
+        new(state, IsJson(state.Span) ? Value.Json : Value.Binary);
+
+#pragma warning disable RS0030 // it must differ from those of all other silos
+    private static Guid NewGeneration() => Guid.NewGuid();
+#pragma warning restore RS0030
+
+    private Task<WriteResult> SwapAsync(string key, Condition expected, Value? value, CancellationToken cancellation) =>
+        store.TryChangeAsync(
+            key, value, new() { Condition = expected, TimeToLive = value is null ? null : timeToLive }, cancellation);
+
+    /// <summary>A condition may have failed although the state is still the one that the caller knows.</summary>
+    /// <returns>The condition that stands for that state now; null if it has changed.</returns>
+    private async Task<Condition?> SameStateAsync(
+        string key, string? etag, Condition expected, WriteResult.ConditionFailed failed, CancellationToken stop)
+    {
+        if (string.IsNullOrEmpty(etag))
+            return await store.GetAsync(key, stop) is not { } found ? Condition.Absent
+                : StateHead.IsPlaceholder(found.Value) ? Condition.At(found.Revision)
+                : null;
+        return failed.Revision == expected.Revision + 1
+            && await FenceAsync(store, key, expected.Revision, stop) is WriteResult.Committed
+                ? Condition.At(expected.Revision + 1)
+                : null;
+    }
+
+    /// <returns>The result, and the condition that it is about.</returns>
+    private async Task<(WriteResult, Condition)> WriteChunkedAsync(
+        string key, Condition expected, StateHead head, IReadOnlyList<ReadOnlyMemory<byte>> chunks,
+        CancellationToken cancellation)
+    {
+        // "Absent" can become true again, so a write that depends on it could never be ruled out.
+        if (expected == Condition.Absent)
+        {
+            if (await store.SetAsync(key, StateHead.Placeholder, ForPlaceholder, cancellation) is not { } taken)
+                return (await ConflictAsync(), expected);
+            expected = Condition.At(taken);
+        }
+        var generation = new Generation(head.Generation, key, expected.Revision, chunks.Count);
+        var result = await WriteChunksAsync(generation, chunks, cancellation)
+            ? await SwapAsync(key, expected, head.ToValue(), cancellation)
+            : await ConflictAsync();
+        if (result is WriteResult.ConditionFailed) await TryDeleteAsync(generation.Id, generation.Chunks, cancellation);
+        return (result, expected);
+
+        async Task<WriteResult> ConflictAsync() =>
+            new WriteResult.ConditionFailed((await store.GetAsync(key, cancellation))?.Revision);
+    }
+
+    /// <returns>False if a sweep has removed the generation: the state's key is no longer at its base.</returns>
+    private async Task<bool> WriteChunksAsync(
+        Generation generation, IReadOnlyList<ReadOnlyMemory<byte>> chunks, CancellationToken cancellation)
+    {
+        try
+        {
+            var renewed = RealTime.Clock.GetTimestamp();
+            await store.SetAsync(generation.Key, generation.ToValue(), null, cancellation);
+            foreach (var window in chunks.Index().Chunk(Generation.Window))
+            {
+                if (RealTime.Clock.GetElapsedTime(renewed) > Renewal)
+                {
+                    renewed = RealTime.Clock.GetTimestamp();
+                    var touched = await store.TouchAsync(generation.Key, null, cancellation);
+                    if (touched is WriteResult.ConditionFailed) return false;
+                }
+                await Task.WhenAll(window.Select(chunk => store.SetAsync(
+                    Generation.ChunkKey(generation.Id, chunk.Index), new(chunk.Item, Value.Binary), null,
+                    cancellation)));
+            }
+            return true;
+        }
+        catch (Exception e) when (e is OrleansException or OperationCanceledException)
+        {
+            // The store may be down, so the caller does not wait. If it is full, this makes room again.
+            store.Stop.RunUntilStop(stop => TryDeleteAsync(generation.Id, generation.Chunks, stop));
+            throw;
+        }
+    }
+
+    /// <returns>Null if one is missing.</returns>
+    private async Task<List<ReadOnlyMemory<byte>>?> ReadChunksAsync(StateHead head, CancellationToken cancellation)
+    {
+        var chunks = new List<ReadOnlyMemory<byte>>(head.Chunks);
+        foreach (var window in Enumerable.Range(0, head.Chunks).Chunk(Generation.Window))
+        {
+            var reads = window.Select(number => Generation.ChunkKey(head.Generation, number))
+                .Select(chunk => store.GetAsync(chunk, cancellation));
+            foreach (var found in await Task.WhenAll(reads))
+                if (found is null) return null;
+                else chunks.Add(found.Value.Bytes);
+        }
+        return chunks;
+    }
+
+    private async Task TryDeleteAsync(Guid generation, int chunks, CancellationToken cancellation)
+    {
+        try
+        {
+            await Generation.DeleteAsync(store, generation, chunks, cancellation);
+        }
+        catch (Exception e) when (e is OrleansException or OperationCanceledException)
+        {
+            // The outcome of the write does not depend on it, and the sweep removes the rest.
+        }
+    }
+
+    private string ETagOf(string key, long revision, StateHead? head)
+    {
+        if (head is not { Chunks: > 0 }) return ProviderKeys.ETag(revision);
+        var etag = new string(ProviderKeys.ETag(revision).AsSpan()); // the texts of small numbers are shared
+        _chunks.Add(etag, new(key, head.Generation, head.Chunks));
+        return etag;
+    }
+
+    private sealed record Replaced(string Key, Guid Generation, int Chunks);
+}
+
+/// <param name="Bytes">As the serializer wrote them.</param>
+internal readonly record struct StoredState(ReadOnlyMemory<byte> Bytes, string ETag);
