@@ -27,7 +27,7 @@ public interface IStoredGrains
     /// <param name="limit">The most grains in the page, 1 to 1,000.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <exception cref="ArgumentException">The limit is out of range, or the cursor is of another list.</exception>
-    Task<StoredGrainPage<StoredGrain<T>>> ListPageAsync<T>(
+    Task<StoredGrainPage<StoredGrain<T>>> ListStatesPageAsync<T>(
         GrainType type, string stateName, string? cursor = null, int limit = 1000,
         CancellationToken cancellationToken = default);
 
@@ -35,7 +35,7 @@ public interface IStoredGrains
     IAsyncEnumerable<GrainId> ListAsync(GrainType type, CancellationToken cancellationToken = default);
 
     /// <summary>All grains that have a state of this name, with it. Pages are fetched during the enumeration.</summary>
-    IAsyncEnumerable<StoredGrain<T>> ListAsync<T>(
+    IAsyncEnumerable<StoredGrain<T>> ListStatesAsync<T>(
         GrainType type, string stateName, CancellationToken cancellationToken = default);
 }
 

@@ -14,7 +14,7 @@ internal sealed class StoredGrains(ProviderStore store, KeyValueGrainStorage sto
         PageAsync<GrainId>(
             type, null, QueryOf(type, cursor, limit), (id, _) => new((true, id, 0)), cancellationToken);
 
-    public Task<StoredGrainPage<StoredGrain<T>>> ListPageAsync<T>(
+    public Task<StoredGrainPage<StoredGrain<T>>> ListStatesPageAsync<T>(
         GrainType type, string stateName, string? cursor, int limit, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(stateName);
@@ -33,9 +33,10 @@ internal sealed class StoredGrains(ProviderStore store, KeyValueGrainStorage sto
     public IAsyncEnumerable<GrainId> ListAsync(GrainType type, CancellationToken cancellationToken) =>
         AllAsync((cursor, stop) => ListPageAsync(type, cursor, Limits.PageKeys, stop), cancellationToken);
 
-    public IAsyncEnumerable<StoredGrain<T>> ListAsync<T>(
+    public IAsyncEnumerable<StoredGrain<T>> ListStatesAsync<T>(
         GrainType type, string stateName, CancellationToken cancellationToken) =>
-        AllAsync((cursor, stop) => ListPageAsync<T>(type, stateName, cursor, Limits.PageKeys, stop), cancellationToken);
+        AllAsync(
+            (cursor, stop) => ListStatesPageAsync<T>(type, stateName, cursor, Limits.PageKeys, stop), cancellationToken);
 
     private static async IAsyncEnumerable<T> AllAsync<T>(
         Func<string?, CancellationToken, Task<StoredGrainPage<T>>> fetch,

@@ -34,7 +34,7 @@ public sealed class StoredGrainTests(StoreCluster cluster) : ProviderTest(cluste
             var ids = await PagesAsync(limit, cursor => Subject.ListPageAsync(Account, cursor, limit));
             Assert.Equal(grains.Order(), ids.Order());
             var states =
-                await PagesAsync(limit, cursor => Subject.ListPageAsync<Balance>(Account, "s1", cursor, limit));
+                await PagesAsync(limit, cursor => Subject.ListStatesPageAsync<Balance>(Account, "s1", cursor, limit));
             Assert.Equal(withSecond.Order(), states.Select(grain => (grain.Id, grain.State.Amount)).Order());
         }
         Assert.Equal(grains.Length, await Subject.ListAsync(Account).CountAsync());
@@ -46,8 +46,8 @@ public sealed class StoredGrainTests(StoreCluster cluster) : ProviderTest(cluste
     {
         var note = new string('n', Limits.PageBytes);
         foreach (var key in new[] { "a", "b" }) await WriteAsync(Grain(key), "s", 1, note);
-        Assert.Single((await Subject.ListPageAsync<Balance>(Account, "s")).Items);
-        var all = await Subject.ListAsync<Balance>(Account, "s").ToListAsync();
+        Assert.Single((await Subject.ListStatesPageAsync<Balance>(Account, "s")).Items);
+        var all = await Subject.ListStatesAsync<Balance>(Account, "s").ToListAsync();
         Assert.Equal([note, note], all.Select(grain => grain.State.Note));
     }
 
