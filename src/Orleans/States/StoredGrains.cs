@@ -36,7 +36,8 @@ internal sealed class StoredGrains(ProviderStore store, KeyValueGrainStorage sto
     public IAsyncEnumerable<StoredGrain<T>> ListStatesAsync<T>(
         GrainType type, string stateName, CancellationToken cancellationToken) =>
         AllAsync(
-            (cursor, stop) => ListStatesPageAsync<T>(type, stateName, cursor, Limits.PageKeys, stop), cancellationToken);
+            (cursor, stop) => ListStatesPageAsync<T>(type, stateName, cursor, Limits.PageKeys, stop),
+            cancellationToken);
 
     private static async IAsyncEnumerable<T> AllAsync<T>(
         Func<string?, CancellationToken, Task<StoredGrainPage<T>>> fetch,

@@ -41,8 +41,9 @@ public sealed class SiloTests(StoreCluster cluster) : ProviderTest(cluster)
             builder.UseOrleansClient(orleans => orleans.UseOrleansKvClustering(o => Connect(o.Http))));
         var account = Grains(client).GetGrain<ISavingsGrain>("one");
         await account.AddAsync(5);
-        var error = await Assert.ThrowsAsync<OrleansException>(() => account.AddAsync(0, new('x', Limits.ValueBytes)));
-        Assert.Contains("savings/one has 1048", error.Message);
+        var huge = new string('\u0001', KeyValueGrainStorage.StateBytes / 6); // each takes six bytes in JSON
+        var error = await Assert.ThrowsAsync<OrleansException>(() => account.AddAsync(0, huge));
+        Assert.Contains("savings/one has 67108", error.Message);
 
         var (storage, state) = (Storage(), new GrainState<Balance>());
         await storage.ReadStateAsync("balance", account.GetGrainId(), state);
