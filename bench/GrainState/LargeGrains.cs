@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Orleans.EventSourcing;
 using Orleans.Streams;
 using Orleans.Streams.Core;
@@ -43,11 +42,25 @@ public interface ISubscriber : IGrainWithIntegerKey;
 
 public sealed class Subscriber : Grain, ISubscriber, IStreamSubscriptionObserver
 {
-    /// <summary>Those of this silo that have received an event.</summary>
-    public static ConcurrentDictionary<long, bool> Reached { get; } = [];
-
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) => handleFactory.Create<int>()
-        .ResumeAsync((_, _) => Task.FromResult(Reached[this.GetPrimaryKeyLong()] = true));
+        .ResumeAsync((_, _) => GrainFactory.GetGrain<IReached>(0).AddAsync(this.GetPrimaryKeyLong()));
+}
+
+/// <summary>The subscribers that have received an event.</summary>
+public interface IReached : IGrainWithIntegerKey
+{
+    Task AddAsync(long subscriber);
+
+    Task<int> CountAsync();
+}
+
+public sealed class Reached : Grain, IReached
+{
+    private readonly HashSet<long> _subscribers = [];
+
+    public Task AddAsync(long subscriber) => Task.FromResult(_subscribers.Add(subscriber));
+
+    public Task<int> CountAsync() => Task.FromResult(_subscribers.Count);
 }
 
 public interface IBlob : IGrainWithIntegerKey

@@ -37,7 +37,7 @@ internal sealed class LargeSilo(IServiceProvider services)
         var (number, ports) = (settings.GetValue<int>("silo"), settings.GetValue<int>("ports"));
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Logging.AddConsole(o => o.LogToStandardErrorThreshold = LogLevel.Trace)
-            .SetMinimumLevel(LogLevel.Warning).AddSimpleConsole(o => o.SingleLine = true);
+            .SetMinimumLevel(LogLevel.Error).AddSimpleConsole(o => o.SingleLine = true);
         builder.UseOrleans(silo => silo
             .Configure<ClusterOptions>(o => (o.ServiceId, o.ClusterId) = ("bench", "large"))
             .ConfigureEndpoints(IPAddress.Loopback, ports + Silos + number, gatewayPort: 0)
@@ -50,7 +50,7 @@ internal sealed class LargeSilo(IServiceProvider services)
                     (o.Self, o.DataFolder) = (o.Nodes[number], Path.Combine(settings["data"]!, $"silo-{number}"));
                 },
                 useGrainDirectory: false));
-        // The grains live in the silo that takes the commands, which counts the deliveries.
+        // The grain of the stream must live in the silo that takes the commands and switches Filling.
         builder.Services.AddSingleton<PlacementStrategy, PreferLocalPlacement>()
             .AddGrainStorage("PubSubStore", (s, _) => new Filling(s.GetRequiredKeyedService<IGrainStorage>("Default")));
         using var host = builder.Build();
@@ -64,7 +64,8 @@ internal sealed class LargeSilo(IServiceProvider services)
 
     private static async Task UntilAsync(Func<Task<bool>> holds)
     {
-        while (!await holds()) await Task.Delay(Pause);
+        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        while (!await holds()) await Task.Delay(Pause, limit.Token);
     }
 
     private async Task<string> AnswerAsync(string command, int number)
@@ -78,8 +79,8 @@ internal sealed class LargeSilo(IServiceProvider services)
                 return await SubscribeAsync(number);
             case "publish":
                 await services.GetRequiredKeyedService<IStreamProvider>(Provider).GetStream<int>(News).OnNextAsync(1);
-                await UntilAsync(() => Task.FromResult(Subscriber.Reached.Count == number));
-                return $"{Subscriber.Reached.Count} subscribers got it";
+                await UntilAsync(async () => await _grains.GetGrain<IReached>(0).CountAsync() == number);
+                return $"{number} subscribers got it";
             case "write":
                 return $"version {await blob.WriteAsync(number)}";
             case "read":
