@@ -6,7 +6,8 @@ public readonly record struct Step(ReplicaState State, Register? Row, Reply Repl
 
 /// <summary>
 /// The acceptor of CASPaxos (D. Rystsov, 2018) with term ballots, clear epochs and a floor for erased rows: a
-/// pure function of the durable state and a request. Rules R2 to R4, R10, R22, R23, R27, R30, R42, R50 and R56.
+/// pure function of the durable state and a request. Rules R2 to R4, R10, R22, R23, R27, R30, R42, R50, R56, R74
+/// and R78.
 /// </summary>
 public static class Acceptor
 {
@@ -24,6 +25,7 @@ public static class Acceptor
         Invariant.Check(step.State.Epoch >= state.Epoch, "the clear epoch never falls (R22)");
         Invariant.Check(
             floor.Ballot >= state.Floor.Ballot && floor.Revision >= state.Floor.Revision, "a floor never falls (R27)");
+        Invariant.Check(step.State.Seal >= state.Seal, "a seal never falls (R74)");
         if (ReferenceEquals(after, row)) return;
         var promised = row?.Promised ?? state.Floor.Ballot;
         Invariant.Check((after?.Promised ?? floor.Ballot) >= promised, "a promise is never lowered (R3, R27)");
@@ -69,6 +71,7 @@ public static class Acceptor
             Request.Read read => new(state, row, OnRead(state, row, read)),
             Request.Erase erase => OnErase(state, row, erase),
             Request.InstallEpoch => new(state, row, new Reply.CurrentEpoch(state.Epoch)),
+            Request.Seal seal => OnSeal(state, row, seal),
             Request.PrepareShare prepare => OnPrepareShare(state, row, prepare),
             _ => throw new InvalidOperationException($"Request {request.GetType().Name} is unknown."),
         };
@@ -105,12 +108,23 @@ public static class Acceptor
         return isLive ? new(state, row, new Reply.Rejected(held.Promised)) : Erase(state, held, m.Accepted);
     }
 
-    private static Step OnPrepareShare(ReplicaState state, Register? row, Request.PrepareShare m)
+    private static Step OnSeal(ReplicaState state, Register? row, Request.Seal m) =>
+        Raise(state with { Seal = Ballot.Max(state.Seal, m.Ballot) }, row, m.Revision);
+
+    /// <summary>
+    /// Other voters divide the keys in another way, and if both divisions counted, a key could have two owners. So a
+    /// seal takes the place of the earlier promises (rule R78).
+    /// </summary>
+    private static ReplicaState Divided(ReplicaState state, NodeSet voters) =>
+        state.Shares.Terms.IsEmpty || state.Shares.Voters == voters
+            ? state
+            : state with { Seal = Ballot.Max(state.Seal, state.Shares.Highest.Seal()), Shares = SharePromises.None };
+
+    private static Step OnPrepareShare(ReplicaState before, Register? row, Request.PrepareShare m)
     {
-        var promised = Ballot.Max(state.Floor.Ballot, state.Shares.Of(m.Ballot.Node));
-        // Other voters divide the keys in another way. If both divisions counted, a key could have two owners.
-        var isDivided = !state.Shares.Terms.IsEmpty && state.Shares.Voters != m.Voters;
-        if (isDivided || m.Ballot < promised) return new(state, row, new Reply.Rejected(promised));
+        var state = Divided(before, m.Voters);
+        var promised = Ballot.Max(Ballot.Max(state.Floor.Ballot, state.Seal), state.Shares.Of(m.Ballot.Node));
+        if (m.Ballot < promised) return new(before, row, new Reply.Rejected(promised));
         var shares = state.Shares.With(m.Voters, m.Ballot);
         return new(state with { Shares = shares }, row, new Reply.CurrentEpoch(state.Epoch));
     }
@@ -150,11 +164,11 @@ public static class Acceptor
 
     /// <summary>
     /// A key that has no value here is also promised to the owner of its share (rule R56): whether it is absent, only
-    /// promised, a tombstone, or of an older epoch.
+    /// promised, a tombstone, or of an older epoch. The seal is promised for every key (rule R74).
     /// </summary>
     private static Ballot Promised(ReplicaState state, Register? row, Key key)
     {
-        var promised = row?.Promised ?? state.Floor.Ballot;
+        var promised = Ballot.Max(row?.Promised ?? state.Floor.Ballot, state.Seal);
         return row?.Entry is { IsVacant: false } entry && entry.Epoch == state.Epoch
             ? promised
             : Ballot.Max(promised, state.Shares.Of(key));

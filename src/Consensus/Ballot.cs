@@ -30,6 +30,9 @@ public readonly record struct Ballot(long Counter, NodeId Node, long Boot, long 
 
     public Ballot Next() => this with { Seq = Seq + 1 };
 
+    /// <summary>Above every ballot with this counter, and below every term with a higher one (rule R74).</summary>
+    public Ballot Seal() => new(Counter + 1, new(1), Boot: 0, Seq: 0);
+
     public Ballot Previous() => this with { Seq = Seq - 1 };
 
     /// <summary>The term that new key number n gets under this share term; n counts from 1.</summary>

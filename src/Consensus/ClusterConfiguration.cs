@@ -5,63 +5,79 @@ namespace OrleansKv.Consensus;
 /// <summary>
 /// The voters of a cluster. Stored on every replica; every frame has the cluster id and configuration epoch (R34).
 /// </summary>
-/// <param name="ConfigurationEpoch">1 when the cluster is formed; incremented twice when a disk is replaced.</param>
-/// <param name="Voters">
-/// Ordered by name. While a disk is replaced, the voter that lost it is not among them (rule R43).
-/// </param>
+/// <param name="ConfigurationEpoch">1 when the cluster is formed; incremented twice by a change of the voters.</param>
+/// <param name="Voters">Ordered by name. In a joint configuration, those from before the change (rule R71).</param>
 public sealed record ClusterConfiguration(
     Guid ClusterId, long ConfigurationEpoch, ImmutableArray<Voter> Voters)
 {
+    /// <summary>The voters after the change, ordered by name; empty in a stable configuration.</summary>
+    public ImmutableArray<Voter> Next { get; init; } = [];
+
     /// <summary>
-    /// The new disk that is being filled, and gets a vote when that is done; null when no disk is being replaced.
+    /// A replacement that a program below feature level 3 has begun. One node decided about those, without consensus.
     /// </summary>
-    public Voter? Joining { get; init; }
+    public bool IsOfOlderProgram { get; init; }
+
+    public bool IsJoint => !Next.IsEmpty;
+
+    /// <summary>The names of <see cref="Voters"/>.</summary>
+    public NodeSet Current => NamesOf(Voters);
+
+    /// <summary>The names of the voters once a change has ended.</summary>
+    public NodeSet Target => NamesOf(IsJoint ? Next : Voters);
+
+    /// <summary>The nodes whose disks the change adds, under a new name or an old one.</summary>
+    public NodeSet NewDisks => NamesOf(Next.Except(Voters));
 
     /// <summary>The names of all nodes of the cluster, joined by commas.</summary>
-    public string Names => string.Join(',', Members.Select(member => member.Node).Order());
+    public string Names => $"{Current | Target}";
 
-    public Quorum ToQuorum() => Quorum.Of(NodeSet.Of(Members.Select(member => member.Node)), ConfigurationEpoch);
+    public Quorum ToQuorum() => new(ConfigurationEpoch, new(Current, Replaced: Current & NewDisks), new(Target));
 
-    private IEnumerable<Voter> Members => Joining is null ? Voters : Voters.Append(Joining);
+    /// <summary>The disk whose answers count for a node: of two with one name, the new one.</summary>
+    public Voter? Find(NodeId node) => Find(Next, node) ?? Find(Voters, node);
 
-    public Voter? Find(NodeId node)
+    /// <inheritdoc cref="Find(NodeId)"/>
+    public Guid? DiskOf(NodeId node) => Find(node)?.DiskId;
+
+    /// <summary>Whether the disk has a vote.</summary>
+    public bool HasMember(NodeId node, Guid disk) => DiskOf(node) == disk;
+
+    /// <summary>The joint configuration that follows a stable one.</summary>
+    /// <param name="newDisks">Of the nodes that are added, or whose disks are replaced.</param>
+    public ClusterConfiguration Begin(NodeSet target, IReadOnlyDictionary<NodeId, Guid> newDisks) => this with
     {
-        foreach (var voter in Voters) // for every request between nodes, so without a closure
+        ConfigurationEpoch = ConfigurationEpoch + 1,
+        Next =
+        [
+            .. target.ToArray().Select(node => newDisks.TryGetValue(node, out var disk)
+                ? new Voter(node, disk) { Joined = ConfigurationEpoch + 1 }
+                : Find(node)!),
+        ],
+    };
+
+    /// <summary>The stable configuration that follows a joint one after its handover (rule R76).</summary>
+    public ClusterConfiguration Finish() => new(ClusterId, ConfigurationEpoch + 1, Next);
+
+    /// <summary>The stable configuration that may follow a joint one at any time (rule R76).</summary>
+    public ClusterConfiguration Cancel() => new(ClusterId, ConfigurationEpoch + 1, Voters);
+
+    public bool Equals(ClusterConfiguration? other) =>
+        other is not null && ClusterId == other.ClusterId && ConfigurationEpoch == other.ConfigurationEpoch
+        && Voters.AsSpan().SequenceEqual(other.Voters.AsSpan()) && Next.AsSpan().SequenceEqual(other.Next.AsSpan())
+        && IsOfOlderProgram == other.IsOfOlderProgram;
+
+    public override int GetHashCode() => HashCode.Combine(ClusterId, ConfigurationEpoch);
+
+    private static NodeSet NamesOf(IEnumerable<Voter> voters) => NodeSet.Of(voters.Select(voter => voter.Node));
+
+    private static Voter? Find(ImmutableArray<Voter> voters, NodeId node)
+    {
+        foreach (var voter in voters) // for every request between nodes, so without a closure
             if (voter.Node == node)
                 return voter;
         return null;
     }
-
-    /// <summary>The disk of the node that has a vote, or will get one.</summary>
-    public Guid? DiskOf(NodeId node) => Members.FirstOrDefault(member => member.Node == node)?.DiskId;
-
-    /// <summary>Whether the disk has a vote, or will get one.</summary>
-    public bool HasMember(NodeId node, Guid disk) =>
-        Members.Any(member => member.Node == node && member.DiskId == disk);
-
-    /// <summary>
-    /// The next configuration, without a voter that lost its disk. Its new disk is filled from all other voters.
-    /// </summary>
-    public ClusterConfiguration WithJoining(NodeId node, Guid disk) => this with
-    {
-        ConfigurationEpoch = ConfigurationEpoch + 1,
-        Voters = [.. Voters.Where(voter => voter.Node != node)],
-        Joining = new(node, disk),
-    };
-
-    /// <summary>The next configuration, in which the disk that joins has its vote.</summary>
-    public ClusterConfiguration WithJoined() => this with
-    {
-        ConfigurationEpoch = ConfigurationEpoch + 1,
-        Voters = [.. Voters.Append(Joining! with { Joined = ConfigurationEpoch + 1 }).OrderBy(voter => voter.Node)],
-        Joining = null,
-    };
-
-    public bool Equals(ClusterConfiguration? other) =>
-        other is not null && ClusterId == other.ClusterId && ConfigurationEpoch == other.ConfigurationEpoch
-        && Voters.AsSpan().SequenceEqual(other.Voters.AsSpan()) && Joining == other.Joining;
-
-    public override int GetHashCode() => HashCode.Combine(ClusterId, ConfigurationEpoch);
 }
 
 /// <param name="DiskId">

@@ -47,6 +47,9 @@ public static class FeatureLevel
     /// <summary>Messages between the Redis ports. They store nothing, so any peer that knows it gets them.</summary>
     public const int Messages = 3;
 
+    /// <summary>Joint configurations, seals and handovers (rules R71 to R78); catch-up fetches many entries.</summary>
+    public const int Handovers = 3;
+
     /// <summary>The highest level that this program knows.</summary>
     public const int Latest = 3;
 

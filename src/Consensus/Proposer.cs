@@ -189,6 +189,9 @@ public sealed class Proposer(
         else Lost(now);
     }
 
+    /// <summary>Ends all operations as if their deadlines had passed.</summary>
+    public void Abandon() => DropOverdue(long.MaxValue);
+
     private bool IsYes(Reply reply) => (_phase, reply) switch
     {
         (Phase.Preparing, Reply.Promise) => true,

@@ -46,6 +46,12 @@ public abstract record Request(long Epoch)
     /// <param name="Voters">The nodes that share the keys.</param>
     public sealed record PrepareShare(long Epoch, Ballot Ballot, NodeSet Voters) : Request(Epoch);
 
+    /// <summary>
+    /// Promises a ballot for every key, and raises the revision floor (rule R75). It travels in the request for a page
+    /// of a handover.
+    /// </summary>
+    public sealed record Seal(long Epoch, Ballot Ballot, long Revision) : Request(Epoch);
+
     /// <summary>Moves the replica to this clear epoch, durably (rule R24).</summary>
     public sealed record InstallEpoch(long Epoch) : Request(Epoch);
 }

@@ -20,6 +20,8 @@ public sealed class SharePromises : IEquatable<SharePromises>
 
     public ImmutableArray<Ballot> Terms { get; }
 
+    public Ballot Highest => Terms.DefaultIfEmpty().Max();
+
     /// <summary>The share term under which the key may be created. No system key belongs to a share.</summary>
     public Ballot Of(Key key) =>
         Terms.IsEmpty || key.IsSystem || Rendezvous.Owner(key.Text, _nodes) is not { } owner ? Ballot.None : Of(owner);

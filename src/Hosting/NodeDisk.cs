@@ -52,12 +52,11 @@ internal static class NodeDisk
 public static class StartupVotersCheck
 {
     /// <exception cref="StartException">
-    /// The disk belongs to another cluster than the file or a serving node.
+    /// The disk belongs to another cluster than a serving node.
     /// </exception>
     public static async Task RunAsync(NodeOptions options, StoreIdentity disk, ClusterConfiguration? stored)
     {
         var formation = new Formation(options.Node, disk.DiskId, options.Names);
-        if (stored is not null) ThrowIfRefused(formation.OnStored(stored));
         foreach (var theirs in await AskAllAsync(options, disk, stored))
             ThrowIfRefused(formation.On(theirs, stored, iServe: false));
     }

@@ -10,13 +10,16 @@ namespace OrleansKv.Replication;
 /// <summary>This node as its peers see it.</summary>
 internal sealed class LocalNode(
     Voters voters, Replica replica, NodeStore store, ReplicaHealth health, BackgroundWork background,
-    INodeEnvironment machine, NumberRange range)
+    VoterChanges changes, INodeEnvironment machine, NumberRange range)
     : ILocalNode
 {
     private static readonly PeerReply.Unreachable NoVote = new("The disk of this node has no vote.");
 
-    /// <summary>It would refuse late records of new keys, and each of them would need a repair.</summary>
+    /// <summary>It would refuse late records, and each of them would need a repair.</summary>
     private static readonly PeerReply.Unreachable CatchingUp = new("The replica is catching up.");
+
+    private static readonly PeerReply.Reconfigured UpgradeFirst =
+        new("Some nodes run a newer version: finish the upgrade, and the disk can be replaced.");
 
     public FrameIdentity? Identity => voters.Identity;
 
@@ -31,6 +34,8 @@ internal sealed class LocalNode(
     public Task MeetAsync(Hello theirs, bool isAnswer) => voters.MeetAsync(theirs, isAnswer);
 
     public FrameIdentity? IdentityFor(NodeId peer) => voters.IdentityFor(peer);
+
+    public bool IsOfCluster(NodeId node) => voters.IsOfCluster(node);
 
     public NodeId? Saw(FrameStamp stamp) => voters.Saw(stamp);
 
@@ -47,7 +52,8 @@ internal sealed class LocalNode(
         else if (request is PeerRequest.Ping) reply(new PeerReply.Pong(health.OwnStatus));
         else if (request is PeerRequest.News announced) Answer(announced, reply);
         else if (request is PeerRequest.Forward forward) Answer(forward, reply);
-        else if (request is PeerRequest.Reconfigure reconfigure) _ = AnswerAsync(reconfigure, reply);
+        else if (request is PeerRequest.Reconfigure) reply(UpgradeFirst);
+        else if (request is PeerRequest.ChangeVoters change) _ = AnswerAsync(change, reply);
         else if (request is PeerRequest.ForwardStep step) _ = store.Owners.AnswerStepAsync(step, reply);
         else if (request is PeerRequest.Message message) _ = store.Messages.AnswerAsync(message, reply);
         else if (request is PeerRequest.Wound wound) reply(Wound(wound.Attempt));
@@ -63,6 +69,7 @@ internal sealed class LocalNode(
         PeerRequest.Ping or PeerRequest.News or PeerRequest.Forward or PeerRequest.Reconfigure => null,
         _ when !voters.HasVote => NoVote,
         PeerRequest.Protocol { Request: Request.PrepareShare } when !background.CatchUp.IsCaughtUp => CatchingUp,
+        PeerRequest.HandOver when background.CatchUp.IsBehind => CatchingUp,
         _ => null,
     };
 
@@ -73,10 +80,8 @@ internal sealed class LocalNode(
         else ReplicaRequestHandler.Answer(replica, request, reply);
     });
 
-    private async Task AnswerAsync(PeerRequest.Reconfigure request, Action<PeerReply> reply) => reply(
-        new PeerReply.Reconfigured(await (request.Disk == Guid.Empty
-            ? voters.ReplaceAsync(request.Node)
-            : voters.AdmitAsync(request.Node, request.Disk))));
+    private async Task AnswerAsync(PeerRequest.ChangeVoters request, Action<PeerReply> reply) =>
+        reply(new PeerReply.VotersChanged(await changes.RunAsync(request.Change, default, CancellationToken.None)));
 
     private async Task AnswerAsync(PeerRequest.Next request, Action<PeerReply> reply) =>
         reply(new PeerReply.Next(await store.Next.OfferAsync(request.Keys)));

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Diagnostics.Metrics;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
@@ -18,7 +17,7 @@ public static class NodeMetrics
 
     /// <summary>Adds what is counted anyway and read only when it is collected.</summary>
     internal static void Observe(
-        Meter meter, ClusterContext cluster, Replica replica, WatchHub watches, ImmutableArray<PeerLink> links)
+        Meter meter, ClusterContext cluster, Replica replica, WatchHub watches, PeerLinks links)
     {
         meter.CreateObservableCounter(
             "orleanskv.rounds", cluster.Rounds.Read, "{round}", "Round trips of this node to the replicas.");
@@ -38,7 +37,7 @@ public static class NodeMetrics
             "{request}", "What waits in the queues of this node.");
         meter.CreateObservableUpDownCounter(
             "orleanskv.peer.requests",
-            () => links.Select(link => new Measurement<int>(
+            () => links.All.Select(link => new Measurement<int>(
                 link.Pending, new KeyValuePair<string, object?>("orleanskv.node", link.Node.ToString()))),
             "{request}", "Requests that the peer has not answered yet.");
         meter.CreateObservableUpDownCounter(

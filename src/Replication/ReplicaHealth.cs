@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
@@ -11,12 +10,12 @@ namespace OrleansKv.Replication;
 
 /// <summary>Whether a replica can serve, and the status that it reports to clients and peers.</summary>
 internal sealed class ReplicaHealth(
-    ReplicaOptions options, IAcceptorStore disk, Voters voters, ImmutableArray<PeerLink> links,
+    ReplicaOptions options, IAcceptorStore disk, Voters voters, PeerLinks links,
     ClusterContext cluster, CommitMonitor commits, BackgroundWork background, INodeEnvironment machine)
 {
     private volatile bool _isStopping;
 
-    public bool IsReady => !IsYielding && HasMajority;
+    public bool IsReady => !IsYielding && !IsFilling && HasMajority;
 
     /// <summary>Whether this node has a vote, and so do enough reachable peers for a majority.</summary>
     public bool HasMajority =>
@@ -26,9 +25,11 @@ internal sealed class ReplicaHealth(
     {
         get
         {
-            var all = IsYielding ? default(NodeSet).With(options.Node) : default;
-            foreach (var link in links)
-                if (link.IsYielding)
+            var (quorum, self) = (cluster.Quorum, NodeSet.Of(options.Node));
+            // Added nodes get their keys when the change ends, so that keys move only once.
+            var all = (IsYielding || IsFilling ? self : default) | (self - quorum.Old.Counted);
+            foreach (var link in links.All)
+                if (link.IsYielding || !quorum.Old.Counted.Contains(link.Node))
                     all = all.With(link.Node);
             return all;
         }
@@ -37,18 +38,23 @@ internal sealed class ReplicaHealth(
     /// <summary>For the answer to a ping.</summary>
     public PeerStatus OwnStatus => new(
         voters.HasVote, disk.LastChange, disk.Keys ?? disk.Count, background.DiskBytes, cluster.UnixNow,
-        disk.State.Epoch, IsFull: disk.Room != DiskRoom.Ample, IsYielding);
+        disk.State.Epoch, IsFull: disk.Room != DiskRoom.Ample, IsYielding)
+    {
+        IsFilling = IsFilling,
+    };
 
     /// <summary>For GET /_/cluster.</summary>
     public ClusterStatus Status => background.Clocks.AddTo(WithDisk(Report(IsReady, _isStopping, commits.HangsFor)));
 
     private bool IsYielding => _isStopping || commits.HangsFor is not null;
 
+    private bool IsFilling => background.CatchUp.IsFilling;
+
     /// <inheritdoc cref="ReplicaHost.PrepareToStopAsync"/>
     public async Task AnnounceStopAsync(CancellationToken cancellation)
     {
         _isStopping = true;
-        await Task.WhenAll(links.Select(TellAsync));
+        await Task.WhenAll(links.All.Select(TellAsync));
 
         async Task TellAsync(PeerLink link)
         {
@@ -61,12 +67,7 @@ internal sealed class ReplicaHealth(
     }
 
     /// <summary>A peer has announced its status before it was asked.</summary>
-    public void UpdatePeer(PeerRequest.News news)
-    {
-        foreach (var link in links)
-            if (link.Node == news.Node)
-                link.Update(news.Status);
-    }
+    public void UpdatePeer(PeerRequest.News news) => links.Find(news.Node)?.Update(news.Status);
 
     private ClusterStatus WithDisk(ClusterStatus status)
     {
@@ -86,18 +87,25 @@ internal sealed class ReplicaHealth(
     /// <param name="hangsFor">How long the disk has hung; null if it works.</param>
     private ClusterStatus Report(bool isReady, bool isStopping, TimeSpan? hangsFor)
     {
-        var nodes = links.Select(Peer).Append(Self()).OrderBy(n => n.Node, StringComparer.Ordinal).ToArray();
-        var configuration = voters.Configuration;
+        var (configuration, change) = (voters.Configuration, background.Driver.Status);
+        var nodes = (voters.Listed | change.Current | change.Next).ToArray()
+            .Select(node => node == options.Node ? Self() : Peer(node)).ToArray();
         return new(
             options.Node.ToString(), "none", isReady,
-            Problem(isReady, isStopping, hangsFor) ?? cluster.NoRoom?.Reason ?? background.Verifier.Alarm,
+            Problem(isReady, isStopping, hangsFor) ?? cluster.NoRoom?.Reason ?? Waiting(change)
+                ?? Unlisted ?? background.Verifier.Alarm,
             configuration?.ClusterId.ToString("N"), configuration?.ConfigurationEpoch ?? 0, disk.State.Epoch, nodes,
-            Scrub: background.Scrubber?.Status, Fill: background.Learner.Status,
+            Scrub: background.Scrubber?.Status, Fill: background.CatchUp.Fill,
             Verification: background.Verifier.Status)
         {
             CertificateExpires = machine.CertificateExpires,
             FeatureLevel = disk.Level,
             StuckLock = background.StuckLock,
+            Voters = change.Current.IsEmpty ? null : NamesOf(change.Current),
+            Change = change.Next.IsEmpty ? null : new(
+                NamesOf(change.Next), NamesOf(voters.Known!.NewDisks), change.Filling.IsEmpty ? "handover" : "filling",
+                change.Progress),
+            Removed = change.Standing == Standing.Removed,
             ApplicationKeys = disk.ApplicationKeys,
         };
     }
@@ -106,44 +114,62 @@ internal sealed class ReplicaHealth(
     {
         var node = options.Node;
         if (voters.NoVoteReason is { } reason) return $"{node} has no vote: {reason}";
-        if (voters.Filling is not null) return Filling;
+        if (IsFilling)
+            return $"the new disk of {node} is being filled{(disk.Room >= DiskRoom.Full ? ", but it is full" : "")}";
         if (isReady) return null;
         if (isStopping) return $"{node} is stopping";
         if (hangsFor is { } time)
             return $"the disk of {node} hangs: a commit has not completed for {time.TotalSeconds:0.0} s";
-        if (voters.Configuration is null)
-            return voters.Disagreement ?? $"{node} has not met all of {options.Names} yet to form the cluster";
+        if (voters.Configuration is not { } configuration)
+            return voters.Listed.Count > Limits.Voters
+                ? $"{node} has found no cluster among {voters.Listed}, and at most {Limits.Voters} nodes can form one"
+                : voters.Disagreement ?? $"{node} has not met all of {voters.Listed} yet to form the cluster";
+        var names = configuration.Current == configuration.Target
+            ? configuration.Names
+            : $"both {configuration.Current} and {configuration.Target}";
         if (!cluster.Quorum.IsMet(cluster.Where(link => link.IsReachable).With(node)))
-            return $"{node} does not reach a majority of {options.Names}";
+            return $"{node} does not reach a majority of {names}{(Unlisted is { } missing ? $": {missing}" : "")}";
         return voters.HasVote
-            ? $"{node} reaches a majority of {options.Names}, but too few of them have a vote yet"
+            ? $"{node} reaches a majority of {names}, but too few of them have a vote yet"
             : $"{node} is waiting for the other nodes to confirm that its disk is current";
     }
 
-    private string Filling =>
-        $"the new disk of {options.Node} is being filled and has no vote yet"
-        + (background.Learner.Problem is { } problem ? $": {problem.TrimEnd('.')}" : "");
+    private string? Unlisted => cluster.Quorum.Members - voters.Listed is { IsEmpty: false } missing
+        ? $"the list of nodes has no address for the voter {missing}"
+        : null;
+
+    private static string? Waiting(VoterStatus change) =>
+        change.Problem is { } problem ? $"the change of the voters to {change.Next} is waiting: {problem}" : null;
+
+    private static string[] NamesOf(NodeSet nodes) => [.. nodes.ToArray().Select(node => $"{node}")];
 
     private NodeStatus Self() => new(
-        options.Node.ToString(), "self", voters.HasVote, options.Nodes[options.Node].Http, 0, true,
+        options.Node.ToString(), "self", voters.HasVote, voters.Nodes[options.Node].Http, 0, true,
         disk.Keys, disk.DiskBytes, 0, disk.Room != DiskRoom.Ample);
 
-    private NodeStatus Peer(PeerLink link)
+    private NodeStatus Peer(NodeId node)
     {
-        var late = voters.Filling is null ? background.CatchUp.For(link.Node) : background.Learner.For(link.Node);
-        var votes = voters.VotingDisk(link.Node) is not null;
+        var http = voters.Nodes.GetValueOrDefault(node).Http;
+        var (link, late) = (links.Find(node), background.CatchUp.For(node));
+        var isNamed = voters.Known is not { } known || known.Find(node) is not null;
+        // Between a voter and a node that is none, there are only hellos.
+        if (link is null || !isNamed || voters.IsOutside)
+        {
+            var state = link is not { HasGreeted: true } ? "unreachable" : isNamed ? "up" : "not a voter";
+            return new($"{node}", state, isNamed, http, null, null, null, null, null);
+        }
+        var votes = voters.VotingDisk(node) is not null;
         double? silent = link.SilentFor == long.MaxValue ? null : link.SilentFor / 1000.0;
         return new(
-            link.Node.ToString(), State(link, votes), votes,
-            options.Nodes[link.Node].Http, late?.Lag, late?.IsCaughtUp, link.Status?.Keys, link.Status?.DiskBytes,
-            silent, link.Status?.IsFull);
+            $"{node}", State(link, votes), votes, http, late?.Lag, late?.IsCaughtUp, link.Status?.Keys,
+            link.Status?.DiskBytes, silent, link.Status?.IsFull);
     }
 
     private string State(PeerLink link, bool votes)
     {
-        if (voters.Configuration?.Joining?.Node == link.Node) return "joining";
         if (voters.IsRefused(link.Node)) return "not a voter";
-        if (link.IsReachable) return votes ? "up" : "not a voter";
+        if (voters.Known?.NewDisks.Contains(link.Node) == true) return "joining";
+        if (link.IsReachable) return !votes ? "not a voter" : link.IsFilling ? "joining" : "up";
         return link.IsConnected ? "suspected" : "unreachable";
     }
 }

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
@@ -18,12 +17,10 @@ namespace OrleansKv.Replication;
 /// </summary>
 public sealed class ReplicaHost : IAsyncDisposable
 {
-    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
-
-    private readonly ReplicaOptions _options;
     private readonly Voters _voters;
     private readonly IPeerServer _server;
-    private readonly ImmutableArray<PeerLink> _links;
+    private readonly PeerLinks _links;
+    private readonly VoterChanges _changes;
     private readonly CommitMonitor _commits;
     private readonly BackgroundWork _background;
     private readonly ReplicaHealth _health;
@@ -39,30 +36,33 @@ public sealed class ReplicaHost : IAsyncDisposable
         ReplicaOptions options, IAcceptorStore disk, ILoggerFactory logs, TimeProvider time,
         Action<Exception> fatal, string? noVote, int seed, INodeEnvironment machine)
     {
-        _options = options;
         var log = logs.CreateLogger<ReplicaHost>();
         Ids = new(options.Node, disk.Identity.Starts.Current.Id);
         _commits = new(options.Node, time, TimeSpan.FromMilliseconds(options.Timing.Suspicion), log);
         Replica = new(disk, fatal, machine.Thread, _commits);
         _voters = new(options, Replica, log, fatal, time, noVote);
-        _links = [.. options.Nodes.Where(n => n.Key != options.Node).OrderBy(n => n.Key)
-            .Select(n => new PeerLink(
-                n.Key, n.Value.Peer, machine.Transport(n.Key, n.Value.Peer), _voters, options.Timing, time, log))];
-        ImmutableArray<IReplicaLink> listed =
-            [machine.Local(new LocalLink(options.Node, Replica, () => _voters.HasVote)), .. _links];
+        _links = new(
+            machine.Local(new LocalLink(options.Node, Replica, () => _voters.HasVote)),
+            (node, peer) => new(node, peer, machine.Transport(node, peer), _voters, options.Timing, time, log));
+        _links.Set(options.Nodes.Select(node => KeyValuePair.Create(node.Key, node.Value.Peer)));
         Cluster = new(
-            options.Node, () => listed,
+            options.Node, () => _links.WithOwn,
             new NodeTerms(options.Node, disk, _voters), Ids, options.Timing, time, Seeds(seed),
             () => _voters.HasVote)
         {
             Level = () => disk.Level,
+            IsOutside = () => _voters.IsOutside,
+            IsSwitching = () => _voters.IsSwitching,
         };
         Store = new(Cluster, Replica, _links);
         SystemKeys = new(Cluster, Store.Quorum);
-        Watches = new(Replica, Store, Cluster, () => _voters.Voting, log);
+        Watches = new(Replica, Store, Cluster, () => _background!.CatchUp.IsFilling ? null : _voters.Voting, log);
+        _voters.VoteLost += Watches.Interrupt;
+        _voters.Switched += Reconnect;
         _background = new(options, Replica, _voters, _links, Cluster, Store, Watches, _commits, log, _stop.Token);
         _health = new(options, disk, _voters, _links, Cluster, _commits, _background, machine);
-        Local = new(_voters, Replica, Store, _health, _background, machine, new(options.Node, time, log));
+        _changes = new(Cluster, _voters, _links, _background.Driver.Succession);
+        Local = new(_voters, Replica, Store, _health, _background, _changes, machine, new(options.Node, time, log));
         _server = machine.Server(Local, logs);
     }
 
@@ -90,7 +90,8 @@ public sealed class ReplicaHost : IAsyncDisposable
     public bool IsReady => _health.IsReady;
 
     /// <summary>
-    /// The nodes that must not own keys at present, because they are stopping or their disks hang.
+    /// The nodes that must not own keys at present, because they are no voters, are still being filled or stopping, or
+    /// their disks hang.
     /// </summary>
     public NodeSet Yielding => _health.Yielding;
 
@@ -100,13 +101,27 @@ public sealed class ReplicaHost : IAsyncDisposable
     /// <summary>The status as known to the replica, without the silo's.</summary>
     public ClusterStatus Status => _health.Status;
 
+    /// <summary>The voters, and how far a change of them has come.</summary>
+    public VoterStatus Voters => _background.Driver.Status;
+
+    /// <summary>The old and the new voters; before a cluster is known, the nodes of the cluster file. Cheap.</summary>
+    public NodeSet Members => Cluster.Quorum.Members;
+
+    /// <summary>Whether this disk was a voter and is none any more. It remembers that across restarts.</summary>
+    public bool IsRemoved => _voters.Standing == Standing.Removed;
+
+    /// <summary>The nodes of the cluster file with their addresses, voters or not.</summary>
+    public IReadOnlyDictionary<NodeId, (string Http, string Peer)> Nodes => _voters.Nodes;
+
+    internal ChangeDriver Driver => _background.Driver;
+
     /// <summary>What answers the peers.</summary>
     internal LocalNode Local { get; }
 
     internal SeenDisks Seen => _voters.Seen;
 
     /// <inheritdoc cref="PeerLink.HasLeft"/>
-    public bool HasLeft(NodeId peer) => _links.Any(link => link.Node == peer && link.HasLeft);
+    public bool HasLeft(NodeId peer) => _links.Find(peer) is { HasLeft: true };
 
     /// <summary>Measures the node from now on. Without this call nothing is measured.</summary>
     /// <param name="view">The status that the node reports.</param>
@@ -128,33 +143,41 @@ public sealed class ReplicaHost : IAsyncDisposable
     public async Task StartAsync()
     {
         await _server.StartAsync();
-        foreach (var link in _links) link.Start();
+        _links.Start(link => _background.CatchUp.Follow(link, _stop.Token));
         _running = _background.RunAsync(() => _health.HasMajority);
         _voters.Start();
     }
 
-    /// <summary>
-    /// Starts to replace the disk of a node by the empty one that it was started with (rule R43). The coordinator
-    /// decides; this node asks it.
-    /// </summary>
-    /// <param name="patience">How long the coordinator is asked again if the connection to it breaks.</param>
-    /// <returns>Why not; null when it has started.</returns>
-    public async Task<string?> ReplaceAsync(NodeId node, TimeSpan patience = default)
+    /// <summary>Uses the nodes of a cluster file that was read again. That changes no voter. One call at a time.</summary>
+    /// <returns>Why nothing was changed; null if the list is in use.</returns>
+    public string? SetNodes(IReadOnlyDictionary<NodeId, (string Http, string Peer)> nodes)
     {
-        if (_voters.Known is not { } known) return $"{_options.Node} belongs to no cluster yet.";
-        var coordinator = Reconfiguration.Coordinator(known, node);
-        if (coordinator == _options.Node) return await _voters.ReplaceAsync(node);
-        var link = _links.First(link => link.Node == coordinator);
-        for (var since = Cluster.Time.GetTimestamp(); ; await Task.Delay(RetryPause, Cluster.Time))
-        {
-            var answer = await link.AskAsync(new PeerRequest.Reconfigure(node, Guid.Empty));
-            // A new configuration closes the connections between the nodes, perhaps before the answer has arrived.
-            if (_voters.Known?.DiskOf(node) != known.DiskOf(node)) return null;
-            if (answer is PeerReply.Reconfigured { Refusal: var refusal }) return refusal;
-            if (Cluster.Time.GetElapsedTime(since) >= patience)
-                return $"{coordinator}, which decides about the replacement of {node}, does not answer.";
-        }
+        var dropped = _voters.Listed - NodeSet.Of(nodes.Keys);
+        if (dropped.Contains(Cluster.Self)) return $"it leaves out {Cluster.Self}, which is this node";
+        if (_voters.Known is not null && (dropped & Cluster.Quorum.Members) is { IsEmpty: false } voters)
+            return $"it leaves out the voter {voters}: remove a node from the cluster first, then from the list";
+        _links.Set(nodes.Select(node => KeyValuePair.Create(node.Key, node.Value.Peer)));
+        _voters.Nodes = nodes;
+        return null;
     }
+
+    /// <summary>
+    /// Begins to add, remove or replace voters (rules R71 to R78). The voters end the change by themselves, and
+    /// <see cref="Voters"/> shows how far it is. It is harmless to ask again.
+    /// </summary>
+    /// <param name="patience">For how long it is tried again after a refusal that may pass.</param>
+    public Task<VoterChangeResult> ChangeVotersAsync(VoterChange change, TimeSpan patience = default) =>
+        _changes.RunAsync(change, patience, _stop.Token);
+
+    /// <summary>Gives up the change that is in progress, if any is: the voters are those from before it.</summary>
+    /// <inheritdoc cref="ChangeVotersAsync" path="/param[@name='patience']"/>
+    public Task<VoterChangeResult> CancelChangeAsync(TimeSpan patience = default) =>
+        _changes.RunAsync(null, patience, _stop.Token);
+
+    /// <summary>Begins to replace the disk of a node by the empty one that it was started with.</summary>
+    /// <returns>Why not; null when it has begun.</returns>
+    public async Task<string?> ReplaceAsync(NodeId node, TimeSpan patience = default) =>
+        (await ChangeVotersAsync(new(Replace: NodeSet.Of(node)), patience)).Refusal;
 
     /// <summary>Begins to compare all replicas (rules R53 to R55); <see cref="Status"/> shows how far it is.</summary>
     /// <returns>Why not; null when a comparison is in progress.</returns>
@@ -170,7 +193,8 @@ public sealed class ReplicaHost : IAsyncDisposable
     {
         await Watches.EndAsync();
         await _stop.CancelAsync();
-        foreach (var link in _links) await link.DisposeAsync(); // ends the waits for answers
+        await _links.DisposeAsync(); // ends the waits for answers
+        await _background.CatchUp.EndedAsync();
         await _running;
         await _background.Verifier.Running;
         await _server.DisposeAsync();
@@ -178,6 +202,11 @@ public sealed class ReplicaHost : IAsyncDisposable
         Replica.Dispose();
         Watches.Dispose();
         _stop.Dispose();
+    }
+
+    private void Reconnect()
+    {
+        foreach (var link in _links.All) link.Reconnect();
     }
 
     private static Func<int> Seeds(int seed)
@@ -197,7 +226,11 @@ public sealed class ReplicaHost : IAsyncDisposable
 
         public Quorum Quorum => voters.Quorum;
 
-        public Ballot NewTerm() => _terms.NewTerm();
+        public Ballot NewTerm()
+        {
+            _terms.Observe(disk.State.Seal); // saves a refused prepare
+            return _terms.NewTerm();
+        }
 
         public void Observe(Ballot ballot) => _terms.Observe(ballot);
     }

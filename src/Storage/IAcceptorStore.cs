@@ -136,6 +136,18 @@ public interface IAcceptorStore : IRows, IDisposable
     Floor? Highest => null;
 
     /// <summary>
+    /// At least the highest ballot and revision of all rows, also of system keys and older clear epochs; null until
+    /// <see cref="CountKeys"/> has counted them. Any thread. Read <see cref="State"/> afterwards, for erased rows.
+    /// </summary>
+    Floor? HighestOfAll { get; }
+
+    /// <summary>
+    /// The first rows after a key, in byte order, whatever their keys. They are of one moment, and fewer than the limit
+    /// only at the end. Any thread; blocks while the disk is read.
+    /// </summary>
+    IReadOnlyList<RowHead> Heads(string? after, int limit);
+
+    /// <summary>
     /// At least the revision of the floor and of every row that <see cref="StoreExtensions.IsBackedUp"/>; null until
     /// <see cref="CountKeys"/> has counted them. Any thread.
     /// </summary>

@@ -35,6 +35,7 @@ internal sealed class LiveKeys(bool isComplete)
     private long _cleared;
     private long _erasures;
     private Floor _highest;
+    private Floor _highestOfAll;
     private long _highestRevision;
 
     /// <summary>The rows up to this change number are counted. MaxValue: all are, and new ones are added.</summary>
@@ -64,6 +65,15 @@ internal sealed class LiveKeys(bool isComplete)
         get
         {
             lock (_lock) return IsComplete ? _highest : null;
+        }
+    }
+
+    /// <inheritdoc cref="IAcceptorStore.HighestOfAll"/>
+    public Floor? HighestOfAll
+    {
+        get
+        {
+            lock (_lock) return IsComplete ? _highestOfAll : null;
         }
     }
 
@@ -154,6 +164,7 @@ internal sealed class LiveKeys(bool isComplete)
     private void Tally(StoredRow stored, int sign)
     {
         if (stored is not { Key: var key, Register: { } row }) return;
+        _highestOfAll = _highestOfAll.Including(row);
         if (!key.IsSystem) _highest = _highest.Including(row);
         if (key.IsBackedUp()) _highestRevision = Math.Max(_highestRevision, row.Entry?.HighestRevision ?? 0);
         if (row.Entry is not { IsTombstone: false, Lock: null })

@@ -65,6 +65,9 @@ public sealed class MemoryStore : IAcceptorStore
         ? _rows.Values.Where(row => !row.Key.IsSystem).Aggregate(default(Floor), (a, row) => a.Including(row.Register!))
         : null);
 
+    public Floor? HighestOfAll =>
+        ReadState(() => _rows.Values.Aggregate(default(Floor), (all, row) => all.Including(row.Register!)));
+
     public long? HighestRevision => ReadState(() => _rows.Values.Where(row => row.Key.IsBackedUp())
         .Select(row => row.Register!.Entry?.Revision ?? 0).Append(State.Floor.Revision).Max());
 
@@ -160,6 +163,9 @@ public sealed class MemoryStore : IAcceptorStore
     });
 
     public IStoreSnapshot Snapshot() => new MemorySnapshot(this);
+
+    public IReadOnlyList<RowHead> Heads(string? after, int limit) =>
+        Locked(() => this.Scan("", after, limit).Select(key => RowHead.Of(_rows[key])).ToList());
 
     public RangeDigest Digest(string? after, string? upTo) => Locked(() =>
     {

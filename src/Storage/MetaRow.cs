@@ -12,6 +12,7 @@ internal static class MetaRow
     public const string State = "state";
     public const string Configuration = "configuration";
     public const string Shares = "shares";
+    public const string Seal = "seal";
     public const string Loss = "loss";
     public const string Origin = "origin";
 
@@ -95,7 +96,11 @@ internal static class MetaRow
     public static CommittedState Read(CommittedState state, string name, ref ByteReader from)
     {
         if (name == State)
-            return state with { State = MetaCodec.ReadState(ref from) with { Shares = state.State.Shares } };
+        {
+            var (epoch, floor) = MetaCodec.ReadState(ref from);
+            return state with { State = state.State with { Epoch = epoch, Floor = floor } };
+        }
+        if (name == Seal) return state with { State = state.State with { Seal = EntryCodec.ReadBallot(ref from) } };
         if (name == Shares) return state with { State = state.State with { Shares = MetaCodec.ReadShares(ref from) } };
         if (name == Configuration) return state with { Configuration = ConfigurationCodec.Read(ref from) };
         if (name == Level) return state with { Level = ReadLevel(ref from) };

@@ -64,6 +64,8 @@ public sealed class RocksStore : IAcceptorStore
 
     public Floor? Highest => Count >= Sweep.MinRows ? _keys.Highest : null;
 
+    public Floor? HighestOfAll => _keys.HighestOfAll;
+
     public long? HighestRevision => _keys.HighestRevision is { } rows ? Math.Max(rows, State.Floor.Revision) : null;
 
     public long DiskBytes => _folder.DiskBytes;
@@ -226,34 +228,17 @@ public sealed class RocksStore : IAcceptorStore
         }
     }
 
+    public IReadOnlyList<RowHead> Heads(string? after, int limit)
+    {
+        var heads = new List<RowHead>();
+        Walk(after, upTo: null, () => heads.Count == limit, row => heads.Add(RowHead.Of(row)));
+        return heads;
+    }
+
     public RangeDigest Digest(string? after, string? upTo)
     {
-        ObjectDisposedException.ThrowIf(_isDisposed, this);
         var hasher = new RangeHasher(State.Epoch, hasEnd: upTo is not null);
-        byte[] from = after is null ? [] : [.. Encoding.UTF8.GetBytes(after), 0]; // the smallest text above it
-        var end = upTo is null ? null : Encoding.UTF8.GetBytes(upTo);
-        try
-        {
-            using var use = _database.Use();
-            using var rows = _database.Registers.RowsOnce();
-            for (rows.Seek(from); rows.IsValid; rows.Next())
-            {
-                if (end is not null && rows.Key.SequenceCompareTo(end) > 0) break;
-                if (hasher.IsFull) return hasher.Result(more: true);
-                var row = RecordCodec.Decode(rows.Value);
-                hasher.Add(row.Key, row.Register);
-            }
-            _database.Check(rows);
-            return hasher.Result(more: false);
-        }
-        catch (CodecException e)
-        {
-            throw Recorded(StoreErrors.Damaged(_folder.Path, $"a record: {e.Message}", e));
-        }
-        catch (StoreException e) when (e.IsDamage)
-        {
-            throw Recorded(e);
-        }
+        return hasher.Result(more: Walk(after, upTo, () => hasher.IsFull, row => hasher.Add(row.Key, row.Register)));
     }
 
     public StoredCopy ReadCopy(Key key)
@@ -379,6 +364,36 @@ public sealed class RocksStore : IAcceptorStore
             if (!ReferenceEquals(_inFlight, inFlight)) continue;
             if (!isCached) Install(key, row, inFlight);
             return row;
+        }
+    }
+
+    /// <summary>Reads the rows of a range as they are on the disk, past all caches.</summary>
+    /// <returns>True if it stopped before the end of the range.</returns>
+    private bool Walk(string? after, string? upTo, Func<bool> isEnough, Action<StoredRow> take)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        byte[] from = after is null ? [] : [.. Encoding.UTF8.GetBytes(after), 0]; // the smallest text above it
+        var end = upTo is null ? null : Encoding.UTF8.GetBytes(upTo);
+        try
+        {
+            using var use = _database.Use();
+            using var rows = _database.Registers.RowsOnce();
+            for (rows.Seek(from); rows.IsValid; rows.Next())
+            {
+                if (end is not null && rows.Key.SequenceCompareTo(end) > 0) break;
+                if (isEnough()) return true;
+                take(RecordCodec.Decode(rows.Value));
+            }
+            _database.Check(rows);
+            return false;
+        }
+        catch (CodecException e)
+        {
+            throw Recorded(StoreErrors.Damaged(_folder.Path, $"a record: {e.Message}", e));
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw Recorded(e);
         }
     }
 

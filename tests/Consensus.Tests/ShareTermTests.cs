@@ -48,15 +48,23 @@ public sealed class ShareTermTests
     }
 
     [Fact]
-    public void A_lower_share_term_is_refused_and_so_is_one_for_other_voters()
+    public void A_lower_share_term_is_refused()
     {
         var lower = new Request.PrepareShare(1, Term with { Counter = 4 }, Voters);
         Assert.Equal(new Reply.Rejected(Term), Acceptor.On(_state, null, lower).Reply);
-        var two = NodeSet.Of([new(1), new(2)]);
-        var divided = new Request.PrepareShare(1, Term with { Counter = 9, Node = new(2) }, two);
-        var other = Acceptor.On(_state, null, divided);
-        Assert.Equal(_state, other.State);
-        Assert.IsType<Reply.Rejected>(other.Reply);
+    }
+
+    /// <remarks>Rule R78.</remarks>
+    [Fact]
+    public void A_share_term_of_other_voters_seals_above_the_earlier_promises_and_drops_them()
+    {
+        var divided = new Request.PrepareShare(1, Term with { Node = new(2) }, NodeSet.First(2));
+        Assert.Equal(new(_state, null, new Reply.Rejected(Term.Seal())), Acceptor.On(_state, null, divided));
+        var higher = divided.Ballot with { Counter = Term.Seal().Counter };
+        var state = Acceptor.On(_state, null, divided with { Ballot = higher }).State;
+        Assert.Equal((Term.Seal(), higher), (state.Seal, Assert.Single(state.Shares.Terms)));
+        var late = new Request.Accept(Mine, 1, Term.TermOfKey(1).Next(), Live());
+        Assert.IsType<Reply.Rejected>(Acceptor.On(state, null, late).Reply);
     }
 
     [Fact]

@@ -111,17 +111,18 @@ public sealed class RefusalTests(
     }
 
     [Fact]
-    public async Task A_node_with_another_list_of_nodes_ends_by_its_disk_or_by_those_who_serve()
+    public async Task A_node_with_a_longer_list_of_nodes_serves_with_the_voters_of_its_disk()
     {
         var cluster = await WholeAsync(shared);
         await cluster.A.KillAsync();
         var config = cluster.WriteConfig("four.json", [.. cluster.Nodes, new Node("D", cluster.Home)]);
-        var (own, before) = (cluster.A.Data, Snapshot.Of(cluster.A.Data));
-        await EndsAsync(cluster.A.Start(config), "A", "the data folder belongs to a cluster of A,B,C");
-        Assert.Equal(before, Snapshot.Of(own));
-        cluster.A.Data = Path.Combine(cluster.Home, "fresh");
-        await EndsAsync(cluster.A.Start(config), "A", "names the nodes A,B,C, this one's A,B,C,D");
-        cluster.A.Data = own;
+        cluster.A.Start(config);
+        await cluster.A.ReadyAsync();
+        (await cluster.B.Client.PutAsync("k4", "1")).MustBe(201);
+        await cluster.C.KillAsync();
+        (await cluster.A.Client.ReadAsync("k4")).MustBe(200); // two of three voters, not of four nodes
+        await cluster.C.StartAndServeAsync();
+        await cluster.A.KillAsync();
         (await cluster.B.Client.PutAsync("k", "1")).MustBe(201);
         await cluster.A.StartAndServeAsync();
     }

@@ -27,6 +27,33 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
     public void Whole_hosts_keep_every_promise_while_disks_are_replaced() =>
         _replacing.Run(usually: 25, inLongRuns: 500);
 
+    /// <summary>One to five voters among up to eight nodes (rules R71 to R78).</summary>
+    [Theory]
+    [InlineData("changes", 15)]
+    [InlineData("new-keys-changes", 3)]
+    public void Whole_hosts_keep_every_promise_while_voters_are_changed(string theme, int seeds)
+    {
+        var (runs, reached) = (0, 0);
+        new Search(
+            $"whole hosts with {theme}",
+            seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme)),
+            run => (runs, reached) = (runs + 1, reached + ((ShellRun)run).World.Changer.Reached))
+            .Run(usually: seeds, inLongRuns: 500);
+        Report.Line($"{reached} changes of the voters were completed");
+        Assert.True(reached >= runs / 2 || Seeds.AreChosen);
+    }
+
+    [Theory]
+    [MemberData(nameof(Scenarios))]
+    public void A_change_of_the_voters_keeps_every_promise_in_the_scenario(string name)
+    {
+        var broken = ChangeScenarios.CheckTheme(1, name);
+        Assert.True(broken is null, broken);
+    }
+
+    public static TheoryData<string> Scenarios => [.. ChangeScenarios.All.Keys];
+
     [Fact]
     public void Whole_hosts_keep_every_revision_above_the_floor_of_a_clear() =>
         new Search(

@@ -31,11 +31,13 @@ public sealed class MetaCodecTests
     {
         var (a, b) = (NodeId.Parse("A"), NodeId.Parse("B"));
         var first = new ClusterConfiguration(Disk, 1, [new(a, Disk), new(b, Disk)]);
-        var joining = first.WithJoining(b, Guid.NewGuid());
+        var joining = first.Begin(first.Current, new Dictionary<NodeId, Guid> { [b] = Guid.NewGuid() });
+        var ofRelease = joining with { Voters = [new(a, Disk), new(b, Guid.Empty)], IsOfOlderProgram = true };
         Assert.Equal(16 + 1 + 1 + (2 * 17), Written(first).Length);
         Assert.Equal(2, Written(first)[17]);
-        Assert.Equal(0x81, Written(joining)[17]);
-        foreach (var configuration in new[] { first, joining, joining.WithJoined() })
+        Assert.Equal((0x82, 2), (Written(joining)[17], Written(joining)[18 + (2 * 18)]));
+        Assert.Equal((0x81, 1), (Written(ofRelease)[17], Written(ofRelease)[18 + 18]));
+        foreach (var configuration in new[] { first, joining, ofRelease, joining.Finish(), ofRelease.Cancel() })
         {
             var from = new ByteReader(Written(configuration));
             Assert.Equal(configuration, ConfigurationCodec.Read(ref from));

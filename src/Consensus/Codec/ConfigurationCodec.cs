@@ -4,39 +4,83 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Consensus.Codec;
 
 /// <summary>
-/// Cluster configurations as bytes; the same in a hello and on disk. One in which no disk was ever replaced has the
-/// older, shorter format.
+/// Cluster configurations as bytes; the same in a hello and on disk. One with only the disks that formed the cluster
+/// has the older, shorter format.
 /// </summary>
 public static class ConfigurationCodec
 {
-    /// <summary>
-    /// In the byte of the number of voters: each voter says when it joined, and a joining disk may follow.
-    /// </summary>
+    /// <summary>In the byte of the number of voters: each voter says when it joined, and a change may follow.</summary>
     private const byte WithReplacements = 0x80;
+
+    /// <summary>What follows the voters.</summary>
+    private enum Following : byte
+    {
+        Nothing = 0,
+
+        /// <summary>As programs below feature level 3 write a replacement: the lost disk is left out.</summary>
+        JoiningDisk = 1,
+        NextVoters = 2,
+    }
 
     public static void Write(ByteWriter to, ClusterConfiguration configuration)
     {
-        var replaced = configuration.Joining is not null || configuration.Voters.Any(voter => voter.Joined > 1);
+        var replaced = configuration.IsJoint || configuration.Voters.Any(voter => voter.Joined > 1);
+        var joining = configuration.IsOfOlderProgram ? configuration.Next.Except(configuration.Voters).Single() : null;
+        var voters = configuration.Voters.RemoveAll(voter => voter.Node == joining?.Node);
         to.Guid(configuration.ClusterId);
         to.Number(configuration.ConfigurationEpoch);
-        to.Byte((byte)(configuration.Voters.Length | (replaced ? WithReplacements : 0)));
-        foreach (var voter in configuration.Voters) Write(to, voter, replaced);
-        if (!replaced) return;
-        to.Flag(configuration.Joining is not null);
-        if (configuration.Joining is { } joining) Write(to, joining, replaced);
+        to.Byte((byte)(voters.Length | (replaced ? WithReplacements : 0)));
+        foreach (var voter in voters) Write(to, voter, replaced);
+        if (joining is not null)
+        {
+            to.Byte((byte)Following.JoiningDisk);
+            Write(to, joining with { Joined = 1 }, replaced);
+        }
+        else if (configuration.IsJoint)
+        {
+            to.Byte((byte)Following.NextVoters);
+            to.Byte((byte)configuration.Next.Length);
+            foreach (var voter in configuration.Next) Write(to, voter, replaced);
+        }
+        else if (replaced) to.Byte((byte)Following.Nothing);
     }
 
     public static ClusterConfiguration Read(ref ByteReader from)
     {
         var (cluster, epoch, first) = (from.Guid(), Epoch(from.Number()), from.Byte());
-        var (count, replaced) = (first & ~WithReplacements, (first & WithReplacements) != 0);
+        var replaced = (first & WithReplacements) != 0;
+        var stable = new ClusterConfiguration(
+            cluster, epoch, ReadVoters(ref from, first & ~WithReplacements, replaced));
+        return (replaced ? (Following)from.Byte() : Following.Nothing) switch
+        {
+            Following.Nothing => stable,
+            Following.JoiningDisk => WithJoining(stable, ReadVoter(ref from, replaced)),
+            Following.NextVoters => stable with { Next = ReadVoters(ref from, from.Byte(), replaced) },
+            var other => throw new CodecException($"A configuration has a change of the unknown kind {(byte)other}."),
+        };
+    }
+
+    /// <summary>As the joint configuration with the same quorums. The id of the lost disk is not known.</summary>
+    private static ClusterConfiguration WithJoining(ClusterConfiguration others, Voter joining)
+    {
+        if (others.Find(joining.Node) is not null || joining.DiskId == Guid.Empty)
+            throw new CodecException($"The disk that joins as {joining.Node} is not a new one.");
+        return others with
+        {
+            Voters = With(new(joining.Node, Guid.Empty)),
+            Next = With(joining with { Joined = others.ConfigurationEpoch }),
+            IsOfOlderProgram = true,
+        };
+
+        ImmutableArray<Voter> With(Voter one) => [.. others.Voters.Append(one).OrderBy(voter => voter.Node)];
+    }
+
+    private static ImmutableArray<Voter> ReadVoters(ref ByteReader from, int count, bool replaced)
+    {
         if (count > Limits.Voters) throw new CodecException($"A configuration has {count} voters.");
         var voters = ImmutableArray.CreateBuilder<Voter>(count);
         for (var i = 0; i < count; i++) voters.Add(ReadVoter(ref from, replaced));
-        return new(cluster, epoch, voters.MoveToImmutable())
-        {
-            Joining = replaced && from.Flag() ? ReadVoter(ref from, replaced) : null,
-        };
+        return voters.MoveToImmutable();
     }
 
     private static void Write(ByteWriter to, Voter voter, bool replaced)
@@ -52,7 +96,7 @@ public static class ConfigurationCodec
         return replaced ? voter with { Joined = Epoch(from.Number()) } : voter;
     }
 
-    /// <summary>One that no cluster reaches would leave no epoch for the next replacement of a disk.</summary>
+    /// <summary>One that no cluster reaches would leave no epoch for the next change of the voters.</summary>
     private static long Epoch(long number) => number <= Limits.LastConfiguration
         ? number
         : throw new CodecException($"{number} is not a configuration epoch.");

@@ -1,5 +1,4 @@
 using System.ComponentModel.DataAnnotations;
-using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Hosting.Options;
 
@@ -19,7 +18,7 @@ namespace OrleansKv.Hosting.Options;
 /// </param>
 /// <param name="CatchUpRecordsPerSecond">
 /// Records that a node fetches when it has missed them or has a new disk, 100 to 1,000,000 per second; 0: no bound.
-/// Default 2,000: a million keys in 8 minutes. Each full 16 KiB of a value counts as one more.
+/// Each full 16 KiB of a value counts as one more. Default: no bound, but it rests while clients keep the node busy.
 /// </param>
 public sealed record DiskOptions(
     [property: OptionRange(1, DiskOptions.Highest, "MiB")]
@@ -32,7 +31,8 @@ public sealed record DiskOptions(
     [property: OptionRange(1, DiskOptions.Fastest, "MiB/s", Zero = "no comparison")]
     int VerifyMiBPerSecond = 4,
     [property: OptionRange(100, 1_000_000, "records per second", Zero = "no bound")]
-    int CatchUpRecordsPerSecond = ReplicaOptions.UsualCatchUpRecords)
+    [property: DisplayFormat(NullDisplayText = "adapts to the load")]
+    int? CatchUpRecordsPerSecond = null)
 {
     private const int Highest = 1024 * 1024;
     private const int Fastest = 1024;

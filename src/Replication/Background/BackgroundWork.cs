@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
@@ -30,17 +29,17 @@ internal sealed class BackgroundWork
     private long _diskBytes;
 
     public BackgroundWork(
-        ReplicaOptions options, Replica replica, Voters voters, ImmutableArray<PeerLink> links,
+        ReplicaOptions options, Replica replica, Voters voters, PeerLinks links,
         ClusterContext cluster, NodeStore store, WatchHub watches, CommitMonitor commits, ILogger log,
         CancellationToken stop)
     {
         (_replica, _voters, _cluster) = (replica, voters, cluster);
         (_watches, _commits, _stop) = (watches, commits, stop);
         Clocks = new(cluster.Self, cluster.StoreTime, log);
-        var pace = new CatchUpPace(options.CatchUpRecords, cluster.Time);
+        var pace = new CatchUpPace(options.CatchUpRecords, cluster.Time, () => replica.Served);
         CatchUp = new(links, replica, store.Quorum, cluster, voters, pace);
         _sharePreparer = new(cluster, links, CatchUp);
-        Learner = new(links, replica, cluster, voters, pace);
+        Driver = new(cluster, voters, links, replica, store.Quorum, CatchUp, log);
         _levels = new(links, replica, cluster, voters, log);
         _slots = store.Transactions.Slots;
         _expirer = new(replica, store, cluster, log);
@@ -49,12 +48,15 @@ internal sealed class BackgroundWork
         Verifier = new(
             cluster, replica, store.Quorum, options.VerifyBytes, () => Scrubber?.Status.Progress is not null, log,
             stop);
-        _eraser = new(replica.Store, new(cluster, store.Quorum), cluster, log, replica.Fail);
+        _eraser = new(replica.Store, new(cluster, store.Quorum), cluster, log, replica.Fail)
+        {
+            IsFilling = () => CatchUp.IsFilling,
+        };
     }
 
     public CatchUpService CatchUp { get; }
 
-    public Learner Learner { get; }
+    public ChangeDriver Driver { get; }
 
     /// <summary>Null if the disk is not scrubbed.</summary>
     public Scrubber? Scrubber { get; }
@@ -83,8 +85,8 @@ internal sealed class BackgroundWork
 
     /// <param name="hasMajority">Whether this node and enough reachable peers have a vote.</param>
     public Task RunAsync(Func<bool> hasMajority) => Task.WhenAll(
-        CatchUp.RunAsync(_stop), _sharePreparer.RunAsync(_stop), _eraser.RunAsync(_stop), _expirer.RunAsync(_stop),
-        Learner.RunAsync(_stop), _watches.RunAsync(_stop), _levels.RunAsync(_stop), AwaitMajorityAsync(hasMajority),
+        _sharePreparer.RunAsync(_stop), _eraser.RunAsync(_stop), _expirer.RunAsync(_stop),
+        Driver.RunAsync(_stop), _watches.RunAsync(_stop), _levels.RunAsync(_stop), AwaitMajorityAsync(hasMajority),
         TickAsync(), DetectPausesAsync(), Scrubber?.RunAsync(_stop) ?? Task.CompletedTask, Verifier.RunAsync(),
         new SlotCleaner(_replica, _slots, _cluster).RunAsync(_stop),
         new RunFinder(_replica, _cluster).RunAsync(() => _expirer.HasBacklog, _stop));

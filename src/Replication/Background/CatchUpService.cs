@@ -1,4 +1,4 @@
-using System.Collections.Immutable;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
@@ -6,99 +6,128 @@ using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Background;
 
-/// <summary>Runs the catch-up from every peer, as soon as the disk of the peer is known.</summary>
+/// <summary>
+/// Runs the catch-up from every peer, as soon as the disk of the peer is known. That also fills a new disk, from one
+/// peer after the other, so that each record is fetched once.
+/// </summary>
 internal sealed class CatchUpService(
-    ImmutableArray<PeerLink> links, Replica replica, QuorumOperations store, ClusterContext cluster,
-    Voters voters, CatchUpPace pace)
+    PeerLinks links, Replica replica, QuorumOperations store, ClusterContext cluster, Voters voters, CatchUpPace pace)
 {
-    private readonly PeerCatchUp?[] _peers = new PeerCatchUp?[links.Length];
+    private readonly PeerCatchUp?[] _peers = new PeerCatchUp?[NodeId.Last + 1];
+    private readonly List<Task> _running = [];
+    private volatile bool _isFilled;
 
-    /// <summary>The catch-up from this peer; null while it has not started.</summary>
-    public PeerCatchUp? For(NodeId node)
-    {
-        for (var i = 0; i < links.Length; i++)
-            if (links[i].Node == node)
-                return _peers[i];
-        return null;
-    }
+    /// <summary>When this process began to fill the disk, and with how many records.</summary>
+    private volatile Beginning? _began;
 
     /// <summary>
     /// Whether this replica has everything that the reachable peers had stored one interval ago. Nothing is known of an
     /// unreachable peer.
     /// </summary>
-    public bool IsCaughtUp
+    public bool IsCaughtUp => HasCaughtUpWith(cluster.Quorum.Members);
+
+    /// <summary>Whether a seal would make it refuse entries that it has missed, and need a proposal for each.</summary>
+    public bool IsBehind => IsFilling || !HasCaughtUpWith(cluster.Quorum.Old.Counted);
+
+    /// <summary>
+    /// Whether the disk was added to the cluster and has not caught up since. It votes, but owns no keys, serves no
+    /// watch and erases nothing. A disk is sealed only after it has caught up, so a restart remembers that.
+    /// </summary>
+    public bool IsFilling
     {
         get
         {
-            for (var i = 0; i < links.Length; i++)
-                if (links[i].IsReachable && _peers[i] is not { IsCaughtUp: true })
-                    return false;
-            return true;
+            if (_isFilled || voters.Voting is not { } configuration) return false;
+            var quorum = cluster.Quorum;
+            var isNew = configuration.Find(cluster.Self) is { Joined: > 1 } && replica.Store.State.Seal.IsNone
+                && (configuration.IsJoint || cluster.Level() >= FeatureLevel.Handovers);
+            var voting = cluster.Where(link => link.IsVoting) & quorum.Old.Counted;
+            if (!isNew || (quorum.Old.HasMajority(voting) && IsUpToDateWith(voting))) _isFilled = true;
+            return !_isFilled;
         }
     }
 
-    public Task RunAsync(CancellationToken cancellation) =>
-        Task.WhenAll(Enumerable.Range(0, links.Length).Select(i => RunAsync(i, cancellation)));
-
-    private async Task RunAsync(int index, CancellationToken cancellation)
+    /// <summary>How far the disk is filled; null when it is not being filled.</summary>
+    public FillStatus? Fill
     {
-        var link = links[index];
-        while (!cancellation.IsCancellationRequested)
+        get
+        {
+            if (!IsFilling) return null;
+            var (records, left) = (replica.Store.Count, links.All.Where(link => link.IsVoting).Max(Remaining));
+            var seconds = _began is { } began && records > began.Records
+                ? left * cluster.Time.GetElapsedTime(began.At).TotalSeconds / (records - began.Records)
+                : null;
+            return new(records, pace.FetchedBytes, left, seconds);
+        }
+    }
+
+    /// <summary>The catch-up from this peer; null while it has not started.</summary>
+    public PeerCatchUp? For(NodeId node) => Volatile.Read(ref _peers[node.Number]);
+
+    /// <summary>Catches up from a peer until its link is closed.</summary>
+    public void Follow(PeerLink link, CancellationToken cancellation)
+    {
+        lock (_running)
+        {
+            _running.RemoveAll(running => running.IsCompletedSuccessfully);
+            _running.Add(RunAsync(link, cancellation));
+        }
+    }
+
+    /// <summary>Called once no more links are started.</summary>
+    public Task EndedAsync()
+    {
+        lock (_running) return Task.WhenAll(_running);
+    }
+
+    private async Task RunAsync(PeerLink link, CancellationToken cancellation)
+    {
+        while (!cancellation.IsCancellationRequested && !link.IsClosed)
         {
             if (voters.HasVote && voters.VotingDisk(link.Node) is { } disk)
             {
-                var peer = new PeerCatchUp(link, disk, () => link.Status, replica, store.RepairAsync, cluster, pace);
-                _peers[index] = peer;
-                await peer.RunAsync(() => voters.VotingDisk(link.Node) is not { } now || now == disk, cancellation);
+                var peer = new PeerCatchUp(link, disk, () => link.Status, replica, store.RepairAsync, cluster, pace)
+                {
+                    HasTurn = () => HasTurn(link.Node),
+                };
+                _began ??= new(cluster.Time.GetTimestamp(), replica.Store.Count);
+                Volatile.Write(ref _peers[link.Node.Number], peer);
+                await peer.RunAsync(
+                    () => !link.IsClosed && voters.HasVote && voters.Configuration!.HasMember(link.Node, disk),
+                    cancellation);
+                Interlocked.CompareExchange(ref _peers[link.Node.Number], null, peer);
             }
             await cluster.PauseAsync(cluster.Timing.Ping, cancellation);
         }
     }
-}
 
-/// <summary>
-/// Bounds what catch-up and the filling of a new disk take from clients: so many records per second, from all
-/// peers together. Records that this node has already cost a sixteenth.
-/// </summary>
-/// <param name="recordsPerSecond">0: no bound.</param>
-internal sealed class CatchUpPace(int recordsPerSecond, TimeProvider time)
-{
-    /// <summary>Each full 16 KiB of a value counts as one more record.</summary>
-    private const int RecordBytes = 16 * 1024;
+    /// <summary>The old voters come first; two new disks begin with different ones.</summary>
+    private bool HasTurn(NodeId peer)
+    {
+        if (!IsFilling) return true;
+        var old = cluster.Quorum.Old.Counted;
+        var before = cluster.Where(link => link.IsVoting && Rank(link.Node).CompareTo(Rank(peer)) < 0);
+        return IsUpToDateWith(before & old);
 
-    /// <summary>To compare a row costs a lookup here; to fetch its record, a request and a commit.</summary>
-    private const double RowsPerRecord = 16;
+        (bool, int, NodeId) Rank(NodeId node) =>
+            (!old.Contains(node), (node.Number + cluster.Self.Number) % old.Count, node);
+    }
+
+    private bool HasCaughtUpWith(NodeSet peers) => IsUpToDateWith(peers & cluster.Where(link => link.IsReachable));
+
+    private bool IsUpToDateWith(NodeSet peers) =>
+        peers.Where(node => node != cluster.Self && For(node) is not { IsCaughtUp: true }).IsEmpty;
 
     /// <summary>
-    /// The burst, in seconds of records: a node that missed little is not delayed.
+    /// Records that the voter has and this disk has not. Changes of keys that it has are not counted: they are few, or
+    /// change again and again.
     /// </summary>
-    private const double Burst = 1;
-
-    private readonly Lock _gate = new();
-    private double _debt; // seconds
-    private long _paidAt = time.GetTimestamp();
-    private long _bytes;
-
-    /// <summary>Bytes of the values that were fetched since the start of the process.</summary>
-    public long FetchedBytes => Volatile.Read(ref _bytes);
-
-    /// <summary>Counts what was done.</summary>
-    /// <param name="examined">Rows of which this node may have the record already.</param>
-    /// <param name="fetched">Records that it did not have.</param>
-    /// <param name="bytes">Of their values.</param>
-    /// <param name="factor">How many times the usual rate is allowed now.</param>
-    /// <returns>Milliseconds to wait before the next records; 0: none.</returns>
-    public int After(int examined, int fetched, long bytes, double factor)
+    private long? Remaining(PeerLink link)
     {
-        lock (_gate)
-        {
-            _bytes += bytes;
-            if (recordsPerSecond == 0) return 0;
-            var now = time.GetTimestamp();
-            _debt = Math.Max(0, _debt - time.GetElapsedTime(_paidAt, now).TotalSeconds);
-            _paidAt = now;
-            _debt += (fetched + (bytes / RecordBytes) + (examined / RowsPerRecord)) / (recordsPerSecond * factor);
-            return (int)(Math.Max(0, _debt - Burst) * 1000);
-        }
+        if (link.Status is not { } known) return null;
+        var missing = Math.Max(0, known.Keys - (replica.Store.Keys ?? replica.Store.Count));
+        return Math.Min(missing, For(link.Node)?.Lag ?? missing);
     }
+
+    private sealed record Beginning(long At, long Records);
 }

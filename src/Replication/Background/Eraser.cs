@@ -48,6 +48,9 @@ internal sealed class Eraser(
     /// <summary>No row of an older clear epoch is left.</summary>
     public bool IsTidy => _cleared.IsDone;
 
+    /// <summary>While it is, nothing is erased: a higher floor would refuse the entries that are copied.</summary>
+    public Func<bool> IsFilling { get; init; } = () => false;
+
     public async Task RunAsync(CancellationToken cancellation)
     {
         while (!cancellation.IsCancellationRequested)
@@ -55,7 +58,8 @@ internal sealed class Eraser(
             var more = false;
             try
             {
-                more = cluster.MayPropose() && (store.CountKeys() | await _cleared.WalkAsync() | await WalkAsync());
+                more = cluster.MayPropose()
+                    && (store.CountKeys() | await _cleared.WalkAsync() | (!IsFilling() && await WalkAsync()));
             }
             catch (StoreException e)
             {
@@ -66,7 +70,9 @@ internal sealed class Eraser(
             {
                 if (_throttle.IsDue(e.Message)) Log.ErasingFailed(log, cluster.Self, e.Message);
             }
-            await cluster.PauseAsync(!more ? LongPause : _cleared.IsErasing ? 1 : ShortPause, cancellation);
+            // A handover waits until the rows are counted (rule R74).
+            var isUrgent = _cleared.IsErasing || (cluster.Quorum.IsJoint && store.HighestOfAll is null);
+            await cluster.PauseAsync(!more ? LongPause : isUrgent ? 1 : ShortPause, cancellation);
         }
     }
 

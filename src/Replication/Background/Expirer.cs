@@ -206,7 +206,8 @@ internal sealed class Expirer(
     private List<NodeId> NodesBefore(Key key)
     {
         var own = Rendezvous.Weight(key, cluster.Self);
-        return [.. cluster.Links.Where(link => link.IsReachable && Rendezvous.Weight(key, link.Node) > own)
-            .Select(link => link.Node).OrderByDescending(node => Rendezvous.Weight(key, node))];
+        return [.. cluster.Links.Where(link => link is { IsReachable: true, IsFilling: false })
+            .Select(link => link.Node).Where(node => Rendezvous.Weight(key, node) > own)
+            .OrderByDescending(node => Rendezvous.Weight(key, node))];
     }
 }

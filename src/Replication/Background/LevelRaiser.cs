@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Cluster;
@@ -15,7 +14,7 @@ namespace OrleansKv.Replication.Background;
 /// raises that of the replica that stores it.
 /// </summary>
 internal sealed class LevelRaiser(
-    ImmutableArray<PeerLink> links, Replica replica, ClusterContext cluster, Voters voters, ILogger log)
+    PeerLinks links, Replica replica, ClusterContext cluster, Voters voters, ILogger log)
 {
     /// <summary>In milliseconds.</summary>
     private const int Pause = 1000;
@@ -30,11 +29,13 @@ internal sealed class LevelRaiser(
     }
 
     /// <summary>
-    /// A voter that is down may come back with an older program, and a disk that is being filled gets its vote later:
-    /// both are waited for.
+    /// A voter that is down may come back with an older program, so it is waited for. A change of the voters raises the
+    /// level by itself, unless an older program has begun it.
     /// </summary>
-    private int Next => voters.Voting is { Joining: null }
-        ? links.Select(link => link.IsVoting ? link.Level : 0).Append(FeatureLevel.Latest).Min()
+    private int Next => voters.Voting is { IsJoint: false } stable ? stable.Voters.Min(LevelOf) : 0;
+
+    private int LevelOf(Voter voter) => voter.Node == cluster.Self ? FeatureLevel.Latest
+        : links.Find(voter.Node) is { IsVoting: true } link ? link.Level
         : 0;
 
     private async Task RaiseAsync(int level)

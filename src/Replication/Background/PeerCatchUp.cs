@@ -44,7 +44,8 @@ internal sealed class PeerCatchUp(
     private int _copiesAsked;
     private volatile int _copiesDone;
 
-    public NodeId Peer => link.Node;
+    /// <summary>False while another peer is to be copied first.</summary>
+    public Func<bool> HasTurn { get; init; } = () => true;
 
     /// <summary>Whether everything that the peer had stored one interval ago has been examined.</summary>
     public bool IsCaughtUp { get; private set; }
@@ -65,7 +66,8 @@ internal sealed class PeerCatchUp(
         var until = 0L;
         while (!cancellation.IsCancellationRequested && isCurrent())
         {
-            if (status() is { } known && link.IsReachable)
+            var isWaiting = !HasTurn();
+            if (status() is { } known && link.IsReachable && !isWaiting)
             {
                 // Only changes older than one pause: newer ones are probably being delivered normally.
                 if (until == 0) until = known.LastChange;
@@ -80,7 +82,7 @@ internal sealed class PeerCatchUp(
                 IsCaughtUp = false;
                 until = 0;
             }
-            await cluster.PauseAsync(cluster.Timing.CatchUp, cancellation);
+            await cluster.PauseAsync(isWaiting ? cluster.Timing.Ping : cluster.Timing.CatchUp, cancellation);
         }
     }
 
@@ -133,12 +135,14 @@ internal sealed class PeerCatchUp(
         if (replica.Store.Room < DiskRoom.Full) _isSkipping = false;
         while (Position < until)
         {
+            var step = pace.Begin();
             var asked = await AskAsync(new PeerRequest.Changes(Position, Page)).WaitAsync(cancellation);
             if (asked is not PeerReply.Changes page) return false;
             var due = page.Keys.TakeWhile(changed => changed.Change <= until).ToList();
             if (!await FetchAsync(due, cancellation)) return false;
             // Keys whose newest change is beyond are examined next time; all others up to it are done.
             await AdvanceAsync(due.Count == page.Keys.Count && due.Count > 0 ? due[^1].Change : until);
+            if (Position < until) await WaitAsync(pace.After(step), cancellation);
         }
         return !_isSkipping;
     }
@@ -174,19 +178,43 @@ internal sealed class PeerCatchUp(
     {
         // Terms of this node would otherwise stay below the floors of a peer that has used many more.
         if (changes.Count > 0) cluster.Terms.Observe(changes.Max(changed => changed.Accepted));
-        await WaitAsync(pace.After(changes.Count, 0, 0, _speed));
-        foreach (var chunk in changes.Where(IsNewer).Chunk(Parallel))
+        await WaitAsync(pace.After(changes.Count, 0, 0, _speed), cancellation);
+        var newer = changes.Where(IsNewer).Select(changed => changed.Key);
+        if (link.TakesHandovers) newer = await FetchTogetherAsync([.. newer], cancellation);
+        if (newer is null) return false;
+        foreach (var chunk in newer.Chunk(Parallel))
         {
-            var fetching = Task.WhenAll(chunk.Select(changed => FetchAsync(changed.Key)));
-            var fetched = await fetching.WaitAsync(cancellation);
-            await WaitAsync(pace.After(0, chunk.Length, Interlocked.Exchange(ref _fetchedBytes, 0), _speed));
+            var fetched = await Task.WhenAll(chunk.Select(key => FetchAsync(key))).WaitAsync(cancellation);
+            await PaceAsync(chunk.Length, cancellation);
             if (fetched.Contains(false)) return false;
         }
         return true;
-
-        Task WaitAsync(int milliseconds) =>
-            milliseconds == 0 ? Task.CompletedTask : cluster.PauseAsync(milliseconds, cancellation);
     }
+
+    /// <summary>Fetches many entries with each request; they share a commit here.</summary>
+    /// <returns>The keys that need a repair; null when the peer or this replica did not answer.</returns>
+    private async Task<List<Key>?> FetchTogetherAsync(Key[] keys, CancellationToken cancellation)
+    {
+        var refused = new List<Key>();
+        for (var done = 0; done < keys.Length;)
+        {
+            var asked = keys[done..(done + Math.Min(keys.Length - done, pace.StepRecords))];
+            var answer = await AskAsync(new PeerRequest.Entries(asked)).WaitAsync(cancellation);
+            if (answer is not PeerReply.Entries { Held: { Count: > 0 } held }) return null;
+            var stored = await Task.WhenAll(asked.Zip(held, TryStoreAsync)).WaitAsync(cancellation);
+            if (stored.Contains(false)) return null;
+            refused.AddRange(asked.Take(stored.Length).Where((_, i) => stored[i] is null));
+            done += stored.Length;
+            await PaceAsync(stored.Length, cancellation);
+        }
+        return refused;
+    }
+
+    private Task PaceAsync(int fetched, CancellationToken cancellation) =>
+        WaitAsync(pace.After(0, fetched, Interlocked.Exchange(ref _fetchedBytes, 0), _speed), cancellation);
+
+    private Task WaitAsync(int milliseconds, CancellationToken cancellation) =>
+        milliseconds == 0 ? Task.CompletedTask : cluster.PauseAsync(milliseconds, cancellation);
 
     private bool IsNewer(ChangedKey changed) =>
         !changed.Accepted.IsNone && !IsHeld(changed) && changed.Accepted > Held(changed.Key);
@@ -219,11 +247,8 @@ internal sealed class PeerCatchUp(
             var answer = await AskAsync(new PeerRequest.Protocol(read));
             switch ((answer as PeerReply.Protocol)?.Reply)
             {
-                case Reply.ReadAnswer { Entry: null }:
-                    return true;
-                case Reply.ReadAnswer { Entry: { } entry } held:
-                    Interlocked.Add(ref _fetchedBytes, entry.Value?.Bytes.Length ?? 0);
-                    if (await TryStoreAsync(key, held.Accepted, entry) is { } isStored) return isStored;
+                case Reply.ReadAnswer held:
+                    if (await TryStoreAsync(key, held) is { } isStored) return isStored;
                     // What was chosen by the repair is fetched like any other record: it may have missed this replica.
                     if (++repairs > MaxRepairs || !await repair(key)) return false;
                     break;
@@ -241,8 +266,10 @@ internal sealed class PeerCatchUp(
     /// (rule R32).
     /// </summary>
     /// <returns>Null if a repair is needed.</returns>
-    private async Task<bool?> TryStoreAsync(Key key, Ballot accepted, Entry entry)
+    private async Task<bool?> TryStoreAsync(Key key, Reply.ReadAnswer held)
     {
+        if (held is not (var accepted, { } entry)) return true;
+        Interlocked.Add(ref _fetchedBytes, entry.Value?.Bytes.Length ?? 0);
         var reply = await HandleAsync(new Request.Accept(key, entry.Epoch, accepted, entry));
         // The repair must propose above the promise, or this replica would refuse its accept as well.
         if (reply is Reply.Rejected rejected) cluster.Terms.Observe(rejected.Promised);

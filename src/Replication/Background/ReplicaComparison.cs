@@ -45,6 +45,9 @@ internal sealed class ReplicaComparison(
     /// <summary>Bytes per second that each replica reads; may be changed at any time.</summary>
     public long Rate { get; set; }
 
+    /// <summary>Whether the voters that it compares are no longer those of the cluster.</summary>
+    public Func<bool> IsOutdated { get; init; } = () => false;
+
     public VerificationStatus Status(DateTimeOffset began)
     {
         var progress = Math.Min(1, _keys / (double)Math.Max(1, expected));
@@ -204,6 +207,7 @@ internal sealed class ReplicaComparison(
             var answer = await link.AskAsync(request with { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch })
                 .WaitAsync(cancellation);
             if (answer is T wanted) return wanted;
+            if (IsOutdated()) throw new IOException("the voters were changed meanwhile");
             if (cluster.Now >= end || !cluster.MayPropose())
                 throw new IOException($"{link.Node} does not answer: all replicas are needed");
             await cluster.PauseAsync(cluster.Timing.Ping, cancellation);

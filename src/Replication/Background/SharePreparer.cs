@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
@@ -7,10 +6,9 @@ namespace OrleansKv.Replication.Background;
 
 /// <summary>
 /// Prepares the share of this node whenever its share term is void (rules R56 and R58), so that a new key costs one
-/// round trip. Until it succeeds, new keys need a prepare each.
+/// round trip. Until it succeeds, new keys need a prepare each; so they do while the voters are changed (R78).
 /// </summary>
-internal sealed class SharePreparer(
-    ClusterContext cluster, ImmutableArray<PeerLink> links, CatchUpService catchUp)
+internal sealed class SharePreparer(ClusterContext cluster, PeerLinks peers, CatchUpService catchUp)
 {
     /// <summary>Catch-up intervals after which a peer has been caught up with, or is not waited for.</summary>
     private const int MaxWait = 10;
@@ -28,13 +26,14 @@ internal sealed class SharePreparer(
 
     /// <summary>Each attempt writes a promise to this disk.</summary>
     private bool IsPossible =>
-        cluster.Quorum.IsMet(NodeSet.Of(links.Where(CanPromise).Select(link => link.Node)).With(cluster.Self));
+        cluster.Quorum.IsMet(NodeSet.Of(peers.All.Where(CanPromise).Select(link => link.Node)).With(cluster.Self));
 
     private static bool CanPromise(PeerLink link) => link.IsVoting && link.TakesShareTerms;
 
     private async Task<ShareTerm?> TryPrepareAsync(CancellationToken cancellation)
     {
-        var (epoch, quorum) = (cluster.Terms.Epoch, cluster.Quorum);
+        var (epoch, quorum, links) = (cluster.Terms.Epoch, cluster.Quorum, peers.All);
+        if (quorum.IsJoint) return null;
         var request = new Request.PrepareShare(epoch, cluster.Terms.NewTerm(), quorum.Members);
         if (!await PromisesAsync(cluster.Links[0], request)) return null;
         var floors = await Task.WhenAll(links.Select(link => SettleAsync(link, request, cancellation)));

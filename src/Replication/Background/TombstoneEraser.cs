@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Background;
 
@@ -13,17 +14,24 @@ internal sealed class TombstoneEraser(ClusterContext cluster, QuorumOperations s
     public bool IsResponsible(Key key) =>
         Rendezvous.Owner(key.Text, [.. cluster.Links.Select(link => link.Node)]) == cluster.Self;
 
+    /// <summary>Not while the voters are changed: a disk that gets its vote back would lack it (rule R77).</summary>
     public async Task EraseAsync(Key key, long epoch, Ballot accepted)
     {
-        if (!cluster.Links.All(link => link.IsReachable)) return;
+        var quorum = cluster.Quorum;
+        var links = cluster.LinksOf(quorum);
+        if (quorum.IsJoint || !links.All(link => link.IsReachable && !link.IsFilling)) return;
         var answers = await AskAllAsync(new Request.Read(key, epoch, accepted));
         if (!answers.All(answer => answer is Reply.ReadAnswer)) return;
         if (answers.All(answer => ((Reply.ReadAnswer)answer).Accepted == accepted))
             await AskAllAsync(new Request.Erase(key, epoch, accepted));
         else
             await store.RepairAsync(key); // so that all hold the same entry at the next walk
-    }
 
-    private Task<Reply[]> AskAllAsync(Request request) =>
-        Task.WhenAll(cluster.Links.Select(link => link.AskAsync(request, cluster)));
+        async Task<Reply[]> AskAllAsync(Request request)
+        {
+            var asked = new PeerRequest.Protocol(request) { ConfigurationEpoch = quorum.ConfigurationEpoch };
+            var replies = await Task.WhenAll(links.Select(link => link.AskAsync(asked, cluster)));
+            return [.. replies.Select(reply => reply.ToReply())];
+        }
+    }
 }

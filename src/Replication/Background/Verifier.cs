@@ -42,6 +42,8 @@ internal sealed class Verifier(
     public string? Begin(long bytesPerSecond)
     {
         if (!cluster.MayPropose()) return $"{cluster.Self} has no vote: ask another node.";
+        var quorum = cluster.Quorum;
+        if (quorum.IsJoint) return "The voters are being changed: compare the replicas once that is done.";
         lock (_gate)
         {
             if (_current is { } current)
@@ -50,7 +52,11 @@ internal sealed class Verifier(
                 return null;
             }
             _began = cluster.Time.GetUtcNow();
-            _current = new(cluster, store.RepairAsync, replica.Store.Count) { Rate = bytesPerSecond };
+            _current = new(FixedQuorum.Of(cluster, quorum), store.RepairAsync, replica.Store.Count)
+            {
+                Rate = bytesPerSecond,
+                IsOutdated = () => cluster.Quorum.ConfigurationEpoch != quorum.ConfigurationEpoch,
+            };
             _running = RunAsync(_current, cluster.Time.GetTimestamp());
             return null;
         }

@@ -23,6 +23,9 @@ public abstract record FormationStep
     /// <param name="In">Only a later configuration of its cluster may give the disk a vote.</param>
     public sealed record NoVote(string Reason, ClusterConfiguration In) : FormationStep;
 
+    /// <summary>This disk was a voter, and the configuration has none of its name: store that, for good.</summary>
+    public sealed record Leave(ClusterConfiguration Configuration) : FormationStep;
+
     /// <summary>The node does not belong to this cluster and must stop.</summary>
     /// <param name="MayPass">Its next start may succeed.</param>
     public sealed record Refuse(string Reason, bool MayPass = false) : FormationStep;
@@ -41,6 +44,8 @@ public abstract record FormationStep
 public sealed class Formation(NodeId self, Guid diskId, string configured)
 {
     private readonly SortedDictionary<NodeId, Hello> _empty = [];
+    private string _configured = configured;
+    private bool _hasMetCluster;
 
     /// <summary>The backup on this disk. It is a part of the cluster id, so all voters need the same (R86).</summary>
     public StoreOrigin? Origin { get; init; }
@@ -57,25 +62,23 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
     public FormationStep On(Hello theirs, ClusterConfiguration? mine, bool iServe)
     {
         if (theirs.Node == self) return new FormationStep.Nothing(); // from this name, not a peer
-        if (theirs.Configured != configured)
-        {
-            // The stored configuration was compared with the file at the start, so the other file is wrong.
-            return Wrong(
-                mine is not null,
-                $"{theirs.Node}'s configuration names the nodes {theirs.Configured}, this one's {configured}:"
-                + " give all of them the same list of nodes");
-        }
-        if (!configured.Split(',').Contains(theirs.Node.ToString())) return new FormationStep.Nothing();
+        var isListed = _configured.Split(',').Contains(theirs.Node.ToString());
         if (theirs.Configuration is not { } other)
-        {
-            _empty[theirs.Node] = theirs;
-            return mine is null ? Form() : new FormationStep.Nothing();
-        }
+            return mine is null ? OnEmpty(theirs, isListed) : new FormationStep.Nothing();
         _empty.Remove(theirs.Node);
-        if (mine is not null) return Compare(theirs, other, mine, iServe);
+        if (mine is not null) return Compare(theirs, other, mine, iServe || !isListed);
+        if (!isListed) return new FormationStep.Nothing();
+        _hasMetCluster = true;
         return Origin is null || RestoredDisks.IsFounder(other, self, diskId)
-            ? Join(theirs.Node, other)
+            ? Join(other, mine: null)
             : RestoredDisks.Refusal(theirs.Node);
+    }
+
+    /// <summary>The cluster file now has these names.</summary>
+    public void List(string names)
+    {
+        if (names != _configured) _empty.Clear();
+        _configured = names;
     }
 
     /// <summary>
@@ -86,31 +89,43 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
             ? new FormationStep.Adopt(all)
             : new FormationStep.Nothing();
 
-    /// <summary>
-    /// Checks a stored configuration against the cluster file, and whether it gives this disk a vote.
-    /// </summary>
-    public FormationStep OnStored(ClusterConfiguration mine)
+    /// <summary>Whether a stored configuration gives this disk a vote. The cluster file has no say in that.</summary>
+    public FormationStep OnStored(ClusterConfiguration mine) =>
+        mine.HasMember(self, diskId) ? new FormationStep.Nothing() : WithoutVote(mine);
+
+    /// <summary>What follows from a configuration of this cluster that was chosen.</summary>
+    public FormationStep OnChosen(ClusterConfiguration other, ClusterConfiguration mine) =>
+        other.ConfigurationEpoch <= mine.ConfigurationEpoch ? new FormationStep.Nothing() : Join(other, mine);
+
+    /// <summary>Nodes that wait to be added need not have the same list.</summary>
+    private FormationStep OnEmpty(Hello theirs, bool isListed)
     {
-        if (mine.Names != configured)
+        if (theirs.Configured != _configured)
         {
-            return new FormationStep.Refuse(
-                $"the configuration names the nodes {configured}, but the data folder belongs to a cluster of"
-                + $" {mine.Names}: use the list of nodes that it was formed with");
+            _empty.Remove(theirs.Node);
+            return Wrong(
+                _hasMetCluster,
+                $"{theirs.Node}'s configuration names the nodes {theirs.Configured}, this one's {_configured}:"
+                + " give all of them the same list of nodes");
         }
-        return mine.HasMember(self, diskId)
-            ? new FormationStep.Nothing()
-            : new FormationStep.NoVote(
-                $"the data folder is not {self}'s own: the cluster has a different disk on record for this node."
-                + $" To give this one its vote: kv node replace {self}",
-                mine);
+        if (isListed) _empty[theirs.Node] = theirs;
+        return Form();
     }
 
-    private FormationStep Join(NodeId from, ClusterConfiguration other) => other.HasMember(self, diskId)
-        ? new FormationStep.Adopt(other)
-        : new FormationStep.NoVote(
-            $"the data folder was emptied or replaced: the cluster ({from} says) knows another disk under this name."
-            + $" To give this one its vote: kv node replace {self}",
-            other);
+    private FormationStep Join(ClusterConfiguration other, ClusterConfiguration? mine)
+    {
+        if (other.HasMember(self, diskId)) return new FormationStep.Adopt(other);
+        return other.Find(self) is null && mine?.HasMember(self, diskId) == true
+            ? new FormationStep.Leave(other)
+            : WithoutVote(other);
+    }
+
+    private FormationStep.NoVote WithoutVote(ClusterConfiguration other) => new(
+        other.Find(self) is null
+            ? $"it has not been added to the cluster, whose voters are {other.Target}. To add it: kv node add {self}"
+            : "the data folder was emptied or replaced: the cluster knows another disk under this name. To give this"
+                + $" one its vote: kv node replace {self}",
+        other);
 
     private ClusterConfiguration? Candidate()
     {
@@ -118,7 +133,7 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
         {
             [self] = diskId,
         };
-        if (string.Join(',', disks.Keys) != configured) return null;
+        if (string.Join(',', disks.Keys) != _configured || disks.Count > Limits.Voters) return null;
         var text = string.Join(';', disks.Select(pair => $"{pair.Key}={pair.Value:N}"));
         if (Origin is { } origin) text += $";{origin.Digest:N};{origin.Rows}";
         var id = new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16));
@@ -131,13 +146,11 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
         if (other.ClusterId != mine.ClusterId)
         {
             return Wrong(
-                iServe || !theirs.IsServing,
+                iServe || !theirs.IsServing || theirs.Configured != _configured,
                 $"the data folder belongs to cluster {mine.ClusterId:N}, but {theirs.Node} serves cluster"
                 + $" {other.ClusterId:N}: start it with its own cluster, or give this node its own folder");
         }
-        return other.ConfigurationEpoch <= mine.ConfigurationEpoch
-            ? new FormationStep.Nothing()
-            : Join(theirs.Node, other);
+        return OnChosen(other, mine);
     }
 
     private static FormationStep Wrong(bool ignore, string reason) =>

@@ -3,70 +3,120 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Cluster;
 
+/// <summary>What a voter has just found out about the other nodes.</summary>
+/// <param name="Listed">The nodes of its cluster file.</param>
+/// <param name="Voting">The voters that it reaches, itself among them.</param>
+/// <param name="Outdated">Those of them whose programs do not know feature level 3.</param>
+/// <param name="Met">The hellos with which new disks and voters have answered.</param>
+internal sealed record Survey(
+    NodeId Self, NodeSet Listed, NodeSet Voting, NodeSet Outdated, IReadOnlyDictionary<NodeId, Hello> Met);
+
 /// <summary>
-/// Whether a disk may be replaced now, and the configuration that follows (rule R43). It has no I/O and no state.
+/// Whether a change of the voters can begin now, and the configuration that follows. It refuses what could not finish.
+/// It has no I/O and no state; only rule R73, which <see cref="VoterChanges"/> checks, is needed for safety.
 /// </summary>
 internal static class Reconfiguration
 {
-    /// <summary>
-    /// The node that decides about the replacement of a disk: that with the highest name among the other voters. One
-    /// node decides, so there are never two configurations with one epoch. It is needed anyway: while the disk is
-    /// replaced, all other voters are.
-    /// </summary>
-    public static NodeId Coordinator(ClusterConfiguration mine, NodeId replaced) =>
-        mine.Voters.Select(voter => voter.Node).Where(node => node != replaced).DefaultIfEmpty(replaced).Max();
-
-    /// <summary>The first step: the voter is left out, and its new disk is filled.</summary>
-    /// <param name="met">The last hello of the node; null if it was never met.</param>
-    /// <param name="isCounted">Whether the answers of a voter are counted now.</param>
-    public static Decision Replace(
-        ClusterConfiguration mine, NodeId self, NodeId node, Hello? met, Func<NodeId, bool> isCounted)
+    /// <returns>The configuration to propose; if there is none, the result is final.</returns>
+    public static (VoterChangeResult Result, ClusterConfiguration? Next) Plan(
+        ClusterConfiguration mine, VoterChange change, Survey survey)
     {
-        if (!mine.Names.Split(',').Contains(node.ToString()))
-            return new($"There is no node {node}: the nodes are {mine.Names}.");
-        if (mine.Joining is { } other && other.Node != node)
-            return new($"The disk of {other.Node} is being replaced: wait until that is done.");
-        if (mine.Voters.Length < 2) return new("A cluster of one node has no other disk to copy from.");
-        if (met is null)
-            return new($"{self} has not met {node}: start {node} with an empty data folder first.");
-        if (mine.HasMember(node, met.DiskId) && mine.Joining is not null) return new(Next: null); // it has begun
+        var begun = new VoterChangeResult(change.AppliedTo(mine.Current));
+        if (mine.IsJoint) return PlanDuringChange(mine, change, survey, begun);
+        if (begun.Voters == mine.Current && change.Replace.IsEmpty) return (begun with { IsDone = true }, null);
+        var added = (begun.Voters - mine.Current) | change.Replace;
+        if (ProblemOfRequest(mine, change) is { } wrong) return (begun with { Refusal = wrong }, null);
+        foreach (var node in added.ToArray())
+            if (ProblemOfDisk(mine, node, survey) is var (problem, mayPass))
+                return (begun with { Refusal = problem, MayPass = mayPass }, null);
+        var next = Survivor(mine, change, survey.Self)
+            .Begin(begun.Voters, added.ToArray().ToDictionary(node => node, node => survey.Met[node].DiskId));
+        return ProblemOfNodes(next, survey) is { } absent
+            ? (begun with { Refusal = absent, MayPass = true }, null)
+            : (begun, next);
+    }
+
+    /// <summary>Why older programs keep a change from beginning or ending.</summary>
+    public static string Upgrade(NodeSet outdated) =>
+        $"Finish the upgrade first: voters can be changed only once {outdated} {Verb(outdated, "runs", "run")} this"
+        + " version.";
+
+    /// <summary>
+    /// Two voters both hold everything that is chosen, and both have promised every term. So one of them can replace
+    /// the disk of the other alone, although it is no majority.
+    /// </summary>
+    private static ClusterConfiguration Survivor(ClusterConfiguration mine, VoterChange change, NodeId self) =>
+        mine.Voters.Length == 2 && change.AppliedTo(mine.Current) == mine.Current && !change.Replace.IsEmpty
+            ? mine with { Voters = [mine.Find(self)!] }
+            : mine;
+
+    /// <summary>The same change is harmless. If the new disk of a replacement is lost too, that is canceled.</summary>
+    private static (VoterChangeResult, ClusterConfiguration?) PlanDuringChange(
+        ClusterConfiguration mine, VoterChange change, Survey survey, VoterChangeResult begun)
+    {
+        var isReplacing = !change.Replace.IsEmpty && (change.Replace - mine.NewDisks).IsEmpty;
+        var isSame = change.Replace.IsEmpty
+            ? begun.Voters == mine.Target
+            : isReplacing && change.AppliedTo(mine.Target) == mine.Target;
+        var lost = change.Replace.Where(
+            node => survey.Met.TryGetValue(node, out var met) && !mine.HasMember(node, met.DiskId));
+        if (isSame && lost.IsEmpty) return (new(mine.Target), null);
+        if (isSame && mine.Current == mine.Target && change.Replace == mine.NewDisks)
+            return lost.ToArray().Select(node => ProblemOfDisk(mine, node, survey)).Max() is var (problem, _)
+                ? (begun with { Refusal = problem }, null)
+                : (begun, mine.Cancel());
+        var what = mine.Current == mine.Target
+            ? $"The disk of {mine.NewDisks} is being replaced"
+            : $"The voters are being changed from {mine.Current} to {mine.Target}";
+        return (begun with { Refusal = $"{what}: wait until that is done, or cancel it." }, null);
+    }
+
+    private static string? ProblemOfRequest(ClusterConfiguration mine, VoterChange change)
+    {
+        var target = change.AppliedTo(mine.Current);
+        if ((change.Add & change.Remove) is { IsEmpty: false } both) return $"{both} cannot be both added and removed.";
+        if (change.Replace - (mine.Current & target) is { IsEmpty: false } unknown)
+            return $"There is no node {unknown} whose disk could be replaced: the voters are {mine.Current}.";
+        if (target.IsEmpty) return "A cluster needs at least one voter.";
+        if (target.Count > Limits.Voters) return $"That would be {target.Count} voters: use 1 to {Limits.Voters}.";
+        return !change.Replace.IsEmpty && mine.Voters.Length < 2
+            ? "A cluster of one node has no other disk to copy from."
+            : null;
+    }
+
+    /// <returns>Null if the node runs with a disk that may be added.</returns>
+    private static (string Problem, bool MayPass)? ProblemOfDisk(ClusterConfiguration mine, NodeId node, Survey survey)
+    {
         var empty = $"Stop {node}, move its data folder away, start it with an empty one, and try again.";
-        if (mine.HasMember(node, met.DiskId) && node != self && !isCounted(node) && !met.IsLost)
-            return new($"{node} is not connected, and last connected with its registered disk. {empty}");
+        var healthy = $"{node} still has its registered disk, so there is nothing to replace. To move it, add another"
+            + $" node with '--instead-of {node}'. To replace it anyway: {empty}";
+        if (node == survey.Self) return (healthy, false);
+        if (!survey.Listed.Contains(node))
+            return ($"The address of {node} is not known: add it to the list of nodes of every voter first.", true);
+        if (!survey.Met.TryGetValue(node, out var met))
+            return ($"{survey.Self} does not reach {node}: start {node} with an empty data folder first.", true);
         if (mine.HasMember(node, met.DiskId))
-            return new(met.IsLost
-                ? $"{node} still has the disk that lost its vote. {empty}"
-                : $"{node} still has its registered disk, so there is nothing to replace. To replace it anyway:"
-                    + $" {empty}");
-        if (met.Configuration is { } stored && !NeverVoted(mine, stored, met))
-            return new($"The data folder of {node} is not empty: it is an older disk of a cluster. {empty}");
-        var missing = mine.Voters.Select(voter => voter.Node)
-            .Where(voter => voter != node && voter != self && !isCounted(voter));
-        return missing.ToArray() is { Length: > 0 } absent
-            ? new($"{self} does not reach {string.Join(" and ", absent)}: the new disk is filled from all other nodes.")
-            : new(mine.WithJoining(node, met.DiskId));
+            return (met.IsLost ? $"{node} still has the disk that lost its vote. {empty}" : healthy, false);
+        var isUsed = met.IsLost || (met.Configuration is { } stored
+            && (stored.ClusterId != mine.ClusterId || stored.HasMember(node, met.DiskId)));
+        return isUsed ? ($"The data folder of {node} is not empty: it has been in a cluster. {empty}", false) : null;
     }
 
-    /// <summary>The last step: the new disk says that it holds everything, and gets its vote.</summary>
-    public static Decision Admit(ClusterConfiguration mine, NodeId node, Guid disk)
+    private static string? ProblemOfNodes(ClusterConfiguration next, Survey survey)
     {
-        if (mine.Find(node)?.DiskId == disk) return new(Next: null); // it has its vote
-        return mine.Joining is { } joining && joining.Node == node && joining.DiskId == disk
-            ? new(mine.WithJoined())
-            : new($"This disk of {node} is not the one that is being filled.");
+        if (!survey.Outdated.IsEmpty) return Upgrade(survey.Outdated);
+        var (quorum, up) = (next.ToQuorum(), survey.Voting | next.NewDisks);
+        if (!quorum.Old.HasMajority(survey.Voting))
+            return $"{survey.Self} does not reach {quorum.Old.Counted - survey.Voting}: a change needs a majority of"
+                + $" the voters {next.Current}.";
+        if (!quorum.New.HasMajority(up))
+            return $"{survey.Self} does not reach {next.Target - up}: a majority of {next.Target} must be up.";
+        foreach (var (node, met) in survey.Met.OrderBy(met => met.Key))
+            if ((up.Where(other => !met.Configured.Split(',').Contains($"{other}")) & (next.Target | next.Current))
+                is { IsEmpty: false } missing)
+                return $"{node} has no address for {missing} yet: give it the new list of nodes.";
+        return null;
     }
 
-    /// <summary>
-    /// It was being filled when another disk took its place: it has answered no request, and may be filled again.
-    /// </summary>
-    private static bool NeverVoted(ClusterConfiguration mine, ClusterConfiguration stored, Hello met) =>
-        stored.ClusterId == mine.ClusterId && stored.Joining?.Node == met.Node && stored.Joining.DiskId == met.DiskId;
-
-    /// <param name="Next">The configuration to adopt; null with no refusal: there is nothing to do.</param>
-    public sealed record Decision(ClusterConfiguration? Next, string? Refusal = null)
-    {
-        public Decision(string refusal) : this(null, refusal)
-        {
-        }
-    }
+    private static string Verb(NodeSet nodes, string one, string many) => nodes.Count == 1 ? one : many;
 }

@@ -3,12 +3,10 @@ using OrleansKv.Replication.Clocks;
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>What a replica knows of the options of its node.</summary>
-/// <param name="Nodes">All nodes, with the addresses at which clients and peers reach them.</param>
+/// <param name="Nodes">The nodes of the cluster file at the start, with their addresses for clients and peers.</param>
 public sealed record ReplicaOptions(
     NodeId Node, IReadOnlyDictionary<NodeId, (string Http, string Peer)> Nodes, ReplicationTiming Timing)
 {
-    public const int UsualCatchUpRecords = 2000;
-
     /// <summary>The names of all nodes in order, such as "A,B,C".</summary>
     public string Names => string.Join(',', Nodes.Keys.Order());
 
@@ -18,6 +16,6 @@ public sealed record ReplicaOptions(
     /// <summary>Bytes per second that each replica reads to be compared with the others; 0: only on demand.</summary>
     public long VerifyBytes { get; init; }
 
-    /// <summary>Records per second that the node fetches from others when it has missed them; 0: no bound.</summary>
-    public int CatchUpRecords { get; init; } = UsualCatchUpRecords;
+    /// <summary>Records per second that catch-up fetches; 0: no bound; null: as many as clients leave room for.</summary>
+    public int? CatchUpRecords { get; init; }
 }

@@ -21,25 +21,21 @@ internal sealed class Voters : ILocalIdentity
     private readonly Dictionary<NodeId, Hello> _met = [];
     private readonly TimeProvider _time;
     private readonly LogThrottle _refused;
-
-    /// <summary>
-    /// The peers that have answered a hello of this process: they would have said that its disk is old.
-    /// </summary>
-    private readonly Dictionary<NodeId, Guid> _answered = [];
+    private readonly VoteCheck _check;
+    private volatile IReadOnlyDictionary<NodeId, (string Http, string Peer)> _nodes;
     private volatile ClusterConfiguration? _configuration;
 
     /// <summary>Why this disk never votes again.</summary>
     private volatile string? _loss;
 
-    /// <summary>Why the configuration of the cluster gives this disk no vote: another one may (rule R43).</summary>
+    /// <summary>Why the configuration of the cluster gives this disk no vote: a later one may.</summary>
     private volatile string? _notNamed;
     private ClusterConfiguration? _notNamedIn;
     private volatile ClusterConfiguration? _known;
     private volatile Counting? _counting;
     private volatile bool _isServing;
-    private volatile bool _isChecked;
-    private bool _isWaiting;
-    private bool _adopting;
+    private long _switchedAt;
+    private Task _adopting = Task.CompletedTask;
 
     /// <param name="noVote">Why this store must not vote in any case; null if it may.</param>
     public Voters(
@@ -47,19 +43,26 @@ internal sealed class Voters : ILocalIdentity
         string? noVote = null)
     {
         (_options, _replica, _log, _fatal, _time) = (options, replica, log, fatal, time);
-        (Seen, _refused) = (new(replica), new(time));
+        (Seen, _refused, _nodes) = (new(replica), new(time), options.Nodes);
         var identity = replica.Store.Identity;
         _formation = new(options.Node, identity.DiskId, options.Names) { Origin = replica.Store.Origin };
-        _configuration = replica.Store.Configuration;
+        _check = new(options.Node, identity.DiskId, TimeSpan.FromMilliseconds(options.Timing.Suspicion), time);
+        _known = _configuration = replica.Store.Configuration;
         if ((noVote ?? replica.Store.Loss) is { } reason) LoseVote(reason);
         if (_configuration is { } stored) Apply(_formation.OnStored(stored));
         CheckAnswered();
     }
 
+    /// <summary>This node has stored another configuration.</summary>
+    public event Action? Switched;
+
+    /// <summary>This disk has lost its vote. Raised under a lock.</summary>
+    public event Action? VoteLost;
+
     /// <summary>
     /// Not before the other voters had a chance to say that this disk is an old one (rule R41).
     /// </summary>
-    public bool HasVote => Mine is not null && NoVoteReason is null && _isChecked;
+    public bool HasVote => Mine is not null && NoVoteReason is null && _check.IsOver;
 
     /// <summary>What this node remembers of the disks of its peers.</summary>
     public SeenDisks Seen { get; }
@@ -69,14 +72,21 @@ internal sealed class Voters : ILocalIdentity
         ? new(_replica.Store.Identity.Starts.Current.Id, _replica.Store.LastChange)
         : default;
 
-    /// <summary>Null as well while this disk is being filled, to get a vote then.</summary>
     public string? NoVoteReason => _loss ?? _notNamed;
 
-    /// <summary>
-    /// The configuration in which this disk is filled from the voters (rule R43); null when it is not.
-    /// </summary>
-    public ClusterConfiguration? Filling =>
-        NoVoteReason is null && _configuration is { Joining: { } joining } filling && IsMine(joining) ? filling : null;
+    /// <inheritdoc cref="Operations.ClusterContext.IsOutside"/>
+    public bool IsOutside => NoVoteReason is not null && _known is { } known && known.Find(_options.Node) is null;
+
+    /// <inheritdoc cref="Operations.ClusterContext.IsSwitching"/>
+    public bool IsSwitching => Volatile.Read(ref _switchedAt) is not 0 and var at && !IsOutside
+        && _time.GetElapsedTime(at).TotalMilliseconds < _options.Timing.Round;
+
+    /// <summary>Without regard to whether the disk is still filling.</summary>
+    public Standing Standing =>
+        IsOutside ? (_replica.Store.Loss is null && Mine is null ? Standing.NotAdded : Standing.Removed)
+        : NoVoteReason is not null ? Standing.NoVote
+        : _configuration is null ? Standing.Forming
+        : Standing.Voter;
 
     /// <summary>
     /// The boot number of this start in ballots. Only voters propose, so it is not used before this disk is one.
@@ -101,9 +111,9 @@ internal sealed class Voters : ILocalIdentity
             lock (_gate)
             {
                 // While it stores the configuration of one cluster, it must not announce another one.
-                var forming = NoVoteReason is null && !_adopting ? _formation.Forming : Guid.Empty;
+                var forming = NoVoteReason is null && _adopting.IsCompleted ? _formation.Forming : Guid.Empty;
                 var disk = _replica.Store.Identity;
-                return new(_options.Node, disk.DiskId, _options.Names, IsServing, _configuration, forming)
+                return new(_options.Node, disk.DiskId, $"{Listed}", IsServing, _configuration, forming)
                 {
                     Starts = disk.Starts,
                     IsLost = _replica.Store.Loss is not null,
@@ -121,6 +131,23 @@ internal sealed class Voters : ILocalIdentity
         }
     }
 
+    /// <summary>The nodes of the cluster file, with their addresses.</summary>
+    public IReadOnlyDictionary<NodeId, (string Http, string Peer)> Nodes
+    {
+        get => _nodes;
+        set
+        {
+            lock (_gate)
+            {
+                _nodes = value;
+                _formation.List($"{Listed}");
+                CheckAnswered();
+            }
+        }
+    }
+
+    public NodeSet Listed => NodeSet.Of(_nodes.Keys);
+
     public void Serve() => _isServing = true;
 
     /// <summary>Forms a cluster of one, which needs no hello.</summary>
@@ -130,6 +157,8 @@ internal sealed class Voters : ILocalIdentity
             if (_configuration is null)
                 Apply(_formation.Form());
     }
+
+    public bool IsOfCluster(NodeId node) => _configuration?.Find(node) is not null;
 
     public NodeId? Saw(FrameStamp stamp) => Seen.Saw(stamp);
 
@@ -155,7 +184,7 @@ internal sealed class Voters : ILocalIdentity
 
     /// <summary>The configuration of the cluster, also of one that gives this disk no vote; null if unknown.</summary>
     public ClusterConfiguration? Known =>
-        NoVoteReason is null ? _configuration ?? _known : _known ?? _configuration;
+        NoVoteReason is null ? _configuration ?? _known : _known;
 
     /// <summary>
     /// By which this node counts answers. A node without a vote only reads, in the configuration of its peers.
@@ -167,25 +196,21 @@ internal sealed class Voters : ILocalIdentity
             var configuration = NoVoteReason is null ? _replica.Store.Configuration : _known;
             if (_counting is not { } counting || !ReferenceEquals(counting.In, configuration))
                 _counting = counting = new(
-                    configuration, configuration?.ToQuorum() ?? Quorum.Of(NodeSet.Of(_options.Nodes.Keys), 0));
+                    configuration, configuration?.ToQuorum() ?? Quorum.Of(Listed, 0));
             return counting.Quorum;
         }
     }
 
-    /// <summary>Starts to replace the disk of a node. Called at the coordinator (rule R43).</summary>
-    /// <returns>Why not; null when it has started.</returns>
-    public Task<string?> ReplaceAsync(NodeId node) => ReconfigureAsync(mine =>
-        Reconfiguration.Replace(mine, _options.Node, node, _met.GetValueOrDefault(node), IsCounted));
-
-    /// <summary>Gives the disk that was filled its vote. Called at the coordinator (rule R43).</summary>
-    /// <returns>Why not; null when it has its vote.</returns>
-    public Task<string?> AdmitAsync(NodeId node, Guid disk) =>
-        ReconfigureAsync(mine => Reconfiguration.Admit(mine, node, disk));
+    /// <summary>Adopts a configuration that this node knows to be chosen (rule R72).</summary>
+    public Task FollowAsync(ClusterConfiguration chosen)
+    {
+        lock (_gate) Learn(chosen);
+        return ApplyAsync(() => _formation.OnChosen(chosen, _configuration!));
+    }
 
     /// <inheritdoc cref="ILocalIdentity.MeetAsync"/>
     public async Task MeetAsync(Hello theirs, bool isAnswer)
     {
-        bool isMember;
         lock (_gate)
         {
             if (Contradiction(theirs) is { } reason)
@@ -195,33 +220,33 @@ internal sealed class Voters : ILocalIdentity
                     Log.PeerWentBackward(_log, _options.Node, theirs.Node, reason);
             }
             _met[theirs.Node] = theirs;
-            if (theirs.Configuration is { } known && known.ConfigurationEpoch >= (_known?.ConfigurationEpoch ?? 0))
-                _known = known;
             if (theirs.Seen is { } seen) Compare(theirs.Node, seen);
-            Apply(_formation.On(theirs, _configuration, IsServing));
-            isMember = IsMember(theirs);
+            if (theirs.Configuration is { } known) Learn(known);
+            else Apply(_formation.On(theirs, _configuration, IsServing));
         }
-        if (isMember)
+        // The answer to the hello has the new configuration, so that the stream can be opened without another one.
+        if (theirs.Configuration is not null) await ApplyAsync(() => StepAfter(theirs));
+        if (IsMember(theirs))
             await Seen.AdmitAsync(theirs.Node, theirs.DiskId, theirs.Starts, isDurable: NoVoteReason is null);
         if (!isAnswer) return;
         lock (_gate)
         {
-            _answered[theirs.Node] = theirs.DiskId;
+            _check.Answered(theirs.Node, theirs.DiskId);
             CheckAnswered();
         }
     }
 
     /// <summary>
     /// The frame identity for a peer. Null unless the disk of the peer is in the configuration of the peer, and both
-    /// nodes have the same configuration. A node without a vote can still read: it uses the identity of its peers.
+    /// nodes have the same configuration. A voter's node can still read without its disk, with the identity of its peers.
     /// </summary>
     public FrameIdentity? IdentityFor(NodeId peer)
     {
         lock (_gate)
         {
             if (!_met.TryGetValue(peer, out var hello) || hello.Configuration is not { } theirs) return null;
-            if (theirs.Find(peer)?.DiskId != hello.DiskId || !IsCounted(hello)) return null;
-            if (NoVoteReason is not null) return FrameIdentity.Of(theirs);
+            if (!theirs.HasMember(peer, hello.DiskId) || !IsCounted(hello)) return null;
+            if (NoVoteReason is not null) return theirs.Find(_options.Node) is null ? null : FrameIdentity.Of(theirs);
             return theirs.Equals(_configuration) ? FrameIdentity.Of(theirs) : null;
         }
     }
@@ -237,7 +262,7 @@ internal sealed class Voters : ILocalIdentity
 
     /// <summary>The disk of the sender is one that the configuration names.</summary>
     private bool IsMember(Hello theirs) =>
-        !theirs.IsLost && (_configuration ?? theirs.Configuration)?.HasMember(theirs.Node, theirs.DiskId) == true;
+        !theirs.IsLost && Known?.HasMember(theirs.Node, theirs.DiskId) == true;
 
     private string? Contradiction(Hello theirs) => Seen.Contradiction(theirs.Node, theirs.DiskId, theirs.Starts);
 
@@ -269,39 +294,66 @@ internal sealed class Voters : ILocalIdentity
         }
     }
 
-    /// <summary>
-    /// The vote is given once all other voters have answered a hello of this process, or one suspicion time after a
-    /// majority of them can serve without the rest.
-    /// </summary>
     private void CheckAnswered()
     {
-        if (_isChecked || _configuration is not { } configuration) return;
-        var voters = configuration.Voters.Length;
-        // Another disk under the name of a voter knows nothing of this one.
-        var answered = 1 + configuration.Voters.Count(
-            voter => _answered.TryGetValue(voter.Node, out var disk) && disk == voter.DiskId);
-        if (answered >= voters) _isChecked = true;
-        else if (answered >= Quorum.MajorityOf(voters) && !_isWaiting) _ = WaitForTheRestAsync();
+        if (Known is { } known) _check.Update(known, Listed);
     }
 
-    private async Task WaitForTheRestAsync()
+    private void Learn(ClusterConfiguration other)
     {
-        _isWaiting = true;
-        await Task.Delay(TimeSpan.FromMilliseconds(_options.Timing.Suspicion), _time);
-        _isChecked = true;
+        var known = _known?.ConfigurationEpoch ?? 0;
+        if (other.ConfigurationEpoch < known || (_configuration is { } mine && !MayFollow(mine, other))) return;
+        if (other.ConfigurationEpoch > known && known > 0) Volatile.Write(ref _switchedAt, _time.GetTimestamp());
+        _known = other;
+    }
+
+    /// <summary>
+    /// A disk that is invited stores the configuration, although it has no vote in it, but only if it has never had a
+    /// row (rule R73). It waits for rule R41 first, or the cluster would wait for its vote.
+    /// </summary>
+    private FormationStep StepAfter(Hello theirs)
+    {
+        var step = _formation.On(theirs, _configuration, IsServing);
+        var isInvited = theirs.Invites == _replica.Store.Identity.DiskId && _check.IsOver;
+        var isEmpty = Mine is null && _replica.Store.Count == 0;
+        return step is FormationStep.NoVote { In: var other } && isInvited && isEmpty && _notNamed is not null
+            ? new FormationStep.Adopt(other)
+            : step;
+    }
+
+    /// <summary>One configuration is stored at a time; a step is decided by what is on disk.</summary>
+    private async Task ApplyAsync(Func<FormationStep> decide)
+    {
+        for (var isApplied = false; !isApplied;)
+        {
+            Task adopting;
+            lock (_gate)
+            {
+                isApplied = _adopting.IsCompleted;
+                if (isApplied) Apply(decide());
+                adopting = _adopting;
+            }
+            await adopting;
+        }
     }
 
     private void Apply(FormationStep step)
     {
         switch (step)
         {
-            case FormationStep.Adopt adopt when !_adopting && _loss is null && MayAdopt(adopt.Configuration):
-                _adopting = true;
-                _ = AdoptAsync(adopt.Configuration);
+            case FormationStep.Adopt { Configuration: var next } when MayAdopt(next):
+                _adopting = AdoptAsync(next, loss: null);
                 break;
-            case FormationStep.NoVote { Reason: var reason, In: var other } when NoVoteReason is null:
+            case FormationStep.Leave { Configuration: var next } when MayAdopt(next):
+                LoseVote(
+                    $"it was removed from the cluster, whose voters are {next.Target}. Stop it; to add it again, start"
+                    + " it with an empty data folder");
+                _adopting = AdoptAsync(next, _loss);
+                break;
+            case FormationStep.NoVote { Reason: var reason, In: var other } when _loss is null && IsNews(other):
+                if (reason != _notNamed) Log.NoVote(_log, _options.Node, reason);
                 (_notNamed, _notNamedIn) = (reason, other);
-                Log.NoVote(_log, _options.Node, reason);
+                VoteLost?.Invoke();
                 break;
             case FormationStep.Refuse refuse:
                 _fatal(new StartException(refuse.Reason) { MayPass = refuse.MayPass });
@@ -309,66 +361,64 @@ internal sealed class Voters : ILocalIdentity
         }
     }
 
-    /// <summary>
-    /// What has given this disk no vote may give it one only later, and in the same cluster. No disk has missed more
-    /// than a few configurations; a forged epoch near the last one would leave none for the next replacement.
-    /// </summary>
-    private bool MayAdopt(ClusterConfiguration next) =>
-        (_configuration is not { } mine
-            || next.ConfigurationEpoch <= mine.ConfigurationEpoch + Limits.MissedConfigurations)
-        && (_notNamedIn is not { } before
-            || (before.ClusterId == next.ClusterId && before.ConfigurationEpoch < next.ConfigurationEpoch));
+    /// <summary>What has given this disk no vote may give it one only later, and in the same cluster.</summary>
+    private bool MayAdopt(ClusterConfiguration next) => _adopting.IsCompleted && _loss is null
+        && (_configuration is not { } mine || MayFollow(mine, next))
+        && (IsNews(next) || next.Equals(_notNamedIn));
 
-    /// <summary>This disk has lost something, and never votes again.</summary>
+    private bool IsNews(ClusterConfiguration next) => _notNamedIn is not { } before
+        || (before.ClusterId == next.ClusterId && before.ConfigurationEpoch < next.ConfigurationEpoch);
+
+    /// <summary>
+    /// No disk has missed more than a few configurations; a forged epoch near the last one would leave none for the
+    /// next change.
+    /// </summary>
+    private static bool MayFollow(ClusterConfiguration mine, ClusterConfiguration next) =>
+        next.ClusterId == mine.ClusterId
+        && next.ConfigurationEpoch <= mine.ConfigurationEpoch + Limits.MissedConfigurations;
+
+    /// <summary>This disk has lost something or was removed, and never votes again.</summary>
     private void LoseVote(string reason)
     {
-        if (NoVoteReason is null) Log.NoVote(_log, _options.Node, reason);
+        if (_loss is null) Log.NoVote(_log, _options.Node, reason);
         _loss = reason;
+        VoteLost?.Invoke();
     }
 
     /// <summary>
     /// A configuration is used once it is on disk, and with it the starts of its members as far as they are known.
     /// </summary>
-    private async Task AdoptAsync(ClusterConfiguration configuration)
+    /// <param name="loss">Why the disk never votes again; null if it may.</param>
+    private async Task AdoptAsync(ClusterConfiguration configuration, string? loss)
     {
+        var isMember = configuration.Find(_options.Node) is { } voter && IsMine(voter);
         try
         {
             await _replica.AmendAsync(batch =>
             {
-                batch.Configuration = configuration;
                 batch.Progress.AddRange(RestoredDisks.Progress(_replica.Store, configuration));
+                (batch.Configuration, batch.Loss) = (configuration, loss ?? batch.Loss);
+                if (Level < FeatureLevel.Handovers
+                    && (!isMember || configuration is { IsJoint: true, IsOfOlderProgram: false }))
+                    batch.Level = FeatureLevel.Handovers;
                 Seen.AddAllTo(batch);
-            });
-            var isFirst = _configuration is null;
-            (_configuration, _notNamed, _notNamedIn) = (configuration, null, null);
-            if (isFirst) Log.Formed(_log, _options.Node, configuration.ClusterId);
-            if (configuration.ConfigurationEpoch > 1) LogVoters(configuration);
+            }).ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
         catch (IOException e)
         {
             Log.NotFormed(_log, _options.Node, e.Message);
+            return;
         }
         lock (_gate)
         {
-            _adopting = false;
+            if (Mine is null && isMember) Log.Formed(_log, _options.Node, configuration.ClusterId);
+            _configuration = configuration;
+            Learn(configuration);
+            if (isMember) (_notNamed, _notNamedIn) = (null, null);
             CheckAnswered();
         }
-    }
-
-    private async Task<string?> ReconfigureAsync(
-        Func<ClusterConfiguration, Reconfiguration.Decision> decide)
-    {
-        ClusterConfiguration next;
-        lock (_gate)
-        {
-            if (!HasVote || _configuration is not { } mine) return $"{_options.Node} has no vote.";
-            if (_adopting) return $"{_options.Node} is storing another configuration: try again.";
-            var decision = decide(mine);
-            if (decision.Next is null) return decision.Refusal;
-            (next, _adopting) = (decision.Next, true);
-        }
-        await AdoptAsync(next);
-        return _configuration == next ? null : $"{_options.Node} could not store the configuration.";
+        if (isMember) LogVoters(configuration);
+        Switched?.Invoke();
     }
 
     private bool IsCounted(NodeId peer) => _met.TryGetValue(peer, out var hello)
@@ -376,10 +426,10 @@ internal sealed class Voters : ILocalIdentity
 
     private void LogVoters(ClusterConfiguration configuration)
     {
-        var voters = string.Join(", ", configuration.Voters.Select(voter => voter.Node));
-        if (configuration.Joining is { } joining)
-            Log.Filling(_log, _options.Node, configuration.ConfigurationEpoch, joining.Node, voters);
-        else Log.Reconfigured(_log, _options.Node, configuration.ConfigurationEpoch, voters);
+        var (node, epoch) = (_options.Node, configuration.ConfigurationEpoch);
+        if (configuration.IsJoint)
+            Log.Changing(_log, node, epoch, configuration.Current, configuration.Target, configuration.NewDisks);
+        else if (epoch > 1) Log.Reconfigured(_log, node, epoch, configuration.Current);
     }
 
     private sealed record Counting(ClusterConfiguration? In, Quorum Quorum);

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Diagnostics;
 
@@ -27,11 +28,16 @@ internal static partial class Log
     public static partial void LossNotStored(ILogger log, NodeId node, string reason);
 
     [LoggerMessage(6, LogLevel.Information,
-        "{Node} is in configuration {Epoch}: the voters are {Voters}, and the new disk of {Joining} is being filled")]
-    public static partial void Filling(ILogger log, NodeId node, long epoch, NodeId joining, string voters);
+        "{Node} is in configuration {Epoch}: the voters change from {Voters} to {Next}; new disks: [{Joining}]")]
+    public static partial void Changing(
+        ILogger log, NodeId node, long epoch, NodeSet voters, NodeSet next, NodeSet joining);
 
     [LoggerMessage(7, LogLevel.Information, "{Node} is in configuration {Epoch}: the voters are {Voters}")]
-    public static partial void Reconfigured(ILogger log, NodeId node, long epoch, string voters);
+    public static partial void Reconfigured(ILogger log, NodeId node, long epoch, NodeSet voters);
+
+    [LoggerMessage(8, LogLevel.Warning,
+        "{Node} has canceled the change of the voters to {Next}: it has not reached {Absent} for {Seconds:f0} s")]
+    public static partial void ChangeCanceled(ILogger log, NodeId node, NodeSet next, NodeSet absent, double seconds);
 
     [LoggerMessage(10, LogLevel.Information, "{Node} is connected to {Peer} ({Address})")]
     public static partial void Connected(ILogger log, NodeId node, NodeId peer, string address);

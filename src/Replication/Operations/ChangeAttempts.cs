@@ -86,7 +86,7 @@ internal sealed class ChangeAttempts(ClusterContext cluster, KeyOwners owners, Q
             Fence = closing,
         };
         var end = Math.Max(deadline, cluster.Now + cluster.Timing.Round);
-        while (cluster.Now < (cluster.ReachesMajority ? end : deadline))
+        while (cluster.Now < (cluster.ReachesMajority ? end : deadline) && !cluster.IsOutside())
         {
             var proposer = owners.ProposerOf(doubt.Key, failed);
             var answer = await AskAsync(proposer, doubt.Key, lookup, end);

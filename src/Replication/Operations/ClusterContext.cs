@@ -78,7 +78,20 @@ public sealed record ClusterContext(
 
     /// <summary>Why this node must not propose; null if it may.</summary>
     public WriteResult.NotApplied? NoVote =>
-        MayPropose() ? null : new($"{Self} is starting, or its disk has no vote.");
+        MayPropose() ? null : Outside ?? new($"{Self} is starting, or its disk has no vote.");
+
+    /// <summary>Whether the cluster has no voter of this node's name: it was removed, or has not been added.</summary>
+    public Func<bool> IsOutside { get; init; } = () => false;
+
+    /// <summary>Why this node serves nothing, not even from its own replica; null if it does.</summary>
+    public WriteResult.NotApplied? Outside =>
+        IsOutside() ? new($"{Self} was removed from the cluster, or has not been added: use another node.") : null;
+
+    /// <summary>
+    /// Whether the configuration changed a moment ago. That ends all streams, so a majority that is missing now is
+    /// worth waiting for.
+    /// </summary>
+    public Func<bool> IsSwitching { get; init; } = () => false;
 
     public WriteResult.NotApplied NoMajority => new($"{Self} reaches no majority of the replicas.");
 

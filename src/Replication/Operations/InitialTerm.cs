@@ -29,7 +29,8 @@ internal sealed class InitialTerm(Key key, ClusterContext cluster, Replica own)
         var claim = cluster.Share?.TryClaim(key, cluster.Terms); // before the row is read (rule R57)
         if (claim is null && cluster.Parked.IsEmpty) return default;
         if (!own.TryReadRow(key, out var row)) return default; // not absent: a claim stays in doubt
-        if (row is null && claim?.Term > own.Store.State.Floor.Ballot) return (null, claim);
+        var state = own.Store.State;
+        if (row is null && claim?.Term > Ballot.Max(state.Floor.Ballot, state.Seal)) return (null, claim);
         if (row is null) claim?.InvalidateShare(); // keys were erased that are newer than the share term
         claim?.Release();
         return (row, null);

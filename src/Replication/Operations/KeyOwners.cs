@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Operations;
 /// If no silo is up yet, this node proposes by itself, in one more round trip. Deadlines are on
 /// <see cref="ClusterContext.Now"/>.
 /// </summary>
-internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum, IEnumerable<PeerLink> links)
+internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum, PeerLinks links)
 {
     /// <summary>
     /// Milliseconds that this node waits for an owner beyond the deadline, because an answer is better than a timeout.
@@ -23,7 +23,6 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
     /// <summary>Milliseconds before a proposer of this node is asked again for a step.</summary>
     private const int StepPause = 10;
 
-    private readonly Dictionary<NodeId, PeerLink> _links = links.ToDictionary(link => link.Node);
     private volatile IKeyGrains? _grains;
 
     /// <inheritdoc cref="NodeStore.Grains"/>
@@ -41,7 +40,7 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
     public NodeId? ProposerOf(Key key, NodeSet failed)
     {
         if (_grains?.OwnerOf(key) is not { } owner) return null;
-        if (!failed.Contains(owner) && (owner == cluster.Self || _links.GetValueOrDefault(owner) is { IsVoting: true }))
+        if (!failed.Contains(owner) && (owner == cluster.Self || links.Find(owner) is { IsVoting: true }))
             return owner;
         // Without a fence, one more node on the way would be one more cause of unknown outcomes.
         return cluster.Level() >= FeatureLevel.Fences ? DeputyOf(key, failed) : null;
@@ -117,7 +116,7 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
     {
         var done = new TaskCompletionSource<PeerReply>(TaskCreationOptions.RunContinuationsAsynchronously);
         var left = deadline - cluster.Now;
-        return _links.GetValueOrDefault(peer) is { } link
+        return links.Find(peer) is { } link
             && link.TrySend(
                 new PeerRequest.ForwardStep(key, step, link.UnixNow + left), done.SetResult,
                 TimeSpan.FromMilliseconds(left + Margin))
@@ -156,9 +155,9 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
     private NodeId? DeputyOf(Key key, NodeSet failed)
     {
         var able = default(NodeSet).With(cluster.Self);
-        foreach (var (node, link) in _links)
-            if (link is { IsVoting: true, IsYielding: false } && !failed.Contains(node))
-                able = able.With(node);
+        foreach (var link in links.All)
+            if (link is { IsVoting: true, IsYielding: false } && !failed.Contains(link.Node))
+                able = able.With(link.Node);
         return Rendezvous.Owner(key.Text, able.ToArray()) is var deputy && deputy != cluster.Self ? deputy : null;
     }
 
@@ -194,7 +193,7 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
     /// <returns>False if nothing was sent, for example because the peer is suspected.</returns>
     private bool TryForward(NodeId peer, Key key, Change? change, long deadline, Action<PeerReply> reply)
     {
-        if (!_links.TryGetValue(peer, out var link)) return false;
+        if (links.Find(peer) is not { } link) return false;
         var left = deadline - cluster.Now;
         var span = NodeTraces.Begin("forward", ActivityKind.Client, NodeTraces.Current, peer);
         var request = new PeerRequest.Forward(key, change, link.UnixNow + left) { Trace = span?.Context };

@@ -124,8 +124,9 @@ public sealed class KeyProposer : IProposer, IDisposable
     /// </summary>
     private async Task<Proposed> SubmitOnceReachedAsync(Change? change, LockStep? step, long deadline)
     {
-        for (var waited = 0; waited < MajorityTimeout; waited += MajorityPause)
+        for (var waited = 0; waited < MajorityTimeout || _cluster.IsSwitching(); waited += MajorityPause)
         {
+            if (_cluster.Now >= deadline) break;
             await Task.Delay(TimeSpan.FromMilliseconds(MajorityPause), _cluster.Time);
             if (_cluster.ReachesMajority) return await SubmitAsync(change, step, deadline);
         }
@@ -263,6 +264,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         lock (_gate)
         {
             _timerAt = long.MaxValue;
+            if (_cluster.IsOutside()) _proposer.Abandon(); // its clients are to use another node without delay
             _proposer.Tick(_cluster.Now);
             if (!QueueEffects()) return;
         }

@@ -13,13 +13,18 @@ internal static class Majority
     /// </returns>
     public static async Task<IReadOnlyList<T>?> AskAsync<T>(
         ClusterContext cluster, PeerRequest request, Func<PeerReply, T?> pick, long deadline, T? own = null)
+        where T : class => (await AskEachAsync(cluster, request, pick, deadline, own))?.Select(a => a.Answer).ToList();
+
+    /// <summary><see cref="AskAsync"/>, with the node of each answer.</summary>
+    public static async Task<IReadOnlyList<(NodeId From, T Answer)>?> AskEachAsync<T>(
+        ClusterContext cluster, PeerRequest request, Func<PeerReply, T?> pick, long deadline, T? own = null)
         where T : class
     {
         var quorum = cluster.Quorum;
         if (quorum.ConfigurationEpoch != request.ConfigurationEpoch) return null;
-        var done = new TaskCompletionSource<IReadOnlyList<T>?>(
+        var done = new TaskCompletionSource<IReadOnlyList<(NodeId, T)>?>(
             TaskCreationOptions.RunContinuationsAsynchronously);
-        var (gate, tally, answers) = (new Lock(), new Tally(quorum), new List<T>());
+        var (gate, tally, answers) = (new Lock(), new Tally(quorum), new List<(NodeId, T)>());
         var wait = TimeSpan.FromMilliseconds(Math.Max(1, deadline - cluster.Now));
         using var limit = cluster.Time.CreateTimer(
             _ => done.TrySetResult(null), null, wait, Timeout.InfiniteTimeSpan);
@@ -33,7 +38,7 @@ internal static class Majority
             lock (gate)
             {
                 if (tally.IsWon || !tally.Add(from, answer is not null)) return;
-                if (answer is not null) answers.Add(answer);
+                if (answer is not null) answers.Add((from, answer));
                 if (tally.IsWon) done.TrySetResult(answers);
                 else if (tally.IsLost) done.TrySetResult(null);
             }

@@ -60,7 +60,8 @@ internal sealed class NextKeys(
 
     private async Task<Key?> AskAsync(KeySelection keys)
     {
-        var nodes = cluster.Links.Where(link => link is { IsVoting: true, TakesRanges: true }).ToArray();
+        var nodes = cluster.Links.Where(link => link is { IsVoting: true, TakesRanges: true, IsFilling: false })
+            .ToArray();
         var chosen = Rendezvous.Owner(keys.Span.From, [.. nodes.Select(link => link.Node)]);
         if (chosen is null || chosen == cluster.Self) return await OfferAsync(keys);
         var reply = await nodes.First(link => link.Node == chosen).AskAsync(new PeerRequest.Next(keys), cluster);

@@ -43,7 +43,7 @@ public sealed class NodeStore : INodeStore
     private readonly Func<Key, long, Task<ReadResult>> _readLocal;
     private readonly Func<Key, long, Task<ReadResult>> _readAtOwner;
 
-    internal NodeStore(ClusterContext cluster, Replica replica, IEnumerable<PeerLink> links)
+    internal NodeStore(ClusterContext cluster, Replica replica, PeerLinks links)
     {
         (_cluster, _replica) = (cluster, replica);
         Quorum = new(cluster, replica);
@@ -226,6 +226,7 @@ public sealed class NodeStore : INodeStore
     /// <returns>Null if the change may begin.</returns>
     private WriteResult? RefusalOf(Key key, Change change)
     {
+        if (_cluster.Outside is { } outside) return outside;
         var level = _cluster.Level();
         if (key.IsOfApplication && level < FeatureLevel.Applications) return NoApplications;
         if (FeatureLevel.Hides(level, key)) return NoLegacyKeys;
@@ -237,8 +238,9 @@ public sealed class NodeStore : INodeStore
         ? Task.FromResult<ReadResult>(new ReadResult.Unavailable(NoLegacyKeys.Reason))
         : Quorum.ReadAsync(key, deadline, _readAtOwner);
 
-    private ReadResult ReadLocal(Key key) =>
-        _replica.TryRead(_ => new LocalEntry(_replica.ReadLocal(key))) is { Entry: var entry }
+    private ReadResult ReadLocal(Key key) => _cluster.Outside is { } outside
+        ? new ReadResult.Unavailable(outside.Reason)
+        : _replica.TryRead(_ => new LocalEntry(_replica.ReadLocal(key))) is { Entry: var entry }
             ? KeyOperations.ResultOf(entry, confirmed: false)
             : Failed;
 

@@ -8,6 +8,9 @@ namespace OrleansKv.Replication.Operations;
 /// <summary>Asks a majority of the replicas which keys may have a value (rule R63).</summary>
 internal sealed class QuorumScan(ClusterContext cluster)
 {
+    /// <summary>In milliseconds, while the streams of a new configuration are opened.</summary>
+    private const int SwitchPause = 10;
+
     /// <summary>Only with the help of a node that runs an older program is there a majority.</summary>
     public bool NeedsOlderProgram =>
         cluster.Links.Any(link => link is { IsReachable: true, TakesRanges: false })
@@ -20,6 +23,11 @@ internal sealed class QuorumScan(ClusterContext cluster)
     {
         if (keys.Span.IsEmpty) return new([], null);
         var pages = NeedsOlderProgram ? await AskOlderAsync(keys, values) : await AskAsync(keys, values);
+        for (var deadline = cluster.Deadline; pages is null && cluster.IsSwitching() && cluster.Now < deadline;)
+        {
+            await cluster.PauseAsync(SwitchPause, CancellationToken.None);
+            pages = await AskAsync(keys, values);
+        }
         if (pages is null) return null;
         var covered = pages.Aggregate(keys.Span, (span, page) => span.UpTo(page.End, keys.Descending));
         var rows = pages.SelectMany(page => page.Keys).Where(row => covered.Contains(row.Key.Text));

@@ -6,7 +6,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>How two nodes introduce themselves before they open a stream: node, disk and cluster.</summary>
-/// <param name="Configured">The node names in the cluster file: all nodes must have the same.</param>
+/// <param name="Configured">The node names in the cluster file: nodes form a cluster only with the same.</param>
 /// <param name="IsServing">The node is a voter and has reached a majority since it started.</param>
 /// <param name="Configuration">Null while the disk belongs to no cluster.</param>
 /// <param name="Forming">
@@ -26,11 +26,17 @@ public sealed record Hello(
     /// <summary>The starts of the disk of the sender.</summary>
     public StartHistory Starts { get; init; } = StartHistory.First(Guid.Empty);
 
-    /// <summary>The disk of the sender went backward: it never votes again (rule R40).</summary>
+    /// <summary>The disk of the sender went backward or was removed: it never votes again (rule R40).</summary>
     public bool IsLost { get; init; }
 
     /// <summary>What the sender has seen of the disk of the receiver; null if it never met it.</summary>
     public PeerStart? Seen { get; init; }
+
+    /// <summary>
+    /// The disk that is asked to store <see cref="Configuration"/>, because it is about to be added (rule R73). Only
+    /// programs that know feature level 3 can read a hello with one.
+    /// </summary>
+    public Guid? Invites { get; init; }
 
     /// <summary>Why nothing is exchanged with a node whose program cannot read what the cluster writes.</summary>
     public static CodecException OlderProgram(string who, int known, int needed) => new(
@@ -51,6 +57,7 @@ public sealed record Hello(
         to.Flag(IsLost);
         to.Flag(Seen is not null);
         if (Seen is { } seen) StartCodec.Write(to, seen);
+        if (Invites is { } disk) to.Guid(disk);
         to.UInt32(Crc32C.Of(to.Written));
         return to.ToArray();
     }
@@ -72,6 +79,7 @@ public sealed record Hello(
             Starts = StartCodec.Read(ref from),
             IsLost = from.Flag(),
             Seen = from.Flag() ? StartCodec.ReadPeer(ref from) : null,
+            Invites = from.Remaining > 0 ? from.Guid() : null,
         };
         from.ExpectEnd();
         return hello;

@@ -30,6 +30,9 @@ internal interface ILocalIdentity
     /// </summary>
     FrameIdentity? IdentityFor(NodeId peer);
 
+    /// <summary>Whether the configuration has a voter of this name, with whichever disk.</summary>
+    bool IsOfCluster(NodeId node) => true;
+
     /// <summary>Notes how much the sender of a frame has on stable storage.</summary>
     /// <returns>The sender; null if its start is not the newest one that is known here.</returns>
     NodeId? Saw(FrameStamp stamp);

@@ -19,6 +19,12 @@ public interface IReplicaLink : IVoterClock
     /// <summary>The same for pages with ballots (rule R88), and for snapshots.</summary>
     bool TakesPages => true;
 
+    /// <summary>Whether it sends many entries in one answer, and takes part in a handover (rule R75).</summary>
+    bool TakesHandovers => false;
+
+    /// <summary>Whether the disk of the peer is new, and has not caught up yet.</summary>
+    bool IsFilling => false;
+
     /// <summary>
     /// Sends a request and calls back exactly once: with the reply, or with Unreachable when no reply will arrive.
     /// Never blocks. The callback may run before this method returns, on any thread, and must not block.

@@ -41,6 +41,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
         PeerRequest.ForwardStep m => Check("deadline", m.Deadline, LastTime)
             ?? Check("expiry", (m.Step as LockStep.Release)?.Write?.ExpiresAt ?? 0, LastTime)
             ?? ProblemOf((m.Step as LockStep.Take)?.Lock),
+        PeerRequest.HandOver m => Epoch(m.Seal.Epoch) ?? ProblemOf(m.Seal.Ballot) ?? Revision(m.Seal.Revision),
         PeerRequest.News m => ProblemOf(m.Status),
         PeerRequest.Changes m => Check("change number", m.Since, Limits.LastChange),
         _ => null,
@@ -58,6 +59,8 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
             Check("change number", changed.Change, Limits.LastChange) ?? ProblemOf(changed.Accepted))
             .FirstOrDefault(problem => problem is not null),
         PeerReply.Stepped m => ProblemOf(m.Entry),
+        PeerReply.Entries m => m.Held.Select(ProblemOf).FirstOrDefault(problem => problem is not null),
+        PeerReply.Highest m => ProblemOf(m.Of.Ballot) ?? Revision(m.Of.Revision),
         PeerReply.Rows m => Epoch(m.Epoch),
         PeerReply.Page m => Epoch(m.Epoch) ?? Revision(m.HighestRevision)
             ?? m.Keys.Select(row => ProblemOf(row.Entry)).FirstOrDefault(problem => problem is not null),

@@ -31,6 +31,10 @@ internal static class PeerCodec
         Cut = 41,
         Release = 42,
         Count = 43,
+        Entries = 31,
+        Highest = 32,
+        HandOver = 33,
+        ChangeVoters = 34,
         Step = 50,
         Wound = 51,
         Message = 56,
@@ -69,6 +73,10 @@ internal static class PeerCodec
                 to.Byte((byte)Kind.Reconfigure);
                 to.Node(m.Node);
                 to.Guid(m.Disk);
+                break;
+            case PeerRequest.ChangeVoters m:
+                to.Byte((byte)Kind.ChangeVoters);
+                HandoverCodec.Write(to, m);
                 break;
             case PeerRequest.Forward m:
                 to.Byte((byte)(m.Change is null ? Kind.ForwardedRead : Kind.ForwardedChange));
@@ -142,6 +150,17 @@ internal static class PeerCodec
                 to.Byte((byte)Kind.Release);
                 to.Number(m.Id);
                 break;
+            case PeerRequest.Entries m:
+                to.Byte((byte)Kind.Entries);
+                ListingCodec.Write(to, m.Keys);
+                break;
+            case PeerRequest.Highest:
+                to.Byte((byte)Kind.Highest);
+                break;
+            case PeerRequest.HandOver m:
+                to.Byte((byte)Kind.HandOver);
+                HandoverCodec.Write(to, m);
+                break;
             case PeerRequest.Next m:
                 to.Byte((byte)Kind.Next);
                 ListingCodec.Write(to, m.Keys);
@@ -191,6 +210,13 @@ internal static class PeerCodec
                 ConfigurationEpoch = configuration,
             },
             Kind.Release => new PeerRequest.Release(from.Number()),
+            Kind.Entries => new PeerRequest.Entries(ListingCodec.ReadKeys(ref from))
+            {
+                ConfigurationEpoch = configuration,
+            },
+            Kind.Highest => new PeerRequest.Highest { ConfigurationEpoch = configuration },
+            Kind.HandOver => HandoverCodec.ReadHandOver(ref from) with { ConfigurationEpoch = configuration },
+            Kind.ChangeVoters => HandoverCodec.ReadChange(ref from),
             Kind.Next => new PeerRequest.Next(ListingCodec.ReadSelection(ref from)),
             Kind.CopyPoint => PeerRequest.AskCopyPoint.Instance,
             Kind.Reconfigure => new PeerRequest.Reconfigure(from.Node(), from.Guid()),
@@ -255,6 +281,10 @@ internal static class PeerCodec
                 to.Byte((byte)Kind.Reconfigure);
                 to.Reason(m.Refusal ?? "");
                 break;
+            case PeerReply.VotersChanged m:
+                to.Byte((byte)Kind.ChangeVoters);
+                HandoverCodec.Write(to, m.Result);
+                break;
             case PeerReply.Unreachable m:
                 to.Byte((byte)Kind.Unreachable);
                 to.Reason(m.Reason);
@@ -301,6 +331,18 @@ internal static class PeerCodec
                 to.Byte((byte)Kind.Cut);
                 to.Reason(m.Problem ?? "");
                 break;
+            case PeerReply.Entries m:
+                to.Byte((byte)Kind.Entries);
+                HandoverCodec.Write(to, m);
+                break;
+            case PeerReply.Highest m:
+                to.Byte((byte)Kind.Highest);
+                HandoverCodec.Write(to, m.Of);
+                break;
+            case PeerReply.HandedOver m:
+                to.Byte((byte)Kind.HandOver);
+                HandoverCodec.Write(to, m);
+                break;
             case PeerReply.Next m:
                 to.Byte((byte)Kind.Next);
                 ListingCodec.Write(to, m);
@@ -324,6 +366,10 @@ internal static class PeerCodec
             Kind.Page => PageCodec.ReadReply(ref from),
             Kind.Count => PageCodec.ReadCount(ref from),
             Kind.Cut => PageCodec.ReadSnapshot(ref from),
+            Kind.Entries => HandoverCodec.ReadEntries(ref from),
+            Kind.Highest => new PeerReply.Highest(HandoverCodec.ReadFloor(ref from)),
+            Kind.HandOver => HandoverCodec.ReadHandedOver(ref from),
+            Kind.ChangeVoters => new PeerReply.VotersChanged(HandoverCodec.ReadResult(ref from)),
             Kind.Next => ListingCodec.ReadNext(ref from),
             Kind.Digest => ComparisonCodec.ReadDigest(ref from),
             Kind.Copies => ComparisonCodec.ReadCopies(ref from),
@@ -366,12 +412,21 @@ internal static class PeerCodec
         to.Number(status.UnixTime);
         to.Number(status.Epoch);
         to.Flag(status.IsFull);
-        to.Flag(status.IsYielding);
+        to.Byte((byte)(status.IsYielding ? 1 : status.IsFilling ? 2 : 0));
     }
 
-    private static PeerStatus ReadStatus(ref ByteReader from) =>
-        new(from.Flag(), from.Number(), from.Number(), from.Number(), from.Number(), from.Number(),
-            from.Flag(), from.Flag());
+    private static PeerStatus ReadStatus(ref ByteReader from)
+    {
+        var status = new PeerStatus(
+            from.Flag(), from.Number(), from.Number(), from.Number(), from.Number(), from.Number(), from.Flag());
+        return from.Byte() switch
+        {
+            0 => status,
+            1 => status with { IsYielding = true },
+            2 => status with { IsFilling = true },
+            var other => throw new CodecException($"{other} is no reason to own no keys."),
+        };
+    }
 
     private static void Write(ByteWriter to, ChangedKey changed)
     {

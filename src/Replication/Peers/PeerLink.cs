@@ -30,6 +30,8 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     private readonly PeerClock _clock;
     private readonly NumberRange _range;
     private volatile FrameSender? _sender;
+
+    /// <summary>Ends the open stream, or the pause before the next one.</summary>
     private CancellationTokenSource? _stream;
     private long _nextId;
     private long _lastHeard;
@@ -43,6 +45,8 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     /// <summary>From the last status on this stream; unlike <see cref="Status"/>, not of an earlier one.</summary>
     private volatile bool _hasVote;
     private volatile bool _isYielding;
+    private volatile bool _isFilling;
+    private volatile bool _hasGreeted;
     private volatile bool _hasLeft;
     private volatile bool _takesTraces;
     private volatile bool _takesShareTerms;
@@ -84,8 +88,18 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
 
     public bool TakesPages => Level >= FeatureLevel.Pages;
 
+    public bool TakesHandovers => Level >= FeatureLevel.Handovers;
+
+    public bool IsFilling => IsConnected && _isFilling;
+
     /// <summary>The peer has asked that others own its keys, on the stream that is open now.</summary>
-    public bool IsYielding => IsConnected && _isYielding;
+    public bool IsYielding => IsConnected && (_isYielding || _isFilling);
+
+    /// <summary>The peer has answered the last hello: all that is known of one that gets no stream.</summary>
+    public bool HasGreeted => _hasGreeted;
+
+    /// <summary>The cluster file no longer has this address, or the node is stopping.</summary>
+    public bool IsClosed => _stop.IsCancellationRequested;
 
     /// <summary>The peer announced its stop and then closed the stream, without having fallen silent.</summary>
     public bool HasLeft => _hasLeft && !IsConnected;
@@ -147,6 +161,39 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     public bool TrySend(PeerRequest request, Action<PeerReply> reply, TimeSpan patience) =>
         IsReachable && Post(request, new(reply), patience);
 
+    /// <summary>Exchanges hellos now, beside the stream.</summary>
+    /// <param name="invited">See <see cref="Hello.Invites"/>.</param>
+    /// <returns>Null if the peer does not answer.</returns>
+    public async Task<Hello?> GreetAsync(Guid? invited = null)
+    {
+        try
+        {
+            return await MeetAsync(_self.HelloTo(Node) with { Invites = invited });
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null; // the loop that connects logs why
+        }
+    }
+
+    /// <summary>
+    /// Connects again now. A new connection may work while this one waits for TCP to retransmit lost packets; and a
+    /// new configuration reaches the peer by the hello.
+    /// </summary>
+    public void Reconnect()
+    {
+        CancellationTokenSource? stream;
+        lock (_gate) stream = _stream;
+        try
+        {
+            stream?.Cancel(); // not under the lock: the reader may continue on this thread
+        }
+        catch (ObjectDisposedException)
+        {
+            // The stream has just ended.
+        }
+    }
+
     private void SendOrFail(PeerRequest request, Waiter waiter)
     {
         if (!IsReachable || !Post(request, waiter, MaxWait))
@@ -183,6 +230,8 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
         PeerRequest.Rows or PeerRequest.Ballots or PeerRequest.Next => !TakesRanges,
         PeerRequest.Page or PeerRequest.Count or PeerRequest.Cut or PeerRequest.Release => !TakesPages,
         PeerRequest.Message => Level < FeatureLevel.Messages,
+        PeerRequest.Entries or PeerRequest.Highest or PeerRequest.HandOver or PeerRequest.ChangeVoters =>
+            !TakesHandovers,
         PeerRequest.Recall or PeerRequest.Forward { Change.Fence: not null } => Level < FeatureLevel.Fences,
         _ => false,
     };
@@ -194,35 +243,58 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
         request is PeerRequest.Protocol or PeerRequest.Scan or PeerRequest.Changes or PeerRequest.Digest
             or PeerRequest.Copies or PeerRequest.Rows or PeerRequest.Ballots or PeerRequest.Page { Snapshot: 0 }
             or PeerRequest.Count or PeerRequest.Cut
+            or PeerRequest.Entries or PeerRequest.Highest or PeerRequest.HandOver
         && request.ConfigurationEpoch != sender.Identity.ConfigurationEpoch;
 
     private async Task ConnectLoopAsync()
     {
         while (!_stop.IsCancellationRequested)
         {
-            var began = _time.GetTimestamp();
+            var (began, before) = (_time.GetTimestamp(), _self.Identity);
             try
             {
                 if (await IntroduceAsync() is { } identity) await RunStreamAsync(identity);
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
-                // The link must reconnect after any error.
-                if (!_stop.IsCancellationRequested) _report.Failed(e);
+                // The link must reconnect after any error. A new configuration ends all streams, and is none.
+                if (!_stop.IsCancellationRequested && _self.Identity == before) _report.Failed(e);
             }
             FailPending($"The connection to {Node} broke.", forget: true);
-            // One that has worked is opened again immediately: a new configuration closes all connections.
-            if (_time.GetElapsedTime(began).TotalMilliseconds < ReconnectPause) await PauseAsync(ReconnectPause);
+            // One that has worked is opened again immediately.
+            if (_time.GetElapsedTime(began).TotalMilliseconds < ReconnectPause) await RestAsync(before);
         }
+    }
+
+    /// <summary>Waits before the next attempt, but only while this node is in the same configuration.</summary>
+    private async Task RestAsync(FrameIdentity? identity)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+        lock (_gate) _stream = ended;
+        if (_self.Identity == identity) await PauseAsync(ReconnectPause, ended.Token);
     }
 
     /// <summary>Exchanges hellos.</summary>
     /// <returns>The identity for the frames of the stream; null while the two are not in the same cluster.</returns>
     private async Task<FrameIdentity?> IntroduceAsync()
     {
-        var theirs = await _transport.IntroduceAsync(_self.HelloTo(Node), _stop.Token);
+        Hello? theirs = null;
+        try
+        {
+            theirs = await MeetAsync(_self.HelloTo(Node));
+            return _self.IdentityFor(Node);
+        }
+        finally
+        {
+            _hasGreeted = theirs is not null;
+        }
+    }
+
+    private async Task<Hello> MeetAsync(Hello mine)
+    {
+        var theirs = await _transport.IntroduceAsync(mine, _stop.Token);
         await _self.MeetAsync(theirs, isAnswer: true).WaitAsync(_stop.Token);
-        return _self.IdentityFor(Node);
+        return theirs;
     }
 
     private async Task RunStreamAsync(FrameIdentity identity)
@@ -246,21 +318,6 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
         {
             _hasLeft = _isYielding && IsReachable;
             lock (_gate) _stream = null;
-        }
-    }
-
-    /// <summary>A new connection may work while this one waits for TCP to retransmit lost packets.</summary>
-    private void AbortStream()
-    {
-        CancellationTokenSource? stream;
-        lock (_gate) stream = _stream;
-        try
-        {
-            stream?.Cancel(); // not under the lock: the reader may continue on this thread
-        }
-        catch (ObjectDisposedException)
-        {
-            // The stream has just ended.
         }
     }
 
@@ -291,11 +348,11 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
         while (!_stop.IsCancellationRequested)
         {
             // An idle stream is pinged less often: then a silent peer may be noticed later.
-            await PauseAsync(_isBusy || SilentFor > 0 ? _timing.Ping : _timing.IdlePing);
+            await PauseAsync(_isBusy || SilentFor > 0 ? _timing.Ping : _timing.IdlePing, _stop.Token);
             _isBusy = false;
             if (_sender is null) continue;
             if (SilentFor >= _timing.Suspicion) Suspect();
-            if (SilentFor >= 3L * _timing.Suspicion) AbortStream();
+            if (SilentFor >= 3L * _timing.Suspicion) Reconnect();
             DropOverdue();
             Ping();
         }
@@ -324,7 +381,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     public void Update(PeerStatus status)
     {
         Status = status;
-        (_hasVote, _isYielding) = (status.HasVote, status.IsYielding);
+        (_isFilling, _hasVote, _isYielding) = (status.IsFilling, status.HasVote, status.IsYielding);
     }
 
     private void FailPending(string reason, bool forget)
@@ -364,15 +421,15 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
         Volatile.Write(ref _askedAt, 0);
     }
 
-    private async Task PauseAsync(int milliseconds)
+    private async Task PauseAsync(int milliseconds, CancellationToken cancellation)
     {
         try
         {
-            await Task.Delay(SharedTick.Align(milliseconds, _time), _time, _stop.Token);
+            await Task.Delay(SharedTick.Align(milliseconds, _time), _time, cancellation);
         }
         catch (OperationCanceledException)
         {
-            // Stopping: the condition of the loop ends it.
+            // The condition of the loop ends it, or it is to continue now.
         }
     }
 }

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;
@@ -92,6 +93,17 @@ public abstract record PeerReply
 
     /// <param name="Refusal">Why the configuration was not changed; null when it was.</param>
     public sealed record Reconfigured(string? Refusal) : PeerReply;
+
+    /// <param name="Held">For the first keys of the request, what a read would answer.</param>
+    public sealed record Entries(IReadOnlyList<Reply.ReadAnswer> Held) : PeerReply;
+
+    public sealed record Highest(Floor Of) : PeerReply;
+
+    /// <param name="Held">The rows with an entry of the current clear epoch, in byte order.</param>
+    /// <param name="Last">The last key that the page covers; null: it covers all that follow.</param>
+    public sealed record HandedOver(IReadOnlyList<(Key Key, Ballot Accepted)> Held, string? Last) : PeerReply;
+
+    public sealed record VotersChanged(VoterChangeResult Result) : PeerReply;
 
     /// <summary>The result of a forwarded change.</summary>
     public sealed record Written(WriteResult Result) : PeerReply;

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Storage;
 
@@ -77,15 +78,28 @@ public abstract record PeerRequest
     /// <summary>Asks for what is on the disk for these keys (rule R53).</summary>
     public sealed record Copies(IReadOnlyList<Key> Keys) : PeerRequest;
 
-    /// <summary>Asks how far a disk that is filled from this replica must be filled (rule R43).</summary>
+    /// <summary>Asks for the clear epoch and the revision floor, after the rows were examined (rule R58).</summary>
     public sealed record AskCopyPoint : PeerRequest
     {
         public static readonly AskCopyPoint Instance = new();
     }
 
-    /// <summary>Asks the coordinator to start the replacement of a disk, or to end it (rule R43).</summary>
-    /// <param name="Disk">The new disk, which is filled and asks for its vote; empty: start to replace it.</param>
+    /// <summary>How programs below feature level 3 ask to replace a disk. It is refused.</summary>
     public sealed record Reconfigure(NodeId Node, Guid Disk) : PeerRequest;
+
+    /// <summary>Asks for the entries of these keys, or of as many as fit in one answer (rule R31).</summary>
+    public sealed record Entries(IReadOnlyList<Key> Keys) : PeerRequest;
+
+    /// <summary>Asks for the highest ballot and revision that the replica has promised or stored (rule R74).</summary>
+    public sealed record Highest : PeerRequest;
+
+    /// <summary>Has the replica store a seal, and then asks for a page of all its rows (rule R75).</summary>
+    /// <param name="After">Null: from the first key.</param>
+    public sealed record HandOver(Request.Seal Seal, string? After, int Limit) : PeerRequest;
+
+    /// <summary>Asks a voter to begin a change for a node whose disk has no vote.</summary>
+    /// <param name="Change">Null: to cancel one.</param>
+    public sealed record ChangeVoters(VoterChange? Change) : PeerRequest;
 
     /// <summary>Forwards an operation to the owner of its key.</summary>
     /// <param name="Change">Null: a linearizable read.</param>

@@ -64,6 +64,7 @@ internal sealed class PeerSession(
     private void OnFrame(FrameStamp stamp)
     {
         if (self.Identity != identity) throw FrameIdentity.Changed();
+        if (sender is { } name && !self.IsOfCluster(name)) throw new IOException($"{name} is not in the cluster.");
         var node = self.Saw(stamp);
         _mayPropose = node is not null && (sender is null || sender == node);
         if (!_mayPropose && stamp.Start != Guid.Empty)
@@ -71,7 +72,7 @@ internal sealed class PeerSession(
     }
 
     private static bool NeedsVote(PeerRequest request) =>
-        request is PeerRequest.Protocol { Request: not (Request.Read or Request.AskEpoch) };
+        request is PeerRequest.Protocol { Request: not (Request.Read or Request.AskEpoch) } or PeerRequest.HandOver;
 
     /// <summary>
     /// Usually called on the thread of the writer. A reply is dropped when too many bytes are waiting.

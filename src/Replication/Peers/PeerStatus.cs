@@ -10,4 +10,8 @@ namespace OrleansKv.Replication.Peers;
 /// <param name="IsYielding">The node is stopping or its disk hangs: others are to own its keys.</param>
 public readonly record struct PeerStatus(
     bool HasVote, long LastChange, long Keys, long DiskBytes, long UnixTime, long Epoch, bool IsFull,
-    bool IsYielding = false);
+    bool IsYielding = false)
+{
+    /// <summary>Its disk is new, and has not caught up yet. Only sent while it is not yielding anyway.</summary>
+    public bool IsFilling { get; init; }
+}

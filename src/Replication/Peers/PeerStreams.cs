@@ -6,8 +6,8 @@ namespace OrleansKv.Replication.Peers;
 /// </summary>
 internal sealed class PeerStreams
 {
-    /// <summary>Two for each node of the largest cluster, because an old one may be half open, and two more.</summary>
-    internal const int MaxOpen = 2 * Limits.Voters + 2;
+    /// <summary>Two for each old and new voter, because an old stream may be half open, and two more.</summary>
+    internal const int MaxOpen = 4 * Limits.Voters + 2;
 
     private readonly List<(PeerSession Session, Action End)> _open = [];
 

@@ -87,6 +87,9 @@ public sealed class Replica : IDisposable
     /// <summary>Requests that wait for the next commit.</summary>
     internal int Waiting => _queue.Length;
 
+    /// <summary>Counts the requests of proposers and readers, roughly: it shows how busy clients keep it.</summary>
+    internal long Served { get; set; }
+
     private bool HasFailed => Volatile.Read(ref _failed) != 0;
 
     /// <summary>
@@ -278,6 +281,7 @@ public sealed class Replica : IDisposable
             _replies[^1] = (work, work.Request is null ? Reply.Acceptance.Instance : Apply(work, work.Request));
         }
         if (state != _store.State) batch.State = state;
+        if (!state.Seal.IsNone && _store.Level < FeatureLevel.Handovers) batch.Level = FeatureLevel.Handovers;
         if (!batch.IsEmpty) Committing?.Invoke(batch);
         var sweep = Sweep.Plan(_store, batch);
         if (!batch.IsEmpty) Commit(batch);

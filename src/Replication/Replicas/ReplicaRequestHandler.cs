@@ -9,9 +9,13 @@ namespace OrleansKv.Replication.Replicas;
 /// <summary>Answers requests to a replica, from its own node and from peers.</summary>
 internal static class ReplicaRequestHandler
 {
-    public static void Answer(Replica replica, PeerRequest.Protocol request, IReplyReceiver receiver) => replica.Handle(
-        request.Request, request.ConfigurationEpoch,
-        request.Trace is null ? receiver : Traced(replica, request, receiver));
+    public static void Answer(Replica replica, PeerRequest.Protocol request, IReplyReceiver receiver)
+    {
+        replica.Served++;
+        replica.Handle(
+            request.Request, request.ConfigurationEpoch,
+            request.Trace is null ? receiver : Traced(replica, request, receiver));
+    }
 
     public static void Answer(Replica replica, PeerRequest request, Action<PeerReply> reply)
     {
@@ -25,6 +29,15 @@ internal static class ReplicaRequestHandler
                 break;
             case PeerRequest.Changes m:
                 reply(Page(replica, m, store => new PeerReply.Changes(store.Changes(m.Since, m.Limit))));
+                break;
+            case PeerRequest.Entries m:
+                reply(Page(replica, m, store => HandoverScan.Entries(store, m.Keys)));
+                break;
+            case PeerRequest.Highest m:
+                reply(Page(replica, m, HandoverScan.Highest));
+                break;
+            case PeerRequest.HandOver m:
+                HandOver(replica, m, reply);
                 break;
             case PeerRequest.Scan m:
                 reply(Page(replica, m, store => new PeerReply.Scan(Scan(store, m))));
@@ -67,6 +80,21 @@ internal static class ReplicaRequestHandler
         var span = NodeTraces.Begin(name, ActivityKind.Server, request.Trace, replica.Node);
         Action<Reply> reply = answer => receiver.Receive(replica.Node, answer);
         return new(span?.EndingWith(reply) ?? reply);
+    }
+
+    /// <summary>The seal is on disk before the rows are read (rule R75). Only the first page waits for that.</summary>
+    private static void HandOver(Replica replica, PeerRequest.HandOver m, Action<PeerReply> reply)
+    {
+        var state = replica.Store.State;
+        if (Acceptor.On(state, null, m.Seal).State == state) Read();
+        else
+            replica.Handle(m.Seal, m.ConfigurationEpoch, answer =>
+            {
+                if (answer is Reply.CurrentEpoch) Read();
+                else reply(PeerReply.From(answer));
+            });
+
+        void Read() => reply(Page(replica, m, store => HandoverScan.Page(store, m)));
     }
 
     private static PeerReply.Rows Rows(IAcceptorStore store, DeletedRuns runs, PeerRequest.Rows m)

@@ -17,9 +17,10 @@ public sealed class WatchHub : IWatchable, IDisposable
     private readonly ChangeFeed _feed;
     private readonly CoalescedReads _reads;
     private readonly WatchContext _context;
+    private CancellationTokenSource _vote = new();
     private int _watchers;
 
-    /// <param name="configuration">The configuration of the cluster; null while this node has no vote.</param>
+    /// <param name="configuration">The configuration of the cluster; null while this node has no vote, or is filling.</param>
     internal WatchHub(
         Replica replica, NodeStore store, ClusterContext cluster, Func<ClusterConfiguration?> configuration,
         ILogger log)
@@ -48,20 +49,24 @@ public sealed class WatchHub : IWatchable, IDisposable
     /// <summary>Ends all watches. Clients resume them at another node.</summary>
     internal Task EndAsync() => _stop.CancelAsync();
 
+    /// <summary>Ends the open watches when the replica has lost its vote: it no longer sees every change.</summary>
+    internal void Interrupt() => _ = Interlocked.Exchange(ref _vote, new()).CancelAsync();
+
     /// <summary>Called after the replica has stopped, since its writer calls the feed.</summary>
     public void Dispose()
     {
         _feed.Dispose();
         _reads.Dispose();
         _stop.Dispose();
+        _vote.Dispose();
     }
 
     private WatchOpening Open(WatchQuery query)
     {
         if (_configuration() is not { } configuration)
-            return new WatchOpening.Unavailable($"{_cluster.Self} has no vote, or has not joined a cluster yet.");
+            return new WatchOpening.Unavailable($"{_cluster.Self} has no vote, or has not caught up yet.");
         if (_stop.IsCancellationRequested) return new WatchOpening.Unavailable($"{_cluster.Self} is stopping.");
-        if (!_cluster.ReachesMajority)
+        if (!_cluster.ReachesMajority && !_cluster.IsSwitching())
             return new WatchOpening.Unavailable($"{_cluster.Self} reaches no majority of the replicas.");
         if (Count >= MaxWatchers)
             return new WatchOpening.Unavailable($"{_cluster.Self} already has {MaxWatchers} watches.");
@@ -90,12 +95,14 @@ public sealed class WatchHub : IWatchable, IDisposable
         WatchQuery query, WatchToken? from, string? resync,
         [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, cancellation);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, _vote.Token, cancellation);
+        if (_configuration() is not { } configuration) yield break; // it has lost its vote since it was opened
         Interlocked.Increment(ref _watchers);
         _feed.Add();
         try
         {
-            var start = from ?? StartNow(query.Snapshot);
+            var start = from ?? StartNow(configuration, query.Snapshot);
+            if (resync is not null) start = start with { ConfigurationEpoch = configuration.ConfigurationEpoch };
             var watcher = new Watcher(_context, query, start, resync);
             await using var events = watcher.RunAsync(ended.Token).GetAsyncEnumerator(ended.Token);
             while (await NextAsync(events, cancellation)) yield return events.Current;
@@ -107,9 +114,8 @@ public sealed class WatchHub : IWatchable, IDisposable
         }
     }
 
-    private WatchToken StartNow(bool snapshot)
+    private WatchToken StartNow(ClusterConfiguration configuration, bool snapshot)
     {
-        var configuration = _configuration()!;
         // In this order: an event after these positions is not covered by a clear up to this epoch.
         var (positions, epoch) = (_feed.Now(), _replica.Store.State.Epoch);
         return new(
@@ -141,11 +147,12 @@ public sealed class WatchHub : IWatchable, IDisposable
     private VersionVector CatchUpProgress()
     {
         var positions = VersionVector.None;
-        foreach (var voter in _configuration()?.Voters ?? [])
+        var configuration = _configuration();
+        foreach (var link in _cluster.Links)
         {
-            if (voter.Node == _cluster.Self) continue;
-            var change = _replica.Store.Progress(voter.Node, voter.DiskId);
-            if (change > 0) positions = positions.With(voter.Node, change);
+            if (link.Node == _cluster.Self || configuration?.DiskOf(link.Node) is not { } disk) continue;
+            var change = _replica.Store.Progress(link.Node, disk);
+            if (change > 0) positions = positions.With(link.Node, change);
         }
         return positions;
     }

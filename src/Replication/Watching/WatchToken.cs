@@ -69,7 +69,7 @@ internal sealed record WatchToken(
     private static VersionVector ReadPositions(ref ByteReader from)
     {
         var count = from.Byte();
-        if (count > Limits.Voters) throw new CodecException("A token has too many positions.");
+        if (count > NodeId.Last) throw new CodecException("A token has too many positions.");
         var changes = ImmutableSortedDictionary.CreateBuilder<NodeId, long>();
         for (var i = 0; i < count; i++)
         {

@@ -62,7 +62,6 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         Assert.DoesNotContain("cluster file", await (await http.GetAsync("/_/tokens")).Content.ReadAsStringAsync());
         Assert.Matches("cannot listen.*another address", await FailureAsync(Build(0, 1)));
         await silo.StopAsync().Soon();
-        Assert.Matches("configuration names the nodes A,B,C, but .* cluster of A:", await FailureAsync(Build(0, 3)));
 
         static async Task<string> FailureAsync(IHost host) =>
             (await Assert.ThrowsAsync<OrleansConfigurationException>(() => host.StartAsync().Soon())).Message;

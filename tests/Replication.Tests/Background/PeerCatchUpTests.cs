@@ -284,7 +284,7 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
     private PeerCatchUp Make(int recordsPerSecond = 0) => new(
         Peer, Theirs.Identity.DiskId,
         () => new PeerStatus(true, Theirs.LastChange, 0, 0, 0, Theirs.State.Epoch, false), _replica, RepairAsync,
-        _bench.Cluster, new(recordsPerSecond, _bench.Cluster.Time));
+        _bench.Cluster, new(recordsPerSecond, _bench.Cluster.Time, () => 0));
 
     private Task<bool> RepairAsync(Key key)
     {

@@ -128,20 +128,31 @@ public sealed class FormationTests
     [InlineData("A")]
     [InlineData("A,B")]
     [InlineData("A,B,C,D,E")]
-    public void A_cluster_file_that_names_other_voters_than_the_disk_is_refused(string configured)
+    public void Once_a_cluster_is_formed_its_configuration_decides_and_not_the_cluster_file(string configured)
     {
-        var step = new Formation(A, Disks[A], configured).OnStored(Ours);
-        Assert.Contains(
-            $"names the nodes {configured}, but the data folder belongs to a cluster of {Names}",
-            Assert.IsType<FormationStep.Refuse>(step).Reason, StringComparison.Ordinal);
+        var a = new Formation(A, Disks[A], configured);
+        Assert.IsType<FormationStep.Nothing>(a.OnStored(Ours));
+        Assert.IsType<FormationStep.Adopt>(a.On(Formed(C, Ours with { ConfigurationEpoch = 2 }), Ours, false));
     }
 
     [Fact]
-    public void Of_two_cluster_files_the_one_that_no_disk_confirms_is_wrong()
+    public void Empty_nodes_need_the_same_list_unless_they_have_met_a_cluster()
     {
         var other = Empty(B) with { Configured = "A,B" };
         Assert.IsType<FormationStep.Refuse>(new Formation(A, Disks[A], Names).On(other, null, false));
         Assert.IsType<FormationStep.Nothing>(new Formation(A, Disks[A], Names).On(other, Ours, false));
+        var d = new Formation(NodeId.Parse("D"), Guid.NewGuid(), "A,B,C,D");
+        var waiting = Assert.IsType<FormationStep.NoVote>(d.On(Formed(A, Ours), null, false));
+        Assert.Contains("kv node add D", waiting.Reason, StringComparison.Ordinal);
+        Assert.IsType<FormationStep.Nothing>(d.On(other, null, false));
+    }
+
+    [Fact]
+    public void A_voter_leaves_when_a_later_configuration_lacks_its_name()
+    {
+        var without = Ours with { ConfigurationEpoch = 3, Voters = Ours.Voters[1..] };
+        Assert.IsType<FormationStep.Leave>(new Formation(A, Disks[A], Names).On(Formed(B, without), Ours, true));
+        Assert.IsType<FormationStep.NoVote>(new Formation(A, Disks[A], Names).On(Formed(B, without), null, false));
     }
 
     [Theory]

@@ -3,99 +3,126 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Cluster;
 
-/// <remarks>docs/protocol.md, rule R43.</remarks>
+/// <remarks>docs/protocol.md, Changing the voters.</remarks>
 public sealed class ReconfigurationTests
 {
+    private const string Listed = "A,B,C,D,E,F,G,H";
+
     private static readonly NodeId A = NodeId.Parse("A");
-    private static readonly NodeId B = NodeId.Parse("B");
     private static readonly NodeId C = NodeId.Parse("C");
-    private static readonly Guid New = Guid.NewGuid();
+    private static readonly NodeId D = NodeId.Parse("D");
+    private static readonly ClusterConfiguration Three = Formed("ABC");
 
-    private static readonly ClusterConfiguration First = new(
-        Guid.NewGuid(), 1, [new(A, Guid.NewGuid()), new(B, Guid.NewGuid()), new(C, Guid.NewGuid())]);
+    [Theory]
+    [InlineData("A", "BC", "", "", "A", "ABC")]
+    [InlineData("ABC", "DE", "", "", "AB", "ABCDE")]
+    [InlineData("ABC", "DEF", "ABC", "", "AC", "DEF")]
+    [InlineData("ABCDE", "", "DE", "", "ABC", "ABC")]
+    [InlineData("ABCDE", "", "", "E", "ABC", "ABCDE")]
+    [InlineData("ABC", "AD", "CH", "", "AB", "ABD")]
+    public void A_change_begins_while_a_majority_of_both_sets_is_up(
+        string voters, string add, string remove, string replace, string up, string target)
+    {
+        var mine = Formed(voters);
+        var (result, next) = Plan(mine, new(Set(add), Set(remove), Set(replace)), up);
+        Assert.Equal(new(Set(target)), result);
+        Assert.Equal((2, Set(voters), Set(target)), (next!.ConfigurationEpoch, next.Current, next.Target));
+        Assert.Equal((Set(add) - Set(voters)) | Set(replace), next.NewDisks);
+        Assert.Equal(mine with { ConfigurationEpoch = 3 }, next.Cancel());
+        Assert.Equal((Set(target), false), (next.Finish().Current, next.Finish().IsJoint));
+    }
+
+    [Theory]
+    [InlineData("ABC", "", "ABC", "", "ABC", "at least one voter", false)]
+    [InlineData("ABC", "DEFGH", "", "", "ABC", "8 voters", false)]
+    [InlineData("ABC", "D", "D", "", "ABC", "both added and removed", false)]
+    [InlineData("ABC", "Z", "", "", "ABC", "address of Z is not known", true)]
+    [InlineData("ABC", "", "", "D", "ABC", "There is no node D", false)]
+    [InlineData("ABC", "", "", "A", "ABC", "--instead-of A", false)]
+    [InlineData("A", "", "", "A", "A", "no other disk", false)]
+    [InlineData("ABC", "D", "", "", "A", "does not reach B,C", true)]
+    [InlineData("ABC", "", "", "C", "A", "does not reach B", true)]
+    [InlineData("ABC", "", "B", "", "AB", "a majority of A,C must be up", true)]
+    public void What_cannot_finish_is_refused(
+        string voters, string add, string remove, string replace, string up, string why, bool mayPass) =>
+        Refuses(why, mayPass, Plan(Formed(voters), new(Set(add), Set(remove), Set(replace)), up));
 
     [Fact]
-    public void The_voter_with_the_highest_name_among_the_others_decides_at_both_steps()
+    public void A_new_disk_must_answer_be_unused_and_be_known_to_all()
     {
-        Assert.Equal(C, Reconfiguration.Coordinator(First, A));
-        Assert.Equal(C, Reconfiguration.Coordinator(First, B));
-        Assert.Equal(B, Reconfiguration.Coordinator(First, C));
-        Assert.Equal(B, Reconfiguration.Coordinator(First.WithJoining(C, New), C));
+        var add = new VoterChange(Set("D"));
+        var empty = Empty(D);
+        Refuses("start D with an empty data folder", true, With());
+        Refuses("is not empty", false, With(empty with { IsLost = true }));
+        Refuses("is not empty", false, With(empty with { Configuration = Formed("AB") }));
+        var canceled = Three.Begin(Set("ABCD"), new Dictionary<NodeId, Guid> { [D] = empty.DiskId });
+        Refuses("is not empty", false, With(empty with { Configuration = canceled }));
+        Refuses("C has no address for D", true, With(empty, Empty(C) with { Configured = "A,B,C" }));
+        Assert.NotNull(With(empty with { Configuration = Three }).Next);
+
+        (VoterChangeResult, ClusterConfiguration? Next) With(params Hello[] met) => Reconfiguration.Plan(
+            Three, add, new(A, Set("ABCD"), Set("ABC"), default, met.ToDictionary(hello => hello.Node)));
     }
 
     [Fact]
-    public void The_new_disk_joins_first_and_votes_in_the_next_configuration()
+    public void An_upgrade_has_to_be_finished_first() => Refuses(
+        "once C runs this version", true,
+        Reconfiguration.Plan(
+            Three, new(Remove: Set("B")), new(A, Set("ABC"), Set("ABC"), Set("C"), new Dictionary<NodeId, Hello>())));
+
+    [Fact]
+    public void Asking_again_changes_nothing_and_another_change_has_to_wait()
     {
-        var joining = Replace(Empty(C, New)).Next!;
-        Assert.Equal(2, joining.ConfigurationEpoch);
-        Assert.Equal([A, B], joining.Voters.Select(voter => voter.Node));
-        Assert.Equal(New, joining.Joining!.DiskId);
-        Assert.Equal("A,B,C", joining.Names);
-        var voting = Reconfiguration.Admit(joining, C, New).Next!;
-        Assert.Equal(3, voting.ConfigurationEpoch);
-        Assert.Equal([A, B, C], voting.Voters.Select(voter => voter.Node));
-        Assert.Equal((New, 3), (voting.Find(C)!.DiskId, voting.Find(C)!.Joined));
-        Assert.Null(voting.Joining);
+        var change = new VoterChange(Set("D"), Set("C"));
+        var joint = Plan(Three, change, "ABC").Next!;
+        Assert.Equal((new(Set("ABD")), null), Plan(joint, change, "ABC"));
+        Assert.Equal((new(Set("ABD")), null), Plan(joint, VoterChange.To(Set("ABD")), "ABC"));
+        Assert.Equal((new(Set("ABD"), IsDone: true), null), Plan(joint.Finish(), change, "ABD"));
+        Refuses("from A,B,C to A,B,D", false, Plan(joint, new(Set("E")), "ABC"));
+        Refuses("or cancel it", false, Plan(joint, VoterChange.To(Set("ABC")), "ABC"));
     }
 
     [Fact]
-    public void A_step_that_was_made_is_not_made_again()
+    public void A_replacement_whose_new_disk_is_lost_too_is_canceled_for_the_next_one()
     {
-        var joining = First.WithJoining(C, New);
-        Assert.Equal(new(Next: null), Replace(Empty(C, New), joining));
-        Assert.Equal(new(Next: null), Reconfiguration.Admit(joining.WithJoined(), C, New));
+        var joint = Plan(Three, new(Replace: Set("C")), "AB").Next!;
+        Assert.Equal(joint.Cancel(), Plan(joint, new(Replace: Set("C")), "AB").Next);
+        Refuses("disk of C is being replaced", false, Plan(joint, new(Replace: Set("B")), "AB"));
     }
 
     [Fact]
-    public void If_the_new_disk_is_lost_as_well_another_one_joins()
+    public void One_of_two_voters_replaces_the_disk_of_the_other_alone()
     {
-        var another = Guid.NewGuid();
-        var next = Replace(Empty(C, another), First.WithJoining(C, New)).Next!;
-        Assert.Equal((3, another), (next.ConfigurationEpoch, next.Joining!.DiskId));
-        Assert.Equal([A, B], next.Voters.Select(voter => voter.Node));
-        Assert.NotNull(Reconfiguration.Admit(next, C, New).Refusal);
+        var next = Plan(Formed("AB"), new(Replace: Set("B")), "A").Next!;
+        Assert.Equal((Set("A"), Set("AB"), Set("B")), (next.Current, next.Target, next.NewDisks));
     }
 
+    /// <remarks>Rule R44.</remarks>
     [Fact]
-    public void A_disk_that_was_being_filled_when_another_took_its_place_may_join_again()
+    public void The_ballots_of_a_new_disk_never_repeat_those_of_the_old_one()
     {
-        var first = First.WithJoining(C, New);
-        var mine = first.WithJoining(C, Guid.NewGuid());
-        var next = Replace(Empty(C, New) with { Configuration = first }, mine).Next!;
-        Assert.Equal((4, New), (next.ConfigurationEpoch, next.Joining!.DiskId));
-    }
-
-    [Fact]
-    public void A_refusal_says_what_to_do()
-    {
-        Refuses("There is no node D", Reconfiguration.Replace(First, B, NodeId.Parse("D"), null, _ => true));
-        Refuses("start C with an empty data folder", Replace(null));
-        Refuses("there is nothing to replace", Replace(Empty(C, First.Find(C)!.DiskId)));
-        Refuses("C is not connected", Replace(Empty(C, First.Find(C)!.DiskId), isCounted: node => node != C));
-        Refuses("lost its vote", Replace(Empty(C, First.Find(C)!.DiskId) with { IsLost = true }));
-        Refuses("is not empty", Replace(Empty(C, New) with { Configuration = First }));
-        Refuses("B does not reach A", Replace(Empty(C, New), isCounted: node => node != A));
-        Refuses("disk of A is being replaced", Replace(Empty(C, New), First.WithJoining(A, New)));
-        Refuses("no other disk", Reconfiguration.Replace(new(Guid.NewGuid(), 1, [new(A, New)]), A, A, null, _ => true));
-    }
-
-    [Fact]
-    public void The_boots_of_two_disks_of_a_node_differ_in_ballots()
-    {
-        var (old, replaced) = (First.Find(C)!, First.WithJoining(C, New).WithJoined().Find(C)!);
+        var (old, replaced) = (Three.Find(C)!, Plan(Three, new(Replace: Set("C")), "AB").Next!.Find(C)!);
         Assert.Equal(7, old.BallotBoot(7));
-        Assert.True(replaced.BallotBoot(1) > old.BallotBoot(1_000_000_000));
+        Assert.True(replaced.BallotBoot(1) > old.BallotBoot(uint.MaxValue));
     }
 
-    private static Reconfiguration.Decision Replace(
-        Hello? met, ClusterConfiguration? mine = null, Func<NodeId, bool>? isCounted = null) =>
-        Reconfiguration.Replace(mine ?? First, B, C, met, isCounted ?? (_ => true));
-
-    private static void Refuses(string why, Reconfiguration.Decision decision)
+    private static (VoterChangeResult Result, ClusterConfiguration? Next) Plan(
+        ClusterConfiguration mine, VoterChange change, string up)
     {
-        Assert.Null(decision.Next);
-        Assert.Contains(why, decision.Refusal, StringComparison.Ordinal);
+        var met = ((change.Add - mine.Current) | change.Replace).ToArray().ToDictionary(node => node, Empty);
+        return Reconfiguration.Plan(mine, change, new(A, Set(Listed.Replace(",", "")), Set(up), default, met));
     }
 
-    private static Hello Empty(NodeId node, Guid disk) => new(node, disk, "A,B,C", false, null);
+    private static void Refuses(string why, bool mayPass, (VoterChangeResult Result, ClusterConfiguration? Next) plan)
+    {
+        Assert.Contains(why, plan.Result.Refusal, StringComparison.Ordinal);
+        Assert.Equal((mayPass, null), (plan.Result.MayPass, plan.Next));
+    }
+
+    private static Hello Empty(NodeId node) => new(node, Guid.NewGuid(), Listed, false, null);
+
+    private static NodeSet Set(string names) => NodeSet.Of(names.Select(name => NodeId.Parse($"{name}")));
+
+    private static ClusterConfiguration Formed(string names) =>
+        new(Guid.NewGuid(), 1, [.. Set(names).ToArray().Select(node => new Voter(node, Guid.NewGuid()))]);
 }

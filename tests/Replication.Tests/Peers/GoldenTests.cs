@@ -59,6 +59,11 @@ public sealed class GoldenTests
         { new PeerRequest.News(C, Status), "08" + "03" + StatusHex },
         { PeerRequest.AskCopyPoint.Instance, "09" },
         { new PeerRequest.Reconfigure(C, Disk), "0A" + "03" + DiskHex },
+        { new PeerRequest.Entries([Name, Z]), "1F" + "02" + KeyHex + "017A" },
+        { new PeerRequest.Highest(), "20" },
+        { new PeerRequest.HandOver(new(3, Second, 7), "z", 300), "21" + "03" + BallotHex + "07" + "017A" + "AC02" },
+        { new PeerRequest.ChangeVoters(null), "22" + "00" },
+        { new PeerRequest.ChangeVoters(new(new(2), new(4), new(8))), "2201" + "02000000" + "04000000" + "08000000" },
         { new PeerRequest.Digest(null, "z"), "14" + "00" + "017A" },
         { new PeerRequest.Copies([Name, Z]), "15" + "02" + KeyHex + "017A" },
         { new PeerRequest.Rows(new(new("a", "z"), true, false), 300), "16" + "0161" + "01017A" + "0100" + "AC02" },
@@ -116,6 +121,10 @@ public sealed class GoldenTests
             "2B" + "02000000" + "0400000000000000" + "0500000000000000" + "03" + "00" + "01" + "017A00"
         },
         { new PeerReply.Ballots(3, [new(Second, true), default]), "17" + "03" + "02" + BallotHex + "01" + "0000" },
+        { new PeerReply.Entries([new(default, null)]), "1F" + "01" + "00" },
+        { new PeerReply.Highest(new(Second, 300)), "20" + BallotHex + "AC02" },
+        { new PeerReply.HandedOver([(Name, Second)], "z"), "21" + "01" + KeyHex + BallotHex + "017A" },
+        { new PeerReply.VotersChanged(new(new(6), false, "gone", true)), "22" + "06000000" + "00" + GoneHex + "01" },
         { new PeerReply.Next(Z), "18" + "01" + "017A" },
         { new PeerReply.Message([1, 2]), "38" + "020102" },
         { new PeerReply.Recalled(new(null, new(300, new(Time)))), "19" + "00" + "AC02" + TimeHex },
@@ -185,13 +194,27 @@ public sealed class GoldenTests
                 + "01" + "01" + "02" + OtherHex + "03" + DiskHex + "AC02"
         },
         {
-            new(A, Disk, "A,B", true, new(Other, 2, [new(A, Disk)]) { Joining = new(B, Other) { Joined = 3 } })
+            new(A, Disk, "A,B", true, new(Other, 2, [new(A, Disk), new(B, Guid.Empty)])
+            {
+                Next = [new(A, Disk), new(B, Other) { Joined = 2 }],
+                IsOfOlderProgram = true,
+            })
             {
                 Starts = StartHistory.First(Other),
             },
             "02" + "01" + DiskHex + "03412C42" + "01"
-                + "01" + OtherHex + "02" + "81" + "01" + DiskHex + "01" + "01" + "02" + OtherHex + "03"
+                + "01" + OtherHex + "02" + "81" + "01" + DiskHex + "01" + "01" + "02" + OtherHex + "01"
                 + NobodyHex + "01" + "01" + OtherHex + "00" + "00" + "00"
+        },
+        {
+            new(A, Disk, "A,B", true, new(Other, 2, [new(A, Disk)]) { Next = [new(B, Other) { Joined = 2 }] })
+            {
+                Starts = StartHistory.First(Other),
+                Invites = Disk,
+            },
+            "02" + "01" + DiskHex + "03412C42" + "01"
+                + "01" + OtherHex + "02" + "81" + "01" + DiskHex + "01" + "02" + "01" + "02" + OtherHex + "02"
+                + NobodyHex + "01" + "01" + OtherHex + "00" + "00" + "00" + DiskHex
         },
     };
 

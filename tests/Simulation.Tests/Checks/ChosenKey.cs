@@ -1,4 +1,3 @@
-using System.Numerics;
 using OrleansKv.Consensus;
 
 namespace OrleansKv.Simulation;
@@ -6,7 +5,7 @@ namespace OrleansKv.Simulation;
 /// <summary>
 /// The entries of one key: where each came from, and the chosen ones in the order of their ballots.
 /// </summary>
-internal sealed class ChosenKey(ChosenLog log, Key key, int voters)
+internal sealed class ChosenKey(ChosenLog log, Key key)
 {
     private readonly Dictionary<Ballot, Proposed> _ballots = [];
     private readonly SortedList<Ballot, Entry> _chosen = [];
@@ -41,19 +40,13 @@ internal sealed class ChosenKey(ChosenLog log, Key key, int voters)
         else if (!known.Entry.Equals(entry)) throw new Violation(key, $"two entries under ballot {ballot}");
     }
 
-    public void Accept(NodeId node, Ballot ballot, Entry entry)
+    public void Accept(NodeId node, Ballot ballot, Entry entry, Quorum quorum)
     {
         var proposed = _ballots[ballot];
         if (!proposed.Entry.Equals(entry))
             throw new Violation(key, $"{node} stored another entry under {ballot}");
-        proposed.Holders |= 1u << node.Number;
-        if (BitOperations.PopCount(proposed.Holders) > voters / 2 && !_chosen.ContainsKey(ballot))
-            Choose(ballot, proposed);
-    }
-
-    public void Forget(NodeId node)
-    {
-        foreach (var proposed in _ballots.Values) proposed.Holders &= ~(1u << node.Number);
+        var holders = proposed.Holders[quorum] = proposed.Holders.GetValueOrDefault(quorum).With(node);
+        if (quorum.IsMet(holders) && !_chosen.ContainsKey(ballot)) Choose(ballot, proposed);
     }
 
     private void Choose(Ballot ballot, Proposed proposed)
@@ -124,7 +117,7 @@ internal sealed class ChosenKey(ChosenLog log, Key key, int voters)
         public Ballot Parent { get; } = parent;
         public Entry Entry { get; } = entry;
 
-        /// <summary>One bit for each replica that ever synced it.</summary>
-        public uint Holders { get; set; }
+        /// <summary>For each configuration, the replicas that have held it while they were in that one.</summary>
+        public Dictionary<Quorum, NodeSet> Holders { get; } = [];
     }
 }

@@ -9,10 +9,11 @@ namespace OrleansKv.Simulation;
 /// </summary>
 internal sealed class ChosenLog(int voters)
 {
+    private readonly Quorum _first = Quorum.Of(NodeSet.First(voters), 1);
     private readonly Dictionary<Key, ChosenKey> _keys = [];
     private readonly Dictionary<OperationId, ConditionKind> _retried = [];
 
-    /// <summary>The disk of some node was replaced.</summary>
+    /// <summary>The voters have been changed.</summary>
     public bool HasNewDisk { get; private set; }
 
     /// <summary>A client asks for this change more than once.</summary>
@@ -30,11 +31,13 @@ internal sealed class ChosenLog(int voters)
         Of(key).Propose(ballot, parent, entry);
 
     /// <summary>A row was synced.</summary>
+    /// <param name="quorum">That of the configuration of the disk; null: the first one.</param>
     public void Stored(
         NodeId node,
         Key key,
         (ReplicaState State, Register? Row) before,
-        (ReplicaState State, Register? Row) after)
+        (ReplicaState State, Register? Row) after,
+        Quorum? quorum = null)
     {
         var (was, now) = (Promised(before), Promised(after));
         if (now < was) throw new Violation(key, $"{node} promised {was} and now only {now}");
@@ -45,17 +48,16 @@ internal sealed class ChosenLog(int voters)
         if (row.Entry is not { } entry || before.Row?.Accepted == row.Accepted) return;
         if (row.Accepted < was)
             throw new Violation(key, $"{node} promised {was} and accepted {row.Accepted}");
-        Of(key).Accept(node, row.Accepted, entry);
+        Of(key).Accept(node, row.Accepted, entry, quorum ?? _first);
     }
 
-    /// <summary>A new disk with these rows takes the place of what the node held.</summary>
-    public void Replaced(NodeId node, IEnumerable<Key> keys, Func<Key, Register?> read)
+    /// <summary>A disk enters another configuration with the rows that it has.</summary>
+    public void Entered(NodeId node, Quorum quorum, Func<Key, Register?> read)
     {
         HasNewDisk = true;
-        foreach (var entries in _keys.Values) entries.Forget(node);
-        foreach (var key in keys)
+        foreach (var (key, entries) in _keys)
             if (read(key) is { Entry: { } entry } row)
-                Of(key).Accept(node, row.Accepted, entry);
+                entries.Accept(node, row.Accepted, entry, quorum);
     }
 
     /// <summary>A client was told that its change is committed at this revision.</summary>
@@ -84,7 +86,7 @@ internal sealed class ChosenLog(int voters)
     private ChosenKey Of(Key key)
     {
         if (_keys.TryGetValue(key, out var found)) return found;
-        return _keys[key] = new(this, key, voters);
+        return _keys[key] = new(this, key);
     }
 
     private static Ballot Promised((ReplicaState State, Register? Row) at) =>

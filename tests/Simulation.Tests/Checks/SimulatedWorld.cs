@@ -9,7 +9,7 @@ internal abstract class SimulatedWorld
     /// <summary>Unix milliseconds when it begins, by a clock that is right.</summary>
     public const long Start = 1_000_000;
 
-    private readonly bool[,] _cut = new bool[Limits.Voters + 1, Limits.Voters + 1];
+    private readonly bool[,] _cut = new bool[NodeId.Last + 1, NodeId.Last + 1];
     private readonly int _voters;
     private long _stamp;
     private ulong _ids;
@@ -27,6 +27,9 @@ internal abstract class SimulatedWorld
     public IReadOnlyList<Key> Keys { get; }
     public History History { get; }
     public int Quorum => (_voters / 2) + 1;
+
+    /// <summary>Voters or not.</summary>
+    public virtual int NodeCount => _voters;
 
     /// <summary>No trouble is made any more.</summary>
     public bool IsCalm { get; set; }
@@ -81,7 +84,7 @@ internal abstract class SimulatedWorld
     {
         var direction = Dice.Pick(1, 2, 3);
         Note(null, $"{node} is cut off, direction {direction}");
-        for (byte number = 1; number <= _voters; number++)
+        for (byte number = 1; number <= NodeCount; number++)
         {
             if (number == node.Number || Dice.Chance(0.3)) continue;
             if (direction != 1) _cut[node.Number, number] = true;
@@ -89,6 +92,8 @@ internal abstract class SimulatedWorld
         }
         After(Dice.Around(duration), Heal);
     }
+
+    public void Cut(NodeId a, NodeId b) => _cut[a.Number, b.Number] = _cut[b.Number, a.Number] = true;
 
     public bool IsCut(NodeId from, NodeId to) => _cut[from.Number, to.Number];
 

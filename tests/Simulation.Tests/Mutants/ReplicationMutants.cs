@@ -16,6 +16,7 @@ internal static class ReplicationMutants
             .Concat(SnapshotMutants.All)
             .Select(mutant => mutant with { Check = typeof(Shells.ShellRun).FullName! }),
         .. TransactionMutants.ByScenarios,
+        .. ChangeMutants.All,
     ];
 
     private static IEnumerable<Mutant> Written =>
@@ -31,7 +32,8 @@ internal static class ReplicationMutants
             if (!batch.IsEmpty) Commit(batch);
             """)),
         new("a clear or a listing asks one replica", 200, new Edit(
-            typeof(Majority), "AskAsync", "new Tally(quorum)", "new Tally(Quorum.Of(NodeSet.Of(cluster.Self), 0))")),
+            typeof(Majority), "AskEachAsync", "new Tally(quorum)",
+            "new Tally(Quorum.Of(NodeSet.Of(cluster.Self), 0))")),
         new("a quorum read believes one replica", 50, new Edit(
             typeof(Replication.Operations.QuorumRead), "QuorumRead", "_tally = new(_quorum);",
             "_tally = new(Quorum.Of(NodeSet.Of(cluster.Self), 0));")),
@@ -56,10 +58,7 @@ internal static class ReplicationMutants
             Theme = "missed",
         },
         new("a lost disk votes", 50,
-            new Edit(
-                typeof(Formation), "Join",
-                "Join(NodeId from, ClusterConfiguration other) => other.HasMember(self, diskId)",
-                "Join(NodeId from, ClusterConfiguration other) => from != self"),
+            new Edit(typeof(Formation), "Join", "if (other.HasMember(self, diskId))", "if (other.Find(self) != null)"),
             new Edit(
                 typeof(Voters), "IsMine",
                 "voter.Node == _options.Node && voter.DiskId == _replica.Store.Identity.DiskId",

@@ -25,11 +25,8 @@ internal static class ShellMutants
             if (isWhole) Take(tail.Batch);
             """)),
         new("a lost disk still votes", 1000,
-            new Edit(
-                typeof(Formation), "Join",
-                "Join(NodeId from, ClusterConfiguration other) => other.HasMember(self, diskId)",
-                "Join(NodeId from, ClusterConfiguration other) => from != self"),
-            new Edit(typeof(Formation), "OnStored", "return mine.HasMember(self, diskId)", "return mine is not null")),
+            new Edit(typeof(Formation), "Join", "if (other.HasMember(self, diskId))", "if (other.Find(self) != null)"),
+            new Edit(typeof(Formation), "OnStored", "mine.HasMember(self, diskId)", "mine is not null")),
         new("one node's view forms a cluster", 1000, new Edit(
             typeof(Formation), "Form", "&& _empty.Values.All(hello => hello.Forming == all.ClusterId)", "")),
         new("a node announces two clusters at the same time", 5000, new Edit(

@@ -84,7 +84,10 @@ internal sealed class ShellClient(ShellWorld world, int number)
         return change with { Value = value, Fingerprint = (uint)_value, Condition = Condition.Always };
     }
 
-    private ShellNode Anyone() => world.Dice.Pick([.. world.Nodes]);
+    /// <summary>Mostly a voter: the others refuse everything.</summary>
+    private ShellNode Anyone() => world.Plan.Changes > 0 && world.Dice.Chance(0.8)
+        ? world.Node(world.Dice.Pick(world.Voters.ToArray()))
+        : world.Dice.Pick([.. world.Nodes]);
 
     private long NewFloor() => world.Plan.Floors ? world.Dice.Between(1, 5000) : 0;
 

@@ -35,8 +35,10 @@ internal sealed class ShellNode
     public bool IsVoter =>
         !Disk.WentBackward && (_world.Witness.Cluster is not { } cluster || cluster.Find(Id)?.DiskId == Disk.Id);
 
-    /// <summary>Its disk has stored a configuration in which it has a vote.</summary>
-    public bool HasStoredItsVote => Disk.Content.Configuration?.Find(Id)?.DiskId == Disk.Id;
+    /// <summary>Its disk has stored the newest configuration, which is stable and gives it a vote.</summary>
+    public bool HasStoredItsVote =>
+        Disk.Content.Configuration is { IsJoint: false } stored && stored.HasMember(Id, Disk.Id)
+        && stored.Equals(_world.Witness.Cluster);
 
     public void Start()
     {
@@ -54,6 +56,7 @@ internal sealed class ShellNode
                 options, store, new NotedLogs(_world), time, e => Died(process, e), null,
                 _world.Dice.Random.Next(), machine);
             Host.Store.Grains = new ShellGrains(_world, this);
+            Host.Driver.PageRows = 1 + (_world.Plan.Seed % 4);
             if (_world.Plan.HasRanges) Host.Replica.Runs.ShortestRun = 1;
             var starting = Host.StartAsync();
             if (!starting.IsCompletedSuccessfully)

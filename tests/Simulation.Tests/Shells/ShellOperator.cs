@@ -45,7 +45,7 @@ internal sealed class ShellOperator(ShellWorld world)
         world.Note(null, $"the disk of {node.Id} is replaced");
         _node = null;
         Replaced++;
-        // A disk that was lost before it got its vote may be filled again, so it is not an old disk.
+        // A disk that was lost before it got its vote may still be added, so it is not an old disk.
         if (HadVote(node.Id, node.Disk.Former!) && world.Dice.Chance(0.5)) world.StartCopy(node, node.Disk.Former!);
     }
 

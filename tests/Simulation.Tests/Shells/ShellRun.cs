@@ -43,10 +43,10 @@ internal sealed class ShellRun : ISimulation
         try
         {
             Trouble();
+            EndChanges();
             if (_world.Plan.TransactionClients > 0) return JudgeTransactions();
             // A later write of a key hides what was not delivered, so sometimes there is none.
             if (_world.Plan.Watchers > 0 || _world.Dice.Chance(0.5)) Calm();
-            EndReplacement();
             HealMajority();
             HealAll();
             _world.Witness.JudgeTheRest();
@@ -81,6 +81,7 @@ internal sealed class ShellRun : ISimulation
         foreach (var client in clients) client.Start();
         _world.Transactions.Start();
         new ShellNemesis(_world).Start();
+        _world.Changer.Start();
         if (_world.Plan.Verifies) _world.Verifier.Start();
         _world.Watchers.Start();
         _world.Backups.Start();
@@ -89,7 +90,6 @@ internal sealed class ShellRun : ISimulation
 
     private Violation? JudgeTransactions()
     {
-        EndReplacement();
         Calm();
         return _world.Transactions.Verdict();
     }
@@ -103,20 +103,22 @@ internal sealed class ShellRun : ISimulation
     }
 
     /// <summary>What the operator has begun must come to an end once all nodes are up.</summary>
-    private void EndReplacement()
+    private void EndChanges()
     {
-        if (_world.Plan.Replacements == 0) return;
+        if (_world.Plan is { Replacements: 0, Changes: 0 }) return;
         _world.Calm($"the operator ends its work");
         KeepUp();
-        if (!_world.Loop.Run(HealTime, () => _world.Operator.IsIdle))
-            throw new Violation(null, "the replacement of a disk does not end");
+        if (!_world.Loop.Run(HealTime, () => IsIdle))
+            throw new Violation(null, "a change of the voters does not end");
     }
+
+    private bool IsIdle => _world.Plan.Changes > 0 ? _world.Changer.IsIdle : _world.Operator.IsIdle;
 
     /// <summary>Also a node that was about to end when the trouble did.</summary>
     private void KeepUp()
     {
         foreach (var node in _world.Nodes) Settle(node, isChosen: true);
-        if (!_world.Operator.IsIdle) _world.Loop.After(_world.Plan.RestartAfter, KeepUp);
+        if (!IsIdle) _world.Loop.After(_world.Plan.RestartAfter, KeepUp);
     }
 
     /// <summary>Just enough replicas to serve, whichever they are: nothing may need the others.</summary>
@@ -124,7 +126,7 @@ internal sealed class ShellRun : ISimulation
     {
         _world.Calm($"a majority heals");
         // A cluster that is not formed yet needs all of them.
-        var count = _world.Witness.Cluster is null ? _world.Plan.Voters : _world.Quorum;
+        var count = _world.Witness.Cluster is null ? _world.Plan.Voters : (_world.Voters.Count / 2) + 1;
         var chosen = _world.Nodes.Where(n => n.IsVoter).OrderBy(_ => _world.Dice.Random.Next()).Take(count);
         var up = chosen.ToList();
         foreach (var node in _world.Nodes) Settle(node, up.Contains(node));

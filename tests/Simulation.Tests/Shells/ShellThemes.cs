@@ -38,7 +38,10 @@ internal static class ShellThemes
             ["transactions-and-nodes"] = plan => Transactions(Replaced(plan)),
             ["damaged"] = Damaged,
             ["new-keys"] = NewKeys,
-            ["new-keys-replaced"] = plan => NewKeys(plan) with { Replacements = 3, GoesBackward = false },
+            ["new-keys-replaced"] = plan =>
+                NewKeys(plan) with { Replacements = 3, GoesBackward = false, HasFences = true },
+            ["changes"] = Changes,
+            ["new-keys-changes"] = plan => Changing(NewKeys(plan)),
         }.ToFrozenDictionary();
 
     /// <summary>Few keys, so that transactions meet. A client repeats only where no node is paused (rule R60).</summary>
@@ -193,6 +196,7 @@ internal static class ShellThemes
     internal static ShellPlan Replaced(ShellPlan plan) => plan with
     {
         Replacements = 3,
+        HasFences = true,
         LosesDisk = false,
         GoesBackward = false,
         CrashEvery = 300,
@@ -201,6 +205,33 @@ internal static class ShellThemes
         Clients = 5,
         OperationsPerClient = 30,
         Timing = plan.Timing with { CatchUp = 30 },
+    };
+
+    /// <summary>Voters that are added, removed and exchanged while there is trouble.</summary>
+    internal static ShellPlan Changes(ShellPlan plan) => Changing(plan) with
+    {
+        Voters = 1 + (plan.Seed % 5),
+        Keys = 4,
+        HasSystemKey = plan.Seed % 2 == 0,
+        HasRanges = plan.Seed % 3 == 0,
+        Floors = true,
+        Clients = 5,
+        OperationsPerClient = 30,
+        ThinkTime = 150,
+        Delete = 0.3,
+        Clear = plan.Clear / 4,
+        Timing = plan.Timing with { CatchUp = Math.Min(100, plan.Timing.CatchUp) },
+    };
+
+    /// <summary>Any set may become the voters, so no clock is wrong and no disk is lost.</summary>
+    internal static ShellPlan Changing(ShellPlan plan) => plan with
+    {
+        Changes = 4,
+        Spares = 3,
+        HasFences = true,
+        LosesDisk = false,
+        GoesBackward = false,
+        ClockError = 0,
     };
 
     /// <summary>Keys with a time to live, and clocks that are hours off.</summary>
@@ -304,7 +335,8 @@ internal static class ShellThemes
         HasSystemKey = true,
         Clear = 0.15,
         List = 0.15,
-        Replacements = 1,
+        Replacements = plan.Seed % 2,
+        HasFences = plan.Seed % 2 == 1, // older programs list and catch up in another way
     };
 
     /// <summary>

@@ -7,7 +7,7 @@ namespace OrleansKv.Simulation.Shells;
 internal sealed class ShellWorld : SimulatedWorld
 {
     private readonly List<ShellNode> _copies = [];
-    private readonly NodeId[] _nodes;
+    private readonly List<ShellNode> _nodes = [];
     private int _starts;
     private readonly HashSet<OperationId> _shared = [];
 
@@ -23,9 +23,8 @@ internal sealed class ShellWorld : SimulatedWorld
         Watchers = new(this);
         Transactions = new(this);
         Backups = new(this);
-        Nodes = [.. Enumerable.Range(1, plan.Voters).Select(i => new ShellNode(this, new((byte)i)))];
-        _nodes = [.. Nodes.Select(n => n.Id)];
-        Addresses = Nodes.ToDictionary(n => n.Id, n => ("http", $"{n.Id}"));
+        Changer = new(this);
+        _nodes.AddRange(NodeSet.First(plan.Voters).ToArray().Select(id => new ShellNode(this, id)));
     }
 
     public ShellPlan Plan { get; }
@@ -41,6 +40,22 @@ internal sealed class ShellWorld : SimulatedWorld
     public ShellBackups Backups { get; }
     public IReadOnlyList<ShellNode> Nodes { get; }
     public IReadOnlyDictionary<NodeId, (string Http, string Peer)> Addresses { get; }
+    public ShellChanger Changer { get; }
+    public IReadOnlyList<ShellNode> Nodes => _nodes;
+    public override int NodeCount => _nodes.Count;
+
+    /// <summary>The cluster file.</summary>
+    public IReadOnlyDictionary<NodeId, (string Http, string Peer)> Addresses =>
+        Nodes.ToDictionary(n => n.Id, n => ("http", $"{n.Id}"));
+
+    /// <summary>The voters by the newest configuration; during a change, the old ones.</summary>
+    public NodeSet Voters => Witness.Cluster?.Current ?? NodeSet.First(Plan.Voters);
+
+    /// <summary>For scenarios: no disk has counted its rows, so no handover begins.</summary>
+    public bool HoldsHandovers { get; set; }
+
+    /// <summary>For scenarios: catch-up finds nothing. Safety must not depend on it.</summary>
+    public bool HidesChanges { get; set; }
 
     /// <summary>
     /// Nodes on copies of another's folder, under its name: they reach the others and are not reached.
@@ -62,9 +77,18 @@ internal sealed class ShellWorld : SimulatedWorld
     public Entry? Chosen(Key key) => Nodes.First(node => node.IsVoter).Disk.Shows(key).Item2;
 
     /// <summary>Where the key's grain is.</summary>
-    public ShellNode OwnerOf(Key key) => Node(Rendezvous.Owner(key.Text, _nodes)!.Value);
+    public ShellNode OwnerOf(Key key) => Node(Rendezvous.Owner(key.Text, Voters.ToArray())!.Value);
 
     public ShellNode Node(NodeId id) => Nodes[id.Number - 1];
+
+    /// <summary>Starts empty nodes. The running ones read the longer cluster file, each at its own time.</summary>
+    public void AddNodes(int count)
+    {
+        var running = Nodes.Select(node => (node.Process, node.Host)).ToList();
+        for (var i = 0; i < count; i++) _nodes.Add(new(this, new((byte)(_nodes.Count + 1))));
+        foreach (var node in _nodes.Skip(running.Count)) node.Start();
+        foreach (var (process, host) in running) process?.Schedule(Dice.Around(50), () => host!.SetNodes(Addresses));
+    }
 
     /// <summary>From now on two requests go under this id.</summary>
     public void Share(OperationId id) => _shared.Add(id);

@@ -39,6 +39,9 @@ internal sealed class SimulatedDisk(ShellWorld world, NodeId node)
     public void Lose() =>
         (Former, Content, _unsynced) = (Content, New(world, node), null);
 
+    /// <summary>The disk that was lost last is found again.</summary>
+    public void PutBack() => (Content, Former, _unsynced) = (Former!, null, null);
+
     /// <summary>An older version of a disk takes its place.</summary>
     public void Restore(MemoryStore version) =>
         (Content, _unsynced, WentBackward) = (version.Copy(), null, true);
@@ -60,7 +63,7 @@ internal sealed class SimulatedDisk(ShellWorld world, NodeId node)
     {
         var batch = _unsynced!;
         _unsynced = null;
-        var state = Content.State;
+        var (state, configuration) = (Content.State, Content.Configuration);
         var after = batch.State ?? state;
         var swept = batch.Survivors is { } survivors ? world.Keys.Except(survivors) : [];
         var before = batch.Rows.Keys.Concat(swept).ToDictionary(key => key, key => (state, Content.Read(key)));
@@ -69,8 +72,9 @@ internal sealed class SimulatedDisk(ShellWorld world, NodeId node)
         Content.Commit(batch);
         Remembered.Sync();
         Keep();
-        if (batch.Configuration is { } formed) world.Witness.Formed(node, formed);
-        foreach (var (key, was) in before) world.Witness.Stored(node, Id, key, was, (after, Content.Read(key)));
+        foreach (var (key, was) in before)
+            world.Witness.Stored(node, Id, key, was, (after, Content.Read(key)), Content.Configuration, configuration);
+        if (batch.Configuration is { } formed) world.Witness.Formed(node, Content, formed);
     }
 
     /// <summary>A commit that was under way is there as a whole or not at all: its record was torn.</summary>
@@ -149,12 +153,16 @@ internal sealed class SimulatedStore(
     public IReadOnlyList<ChangedKey> Changes(long since, int limit)
     {
         HoldUp();
-        var page = content.Changes(since, limit);
+        var page = world.HidesChanges ? [] : content.Changes(since, limit);
         HoldUp();
         return page;
     }
 
     public Floor? Highest => content.Highest;
+
+    public Floor? HighestOfAll => world.HoldsHandovers ? null : content.HighestOfAll;
+
+    public IReadOnlyList<RowHead> Heads(string? after, int limit) => content.Heads(after, limit);
 
     public IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit) => content.Scan(span, descending, limit);
 

@@ -28,7 +28,8 @@ internal sealed class SimulatedMachine(ShellWorld world, ShellNode node, Process
         new SimulatedServer(world, node, process, self, logs);
 
     /// <summary>Of two accepts of a key in one commit, the disk shows only the later: the answers show both.</summary>
-    private sealed class WatchedLink(IReplicaLink link, Action<Request, Reply> answered) : IReplicaLink
+    private sealed class WatchedLink(IReplicaLink link, Action<PeerRequest.Protocol, Reply> answered)
+        : IReplicaLink
     {
         public NodeId Node => link.Node;
 
@@ -38,8 +39,8 @@ internal sealed class SimulatedMachine(ShellWorld world, ShellNode node, Process
 
         public void Send(PeerRequest request, Action<PeerReply> reply) => link.Send(request, answer =>
         {
-            if ((request, answer) is (PeerRequest.Protocol { Request: Request.Accept accept }, PeerReply.Protocol told))
-                answered(accept, told.Reply);
+            if ((request, answer) is (PeerRequest.Protocol { Request: Request.Accept } asked, PeerReply.Protocol told))
+                answered(asked, told.Reply);
             reply(answer);
         });
     }

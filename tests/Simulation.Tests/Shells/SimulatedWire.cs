@@ -177,7 +177,7 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
             if ((request, answer) is (PeerRequest.Protocol question, PeerReply.Protocol told))
             {
                 world.Note(key, $"{node.Id} answers {question.Request}: {told.Reply}");
-                if (!process.IsOver) world.Witness.Answered(node, question.Request, told.Reply);
+                if (!process.IsOver) world.Witness.Answered(node, question, told.Reply);
             }
             reply(answer);
         });

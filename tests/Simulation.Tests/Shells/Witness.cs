@@ -1,4 +1,6 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Shells;
 
@@ -78,7 +80,8 @@ internal sealed class Witness(ShellWorld world)
         return () =>
         {
             if (before is not { IsTombstone: false } || _chosen.Latest(key)!.Revision != before.Revision) return;
-            if (world.Nodes.Count(node => node.Disk.Content.State.Epoch > before.Epoch) < world.Quorum)
+            var needed = world.Plan.Changes > 0 ? 1 : world.Quorum; // the disks that had a clear may be gone
+            if (world.Nodes.Count(node => node.Disk.Content.State.Epoch > before.Epoch) < needed)
                 world.Fail(new(key, $"a listing leaves out revision {before.Revision}, and nothing later is chosen"));
         };
     }
@@ -93,13 +96,16 @@ internal sealed class Witness(ShellWorld world)
     }
 
     /// <summary>A disk lost before the others know of its cluster takes that cluster with it.</summary>
-    public void Formed(NodeId node, ClusterConfiguration configuration) => Guard(() =>
+    public void Formed(NodeId node, MemoryStore disk, ClusterConfiguration configuration) => Guard(() =>
     {
+        var isMember = configuration.HasMember(node, disk.Identity.DiskId);
         if (configuration.ConfigurationEpoch > 1)
         {
             Reconfigured(configuration);
+            if (isMember) _chosen.Entered(node, configuration.ToQuorum(), disk.Read);
             return;
         }
+        if (!isMember) return; // it is about to be added
         if (!_formed.TryGetValue(configuration, out var holders)) _formed[configuration] = holders = [];
         holders.Add(node);
         if (holders.Count < world.Quorum) return;
@@ -108,24 +114,20 @@ internal sealed class Witness(ShellWorld world)
             throw new Violation(null, $"two clusters: {Cluster.ClusterId:N} and {configuration.ClusterId:N}");
     });
 
-    /// <summary>
-    /// A configuration counts as soon as the first node has stored it. From then on the new disk stands for its node:
-    /// what only the old one held does not count any more.
-    /// </summary>
+    /// <summary>A configuration is that of the cluster as soon as the first node has stored it.</summary>
     private void Reconfigured(ClusterConfiguration next)
     {
-        if (!_later.TryAdd(next.ConfigurationEpoch, next))
+        if (_later.TryAdd(next.ConfigurationEpoch, next))
         {
-            if (!_later[next.ConfigurationEpoch].Equals(next))
-                throw new Violation(null, $"two configurations with the epoch {next.ConfigurationEpoch}");
-            return;
+            world.Note(null, $"configuration {next.ConfigurationEpoch}: {next.ToQuorum()}");
+            Cluster = _later[_later.Keys.Max()];
         }
-        var joining = next.Joining?.Node.ToString() ?? "none";
-        world.Note(null, $"configuration {next.ConfigurationEpoch}, joining: {joining}");
-        Cluster = next;
-        foreach (var voter in next.Voters.Where(voter => voter.Joined == next.ConfigurationEpoch))
-            _chosen.Replaced(voter.Node, world.Keys, key => world.Node(voter.Node).Disk.Content.Read(key));
+        else if (!_later[next.ConfigurationEpoch].Equals(next))
+            throw new Violation(null, $"two configurations with the epoch {next.ConfigurationEpoch}");
     }
+
+    /// <summary>Those keys have quorums of their own, and are judged by the configurations that follow.</summary>
+    private static bool IsSuccessor(Key key) => key.Text.Contains("/.next/", StringComparison.Ordinal);
 
     /// <summary>A row was synced.</summary>
     public void Stored(
@@ -133,22 +135,24 @@ internal sealed class Witness(ShellWorld world)
         Guid disk,
         Key key,
         (ReplicaState State, Register? Row) before,
-        (ReplicaState State, Register? Row) after) => Guard(() =>
+        (ReplicaState State, Register? Row) after,
+        params ClusterConfiguration?[] configurations) => Guard(() =>
     {
         world.Note(key, $"{node} stores {after.Row}");
-        if (world.Node(node).Disk.Content.Configuration?.HasMember(node, disk) != true)
-            throw new Violation(key, $"{node} votes with a disk that the cluster does not know");
+        // The commit may also have stored the next configuration.
+        var voting = configurations.FirstOrDefault(stored => stored?.HasMember(node, disk) == true)
+            ?? throw new Violation(key, $"{node} votes with a disk that the cluster does not know");
+        if (IsSuccessor(key)) return;
         // A promise stores nothing new: the entry may be one that its disk has altered.
         if (after.Row is { Entry: { } entry } row && row.Accepted != before.Row?.Accepted)
             See(key, row.Accepted, entry);
-        // A disk that is being filled holds copies, which are no votes.
-        if (Cluster is null || Cluster.Find(node)?.DiskId == disk) _chosen.Stored(node, key, before, after);
+        _chosen.Stored(node, key, before, after, voting.ToQuorum());
     });
 
     /// <summary>What is answered to a peer must be on disk.</summary>
-    public void Answered(ShellNode node, Request request, Reply reply) => Guard(() =>
+    public void Answered(ShellNode node, PeerRequest.Protocol asked, Reply reply) => Guard(() =>
     {
-        var disk = node.Disk.Content;
+        var (disk, request) = (node.Disk.Content, asked.Request);
         var key = (request as Request.OfKey)?.Key;
         var promised = key is { } k && disk.Read(k) is { } row ? row.Promised : disk.State.Floor.Ballot;
         var isTrue = (request, reply) switch
@@ -160,15 +164,16 @@ internal sealed class Witness(ShellWorld world)
             _ => true,
         };
         if (!isTrue) throw new Violation(key, $"{node.Id} answered {request} before its sync");
-        if ((request, reply) is (Request.Accept accept, Reply.Acceptance)) Accepted(node.Id, accept);
+        if ((request, reply) is (Request.Accept accept, Reply.Acceptance) && !IsSuccessor(accept.Key))
+            Accepted(node.Id, accept, _later.GetValueOrDefault(asked.ConfigurationEpoch)?.ToQuorum());
     });
 
-    private void Accepted(NodeId node, Request.Accept m)
+    private void Accepted(NodeId node, Request.Accept m, Quorum? quorum)
     {
         See(m.Key, m.Ballot, m.Entry);
         if (m.Ballot.Seq > Ballot.TermLength && m.Ballot.Term.Next() == m.Ballot) Claims++;
         var row = new Register(m.Ballot, m.Ballot, m.Entry);
-        _chosen.Stored(node, m.Key, (ReplicaState.Initial, null), (ReplicaState.Initial, row));
+        _chosen.Stored(node, m.Key, (ReplicaState.Initial, null), (ReplicaState.Initial, row), quorum);
     }
 
     private void See(Key key, Ballot ballot, Entry entry)

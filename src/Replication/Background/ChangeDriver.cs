@@ -1,0 +1,138 @@
+using Microsoft.Extensions.Logging;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication.Background;
+
+/// <summary>
+/// Ends a change of the voters, whichever node has begun it: completes a decision that was interrupted (rule R72), runs
+/// the handover once the new disks are filled, and cancels a change whose new voters are gone (rule R76).
+/// </summary>
+internal sealed class ChangeDriver(
+    ClusterContext cluster, Voters voters, PeerLinks links, Replica replica, QuorumOperations store,
+    CatchUpService catchUp, ILogger log)
+{
+    private volatile Handover? _handover;
+    private volatile string? _problem;
+    private ClusterConfiguration? _configuration;
+
+    /// <summary>When the new voters were last seen with a majority, and all new disks were last reached.</summary>
+    private long _hadMajorityAt;
+    private long _wereReachedAt;
+    private bool _wasProposed;
+
+    public Succession Succession { get; } = new(cluster, voters, links, replica);
+
+    /// <inheritdoc cref="Handover.PageRows"/>
+    public int PageRows { get; set; } = Limits.PageKeys;
+
+    public VoterStatus Status
+    {
+        get
+        {
+            var (known, filling) = (voters.Known, Filling);
+            var standing = voters.Standing is Standing.Voter && catchUp.IsFilling ? Standing.Filling : voters.Standing;
+            var isJoint = known is { IsJoint: true };
+            return new(
+                standing, known?.ConfigurationEpoch ?? 0, known?.Current ?? default, isJoint ? known!.Target : default,
+                filling, Progress(filling), isJoint ? _problem : null);
+        }
+    }
+
+    /// <summary>How long absent nodes are waited for, in milliseconds: 10 s by default, enough for a restart.</summary>
+    private long Patience => 10L * cluster.Timing.Suspicion;
+
+    /// <summary>Until the handover, a new disk that has not said so yet is filling too.</summary>
+    private NodeSet Filling
+    {
+        get
+        {
+            var filling = cluster.Where(link => link.Node == cluster.Self ? catchUp.IsFilling : link.IsFilling);
+            var silent = cluster.Where(link => link is { IsReachable: true, IsVoting: false });
+            return filling | (silent & (voters.Known?.NewDisks ?? default));
+        }
+    }
+
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        while (!cancellation.IsCancellationRequested)
+        {
+            var mine = voters.Voting;
+            if (mine is null || !mine.Equals(_configuration)) Restart(mine);
+            if (mine is not null && await StepAsync(mine)) continue;
+            await cluster.PauseAsync(mine?.IsJoint == true ? cluster.Timing.Ping : cluster.Timing.CatchUp, cancellation);
+        }
+    }
+
+    private void Restart(ClusterConfiguration? mine)
+    {
+        (_configuration, _handover, _problem, _wasProposed) = (mine, null, null, false);
+        _hadMajorityAt = _wereReachedAt = cluster.Now;
+    }
+
+    /// <returns>True if the next step is due now.</returns>
+    private async Task<bool> StepAsync(ClusterConfiguration mine)
+    {
+        // Its proposer has had one pause to finish.
+        (var isInterrupted, _wasProposed) = (_wasProposed, Succession.IsProposed(mine));
+        if (isInterrupted) await Succession.DecideAsync(mine, null);
+        if (!mine.IsJoint || !mine.Equals(voters.Voting)) return false;
+        var (quorum, voting) = (mine.ToQuorum(), cluster.Where(link => link.IsVoting));
+        // Without a majority of the old voters, it may be this node that is cut off.
+        if (quorum.New.HasMajority(voting) || !quorum.Old.HasMajority(voting)) _hadMajorityAt = cluster.Now;
+        if ((mine.NewDisks - voting).IsEmpty) _wereReachedAt = cluster.Now;
+        if ((_problem = ProblemOf(mine, voting)) is not null)
+        {
+            if (cluster.Now - _hadMajorityAt >= Patience) await CancelAsync(mine, mine.Target - voting);
+            return false;
+        }
+        return Filling.IsEmpty && IsFirst(quorum.Old.Counted & voting) && await HandOverAsync(mine);
+    }
+
+    private string? ProblemOf(ClusterConfiguration mine, NodeSet voting)
+    {
+        var outdated = Succession.Outdated(mine)
+            | cluster.Where(link => link is PeerLink { Level: > 0 and < FeatureLevel.Handovers });
+        if (!outdated.IsEmpty) return $"an older program has begun it, so {outdated} must be up and upgraded";
+        var quorum = mine.ToQuorum();
+        if (!quorum.IsMet(voting)) return $"{cluster.Self} does not reach {quorum.Members - voting}";
+        return mine.NewDisks - voting is { IsEmpty: false } absent && cluster.Now - _wereReachedAt < Patience
+            ? $"{cluster.Self} does not reach {absent}"
+            : null;
+    }
+
+    /// <summary>Several handovers would be safe, but each seal costs every busy key a prepare.</summary>
+    private bool IsFirst(NodeSet able) =>
+        able.Where(node => links.Find(node) is not { IsYielding: true }).ToArray().FirstOrDefault() == cluster.Self;
+
+    private async Task<bool> HandOverAsync(ClusterConfiguration mine)
+    {
+        if (catchUp.IsBehind) return false;
+        var handover = _handover ??= new(cluster, mine, store.RepairAsync) { PageRows = PageRows };
+        if (!handover.IsDone) return (_problem = await handover.StepAsync()) is null;
+        await Succession.DecideAsync(mine, mine.Finish());
+        return false;
+    }
+
+    private async Task CancelAsync(ClusterConfiguration mine, NodeSet absent)
+    {
+        if (mine.Cancel().Equals(await Succession.DecideAsync(mine, mine.Cancel())))
+            Log.ChangeCanceled(log, cluster.Self, mine.Target, absent, Patience / 1000.0);
+    }
+
+    private double? Progress(NodeSet filling)
+    {
+        if (filling.IsEmpty)
+            return _handover is { } handover ? Math.Min(1, handover.Proven / Math.Max(1.0, replica.Store.Count)) : null;
+        var keys = cluster.Links.ToDictionary(link => link.Node, link => link.Node == cluster.Self
+            ? replica.Store.Keys ?? replica.Store.Count
+            : (link as PeerLink)?.Status?.Keys ?? 0);
+        return keys.Values.Max() is > 0 and var all
+            ? filling.ToArray().Min(node => keys.GetValueOrDefault(node)) / (double)all
+            : null;
+    }
+}

@@ -1,0 +1,92 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Cluster;
+
+/// <summary>
+/// Proves every key on a majority of the old and of the new voters, in one joint configuration (rules R74 and R75).
+/// Nothing of it is stored: another node, or another configuration, starts from the first key.
+/// </summary>
+/// <param name="repair">Proposes the identity for a key; returns false if that did not succeed.</param>
+internal sealed class Handover(ClusterContext cluster, ClusterConfiguration joint, Func<Key, Task<bool>> repair)
+{
+    /// <summary>Proposals at a time: each may carry 1 MiB.</summary>
+    private const int Parallel = 16;
+
+    private readonly Quorum _quorum = joint.ToQuorum();
+    private Floor? _seal;
+    private string? _after;
+    private long _proven;
+
+    /// <summary>Rows of each replica in one page. The simulation uses fewer.</summary>
+    public int PageRows { get; init; } = Limits.PageKeys;
+
+    /// <summary>The number of keys that are done.</summary>
+    public long Proven => Volatile.Read(ref _proven);
+
+    public bool IsDone { get; private set; }
+
+    /// <summary>Proves the next page.</summary>
+    /// <returns>Why it has to be tried again; null if it is done.</returns>
+    public async Task<string?> StepAsync()
+    {
+        if ((_seal ??= await SurveyAsync()) is not { } seal)
+            return $"no majority of {joint.Current} has counted its rows and answered";
+        var request = new PeerRequest.HandOver(new(cluster.Terms.Epoch, seal.Ballot, seal.Revision), _after, PageRows)
+        {
+            ConfigurationEpoch = joint.ConfigurationEpoch,
+        };
+        var pages = await Majority.AskEachAsync(
+            cluster, request, reply => reply as PeerReply.HandedOver, cluster.Deadline);
+        if (pages is null) return $"no majority of both {joint.Current} and {joint.Target} has caught up and answered";
+        var last = pages.Select(page => page.Answer.Last).OfType<string>().Min(KeyOrder.Instance);
+        var keys = HeldBy(pages, last);
+        foreach (var chunk in keys.Where(key => !IsProven(key.Value, pages)).Chunk(Parallel))
+            if ((await Task.WhenAll(chunk.Select(key => repair(key.Key)))).Contains(false))
+                return "a key could not be written to both majorities";
+        Interlocked.Add(ref _proven, keys.Count);
+        (_after, IsDone) = (last, last is null);
+        return null;
+    }
+
+    /// <summary>The seal, above all that a majority of the old voters has promised, and their highest revision.</summary>
+    private async Task<Floor?> SurveyAsync()
+    {
+        var request = new PeerRequest.Highest { ConfigurationEpoch = joint.ConfigurationEpoch };
+        var answers = await Majority.AskAsync(
+            FixedQuorum.OfOld(cluster, _quorum), request, reply => reply as PeerReply.Highest, cluster.Deadline);
+        return answers is null
+            ? null
+            : new(answers.Max(highest => highest.Of.Ballot).Seal(), answers.Max(highest => highest.Of.Revision));
+    }
+
+    /// <summary>For each key that all pages cover, its accepted ballot in each of them; none where it is missing.</summary>
+    private static Dictionary<Key, Ballot[]> HeldBy(
+        IReadOnlyList<(NodeId From, PeerReply.HandedOver Answer)> pages, string? last)
+    {
+        var keys = new Dictionary<Key, Ballot[]>(pages[0].Answer.Held.Count);
+        for (var i = 0; i < pages.Count; i++)
+            foreach (var (key, accepted) in pages[i].Answer.Held)
+            {
+                if (last != pages[i].Answer.Last && KeyOrder.Instance.Compare(key.Text, last) > 0) break;
+                if (!keys.TryGetValue(key, out var held)) keys[key] = held = new Ballot[pages.Count];
+                held[i] = accepted;
+            }
+        return keys;
+    }
+
+    /// <summary>A quorum with the same accepted ballot proves the entry chosen (rule R20).</summary>
+    private bool IsProven(Ballot[] held, IReadOnlyList<(NodeId From, PeerReply.HandedOver Answer)> pages)
+    {
+        foreach (var accepted in held)
+        {
+            var holders = default(NodeSet);
+            for (var i = 0; i < held.Length; i++)
+                if (held[i] == accepted)
+                    holders = holders.With(pages[i].From);
+            if (_quorum.IsMet(holders)) return true;
+        }
+        return false;
+    }
+}

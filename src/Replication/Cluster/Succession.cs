@@ -1,0 +1,64 @@
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication.Cluster;
+
+/// <summary>
+/// Decides the next configuration: it is the value that a majority of the old voters chooses for one system key (rule
+/// R72).
+/// </summary>
+internal sealed class Succession(ClusterContext cluster, Voters voters, PeerLinks links, Replica replica)
+{
+    /// <summary>Each epoch has a key of its own: an old decision must not be taken for a new one.</summary>
+    public static Key KeyOf(ClusterConfiguration current) =>
+        Key.TryCreateAny($"{Key.SystemPrefix}membership/.next/{current.ConfigurationEpoch}", out var key, out _)
+            ? key
+            : throw new InvalidOperationException("The key of a configuration is not valid.");
+
+    /// <summary>Whether this replica has accepted a successor, which may or may not be chosen.</summary>
+    public bool IsProposed(ClusterConfiguration current) =>
+        replica.TryReadRow(KeyOf(current), out var row) && row?.Entry is { IsTombstone: false };
+
+    /// <summary>
+    /// The voters that keep a replacement from ending which an older program has begun: any of them might still run
+    /// that program, and decide alone.
+    /// </summary>
+    public NodeSet Outdated(ClusterConfiguration current) => current.IsOfOlderProgram
+        ? current.ToQuorum().Old.Counted.Where(node => node != cluster.Self && links.Find(node)?.TakesHandovers != true)
+        : default;
+
+    /// <summary>Proposes a successor, and adopts the one that is chosen.</summary>
+    /// <param name="next">Null: only completes what another node has proposed.</param>
+    /// <returns>The successor; null if none is known to be chosen.</returns>
+    public async Task<ClusterConfiguration?> DecideAsync(ClusterConfiguration current, ClusterConfiguration? next)
+    {
+        // A joint successor names the voters that decide: all of the current ones, or one of two (see Reconfiguration).
+        var quorum = next is { IsJoint: true } && next.Voters.Length < current.Voters.Length
+            ? Quorum.Of(next.Current, current.ConfigurationEpoch)
+            : current.ToQuorum();
+        using var proposer = new KeyProposer(KeyOf(current), FixedQuorum.OfOld(cluster, quorum));
+        var change = next is null ? null : Change.Set(cluster.Ids.Next(), Encode(next), Condition.Absent);
+        var proposed = await proposer.ProposeAsync(change, cluster.Now + cluster.Timing.Round);
+        if (proposed.Entry?.Value is not { } value) return null;
+        var chosen = Decode(value);
+        await voters.FollowAsync(chosen);
+        return chosen;
+    }
+
+    internal static Value Encode(ClusterConfiguration configuration)
+    {
+        var to = new ByteWriter();
+        ConfigurationCodec.Write(to, configuration);
+        return new(to.ToArray(), Value.Binary);
+    }
+
+    private static ClusterConfiguration Decode(Value value)
+    {
+        var from = new ByteReader(value.Bytes.Span);
+        return ConfigurationCodec.Read(ref from);
+    }
+}

@@ -1,0 +1,39 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Cluster;
+
+/// <summary>
+/// After a start, gives the other nodes a chance to say that this disk is an old one, or no voter any more (rule R41).
+/// Not thread-safe, except for <see cref="IsOver"/>.
+/// </summary>
+/// <param name="wait">For the nodes that have not answered when a majority has.</param>
+internal sealed class VoteCheck(NodeId self, Guid disk, TimeSpan wait, TimeProvider time)
+{
+    private readonly Dictionary<NodeId, Guid> _answered = new() { [self] = disk };
+    private volatile bool _isOver;
+    private bool _isWaiting;
+
+    public bool IsOver => _isOver;
+
+    /// <summary>A peer with this disk has answered a hello of this process.</summary>
+    public void Answered(NodeId peer, Guid peerDisk) => _answered[peer] = peerDisk;
+
+    /// <param name="listed">The nodes of the cluster file: they may have become voters meanwhile.</param>
+    public void Update(ClusterConfiguration configuration, NodeSet listed)
+    {
+        if (_isOver) return;
+        var (quorum, answered) = (configuration.ToQuorum(), NodeSet.Of(_answered.Keys));
+        // Another disk under the name of a voter knows nothing of this one. New voters are not needed: if they are
+        // gone, the old ones must be able to cancel the change.
+        var witnesses = answered.Where(node => configuration.HasMember(node, _answered[node]));
+        if (((listed | quorum.Members) - answered).IsEmpty) _isOver = true;
+        else if (quorum.Old.HasMajority(witnesses) && !_isWaiting) _ = WaitForTheRestAsync();
+    }
+
+    private async Task WaitForTheRestAsync()
+    {
+        _isWaiting = true;
+        await Task.Delay(wait, time);
+        _isOver = true;
+    }
+}

@@ -1,0 +1,20 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Cluster;
+
+/// <summary>What an operator asks for. It is harmless to add a voter, or to remove a node that is none.</summary>
+/// <param name="Replace">Voters that have lost their disks, and run with empty ones.</param>
+public sealed record VoterChange(NodeSet Add = default, NodeSet Remove = default, NodeSet Replace = default)
+{
+    /// <summary>Makes exactly these nodes the voters.</summary>
+    public static VoterChange To(NodeSet target) => new(target, NodeSet.First(NodeId.Last) - target);
+
+    public NodeSet AppliedTo(NodeSet voters) => (voters - Remove) | Add;
+}
+
+/// <param name="Voters">The voters once the change has ended.</param>
+/// <param name="IsDone">They are the voters already; otherwise, without a refusal, the change has begun.</param>
+/// <param name="Refusal">Why the change has not begun, and what to do.</param>
+/// <param name="MayPass">The same request may succeed later, for example once a node is up.</param>
+public sealed record VoterChangeResult(
+    NodeSet Voters, bool IsDone = false, string? Refusal = null, bool MayPass = false);

@@ -1,0 +1,111 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Cluster;
+
+/// <summary>Begins and cancels changes of the voters for an operator. The voters end them by themselves.</summary>
+internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLinks links, Succession succession)
+{
+    /// <summary>In milliseconds.</summary>
+    private const int RetryPause = 100;
+
+    /// <param name="change">Null: cancels the change that is in progress.</param>
+    /// <param name="patience">For how long it is tried again after a refusal that may pass.</param>
+    public async Task<VoterChangeResult> RunAsync(VoterChange? change, TimeSpan patience, CancellationToken stop)
+    {
+        var (since, before) = (cluster.Time.GetTimestamp(), voters.Known);
+        while (true)
+        {
+            var result = voters.Voting is { } mine
+                ? await (change is null ? CancelAsync(mine) : BeginAsync(mine, change))
+                : await AskVoterAsync(change);
+            // A new configuration ends all streams, perhaps before the answer has arrived.
+            if (result.Refusal is not null && HasReplaced(change, before) is { } replaced) return replaced;
+            var isPatient = cluster.Time.GetElapsedTime(since) < patience || cluster.IsSwitching();
+            if (!result.MayPass || !isPatient || stop.IsCancellationRequested) return result;
+            await cluster.PauseAsync(RetryPause, stop);
+        }
+    }
+
+    private VoterChangeResult? HasReplaced(VoterChange? change, ClusterConfiguration? before) =>
+        change is { Replace.IsEmpty: false } && before is not null && voters.Known is { } now
+        && change.Replace.Where(node => now.Find(node)?.Joined > before.ConfigurationEpoch) == change.Replace
+            ? new(now.Target)
+            : null;
+
+    private async Task<VoterChangeResult> BeginAsync(ClusterConfiguration mine, VoterChange change)
+    {
+        var (result, next) = Reconfiguration.Plan(mine, change, await SurveyAsync(mine, change));
+        if (next is null) return result;
+        var problem = await InviteAsync(mine, next) ?? await DecideAsync(mine, next);
+        if (problem is null && !next.IsJoint) problem = "The replacement of the disk before was canceled: try again.";
+        return result with { Refusal = problem, MayPass = problem is not null };
+    }
+
+    private async Task<VoterChangeResult> CancelAsync(ClusterConfiguration mine)
+    {
+        var problem = mine.IsJoint ? await DecideAsync(mine, mine.Cancel()) : null;
+        if (problem is not null && mine.Finish().Equals(voters.Known))
+            return new(mine.Target, Refusal: $"The change has just ended: the voters are {mine.Target}.");
+        return new(mine.Current, IsDone: problem is null, problem, MayPass: problem is not null);
+    }
+
+    /// <summary>A node that was started with an empty disk asks for its own replacement.</summary>
+    private async Task<VoterChangeResult> AskVoterAsync(VoterChange? change)
+    {
+        var self = cluster.Self;
+        if (voters.Known is not { } known) return new(default, false, $"{self} belongs to no cluster yet.", true);
+        if (cluster.IsOutside()) return new(known.Target, false, $"{self} is no voter: ask one of {known.Target}.");
+        var voting = links.All.Where(link => link.IsVoting).ToArray();
+        if (voting.FirstOrDefault(link => link.TakesHandovers) is { } voter
+            && await voter.AskAsync(new PeerRequest.ChangeVoters(change)) is PeerReply.VotersChanged answer)
+            return answer.Result;
+        var outdated = NodeSet.Of(voting.Where(link => link.Level is > 0 and < FeatureLevel.Handovers)
+            .Select(link => link.Node));
+        var problem = outdated.IsEmpty ? $"{self} has no vote, and no voter answers." : Reconfiguration.Upgrade(outdated);
+        return new(known.Target, false, problem, MayPass: true);
+    }
+
+    /// <summary>The hellos of open streams may be days old, and cluster files have changed since.</summary>
+    private async Task<Survey> SurveyAsync(ClusterConfiguration mine, VoterChange change)
+    {
+        var voting = cluster.Where(link => link.IsVoting);
+        var outdated = cluster.Where(link => link is PeerLink { Level: > 0 and < FeatureLevel.Handovers });
+        var asked = change.Replace | (mine.IsJoint ? default : voting | (change.Add - mine.Current));
+        var hellos = await Task.WhenAll(links.All.Where(link => asked.Contains(link.Node)).Select(l => l.GreetAsync()));
+        return new(
+            cluster.Self, voters.Listed, voting, outdated & voting,
+            hellos.OfType<Hello>().ToDictionary(hello => hello.Node));
+    }
+
+    /// <summary>
+    /// Has each new disk store the current configuration (rule R73). Only one that has never had a row does so, and
+    /// afterwards it cannot go back to fill itself in a change that was canceled.
+    /// </summary>
+    /// <returns>Why the change cannot begin; null if it can.</returns>
+    private async Task<string?> InviteAsync(ClusterConfiguration mine, ClusterConfiguration next)
+    {
+        foreach (var disk in next.Next.Except(next.Voters))
+        {
+            var answer = links.Find(disk.Node) is { } link ? await link.GreetAsync(invited: disk.DiskId) : null;
+            if (answer is null)
+                return $"{disk.Node} does not accept being added: check that it is up, and runs this version.";
+            if (answer.DiskId != disk.DiskId || answer.IsLost || !mine.Equals(answer.Configuration))
+                return $"{disk.Node} is not ready to be added: it must reach a majority of {mine.Current}, and have an"
+                    + " empty data folder of its own.";
+        }
+        return null;
+    }
+
+    /// <returns>Why it is not the successor, as far as this node knows; null if it is.</returns>
+    private async Task<string?> DecideAsync(ClusterConfiguration mine, ClusterConfiguration next)
+    {
+        if (succession.Outdated(mine) is { IsEmpty: false } outdated) return Reconfiguration.Upgrade(outdated);
+        var chosen = await succession.DecideAsync(mine, next) ?? voters.Known;
+        if (next.Equals(chosen)) return null;
+        return mine.Equals(chosen)
+            ? $"No majority of {mine.Current} answered in time. That may still take effect: try again."
+            : "The voters were changed meanwhile: try again.";
+    }
+}

@@ -1,0 +1,33 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Cluster;
+
+/// <summary>The voters of the cluster as one node knows them, and its own place among them.</summary>
+/// <param name="Current">During a change, the voters from before it. Empty until a cluster is known.</param>
+/// <param name="Next">The voters after the change that is in progress; empty if none is.</param>
+/// <param name="Filling">The nodes whose disks are new and have not caught up, as far as this node knows.</param>
+/// <param name="Progress">Of the filling, then of the handover, 0 to 1; null if this node does not know.</param>
+/// <param name="Problem">What the change waits for, if it is not the filling or the handover.</param>
+public sealed record VoterStatus(
+    Standing Standing, long ConfigurationEpoch, NodeSet Current, NodeSet Next, NodeSet Filling, double? Progress,
+    string? Problem);
+
+/// <summary>What a node is to its cluster.</summary>
+public enum Standing
+{
+    /// <summary>It knows of no cluster yet.</summary>
+    Forming,
+    Voter,
+
+    /// <summary>A voter whose disk is new, and has not caught up yet.</summary>
+    Filling,
+
+    /// <summary>It is empty, and the cluster has no voter of its name.</summary>
+    NotAdded,
+
+    /// <summary>It was a voter. Its folder must be emptied before it is added again.</summary>
+    Removed,
+
+    /// <summary>The cluster has a voter of its name, but this disk is another one, or has lost something.</summary>
+    NoVote,
+}

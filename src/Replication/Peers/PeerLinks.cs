@@ -1,0 +1,80 @@
+using System.Collections.Immutable;
+
+namespace OrleansKv.Replication.Peers;
+
+/// <summary>The links to all other nodes of the cluster file, which may change while the node runs.</summary>
+/// <param name="own">The link to the replica of this process.</param>
+/// <param name="create">Takes a node and its address for peers.</param>
+internal sealed class PeerLinks(IReplicaLink own, Func<NodeId, string, PeerLink> create) : IAsyncDisposable
+{
+    private readonly Lock _gate = new();
+    private readonly List<Task> _closing = [];
+    private volatile Snapshot _current = new([], [own], new Dictionary<NodeId, string>());
+    private Action<PeerLink>? _started;
+    private bool _isDisposed;
+
+    /// <summary>In the order of their names.</summary>
+    public ImmutableArray<PeerLink> All => _current.Peers;
+
+    /// <summary>The link to the replica of this process, and then <see cref="All"/>.</summary>
+    public ImmutableArray<IReplicaLink> WithOwn => _current.WithOwn;
+
+    /// <returns>Null for this node, and for one without an address.</returns>
+    public PeerLink? Find(NodeId node)
+    {
+        foreach (var link in All) // for every forwarded change, so without a closure
+            if (link.Node == node)
+                return link;
+        return null;
+    }
+
+    /// <summary>Keeps the links whose addresses are unchanged, closes the others, and creates what is missing.</summary>
+    public void Set(IEnumerable<KeyValuePair<NodeId, string>> nodes)
+    {
+        var addresses = nodes.Where(node => node.Key != own.Node).ToDictionary();
+        lock (_gate)
+        {
+            if (_isDisposed) return;
+            var before = _current;
+            ImmutableArray<PeerLink> links =
+            [
+                .. addresses.OrderBy(node => node.Key).Select(node =>
+                    before.Addresses.Contains(node) ? Find(node.Key)! : create(node.Key, node.Value)),
+            ];
+            _current = new(links, [own, .. links], addresses);
+            _closing.RemoveAll(closing => closing.IsCompleted);
+            _closing.AddRange(before.Peers.Except(links).Select(link => link.DisposeAsync().AsTask()));
+            if (_started is not null) StartAll(links.Except(before.Peers));
+        }
+    }
+
+    /// <param name="started">Called for each link that is started, now or later.</param>
+    public void Start(Action<PeerLink> started)
+    {
+        lock (_gate)
+        {
+            _started = started;
+            StartAll(All);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        lock (_gate) _isDisposed = true;
+        foreach (var link in All) await link.DisposeAsync();
+        await Task.WhenAll(_closing);
+    }
+
+    private void StartAll(IEnumerable<PeerLink> links)
+    {
+        foreach (var link in links)
+        {
+            link.Start();
+            _started!(link);
+        }
+    }
+
+    private sealed record Snapshot(
+        ImmutableArray<PeerLink> Peers, ImmutableArray<IReplicaLink> WithOwn,
+        IReadOnlyDictionary<NodeId, string> Addresses);
+}

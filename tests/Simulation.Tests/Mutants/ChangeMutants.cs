@@ -1,0 +1,83 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Simulation.Shells;
+
+namespace OrleansKv.Simulation.Mutants;
+
+/// <summary>Wrong readings of the rules by which voters are changed (R71 to R78); simulated as whole hosts.</summary>
+internal static class ChangeMutants
+{
+    private const string BothSets = "Old.HasMajority(yes) && New.HasMajority(yes)";
+
+    public static IEnumerable<Mutant> All => [.. OfQuorums, .. OfDecisions, .. OfSeals, .. OfHandovers];
+
+    private static IEnumerable<Mutant> OfQuorums =>
+    [
+        In("both-sets", "the old voters decide alone", new(typeof(Quorum), "IsMet", BothSets, "Old.HasMajority(yes)")),
+        In("both-sets", "the new voters decide alone", new(typeof(Quorum), "IsMet", BothSets, "New.HasMajority(yes)")),
+        In("both-sets", "a majority of all old and new voters decides", new(
+            typeof(Quorum), "IsMet", BothSets, "new VoterSet(Old.Names | New.Names, Old.Replaced).HasMajority(yes)")),
+        In("both-sets", "a new disk counts among the old voters by its name", new(
+            typeof(VoterSet), "Counted", "Names - Replaced", "Names")),
+        Random("a term outlives its configuration", 500, new(
+            typeof(Proposer), "Begin", "|| _configuration != _tally.Quorum.ConfigurationEpoch", "")),
+    ];
+
+    private static IEnumerable<Mutant> OfDecisions =>
+    [
+        Random("a voter decides about the next configuration alone", 200, new(
+            typeof(Succession), "DecideAsync", "FixedQuorum.OfOld(cluster, quorum)",
+            "FixedQuorum.Of(cluster, Quorum.Of(NodeSet.Of(cluster.Self), quorum.ConfigurationEpoch))")),
+        In("unfinished-decision", "a successor is adopted before it is chosen", new(
+            typeof(Succession), "DecideAsync", "if (proposed.Entry?.Value is not { } value)",
+            "if ((proposed.Entry ?? replica.ReadLocal(KeyOf(current)))?.Value is not { } value)")),
+        In("used-disk", "one key decides about all configurations", new(
+            typeof(Succession), "DecideAsync", "KeyOf(current)", "KeyOf(current with { ConfigurationEpoch = 1 })")),
+        In("new-voters-die", "the new voters are asked about the next configuration too", new(
+            typeof(Succession), "DecideAsync", "FixedQuorum.OfOld(", "FixedQuorum.Of(")),
+        In("used-disk", "a removed disk is added again as it is", new(
+            typeof(Voters), "LoseVote", "_loss = reason;", "")),
+        In("late-cancel", "a new disk is only asked whether it is empty", new(
+            typeof(VoterChanges), "BeginAsync", "await InviteAsync(mine, next) ??", "")),
+    ];
+
+    private static IEnumerable<Mutant> OfSeals =>
+    [
+        In("rivals", "a handover seals nothing", new(
+            typeof(Acceptor), "OnSeal", "Ballot.Max(state.Seal, m.Ballot)", "state.Seal")),
+        In("rivals", "a seal is promised for absent keys only", new(
+            typeof(Acceptor), "Promised", "Ballot.Max(row?.Promised ?? state.Floor.Ballot, state.Seal)",
+            "row?.Promised ?? Ballot.Max(state.Floor.Ballot, state.Seal)")),
+        In("rivals", "a seal leaves out promises", new(
+            typeof(HandoverScan), "Highest", "[rows.Ballot,",
+            "[store.Heads(null, 1000).Select(head => head.Accepted).Max(),")),
+        In("rivals-erased", "a seal leaves out floors", new(
+            typeof(HandoverScan), "Highest", "state.Floor.Ballot,", "")),
+        In("rivals-share", "a seal leaves out share promises", new(
+            typeof(HandoverScan), "Highest", "state.Shares.Highest,", "")),
+    ];
+
+    private static IEnumerable<Mutant> OfHandovers =>
+    [
+        In("without-catch-up", "a handover skips deleted keys", new(
+            typeof(HandoverScan), "Page", "!head.Accepted.IsNone", "store.Read(head.Key)?.Entry?.Value != null")),
+        In("without-catch-up", "a handover skips system keys", new(
+            typeof(HandoverScan), "Page", "!head.Accepted.IsNone", "!head.Accepted.IsNone && !head.Key.IsSystem")),
+        In("without-catch-up", "a handover carries no revision floor", new(
+            typeof(Acceptor), "OnSeal", "row, m.Revision)", "row, 0)")),
+        In("without-catch-up", "the old voters alone prove a key", new(
+            typeof(Handover), "IsProven", "_quorum.IsMet(holders)", "_quorum.Old.HasMajority(holders)")),
+        In("without-catch-up", "a handover resumes where an earlier one has stopped", new(
+            typeof(ChangeDriver), "Restart", "= (mine, null, null, false)", "= (mine, _handover, null, false)")),
+        In("erase-then-cancel", "tombstones are erased while the voters are changed", new(
+            typeof(TombstoneEraser), "EraseAsync", "quorum.IsJoint ||", "")),
+    ];
+
+    private static Mutant In(string scenario, string name, Edit edit) =>
+        new(name, 1, edit) { Check = typeof(ChangeScenarios).FullName!, Theme = scenario };
+
+    private static Mutant Random(string name, int seeds, Edit edit) =>
+        new(name, seeds, edit) { Check = typeof(ShellRun).FullName!, Theme = "changes" };
+}

@@ -1,0 +1,271 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
+
+namespace OrleansKv.Simulation.Shells;
+
+/// <summary>
+/// What random trouble finds too rarely, or catch-up usually hides, of the rules by which voters are changed (R71 to
+/// R78). Each scenario passes with the rules as they are, and fails with some negative control.
+/// </summary>
+internal static class ChangeScenarios
+{
+    public static readonly IReadOnlyDictionary<string, (int Voters, Action<Stage> Play)> All =
+        new Dictionary<string, (int, Action<Stage>)>
+        {
+            ["rivals"] = (5, stage => Rivals(stage, Rivalry.OverValue)),
+            ["rivals-erased"] = (5, stage => Rivals(stage, Rivalry.Erased)),
+            ["rivals-share"] = (5, stage => Rivals(stage, Rivalry.UnderShareTerm)),
+            ["without-catch-up"] = (3, WithoutCatchUp),
+            ["both-sets"] = (3, BothSets),
+            ["erase-then-cancel"] = (3, EraseThenCancel),
+            ["used-disk"] = (3, UsedDisk),
+            ["late-cancel"] = (3, LateCancel),
+            ["new-voters-die"] = (1, NewVotersDie),
+            ["unfinished-decision"] = (5, UnfinishedDecision),
+            ["one-of-two"] = (2, OneOfTwo),
+        };
+
+    private enum Rivalry
+    {
+        OverValue,
+        Erased,
+        UnderShareTerm,
+    }
+
+    /// <returns>Null when every promise was kept, else what a reader needs to see why not.</returns>
+    public static string? CheckTheme(int seed, string name)
+    {
+        var plan = new ShellPlan(seed)
+        {
+            Voters = All[name].Voters,
+            Spares = All[name].Voters == 2 ? 0 : 3,
+            Keys = 3,
+            HasSystemKey = true,
+            HasFences = true,
+            Timing = new(Operation: 1500, Round: 300, Ping: 50, Suspicion: 400, CatchUp: 100, Grace: 1000),
+        };
+        var world = new ShellWorld(plan, null);
+        using var processor = new Processor();
+        world.Loop.Processor = processor;
+        try
+        {
+            All[name].Play(new(world));
+            return null;
+        }
+        catch (Violation violation)
+        {
+            return $"scenario {name}, after {world.Now} ms: {violation.Message}";
+        }
+        finally
+        {
+            foreach (var node in world.Nodes) node.Process?.Kill();
+        }
+    }
+
+    /// <summary>
+    /// A holds an unfinished write, and B a later one that was not made from it. Both are away while the other three
+    /// are exchanged. Then A's is copied and read, and B comes back (rule R74).
+    /// </summary>
+    private static void Rivals(Stage stage, Rivalry how)
+    {
+        var key = Enumerable.Range(0, 100).Select(i => Key.From($"r{i}"))
+            .First(key => stage.World.OwnerOf(key) == stage['B']);
+        if (how == Rivalry.OverValue) stage.Write('E', key, 1);
+        stage.Pass(1000);
+        var before = stage['E'].Disk.Content.Read(key)?.Entry ?? Entry.Unwritten(1, 0);
+        var (first, second) = (new Ballot(1000, stage['A'].Id, 1, 0), new Ballot(2000, stage['B'].Id, 1, 0));
+        stage.Deliver(new Request.Prepare(key, 1, first), "CDA");
+        stage.Deliver(Accept(first, 2), "A");
+        stage.Crash("A");
+        if (how == Rivalry.UnderShareTerm)
+        {
+            stage.Deliver(new Request.PrepareShare(1, second, Stage.Set("ABCDE")), "CDB");
+            second = second.TermOfKey(1);
+        }
+        else stage.Deliver(new Request.Prepare(key, 1, second), "CDB");
+        stage.Deliver(Accept(second, 3), "B");
+        stage.Crash("B");
+        if (how == Rivalry.Erased) stage.Deliver(new Request.Erase(key, 1, Ballot.None), "CD");
+        stage.ChangeTo('E', "ABFGH");
+        stage.Start("A");
+        stage.Pass(2000);
+        var read = stage.Read('F', key);
+        stage.Start("B");
+        stage.Pass(2000);
+        if (stage.Read('B', key) is var later && read is ReadResult.Found { Revision: var revision }
+            && later is ReadResult.Found found && found.Revision == revision && later != read)
+            throw new Violation(key, $"{read} was read, and then {later}");
+
+        Request.Accept Accept(Ballot term, int value)
+        {
+            var write = new Proposal(Change.Set(stage.World.NewId(), Attempt.ValueOf(value)), long.MaxValue);
+            return new(key, 1, term.Next(), Batch.Apply(before, [write]).Entry);
+        }
+    }
+
+    /// <summary>
+    /// The handover alone carries values, deletions, system keys and revisions, from the first key each time. A is away
+    /// with old values, and is a majority together with any new disk (rules R75 and R76).
+    /// </summary>
+    private static void WithoutCatchUp(Stage stage)
+    {
+        var (kept, deleted, erased, own) =
+            (stage.World.Keys[0], stage.World.Keys[1], stage.World.Keys[2], stage.World.Keys[3]);
+        foreach (var key in stage.World.Keys) stage.Write('B', key, 1);
+        var revision = stage.Write('B', erased, null);
+        stage.Until("it is erased", () => "ABC".All(name => stage[name].Disk.Content.Read(erased) is null));
+        stage.Crash("A");
+        stage.World.HidesChanges = true;
+        stage.ChangeTo('B', "ABCD");
+        stage.Write('B', kept, 2);
+        stage.Write('B', deleted, null);
+        stage.Write('B', own, 2);
+        stage.ChangeTo('B', "AEF");
+        if (stage.Write('E', erased, 2) <= revision) throw new Violation(erased, "a revision is used again");
+        stage.Crash("F");
+        stage.Start("A");
+        stage.Expect('A', kept, 2);
+        stage.Expect('A', deleted, null);
+        stage.Expect('A', own, 2);
+    }
+
+    /// <summary>Neither set decides alone, nor does a majority of their union, nor a new disk by its name (R71).</summary>
+    private static void BothSets(Stage stage)
+    {
+        var key = stage.World.Keys[0];
+        stage.Write('A', key, 1);
+        stage.World.HoldsHandovers = true;
+        stage.Begin('A', VoterChange.To(Stage.Set("CDE")));
+        stage.Write('A', key, 2);
+        ExpectNoQuorum('A', away: "DE");
+        ExpectNoQuorum('C', away: "AB");
+        stage.Cancel('A');
+        stage.UntilVoters("ABC");
+        stage['C'].LoseDisk();
+        stage.Start("C");
+        stage.Begin('A', new(Replace: Stage.Set("C")));
+        ExpectNoQuorum('A', away: "B");
+
+        void ExpectNoQuorum(char at, string away)
+        {
+            stage.Pass(1000);
+            stage.Crash(away);
+            if (stage.Ask(at, host => host.Store.Quorum.ReadAsync(key, host.Cluster.Deadline)) is ReadResult.Found)
+                throw new Violation(key, $"{at} reads without {away}");
+            stage.Start(away);
+            stage.Expect(at, key, 2);
+        }
+    }
+
+    /// <summary>C misses a delete, is being replaced, and gets its vote back when that is canceled (rule R77).</summary>
+    private static void EraseThenCancel(Stage stage)
+    {
+        var key = stage.World.Keys[0];
+        stage.Write('A', key, 1);
+        stage.Pass(500);
+        stage['C'].LoseDisk();
+        stage.Start("C");
+        stage.World.HoldsHandovers = true;
+        stage.Begin('A', new(Replace: Stage.Set("C")));
+        stage.Write('A', key, null);
+        stage.Pass(8000);
+        stage.Cancel('A');
+        stage.Crash("C");
+        stage['C'].Disk.PutBack();
+        stage.Start("C");
+        stage.UntilVoters("ABC");
+        stage.Crash("B");
+        stage.Expect('C', key, null);
+    }
+
+    /// <summary>A removed disk holds a value whose tombstone has been erased since (rule R73).</summary>
+    private static void UsedDisk(Stage stage)
+    {
+        var key = stage.World.Keys[0];
+        stage.Write('A', key, 1);
+        stage.ChangeTo('A', "AB");
+        stage.Write('A', key, null);
+        stage.Until("it is erased", () => "AB".All(name => stage[name].Disk.Content.Read(key) is null));
+        if (stage.TryBegin('A', new(Add: Stage.Set("C"))) is not null)
+        {
+            stage['C'].LoseDisk();
+            stage.Start("C");
+        }
+        stage.ChangeTo('A', "ABC");
+        stage.Crash("B");
+        stage.Expect('C', key, null);
+    }
+
+    /// <summary>
+    /// D is still in a change that was canceled, and that named E too. E is found empty for the next change, and then
+    /// meets only D: it must not go back to that change, in which it could copy D's old values (rule R73).
+    /// </summary>
+    private static void LateCancel(Stage stage)
+    {
+        stage.World.HoldsHandovers = true;
+        BeginWithoutE("ABCDE");
+        stage.Until("D votes", () => stage['D'].Host!.IsReady);
+        foreach (var other in "ABCEF") stage.World.Cut(stage['D'].Id, stage[other].Id);
+        stage.Cancel('A');
+        stage.UntilVoters("ABC");
+        stage.Start("E");
+        BeginWithoutE("ABCE");
+        stage.World.Heal();
+        foreach (var other in "ABCF")
+            foreach (var away in "DE")
+                stage.World.Cut(stage[away].Id, stage[other].Id);
+        stage.Start("E");
+        stage.Pass(2000);
+        if (stage['E'].Disk.Content.Configuration?.ConfigurationEpoch == 2)
+            throw new Violation(null, "E has joined a change that was canceled");
+
+        void BeginWithoutE(string target)
+        {
+            var (change, patience) = (VoterChange.To(Stage.Set(target)), TimeSpan.FromSeconds(5));
+            stage['A'].Process!.Run(() => _ = stage['A'].Host!.ChangeVotersAsync(change, patience));
+            stage.Until("the change begins", () => stage.Cluster.IsJoint);
+            stage.Crash("E");
+        }
+    }
+
+    /// <summary>The old voter cancels by itself, also after a restart (rules R72 and R76).</summary>
+    private static void NewVotersDie(Stage stage)
+    {
+        var key = stage.World.Keys[0];
+        stage.World.HoldsHandovers = true;
+        stage.Begin('A', VoterChange.To(Stage.Set("ABC")));
+        stage.Write('A', key, 1);
+        stage.Crash("ABC");
+        stage.Start("A");
+        stage.UntilVoters("A");
+        stage.Expect('A', key, 1);
+    }
+
+    /// <summary>A alone has accepted a successor, and the others choose another one meanwhile (rule R72).</summary>
+    private static void UnfinishedDecision(Stage stage)
+    {
+        foreach (var other in "BCDEFGH") stage.World.Cut(stage['A'].Id, stage[other].Id);
+        var (key, ballot) = (Succession.KeyOf(stage.Cluster), new Ballot(1, stage['A'].Id, 1, 1));
+        var next = Succession.Encode(stage.Cluster.Begin(Stage.Set("ABC"), new Dictionary<NodeId, Guid>()));
+        stage.Deliver(new Request.Accept(key, 0, ballot, new(0, 1, next, 0, 0, [])), "A");
+        stage.Pass(2000);
+        stage.Crash("A");
+        stage.ChangeTo('E', "CDE");
+        stage.World.Heal();
+        stage.Start("A");
+        stage.Until("A knows that it was removed", () => stage['A'].Host!.IsRemoved);
+    }
+
+    /// <summary>Of two voters, the one that is left replaces the disk of the other, also after a restart.</summary>
+    private static void OneOfTwo(Stage stage)
+    {
+        var key = stage.World.Keys[0];
+        stage.Write('B', key, 1);
+        stage['B'].LoseDisk();
+        stage.Crash("A");
+        stage.Start("AB");
+        stage.Begin('B', new(Replace: Stage.Set("B")));
+        stage.UntilVoters("AB");
+        stage.Expect('B', key, 1);
+    }
+}
