@@ -255,7 +255,7 @@ public sealed class ThreeHostsTests
     }
 
     [Fact]
-    public async Task A_cluster_file_with_fewer_nodes_than_the_disk_knows_ends_the_node()
+    public async Task A_cluster_file_with_fewer_nodes_than_the_disk_knows_makes_no_smaller_majority()
     {
         var (a, b) = (NodeId.Parse("A"), NodeId.Parse("B"));
         var id = Guid.NewGuid();
@@ -266,7 +266,8 @@ public sealed class ThreeHostsTests
                 id, 1, [new(a, cluster.Disks["A"].Identity.DiskId), new(b, id)]),
         });
         await cluster.StartAsync("A");
-        Assert.IsType<StartException>(Assert.Single(cluster.Fatal));
+        Assert.IsType<WriteResult.NotApplied>(await cluster.SetAsync("A", "k", "v"));
+        Assert.Contains("no address for the voter B", cluster["A"].Status.Problem, StringComparison.Ordinal);
     }
 
     private static Task CaughtUpAsync(TestCluster cluster, string at) => Poll.UntilAsync(

@@ -35,7 +35,8 @@ internal static class ShellThemes
             ["system-keys"] = SystemKeys,
             ["transactions"] = Transactions,
             ["transactions-and-clears"] = plan => Transactions(plan) with { Clear = 0.1, Retry = 0 },
-            ["transactions-and-nodes"] = plan => Transactions(Replaced(plan)),
+            ["transactions-and-nodes"] = plan =>
+                plan.Seed % 3 == 0 ? Transactions(Replaced(plan)) : Changing(Transactions(plan)),
             ["damaged"] = Damaged,
             ["new-keys"] = NewKeys,
             ["new-keys-replaced"] = plan =>

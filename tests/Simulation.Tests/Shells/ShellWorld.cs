@@ -38,8 +38,6 @@ internal sealed class ShellWorld : SimulatedWorld
 
     public TransactionHistory Transactions { get; }
     public ShellBackups Backups { get; }
-    public IReadOnlyList<ShellNode> Nodes { get; }
-    public IReadOnlyDictionary<NodeId, (string Http, string Peer)> Addresses { get; }
     public ShellChanger Changer { get; }
     public IReadOnlyList<ShellNode> Nodes => _nodes;
     public override int NodeCount => _nodes.Count;
