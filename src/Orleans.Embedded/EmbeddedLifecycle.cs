@@ -118,11 +118,11 @@ internal sealed class EmbeddedLifecycle(
     private async Task OutliveOthersAsync(CancellationToken timeout)
     {
         var others = new OtherSilos(
-            node.ClientOf(ProviderKeys.Application(ids.Value.ServiceId)), ProviderKeys.Cluster(ids.Value.ClusterId),
-            Self, time);
+            node.NewLocalClient(ProviderKeys.Application(ids.Value.ServiceId)),
+            ProviderKeys.Cluster(ids.Value.ClusterId), Self, time);
         try
         {
-            while (!IsDispensable && !node.IsStranded)
+            while (node.HasReplica && !IsDispensable && !node.IsStranded)
             {
                 var (awaited, running) = await others.CountAsync(timeout);
                 if (awaited == 0)

@@ -34,26 +34,25 @@ internal sealed class EmbeddedNode(
 
     private static readonly TimeSpan NoticePause = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long a token may be refused: the nodes of a new cluster store theirs within seconds.</summary>
-    private static readonly TimeSpan TokenTime = TimeSpan.FromSeconds(10);
-
-    /// <summary>A node that is down must not delay the answers of the others.</summary>
-    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(3);
-
     /// <summary>HTTP clients get 4 s of it. A disk that hangs would never let the replica close.</summary>
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(10);
 
     private readonly OrleansKvEmbeddedOptions _options = given.Value;
     private readonly ILogger _log = logs.CreateLogger<EmbeddedNode>();
     private readonly Lock _gate = new();
+    private readonly CancellationTokenSource _closing = new();
     private IKeyValueClient? _client;
+    private NodeChange? _change;
+    private Task _changing = Task.CompletedTask;
     private HostedNode? _node;
     private Exception? _failure;
-    private long? _refusedSince;
     private int _disposed;
 
-    /// <summary>False before the start, and for a silo that uses the replicas of others.</summary>
-    public bool HasReplica => _node is not null;
+    /// <summary>False before the start, for a silo that is no node, and once its node has been removed.</summary>
+    public bool HasReplica => _node is { Replica.Voters.Standing: not Standing.Removed };
+
+    /// <summary>Whether the providers use the HTTP ports of the nodes, and not a replica of this silo.</summary>
+    public bool UsesHttp => _options.Problem() is null && _options.UsesHttp(Here);
 
     public string? DataFolder => _options.DataFolder;
 
@@ -82,6 +81,10 @@ internal sealed class EmbeddedNode(
     /// <summary>What ended the host; null if nothing did.</summary>
     public Exception? Failure => EndsHost ? Volatile.Read(ref _failure) : null;
 
+    private string Application => ProviderKeys.Application(cluster.Value.ServiceId);
+
+    private Machine Here => field ??= Machine.Current();
+
     private bool EndsHost =>
         hosting.Value.BackgroundServiceExceptionBehavior == BackgroundServiceExceptionBehavior.StopHost;
 
@@ -103,12 +106,22 @@ internal sealed class EmbeddedNode(
     /// <param name="application">The same for all providers of a silo.</param>
     public IKeyValueClient ClientOf(string application)
     {
-#pragma warning disable RS0030 // jitter of retries, which no test has to repeat
         lock (_gate)
-            return _client ??= _options.DataFolder is null
+            return _client ??= UsesHttp
                 ? new HttpKeyValueClient(_options.ToClient(application), logs.CreateLogger<HttpKeyValueClient>())
-                : new LocalClient(this, application, _log, time, Random.Shared);
+                : NewLocalClient(application);
+    }
+
+#pragma warning disable RS0030 // jitter of retries, which no test has to repeat
+    public LocalClient NewLocalClient(string application) => new(this, application, _log, time, Random.Shared);
 #pragma warning restore RS0030
+
+    /// <summary>Whether any node that the client knows, from Nodes or from the cluster, has a majority.</summary>
+    public async Task<bool> IsAnyNodeReadyAsync(CancellationToken cancellation)
+    {
+        var asking = ClientOf(Application).GetStatusAsync(cancellation);
+        await ((Task)asking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return asking.IsCompletedSuccessfully && (await asking).Ready;
     }
 
     /// <summary>Returns when the store can be used.</summary>
@@ -119,13 +132,20 @@ internal sealed class EmbeddedNode(
             throw new OrleansConfigurationException($"The options of UseOrleansKv are not valid. {problem}");
         try
         {
-            if (_options.DataFolder is null)
+            var remote = new RemoteNodes(_options, time);
+            Func<Task<string?>> ask = () => remote.AskAsync(cancellation);
+            if (_options.IsNode(Here))
             {
-                await WaitAsync(() => AskNodesAsync(cancellation), cancellation);
-                return;
+                await OpenAsync(cancellation);
+                var change = _change = new(
+                    Host, _options, NewLocalClient(Application), ProviderKeys.Cluster(cluster.Value.ClusterId), _log,
+                    time);
+                _changing = ChangeAsync(change, _closing.Token);
+                if (!UsesHttp) ask = () => AskReplicaAsync(change);
             }
-            await OpenAsync(cancellation);
-            await WaitAsync(AskReplicaAsync, cancellation);
+            else if (Directory.Exists(DataFolder) && Directory.EnumerateFileSystemEntries(DataFolder).Any())
+                Log.UnusedFolder(_log, Path.GetFullPath(DataFolder));
+            await WaitAsync(ask, cancellation);
         }
         catch (Exception e)
         {
@@ -139,6 +159,7 @@ internal sealed class EmbeddedNode(
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0) return;
         siloStop.IsStoreGone = true;
+        await _closing.CancelAsync();
         try
         {
             await Task.Run(ReleaseAsync).WaitAsync(CloseTimeout, time); // it blocks while it waits for the disk
@@ -151,7 +172,9 @@ internal sealed class EmbeddedNode(
 
     private async Task ReleaseAsync()
     {
+        await _changing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_node is not null) await _node.DisposeAsync();
+        _closing.Dispose();
         (_client as IDisposable)?.Dispose();
     }
 
@@ -161,7 +184,7 @@ internal sealed class EmbeddedNode(
         for (var attempt = 1; ; attempt++)
             try
             {
-                await OpenAsync(_options.ToNode(Machine.Current()), cancellation);
+                await OpenAsync(_options.ToNode(Here), cancellation);
                 return;
             }
             catch (StartException e) when (e.MayPass && _options.HasAnyPort && attempt < PortAttempts)
@@ -181,13 +204,14 @@ internal sealed class EmbeddedNode(
         {
             var restore = new FirstRestore(options, _log, _ => { }, cancellation)
             {
-                Application = ProviderKeys.Application(cluster.Value.ServiceId),
+                Application = Application,
             };
             var (disk, noVote) = await NodeDisk.OpenAsync(options, restore);
             if (noVote is null) return (disk, null);
             // The store is one in memory. As a replacement it would never be filled, and the real disk would be void.
             disk.Dispose();
-            throw new StartException($"{noVote}.");
+            throw new StartException(
+                $"{noVote}. A node's letter is its place in Nodes: keep the place of a former node with \"\".");
         });
         var peer = options.Self.PeerListener;
         Log.Starting(_log, options.Node, peer.Text, Path.GetFullPath(options.DataFolder));
@@ -211,6 +235,7 @@ internal sealed class EmbeddedNode(
             if (time.GetElapsedTime(since) is var waited && waited >= notice)
             {
                 if (notice == FirstNotice) Log.Waiting(_log, missing);
+                else if (_change?.Missing is not null) Log.StillChanging(_log, (int)waited.TotalSeconds, missing);
                 else Log.StillWaiting(_log, (int)waited.TotalSeconds, missing);
                 notice = notice == FirstNotice ? NoticePause : waited + NoticePause;
             }
@@ -218,9 +243,29 @@ internal sealed class EmbeddedNode(
         }
     }
 
-    private async Task<string?> AskReplicaAsync()
+    /// <summary>A silo that has no other way to the store cannot outlive the removal of its node.</summary>
+    private async Task ChangeAsync(NodeChange change, CancellationToken cancellation)
+    {
+        try
+        {
+            await change.RunAsync(cancellation);
+        }
+        catch (Exception e) when (!cancellation.IsCancellationRequested)
+        {
+            Fail(e);
+            return;
+        }
+        var entry = _options.EntryOf(Host.Cluster.Self);
+        if (_options.Leaving.Contains(entry)) Log.Removed(_log, entry, Path.GetFullPath(DataFolder!));
+        else Fail(new StartException(
+            $"{entry} was removed from the store. Name it in Leaving, or replace it in Nodes with \"\". To add it "
+            + "again, empty its DataFolder and name it in Joining."));
+    }
+
+    private async Task<string?> AskReplicaAsync(NodeChange change)
     {
         if (Volatile.Read(ref _failure) is { } failure) throw new StartException(failure.Message, failure);
+        if (change.Missing is { } missing) return Host.NoVoteReason is null ? missing + Absent() : missing;
         if (Host.IsReady)
             return Host.Cluster.Level() >= FeatureLevel.Applications
                 ? null
@@ -235,49 +280,11 @@ internal sealed class EmbeddedNode(
     /// <summary>Users know the nodes by their addresses.</summary>
     private string Absent()
     {
-        var absent = Host.Cluster.Links.Skip(1).Where(link => !link.IsReachable)
-            .Select(link => $"{link.Node} ({_options.Nodes[link.Node.Number - 1]})").ToArray();
-        return absent.Length == 0 ? "" : $"; no answer from {string.Join(", ", absent)}";
-    }
-
-    /// <summary>
-    /// Asks every node, because each learns of a new cluster's token at its own time. A refusal that lasts is left to
-    /// the providers, which fail the start with it.
-    /// </summary>
-    private async Task<string?> AskNodesAsync(CancellationToken cancellation)
-    {
-        var answers = await Task.WhenAll(_options.ToClient(null).Nodes.Select(node => AskAsync(node, cancellation)));
-        _refusedSince = answers.Any(answer => answer.IsUnknownToken) ? _refusedSince ?? time.GetTimestamp() : null;
-        if (_refusedSince is { } since)
-            return time.GetElapsedTime(since) < TokenTime ? "the nodes do not know its Token" : null;
-        return answers.Any(answer => answer.Missing is null)
-            ? null
-            : string.Join("; ", answers.Select(answer => answer.Missing));
-    }
-
-    private async Task<(string? Missing, bool IsUnknownToken)> AskAsync(string node, CancellationToken cancellation)
-    {
-        var options = _options.ToClient(null);
-        options.Nodes.Clear();
-        options.Nodes.Add(node);
-        options.LearnNodes = false;
-        (options.Retry.Deadline, options.Retry.RefusedPatience) = (AskTimeout, TimeSpan.Zero);
-        using var client = new HttpKeyValueClient(options);
-        try
-        {
-            var status = await client.GetStatusAsync(cancellation);
-            return (!status.Ready ? status.Problem ?? $"{status.Node} is not ready"
-                : status.FeatureLevel < FeatureLevel.Applications ? "a new cluster needs all nodes"
-                : null, false);
-        }
-        catch (StoreUnavailableException e)
-        {
-            return (e.Message.TrimEnd('.'), false);
-        }
-        catch (KeyValueException e)
-        {
-            return (null, e is RequestRefusedException { Status: 401 } && _options.Token is not null);
-        }
+        var (voters, listed) = (Host.Cluster.Quorum.Members, _options.NodesOf(_options.Nodes));
+        var absent = Host.Cluster.Where(link => !link.IsReachable && link.Node != Host.Cluster.Self) & listed;
+        return (absent.IsEmpty ? "" : $"; no answer from {_options.Describe(absent)}")
+            + ((voters - listed).IsEmpty ? "" : $"; Nodes lacks {voters - listed}: to remove a node, keep it there "
+                + "and name it in Leaving");
     }
 
     /// <summary>The replica writes nothing more. Whether the host ends is as for a background service.</summary>

@@ -70,8 +70,9 @@ internal sealed class EmbeddedBackups(EmbeddedNode node) : IOrleansKvBackups
 
     private async Task<OrleansKvBackup> BackUpAsync(string path, CancellationToken cancellation)
     {
-        if (node.DataFolder is null)
-            throw new InvalidOperationException("This silo has no replica: write the backup in one with a DataFolder.");
+        if (node.UsesHttp)
+            throw new InvalidOperationException(
+                "This silo has no replica, or is leaving: write the backup in one that is a node, with a DataFolder.");
         var cluster = node.Host.ClusterId ?? throw new InvalidOperationException("The silo has not started yet.");
         var header = await node.Engine.BackupAsync(Application, new PartFile(path), cluster, true, cancellation);
         return new(header.Totals.Keys, header.Started, header.IsSnapshot);

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Embedded;
 
@@ -51,4 +52,36 @@ internal static partial class Log
         "The ClusterId is 'default', which Orleans clients of this store refuse. Set it in ClusterOptions, while all"
         + " silos are stopped: states and reminders are kept")]
     public static partial void DefaultClusterId(ILogger log);
+
+    [LoggerMessage(770, LogLevel.Information, "The change of the nodes is not complete: {State}")]
+    public static partial void ChangePending(ILogger log, string state);
+
+    [LoggerMessage(771, LogLevel.Information,
+        "The change of the nodes is complete: the store is on {Nodes}. Joining and Leaving are no longer needed")]
+    public static partial void ChangeComplete(ILogger log, string nodes);
+
+    [LoggerMessage(772, LogLevel.Warning, "{Count} nodes survive no more failures than {Fewer}: use an odd number")]
+    public static partial void EvenNodes(ILogger log, int count, int fewer);
+
+    [LoggerMessage(773, LogLevel.Warning,
+        "Nodes lacks {Nodes}, which the store still counts as down. To remove a node, keep it in Nodes and name it in"
+        + " Leaving")]
+    public static partial void UnlistedNodes(ILogger log, NodeSet nodes);
+
+    [LoggerMessage(774, LogLevel.Warning,
+        "The store has no replica on {Nodes}. To add a node, name it in Joining, and start it with an empty folder")]
+    public static partial void NodesWithoutVote(ILogger log, string nodes);
+
+    [LoggerMessage(775, LogLevel.Information,
+        "{Node} was removed from the store. Delete {Data} once the remaining nodes have logged that the change is"
+        + " complete")]
+    public static partial void Removed(ILogger log, string node, string data);
+
+    [LoggerMessage(776, LogLevel.Warning, "The silo has waited {Seconds} s for the store: {Missing}")]
+    public static partial void StillChanging(ILogger log, int seconds, string missing);
+
+    [LoggerMessage(777, LogLevel.Warning,
+        "This silo is not in Nodes and holds no replica, but {Data} is not empty. If it should be a node, correct Nodes"
+        + " or Self; if its node was removed, delete the folder")]
+    public static partial void UnusedFolder(ILogger log, string data);
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using OrleansKv;
 using OrleansKv.Client;
+using OrleansKv.Consensus;
 using OrleansKv.Embedded;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
@@ -11,15 +12,32 @@ namespace Orleans.Configuration;
 /// <summary>The store inside the silos of an application. All silos may have the same options.</summary>
 public sealed class OrleansKvEmbeddedOptions
 {
+    /// <summary>The letters A to Z.</summary>
+    private const int Places = 26;
+
     /// <summary>
     /// The silos that hold a replica, as "host:port": one to seven, usually three. The port is one that only the
-    /// replicas use. The list has the same order on all silos; addresses may change later, their number may not. A
-    /// single node may have the port 0, for any free one.
+    /// replicas use. The list has the same order on all silos, and "" keeps the place of a node that was removed.
+    /// Addresses may change at any time; the nodes themselves change only by <see cref="Joining"/> and
+    /// <see cref="Leaving"/>. A single node may have the port 0, for any free one.
     /// </summary>
     public IList<string> Nodes { get; } = [];
 
     /// <summary>
+    /// The entries of <see cref="Nodes"/> that are added to a store that exists. Their silos start with empty folders,
+    /// and wait until they have the data. An entry that is a node already is ignored.
+    /// </summary>
+    public IList<string> Joining { get; } = [];
+
+    /// <summary>
+    /// The entries of <see cref="Nodes"/> that are removed from the store, once their silos have been started with this
+    /// option or have been down for 10 s. Such a silo runs grains only if it has <see cref="HttpPort"/>.
+    /// </summary>
+    public IList<string> Leaving { get; } = [];
+
+    /// <summary>
     /// The entry of <see cref="Nodes"/> that is this silo. Null: the one with the name or an address of this machine.
+    /// With <see cref="HttpPort"/>, a silo that is not in the list holds no replica.
     /// </summary>
     public string? Self { get; set; }
 
@@ -71,17 +89,27 @@ public sealed class OrleansKvEmbeddedOptions
     /// <summary>A node that is alone needs no known port.</summary>
     internal bool HasAnyPort => Nodes is [{ } only] && only.EndsWith(":0", StringComparison.Ordinal);
 
+    private IEnumerable<string> Entries => Nodes.Where(node => node is not "");
+
     /// <returns>What is wrong, and what to do about it; null if nothing is.</returns>
     internal string? Problem() => this switch
     {
-        { Nodes.Count: 0 or > Limits.Voters } =>
-            $"Nodes has {Nodes.Count} entries: name 1 to {Limits.Voters} silos as host:port, usually three.",
-        _ when Nodes.Any(node => node is null || !ListenAddress.TryParse(WithPort(node), out _, out _)) =>
+        { Nodes.Count: > Places } => $"Nodes has {Nodes.Count} entries: it has room for {Places}, and one that is "
+            + "empty may be used again.",
+        _ when Entries.Any(node => node is null || !ListenAddress.TryParse(WithPort(node), out _, out _)) =>
             $"Nodes is {string.Join(", ", Nodes)}: write each as host:port, such as app-0:4100. Only a single node "
             + "may have the port 0.",
-        _ when Nodes.Distinct(StringComparer.OrdinalIgnoreCase).Count() < Nodes.Count =>
+        _ when Entries.Distinct(StringComparer.OrdinalIgnoreCase).Count() < Entries.Count() =>
             $"Nodes is {string.Join(", ", Nodes)}: name each once.",
-        { Self: { } self } when !Nodes.Contains(self) => $"Self is '{self}': use one of {string.Join(", ", Nodes)}.",
+        _ when Joining.Concat(Leaving).Except(Entries).ToArray() is [var stranger, ..] =>
+            $"'{stranger}' is in Joining or Leaving, but not in Nodes: use {string.Join(", ", Entries)}.",
+        _ when Joining.Intersect(Leaving).FirstOrDefault() is { } both =>
+            $"'{both}' is in both Joining and Leaving: take it out of one.",
+        _ when Entries.Except(Leaving).Count() is (0 or > Limits.Voters) and var count =>
+            $"Nodes has {count} entries{(Leaving.Count > 0 ? " that are not in Leaving" : "")}: name 1 to "
+            + $"{Limits.Voters} silos as host:port, usually three.",
+        { Self: { } self, HttpPort: null } when !Entries.Contains(self) =>
+            $"Self is '{self}': use one of {string.Join(", ", Entries)}, or set HttpPort if it is no node.",
         { DataFolder: null, HttpPort: null } or { DataFolder: null, Self: not null } or { DataFolder: "" } =>
             "DataFolder is missing: name a folder on a disk that outlives the process. A silo without a replica has "
             + "neither DataFolder nor Self, and needs HttpPort.",
@@ -98,16 +126,25 @@ public sealed class OrleansKvEmbeddedOptions
         _ => null,
     };
 
+    /// <summary>Without HttpPort a silo has no other way to the store, so it must be one.</summary>
+    internal bool IsNode(Machine machine) => DataFolder is not null && (HttpPort is null || !Here(machine).IsEmpty);
+
+    /// <summary>Whether the silo is no node, or is about to lose its replica and can do without.</summary>
+    internal bool UsesHttp(Machine machine) => !IsNode(machine)
+        || (HttpPort is not null && (CertificateFolder is null || Token is not null)
+            && !(Here(machine) & NodesOf(Leaving)).IsEmpty);
+
     /// <summary>The options of this silo's node.</summary>
     /// <exception cref="StartException">It is not clear which node this is, or it cannot be secured.</exception>
     internal NodeOptions ToNode(Machine machine)
     {
-        var nodes = Addresses();
-        var here = nodes.Where(node => Self is null ? machine.IsHere(node.Value.PeerHost) : EntryOf(node.Key) == Self);
-        if (here.ToArray() is not [var (self, address)])
+        var (nodes, here) = (Addresses(), Here(machine));
+        if (here.ToArray() is not [var self])
             throw new StartException(
-                $"{(here.Any() ? "several" : "none")} of {string.Join(", ", Nodes)} are on this machine, "
-                + $"{machine.Name}: set Self to the entry of this silo, or leave out DataFolder if it has no replica");
+                $"{(here.IsEmpty ? "none" : "several")} of {string.Join(", ", Entries)} are on this machine, "
+                + $"{machine.Name}: set Self to the entry of this silo"
+                + (here.IsEmpty ? ", or HttpPort if it is no node" : ", or leave out DataFolder if it is no node"));
+        var address = nodes[self];
         if (HttpPort is not null && CertificateFolder is null && !Insecure
             && !IPAddress.IsLoopback(address.HttpListener.EndPoint.Address))
             throw new StartException(
@@ -140,18 +177,30 @@ public sealed class OrleansKvEmbeddedOptions
         .Select(node => (node.Key, At: ofReplicas ? node.Value.PeerListener : node.Value.HttpListener))
         .ToDictionary(node => node.Key, node => new DnsEndPoint(node.At.Host.Trim('[', ']'), node.At.Port));
 
-    internal string EntryOf(NodeId node) => Nodes[node.Number - 1];
+    /// <returns>Empty if the list has none.</returns>
+    internal string EntryOf(NodeId node) => Nodes.ElementAtOrDefault(node.Number - 1) ?? "";
+
+    internal NodeSet NodesOf(IEnumerable<string> entries) =>
+        NodeSet.Of(entries.Where(entry => entry is not "").Select(entry => At(Nodes.IndexOf(entry))));
+
+    /// <summary>Users know the nodes by their addresses.</summary>
+    internal string Describe(NodeSet nodes) => string.Join(
+        ", ", nodes.ToArray().Select(node => EntryOf(node) is "" ? $"{node}" : $"{node} ({EntryOf(node)})"));
+
+    /// <summary>The nodes are called A, B, C and so on, in the order of the list.</summary>
+    private static NodeId At(int place) => new((byte)(place + 1));
+
+    private NodeSet Here(Machine machine) => NodesOf(Entries.Where(entry =>
+        Self is null ? machine.IsHere(new NodeAddress("", WithPort(entry)).PeerHost) : entry == Self));
 
     private string WithPort(string entry) => HasAnyPort ? $"{entry[..^1]}{FreePort.Find()}" : entry;
 
-    /// <summary>The nodes are called A, B, C and so on, in the order of the list.</summary>
     private Dictionary<NodeId, NodeAddress> Addresses()
     {
-        var peers = Nodes.Select(node => new ListenAddress("peer", WithPort(node))).ToArray();
-        return peers.Index().ToDictionary(
-            node => new NodeId((byte)(node.Index + 1)),
-            node => new NodeAddress(
-                HttpPort is { } first ? $"{node.Item.Host}:{first + node.Item.Port - peers[0].Port}" : "",
-                node.Item.Text));
+        var peers = Entries.Select(entry => (At(Nodes.IndexOf(entry)), new ListenAddress("peer", WithPort(entry))))
+            .ToArray<(NodeId Node, ListenAddress Peer)>();
+        return peers.ToDictionary(node => node.Node, node => new NodeAddress(
+            HttpPort is { } first ? $"{node.Peer.Host}:{first + node.Peer.Port - peers[0].Peer.Port}" : "",
+            node.Peer.Text));
     }
 }

@@ -25,6 +25,8 @@ internal sealed class StoreEnd(
     /// <summary>How long after the host's timeout a silo may still try to record its stop.</summary>
     private static readonly TimeSpan Overtime = TimeSpan.FromSeconds(3);
 
+    private static readonly TimeSpan AskTime = TimeSpan.FromSeconds(2);
+
     private readonly Dictionary<NodeId, long> _refusingSince = [];
 
     /// <summary>Keeps <see cref="SiloStop.IsStoreGone"/> current until it is canceled.</summary>
@@ -49,15 +51,22 @@ internal sealed class StoreEnd(
             _refusingSince.Clear();
             return false;
         }
+        if (!node.HasReplica && !node.UsesHttp) return true; // it was removed
         var nodes = options.Value.Endpoints(ofReplicas: node.HasReplica);
         var ports = await Task.WhenAll(nodes.Select(async other =>
             (other.Key, State: await ProbeAsync(other.Key, other.Value, cancellation))));
-        return nodes.Count - ports.Count(port => IsGone(port.Key, port.State)) < Quorum.MajorityOf(nodes.Count);
+        var left = NodeSet.Of(ports.Where(port => !IsGone(port.Key, port.State)).Select(port => port.Key));
+        if (node.HasReplica) return !node.Host.Cluster.Quorum.IsMet(left);
+        if (left.Count >= Quorum.MajorityOf(nodes.Count)) return false;
+        // The nodes may have changed since the list was written.
+        using var patience = new CancellationTokenSource(AskTime, time);
+        return !await node.IsAnyNodeReadyAsync(patience.Token);
     }
 
     /// <summary>A node that answers without a vote is of no more use than one that refuses connections.</summary>
     private async Task<PortState> ProbeAsync(NodeId other, EndPoint address, CancellationToken cancellation) =>
-        node.HasReplica && node.Host.Cluster.Links.First(each => each.Node == other) is { IsReachable: true } link
+        node.HasReplica
+        && node.Host.Cluster.Links.FirstOrDefault(each => each.Node == other) is { IsReachable: true } link
             ? link.IsVoting ? PortState.Open : PortState.Refused
             : await Ports.ProbeAsync(address, cancellation);
 

@@ -55,6 +55,8 @@ internal static class ProviderKeys
 
     public static string Lease(string cluster, SiloAddress silo) => Leases(cluster) + silo.ToParsableString();
 
+    public static string Leaving(string cluster, NodeId node) => $"{cluster}leaving/{node}";
+
     public static string Directory(string cluster) => $"{cluster}directory/";
 
     public static string Of(GrainId grain) => $"{Part(grain.Type.AsSpan())}/{Part(grain.Key.AsSpan())}";

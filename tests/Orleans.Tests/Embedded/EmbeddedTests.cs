@@ -187,7 +187,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
     }
 
     /// <summary>The grain writes only when its silo has renewed its lease more often than an idle one may.</summary>
-    [Fact]
+    [LongFact]
     public async Task The_last_replica_stays_until_a_silo_that_keeps_running_has_written_its_last_states()
     {
         var further = Build(0, 1, o => (o.Self, o.DataFolder, o.HttpPort) = (null, null, _ports + 3));
