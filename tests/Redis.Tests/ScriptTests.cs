@@ -96,7 +96,8 @@ public sealed class ScriptTests : RespTest
 
     [Fact]
     public async Task A_script_that_is_nested_too_deeply_to_compile_is_refused() => Assert.StartsWith(
-        "-ERR Error compiling script", await EvalAsync(null, $"return {new string('(', 5000)}1{new string(')', 5000)}"));
+        "-ERR Error compiling script",
+        await EvalAsync(null, $"return {new string('(', 5000)}1{new string(')', 5000)}"));
 
     private async Task<string> EvalAsync(RespClient? client, string script)
     {

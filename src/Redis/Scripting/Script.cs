@@ -60,7 +60,7 @@ internal sealed record Script(string Digest, Prototype Code, int Length, bool Is
         List<int> lines = [.. function.LineInfo];
         for (var at = 0; at < function.Code.Length; at++)
         {
-            // The main function cannot recurse, and without a tail call an error still knows its line.
+            // The main function cannot call itself, and without a tail call an error still knows its line.
             if (code[at] is { OpCode: OpCode.TailCall } tail && function.LineDefined == 0)
                 code[at] = Instruction.CreateABC(OpCode.Call, tail.A, tail.B, 0);
             if (code[at] is not { OpCode: OpCode.Concat, A: var result, B: var first, C: var last }) continue;

@@ -20,7 +20,8 @@ internal sealed class ScriptBudget(ScriptLimits limits, TimeProvider time)
         if ((_steps += steps) > limits.Steps) throw Exceeded($"took more than {limits.Steps:N0} steps");
         if (GC.GetAllocatedBytesForCurrentThread() - _allocated + bytes > limits.Bytes)
             throw Exceeded($"allocated more than {limits.Bytes >> 20} MiB");
-        if (time.GetElapsedTime(_began) > limits.Time) throw Exceeded($"ran for more than {limits.Time.TotalMilliseconds} ms");
+        if (time.GetElapsedTime(_began) > limits.Time)
+            throw Exceeded($"ran for more than {limits.Time.TotalMilliseconds} ms");
     }
 
     /// <summary>Before a string of this length is built.</summary>
