@@ -6,7 +6,20 @@ namespace OrleansKv.Client;
 public static class TransactionCalls
 {
     /// <summary>Rounds before an update gives up. Each was lost to another client, so the keys make progress.</summary>
-    private const int Rounds = 1000;
+    private const int Rounds = 100;
+
+    /// <summary>
+    /// The longest pause after each lost round, in lengths of that round. Without pauses, clients on few keys spend the
+    /// keys' time on comparisons that fail. The pauses shrink again, so that a client that has lost often comes first.
+    /// </summary>
+    private static readonly int[] Pauses = [4, 16, 32, 16, 8];
+
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
+
+#pragma warning disable RS0030 // a pause against other processes, which no test has to repeat
+    private static readonly TimeProvider Time = TimeProvider.System;
+    private static readonly Random Jitter = Random.Shared;
+#pragma warning restore RS0030
 
     /// <summary>As <see cref="IKeyValueClient.TryTransactAsync"/>, but throws if neither list was run.</summary>
     /// <returns>Its Succeeded says which one.</returns>
@@ -59,13 +72,13 @@ public static class TransactionCalls
 
     /// <summary>
     /// Reads keys, lets the function compute changes, and commits them if none of the keys has changed meanwhile.
-    /// Otherwise it calls the function again with the new values.
+    /// Otherwise it pauses for a moment, and calls the function again with the new values.
     /// </summary>
     /// <param name="keys">Those that the function may read. It may also write others.</param>
     /// <param name="update">
     /// May be called several times, so it must not have side effects. If it throws, nothing is written.
     /// </param>
-    /// <exception cref="ConditionFailedException">A thousand rounds were lost to other changes.</exception>
+    /// <exception cref="ConditionFailedException">A hundred rounds were lost to other changes.</exception>
     /// <exception cref="OutcomeUnknownException">The changes may have been committed, or may still be.</exception>
     public static Task UpdateManyAsync(
         this IKeyValueClient client, IEnumerable<string> keys, Action<TransactionDraft> update,
@@ -91,22 +104,35 @@ public static class TransactionCalls
         ArgumentNullException.ThrowIfNull(update);
         if (typeof(T).IsAssignableTo(typeof(Task)))
             throw new ArgumentException("The function must not be asynchronous: await beforehand.", nameof(update));
-        BatchOperation.Get[] gets = [.. GetsOf(keys).Distinct()];
-        var entries = await GetManyAsync(client, gets.Select(get => get.Key), cancellationToken).ConfigureAwait(false);
-        for (var round = 1; ; round++)
+        string[] names = [.. GetsOf(keys).Select(get => get.Key).Distinct()];
+        IReadOnlyList<KeyEntry?> before = [];
+        for (var round = 0; ; round++)
         {
-            var draft = new TransactionDraft(client, gets.Zip(entries).ToDictionary(k => k.First.Key, k => k.Second));
+            var began = Time.GetTimestamp();
+            var entries = await GetManyAsync(client, names, cancellationToken).ConfigureAwait(false);
+            if (round == Rounds) throw Conflict(names, before, entries);
+            var draft = new TransactionDraft(client, names.Zip(entries).ToDictionary());
             var computed = update(draft);
-            if (draft.End() is not { } transaction) return computed;
-            // A conflict returns the new values, which saves the next round its read.
-            var result = await TransactAsync(client, transaction.Else(gets), cancellationToken).ConfigureAwait(false);
-            if (result.Succeeded) return computed;
-            var before = entries;
-            entries = EntriesOf(gets, result);
-            if (round < Rounds) continue;
-            var changed = Enumerable.Range(0, gets.Length).First(i => entries[i]?.Revision != before[i]?.Revision);
-            throw new ConditionFailedException(gets[changed].Key, entries[changed]?.Revision);
+            if (draft.End() is not { } transaction
+                || (await TransactAsync(client, transaction, cancellationToken).ConfigureAwait(false)).Succeeded)
+                return computed;
+            before = entries;
+            await Task.Delay(Pause(round, Time.GetElapsedTime(began)), Time, cancellationToken).ConfigureAwait(false);
         }
+    }
+
+    /// <param name="took">The round that was lost; it takes longer the more clients compete.</param>
+    private static TimeSpan Pause(int round, TimeSpan took)
+    {
+        var longest = Math.Min((took * Pauses[Math.Min(round, Pauses.Length - 1)]).Ticks, LongestPause.Ticks);
+        return TimeSpan.FromTicks(Jitter.NextInt64(longest + 1));
+    }
+
+    private static ConditionFailedException Conflict(
+        string[] keys, IReadOnlyList<KeyEntry?> before, IReadOnlyList<KeyEntry?> now)
+    {
+        var changed = Enumerable.Range(0, keys.Length).FirstOrDefault(i => now[i]?.Revision != before[i]?.Revision);
+        return new(keys[changed], now[changed]?.Revision);
     }
 
     private static BatchOperation.Get[] GetsOf(IEnumerable<string> keys)

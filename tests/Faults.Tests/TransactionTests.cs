@@ -16,7 +16,7 @@ public sealed class TransactionTests(ITestOutputHelper output)
 
     [LongFact]
     public Task They_also_do_with_silos_and_each_node_as_the_victim() =>
-        RunAsync(hasSilos: true, rounds: 3, served: 30);
+        RunAsync(hasSilos: true, rounds: 3, served: 15);
 
     private async Task RunAsync(bool hasSilos, int rounds, int served)
     {

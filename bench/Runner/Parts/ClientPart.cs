@@ -23,7 +23,8 @@ internal static class ClientPart
         var turn = TimeSpan.FromSeconds(options.Seconds);
         await ComparePutsAsync(store, options, turn);
         using var all = new Group(store, Clients, o => o.PreferOwner = false);
-        await all.RunAsync(turn, IncrementsAsync); // compiles the path
+        using (var few = new Group(store, 3, o => o.PreferOwner = false))
+            await few.RunAsync(TimeSpan.FromSeconds(options.WarmSeconds / 8.0), UpdateAsync); // compiles the path
         Console.WriteLine($"  transfers by increments: {await all.RunAsync(2 * turn, IncrementsAsync)}");
         Console.WriteLine($"  transfers by UpdateManyAsync: {await all.RunAsync(2 * turn, UpdateAsync)}");
         var victim = store.Servers.Last();
