@@ -76,7 +76,7 @@ public interface IKeyValueClient
         CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Compares keys, and carries out one of two lists of operations, atomically and strictly serializably. The methods
+    /// Compares keys, and carries out one of two lists of operations, atomically and at one instant. The methods
     /// of <see cref="TransactionCalls"/> are built on it.
     /// </summary>
     /// <exception cref="ArgumentException">It cannot be sent; the message says why.</exception>

@@ -17,6 +17,7 @@ public class Unused
     /// <summary>Members that only tests use, and why they need them.</summary>
     private static readonly Dictionary<string, string> Exceptions = new()
     {
+        ["OrleansKv.Client.HttpKeyValueClient.View"] = "shows which nodes a client has learned",
         ["OrleansKv.Consensus.Proposer.TakeEffects"] = "shows all effects of a step at once",
         ["OrleansKv.Engine.WorkLimit.Limit"] = "shows that the limit of the work in progress recovers",
         ["OrleansKv.Replication.Background.ExpiryQueue.Count"] = "shows that the queue stays within its bound",

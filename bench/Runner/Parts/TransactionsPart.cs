@@ -3,7 +3,7 @@ using OrleansKv.Runner.Systems;
 
 namespace OrleansKv.Runner.Parts;
 
-/// <summary>Transactions that write two keys, and that read 16, beside etcd's Txn over gRPC, in turns.</summary>
+/// <summary>Transactions that write two keys, and that read 16, beside those of etcd over gRPC, in turns.</summary>
 internal static class TransactionsPart
 {
     public static async Task RunAsync(Options options)

@@ -66,7 +66,7 @@ internal sealed class ContextServers : IMoreServers
         _attempts.Dispose();
     }
 
-    private void Save(NodeView view)
+    private void Save(KnownNodes view)
     {
         if (_path is null || view.Source is null || !IsStale) return;
         _saved = _attempts.Time.GetUtcNow();

@@ -41,7 +41,7 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IDispos
     /// <inheritdoc/>
     public JsonSerializerOptions Json => _options.Json;
 
-    internal NodeView View => _pool.View;
+    internal KnownNodes View => _pool.View;
 
     ILogger IChangeClient.Logger => _pool.Logger;
 

@@ -59,7 +59,7 @@ internal sealed class NodePool : IDisposable
     /// <summary>The node to try first.</summary>
     public Server Current => _servers[0];
 
-    public NodeView View => _directory?.View ?? NodeView.Empty;
+    public KnownNodes View => _directory?.View ?? KnownNodes.Empty;
 
     /// <param name="changed">The key of a change, whose owner is tried first.</param>
     public async Task<RetryResult<KvReply>> SendAsync(
@@ -131,7 +131,7 @@ internal sealed class NodePool : IDisposable
     }
 
     /// <summary>The client stays with its node while that serves. Given addresses are never dropped.</summary>
-    private void Update(NodeView view)
+    private void Update(KnownNodes view)
     {
         Server[] before, learned = [.. view.Known.Except(_given)];
         lock (_gate)

@@ -14,7 +14,7 @@ namespace OrleansKv.Client;
 /// </remarks>
 /// <param name="given">The addresses of the user.</param>
 /// <param name="changed">Called after each new view, by one thread at a time.</param>
-internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> given, Action<NodeView> changed)
+internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> given, Action<KnownNodes> changed)
     : IDisposable
 {
     /// <summary>An idle client must see new nodes before the old ones are gone.</summary>
@@ -33,7 +33,7 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Node> _nodes = [];
     private readonly TimeProvider _time = attempts.Time;
-    private volatile NodeView _view = NodeView.Empty;
+    private volatile KnownNodes _view = KnownNodes.Empty;
     private ClusterStatus? _status;
     private Server? _source;
     private Server? _doubted;
@@ -43,7 +43,7 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
     private long? _began;
     private volatile bool _isDisposed;
 
-    public NodeView View => _view;
+    public KnownNodes View => _view;
 
     /// <summary>Whether it is the status of a cluster that has been formed.</summary>
     public static bool IsComplete([NotNullWhen(true)] ClusterStatus? status) =>

@@ -5,11 +5,11 @@ namespace OrleansKv.Client;
 /// <param name="Known">The voters that have answered this client at their own addresses.</param>
 /// <param name="Ready">Those of them that serve.</param>
 /// <param name="Lost">The addresses of the nodes that the others do not reach.</param>
-internal sealed record NodeView(
+internal sealed record KnownNodes(
     ClusterStatus? Status, IReadOnlyList<Server> Known, IReadOnlyDictionary<NodeId, Server> Ready,
     HashSet<string> Lost)
 {
-    public static readonly NodeView Empty = new(null, [], new Dictionary<NodeId, Server>(), []);
+    public static readonly KnownNodes Empty = new(null, [], new Dictionary<NodeId, Server>(), []);
 
     private readonly NodeId[] _owners =
         [.. (Status?.Owners ?? []).Where(name => NodeId.TryParse(name, out _)).Select(NodeId.Parse)];
