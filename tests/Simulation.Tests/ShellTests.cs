@@ -127,7 +127,8 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
     [InlineData("backups", 8)]
     [InlineData("cleared-backups", 6)]
     [InlineData("transaction-backups", 6)]
-    [InlineData("replaced-backups", 4)]
+    [InlineData("changing-backups", 5)]
+    [InlineData("replaced-backups", 3)]
     public void Every_backup_of_whole_hosts_is_one_instant(string theme, int seeds)
     {
         var (complete, disputed) = (0, 0);

@@ -19,6 +19,7 @@ internal static class ShellThemes
             ["backups"] = Backups,
             ["cleared-backups"] = plan => Backups(plan) with { Clear = 0.03, Floors = true },
             ["transaction-backups"] = plan => Transactions(plan) with { BackupEvery = 100 },
+            ["changing-backups"] = plan => Backups(Changes(plan)) with { Keys = 4, ThinkTime = 100 },
             ["replaced-backups"] = plan => Backups(Replaced(plan)) with { Keys = 3, Clients = 3, ThinkTime = 100 },
             ["missed"] = Missed,
             ["clears"] = Clears,
