@@ -80,7 +80,8 @@ internal sealed class NodeChange(
         NodeSet inUse = default;
         try
         {
-            if (remove.Contains(Self)) await store.TrySetAsync(KeyOf(Self), Value.FromText(""), Announced, cancellation);
+            if (remove.Contains(Self))
+                await store.TrySetAsync(KeyOf(Self), Value.FromText(""), Announced, cancellation);
             foreach (var node in remove.ToArray().Where(node => !IsAbsent(node)))
                 if (await store.TryGetAsync(KeyOf(node), null, cancellation) is not ReadResult.Found)
                     inUse = inUse.With(node);

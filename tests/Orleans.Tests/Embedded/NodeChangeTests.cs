@@ -8,8 +8,8 @@ using OrleansKv.Embedded;
 namespace OrleansKv.Providers.Tests.Embedded;
 
 /// <summary>
-/// Joining and Leaving, with all silos in this process. A silo is a letter, and a deployment is its three lists, such as
-/// "ABC +BC" or "_BC -B", where "_" is an empty entry.
+/// Joining and Leaving, with all silos in this process. A silo is a letter, and a deployment is its three lists,
+/// such as "ABC +BC" or "_BC -B", where "_" is an empty entry.
 /// </summary>
 public sealed class NodeChangeTests : IAsyncLifetime, ILoggerProvider
 {
