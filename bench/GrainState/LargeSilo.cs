@@ -86,10 +86,10 @@ internal sealed class LargeSilo(IServiceProvider services)
             case "read":
                 return await blob.CheckAsync();
             case "interrupt":
-                var before = await CountAsync("_chunks/");
+                var before = await CountGenerationsAsync();
                 blob.WriteAsync(number).Ignore();
-                await UntilAsync(async () => await CountAsync("_chunks/") > before);
-                return $"{await LeftOverAsync()} write under way";
+                await UntilAsync(async () => await CountGenerationsAsync() > before);
+                return "the write is under way";
             default:
                 await UntilAsync(async () => await LeftOverAsync() == 0);
                 return "no unused chunks";
@@ -110,7 +110,7 @@ internal sealed class LargeSilo(IServiceProvider services)
         return $"{last.ElapsedMilliseconds / LastSubscriptions} ms for one of the last";
     }
 
-    private Task<long> CountAsync(string prefix) => _store.CountAsync(new() { Prefix = prefix });
+    private Task<long> CountGenerationsAsync() => _store.CountAsync(new() { Prefix = "~generations/" });
 
     /// <summary>The generations of chunks beyond one for each state.</summary>
     private async Task<int> LeftOverAsync()

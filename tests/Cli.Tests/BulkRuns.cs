@@ -34,6 +34,20 @@ public class BulkRuns
         Assert.Equal("{\"key\":\"c/d\",\"value\":1e400}\n", System.Text.Encoding.UTF8.GetString(piped.Bytes));
     }
 
+    [Theory]
+    [InlineData("A,B,C", null)]
+    [InlineData("A,C,D,E,F,G,H", "shop")]
+    public void An_import_sends_each_key_to_its_owner_and_uses_all_workers(string names, string? application)
+    {
+        var nodes = names.Split(',').Select(NodeId.Parse).ToArray();
+        var routes = new ImportRoutes(new([.. nodes.Select(node => new Server($"{node}", ""))], true), application);
+        var keys = Enumerable.Range(0, 2000).Select(i => $"k{i}").ToArray();
+        Assert.All(keys, key => Assert.Equal(
+            $"{Rendezvous.Owner(application is null ? key : $"_/apps/shop/{key}", nodes)}",
+            routes.ServersOf(routes.WorkerOf(key)).Servers[0].Name));
+        Assert.Equal(Enumerable.Range(0, routes.Workers), keys.Select(routes.WorkerOf).Distinct().Order());
+    }
+
     [Fact]
     public async Task An_import_stores_every_line_at_a_node_that_takes_only_short_batches()
     {

@@ -9,9 +9,7 @@ namespace OrleansKv.Cli.Bulk;
 internal sealed class Import(
     Terminal terminal, StoreClient client, ServerChoice servers, string? file, bool json)
 {
-    /// <summary>Concurrent requests: enough to fill group commits, few enough to leave capacity for others.</summary>
-    private const int Workers = 6;
-
+    private readonly ImportRoutes _routes = new(servers, client.Access.Application);
     private readonly FailedLines _failed = new(file, terminal.Error);
     private readonly ImportWarnings _warnings = new();
     private CliException? _fatal;
@@ -71,7 +69,7 @@ internal sealed class Import(
         IEntryReader entries, Stream stream, long skip, CompletedLines ended, CancellationTokenSource stop)
     {
         // A key always goes to the same worker: its lines are put in order, so the last one wins.
-        var lanes = Enumerable.Range(0, Workers).Select(_ => new ImportLane()).ToArray();
+        var lanes = Enumerable.Range(0, _routes.Workers).Select(_ => new ImportLane()).ToArray();
         var workers = lanes.Select((lane, i) => WorkAsync(i, lane, ended, stop)).ToArray();
         try
         {
@@ -108,7 +106,7 @@ internal sealed class Import(
             else if (Parse(next) is not { } item)
                 ended.Complete(next.Number, LineEnd.Refused);
             else
-                await lanes[(uint)item.Key.GetHashCode() % Workers].AddAsync(item, cancellation);
+                await lanes[_routes.WorkerOf(item.Key)].AddAsync(item, cancellation);
         }
     }
 
@@ -131,7 +129,7 @@ internal sealed class Import(
         int worker, ImportLane lane, CompletedLines ended, CancellationTokenSource stop)
     {
         var puts = new LinePuts(client, _failed, terminal.Time);
-        var mine = servers.StartingAt(servers.Servers[worker % servers.Servers.Count]);
+        var mine = _routes.ServersOf(worker);
         try
         {
             while (await lane.TakeAsync(stop.Token) is { Count: > 0 } lines)

@@ -1,0 +1,31 @@
+namespace OrleansKv.Cli.Bulk;
+
+/// <summary>
+/// Which worker of an import puts a key, and at which server. If the servers are known by the names of their nodes, it
+/// is the key's owner, which saves a hop. A wrong guess costs only that hop: any node serves any key.
+/// </summary>
+internal sealed class ImportRoutes(ServerChoice servers, string? application)
+{
+    /// <summary>Concurrent requests: enough to fill group commits, few enough to leave capacity for others.</summary>
+    private const double UsualWorkers = 6;
+
+    private readonly string _prefix = application is null ? "" : Applications.PrefixOf(application);
+
+    /// <summary>In the order of the servers; empty if one is known only by its address.</summary>
+    private readonly NodeId[] _nodes = servers.Servers.All(server => NodeId.TryParse(server.Name, out _))
+        ? [.. servers.Servers.Select(server => NodeId.Parse(server.Name))]
+        : [];
+
+    /// <summary>The same number for each server.</summary>
+    public int Workers { get; } = servers.Servers.Count * (int)Math.Ceiling(UsualWorkers / servers.Servers.Count);
+
+    public int WorkerOf(string key)
+    {
+        var (any, count) = ((int)((uint)key.GetHashCode() % Workers), servers.Servers.Count);
+        return Rendezvous.Owner(_prefix + key, _nodes) is { } owner
+            ? any - (any % count) + Array.IndexOf(_nodes, owner)
+            : any;
+    }
+
+    public ServerChoice ServersOf(int worker) => servers.StartingAt(servers.Servers[worker % servers.Servers.Count]);
+}
