@@ -44,7 +44,7 @@ public sealed class ConcurrentReadTests
     }
 
     /// <summary>
-    /// A commit moves a key to a newer change. A copy of a replica ends with a page that is not full (rules R43 and
+    /// A commit moves a key to a newer change. A copy of a replica ends with a page that is not full (rules R31 and
     /// R58), so no key may be missing from it.
     /// </summary>
     [Fact]

@@ -30,7 +30,7 @@ internal sealed class Clearing(ClusterContext cluster)
     /// <param name="epoch">The epoch to clear, read by this clear earlier; null: the highest.</param>
     public async Task<WriteResult> RunAsync(long revisionFloor, long? epoch, long deadline)
     {
-        if (!cluster.ReachesMajority && !cluster.IsSwitching())
+        if (cluster.LacksMajority)
             return new WriteResult.NotApplied($"{cluster.Self} reaches no majority of the replicas.");
         Request ask = revisionFloor == 0 ? new Request.AskEpoch() : new Request.RaiseFloor(revisionFloor);
         if (await RetryAsync(() => HighestAsync(ask, RoundEnd(deadline)), deadline) is not { } highest)

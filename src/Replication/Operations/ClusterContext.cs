@@ -63,6 +63,9 @@ public sealed record ClusterContext(
     /// <summary>Whether a majority is reachable, as far as this node knows.</summary>
     public bool ReachesMajority => Quorum.IsMet(Where(link => link.IsReachable));
 
+    /// <summary>Whether none is, and waiting a moment would not help.</summary>
+    public bool LacksMajority => !ReachesMajority && !IsSwitching();
+
     /// <summary><see cref="Links"/> for a round that counts by this quorum.</summary>
     public ImmutableArray<IReplicaLink> LinksOf(Quorum quorum) => VotersOf(quorum).Links;
 

@@ -112,7 +112,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         {
             if (cluster.Clock is { IsKnown: true, Latest: var now }) return now;
             if (cluster.Now + ClockPause >= deadline) return null;
-            if (waited >= MajorityTimeout && !cluster.ReachesMajority && !cluster.IsSwitching()) return null;
+            if (waited >= MajorityTimeout && cluster.LacksMajority) return null;
             await Task.Delay(TimeSpan.FromMilliseconds(ClockPause), cluster.Time);
         }
     }

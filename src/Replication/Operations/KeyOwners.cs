@@ -83,7 +83,7 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
             if (proposed.Result is WriteResult.Committed or WriteResult.InsufficientStorage) return proposed;
             if (cluster.Now >= deadline || isWanted?.Invoke() is false) return proposed;
             if (proposer is { } node) failed = failed.With(node);
-            else if (cluster.NoVote is not null || !cluster.ReachesMajority) return proposed;
+            else if (cluster.NoVote is not null || cluster.LacksMajority) return proposed;
             else await cluster.PauseAsync(StepPause, CancellationToken.None);
         }
     }

@@ -74,7 +74,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         for (var deadline = cluster.Deadline; ; await cluster.PauseAsync(RetryPause, cancellation))
         {
             cancellation.ThrowIfCancellationRequested();
-            if (!cluster.MayPropose() || !cluster.ReachesMajority) return default;
+            if (!cluster.MayPropose() || cluster.LacksMajority) return default;
             var (start, problem) = await TryCutAsync();
             // A cluster of new programs raises its level within moments; otherwise waiting is of no use.
             var isOld = cluster.Level() < FeatureLevel.Snapshots && !cluster.Links.All(link => link.TakesPages);

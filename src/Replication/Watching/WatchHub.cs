@@ -66,7 +66,7 @@ public sealed class WatchHub : IWatchable, IDisposable
         if (_configuration() is not { } configuration)
             return new WatchOpening.Unavailable($"{_cluster.Self} has no vote, or has not caught up yet.");
         if (_stop.IsCancellationRequested) return new WatchOpening.Unavailable($"{_cluster.Self} is stopping.");
-        if (!_cluster.ReachesMajority && !_cluster.IsSwitching())
+        if (_cluster.LacksMajority)
             return new WatchOpening.Unavailable($"{_cluster.Self} reaches no majority of the replicas.");
         if (Count >= MaxWatchers)
             return new WatchOpening.Unavailable($"{_cluster.Self} already has {MaxWatchers} watches.");

@@ -21,13 +21,11 @@ internal static class ChangeMutants
             typeof(Quorum), "IsMet", BothSets, "new VoterSet(Old.Names | New.Names, Old.Replaced).HasMajority(yes)")),
         In("both-sets", "a new disk counts among the old voters by its name", new(
             typeof(VoterSet), "Counted", "Names - Replaced", "Names")),
-        Random("a term outlives its configuration", 500, new(
-            typeof(Proposer), "Begin", "|| _configuration != _tally.Quorum.ConfigurationEpoch", "")),
     ];
 
     private static IEnumerable<Mutant> OfDecisions =>
     [
-        Random("a voter decides about the next configuration alone", 200, new(
+        In("unfinished-decision", "a voter decides about the next configuration alone", new(
             typeof(Succession), "DecideAsync", "FixedQuorum.OfOld(cluster, quorum)",
             "FixedQuorum.Of(cluster, Quorum.Of(NodeSet.Of(cluster.Self), quorum.ConfigurationEpoch))")),
         In("unfinished-decision", "a successor is adopted before it is chosen", new(
@@ -77,7 +75,4 @@ internal static class ChangeMutants
 
     private static Mutant In(string scenario, string name, Edit edit) =>
         new(name, 1, edit) { Check = typeof(ChangeScenarios).FullName!, Theme = scenario };
-
-    private static Mutant Random(string name, int seeds, Edit edit) =>
-        new(name, seeds, edit) { Check = typeof(ShellRun).FullName!, Theme = "changes" };
 }

@@ -5,7 +5,7 @@ namespace OrleansKv.Simulation.Shells;
 
 /// <summary>
 /// What random trouble finds too rarely, or catch-up usually hides, of the rules by which voters are changed (R71 to
-/// R78). Each scenario passes with the rules as they are, and fails with some negative control.
+/// R78). Each scenario passes with the rules as they are; the negative controls name those that they fail.
 /// </summary>
 internal static class ChangeScenarios
 {
@@ -23,6 +23,8 @@ internal static class ChangeScenarios
             ["new-voters-die"] = (1, NewVotersDie),
             ["unfinished-decision"] = (5, UnfinishedDecision),
             ["one-of-two"] = (2, OneOfTwo),
+            ["dead-before-level-3"] = (3, DeadBeforeLevel3),
+            ["begun-by-release"] = (3, BegunByRelease),
         };
 
     private enum Rivalry
@@ -85,8 +87,12 @@ internal static class ChangeScenarios
         else stage.Deliver(new Request.Prepare(key, 1, second), "CDB");
         stage.Deliver(Accept(second, 3), "B");
         stage.Crash("B");
+        stage.World.HoldsHandovers = true;
+        stage.Begin('E', VoterChange.To(Stage.Set("ABFGH")));
+        stage.Until("all know it", () => "CD".All(name => stage[name].Disk.Content.Configuration!.IsJoint));
         if (how == Rivalry.Erased) stage.Deliver(new Request.Erase(key, 1, Ballot.None), "CD");
-        stage.ChangeTo('E', "ABFGH");
+        stage.World.HoldsHandovers = false;
+        stage.UntilVoters("ABFGH");
         stage.Start("A");
         stage.Pass(2000);
         var read = stage.Read('F', key);
@@ -254,6 +260,46 @@ internal static class ChangeScenarios
         stage.World.Heal();
         stage.Start("A");
         stage.Until("A knows that it was removed", () => stage['A'].Host!.IsRemoved);
+    }
+
+    /// <summary>A dead node keeps the level down, but not its own removal. It learns of that, and remembers it.</summary>
+    private static void DeadBeforeLevel3(Stage stage)
+    {
+        var key = stage.World.Keys[0];
+        stage.Crash("C");
+        stage.Write('A', key, 1);
+        stage.Pass(3000);
+        if (stage['A'].Disk.Content.Level != FeatureLevel.First) throw new Violation(null, "the level was raised");
+        stage.ChangeTo('A', "AB");
+        stage.Until("the level is 3", () => "AB".All(name => stage[name].Disk.Content.Level == 3));
+        stage.Start("C");
+        stage.Until("C has stored its removal", () => stage['C'].Disk.Content.Loss is not null);
+        stage.Crash("ABC");
+        stage.Start("C");
+        var local = stage.Ask('C', host => host.Store.GetAsync(key, Consistency.Local, default).AsTask());
+        if (!stage['C'].Host!.IsRemoved || local is not ReadResult.Unavailable)
+            throw new Violation(key, $"a removed node reads {local}");
+    }
+
+    /// <summary>A release has begun to replace the disk of C, and all nodes are upgraded before that has ended.</summary>
+    private static void BegunByRelease(Stage stage)
+    {
+        var key = stage.World.Keys[0];
+        stage.Write('A', key, 1);
+        stage.Crash("AB");
+        stage['C'].LoseDisk();
+        var (first, c) = (stage.Cluster, stage['C']);
+        var joining = first.Begin(first.Current, new Dictionary<NodeId, Guid> { [c.Id] = c.Disk.Id }) with
+        {
+            Voters = first.Voters.SetItem(2, new(c.Id, Guid.Empty)),
+            IsOfOlderProgram = true,
+        };
+        stage['B'].Disk.Write(new() { Configuration = joining }, null);
+        stage['B'].Disk.Sync();
+        stage.Start("ABC");
+        stage.UntilVoters("ABC");
+        stage.Crash("A");
+        stage.Expect('C', key, 1);
     }
 
     /// <summary>Of two voters, the one that is left replaces the disk of the other, also after a restart.</summary>

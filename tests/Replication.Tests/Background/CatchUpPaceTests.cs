@@ -1,0 +1,22 @@
+using Microsoft.Extensions.Time.Testing;
+
+namespace OrleansKv.Replication.Background;
+
+public sealed class CatchUpPaceTests
+{
+    [Theory]
+    [InlineData(null, 0, 0)]
+    [InlineData(null, 20, 10)]
+    [InlineData(null, 5000, 40)]
+    [InlineData(0, 5000, 0)]
+    public void By_default_it_rests_for_longer_the_busier_clients_are_but_never_for_longer_than_it_has_worked(
+        int? rate, long requests, int rest)
+    {
+        var (time, served) = (new FakeTimeProvider(), 0L);
+        var pace = new CatchUpPace(rate, time, () => served);
+        var step = pace.Begin();
+        time.Advance(TimeSpan.FromMilliseconds(40));
+        served += requests;
+        Assert.Equal(rest, pace.After(step));
+    }
+}

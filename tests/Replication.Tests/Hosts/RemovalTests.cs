@@ -1,0 +1,52 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Support;
+using OrleansKv.Storage;
+using OrleansKv.TestKit.Stores;
+
+namespace OrleansKv.Replication.Hosts;
+
+/// <remarks>docs/protocol.md, Changing the voters. The rules themselves are tested in the simulation.</remarks>
+public sealed class RemovalTests
+{
+    [Fact]
+    public async Task A_removed_node_ends_its_watches_and_says_that_it_was_removed()
+    {
+        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await cluster.SetAsync("A", "k", "v");
+        var (a, c) = (cluster["A"], cluster["C"]);
+        var without = a.Nodes.Where(node => node.Key != c.Cluster.Self).ToDictionary();
+        Assert.Contains("leaves out the voter C", a.SetNodes(without), StringComparison.Ordinal);
+        var watch = Assert.IsType<WatchOpening.Opened>(await c.Watches.WatchAsync(new(""), default));
+        var watching = watch.Events.CountAsync().AsTask();
+
+        var change = new VoterChange(Remove: NodeSet.Of(c.Cluster.Self));
+        Assert.Null((await a.ChangeVotersAsync(change, TimeSpan.FromSeconds(30))).Refusal);
+        await watching.Soon();
+        await Poll.UntilAsync("all know it", () => c.IsRemoved && a.Voters is { Current.Count: 2, Next.IsEmpty: true });
+        Assert.StartsWith("C has no vote: it was removed", c.Status.Problem, StringComparison.Ordinal);
+        Assert.IsType<WriteResult.NotApplied>(await cluster.SetAsync("C", "k", "w"));
+        Assert.Null(a.SetNodes(without));
+        await cluster.ReadyAsync("A", "B");
+        Assert.Equal("v", await cluster.GetAsync("B", "k"));
+    }
+
+    /// <summary>Pings deliver a clear as well, so no scenario shows that a page must (rule R75).</summary>
+    [Fact]
+    public async Task A_replica_stores_the_seal_the_floor_and_the_clear_epoch_of_a_page_before_it_answers()
+    {
+        var store = new MemoryStore(Samples.A, Guid.NewGuid());
+        store.Put(Samples.Key(1), Samples.Accepted(1, "cleared"));
+        using var replica = new Replica(store, e => throw e);
+        var seal = new Ballot(9, Samples.A, 1, 0).Seal();
+        var answered = new TaskCompletionSource<(PeerReply Reply, ReplicaState State)>();
+        ReplicaRequestHandler.Answer(
+            replica, new PeerRequest.HandOver(new(2, seal, 70), null, 10),
+            reply => answered.SetResult((reply, store.State)));
+        var (page, state) = await answered.Task.Soon();
+        Assert.Empty(Assert.IsType<PeerReply.HandedOver>(page).Held);
+        Assert.Equal((2, seal, 70, FeatureLevel.Handovers), (state.Epoch, state.Seal, state.Floor.Revision, store.Level));
+    }
+}
