@@ -19,11 +19,13 @@ using OrleansKv.Storage;
 namespace OrleansKv.Embedded;
 
 /// <summary>The node in a silo's process, if it has one, and the providers' client of the store.</summary>
+#pragma warning disable CA1001 // CloseAsync: a container would dispose the node that the silos of a test share
 internal sealed class EmbeddedNode(
     IOptions<OrleansKvEmbeddedOptions> given, ILoggerFactory logs, IHostApplicationLifetime? life,
     IOptions<HostOptions> hosting, IOptions<ClusterOptions> cluster, SiloStop siloStop, TimeProvider time,
     IMeterFactory? meters = null)
     : ILocalEngine
+#pragma warning restore CA1001
 {
     private const int PortAttempts = 5;
 
