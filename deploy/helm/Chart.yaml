@@ -1,6 +1,6 @@
 apiVersion: v2
 name: orleanskv
-description: A linearizable key-value store of three nodes. Its keys are Orleans grains.
+description: A linearizable key-value store. Its keys are Orleans grains.
 type: application
 version: 0.4.0
 kubeVersion: ">= 1.30.0-0"

@@ -4,6 +4,9 @@ image: registry.example.com/orleanskv:latest
 # The secret with the certificates and the first token.
 secret: orleanskv-certs
 
+# The number of pods. It forms the first cluster; later, change it together with 'kv node add' or 'kv node remove'.
+replicas: 3
+
 # Of each node.
 storage:
   size: 20Gi

@@ -1,4 +1,4 @@
-# Two of three nodes are a majority: a drained machine takes at most one.
+# A drain takes one node at a time, which leaves a majority of three or more.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

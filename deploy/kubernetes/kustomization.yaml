@@ -8,7 +8,8 @@ images:
     newName: registry.example.com/orleanskv # where you have pushed the image
     newTag: latest
 configMapGenerator:
-  # A changed file has another name, so the pods need an update.
   - name: orleanskv
     files:
       - cluster.json
+    options:
+      disableNameSuffixHash: true # so that running pods get a changed file

@@ -6,7 +6,7 @@ metadata:
     app.kubernetes.io/name: orleanskv
 spec:
   serviceName: orleanskv
-  replicas: 3
+  replicas: 3 # as many as cluster.json names; 'kv node' decides which of them vote
   podManagementPolicy: Parallel # a node is ready only with a majority, at the first start only with all nodes
   # update.sh restarts the pods: Kubernetes would take one while another is down, or has not caught up.
   updateStrategy:
@@ -45,6 +45,10 @@ spec:
           image: orleanskv
           # No name: a node recognizes itself by its host name.
           env:
+            - name: ORLEANSKV_CONFIG
+              value: /etc/orleanskv/config/cluster.json
+            - name: ORLEANSKV_TLS__FOLDER
+              value: /etc/orleanskv/certs
             - name: ORLEANSKV_TLS__FIRSTTOKEN_FILE
               value: /etc/orleanskv/certs/admin.token
           ports:
@@ -98,9 +102,9 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /home/app
+            # The whole folder: a file that is mounted by subPath is never updated.
             - name: config
-              mountPath: /etc/orleanskv/cluster.json
-              subPath: cluster.json
+              mountPath: /etc/orleanskv/config
               readOnly: true
             - name: certs
               mountPath: /etc/orleanskv/certs

@@ -21,8 +21,8 @@ get() { "${kube[@]}" get "$1" -o "jsonpath={$2}"; }
 
 is_ready() { [[ $(get "pod/$1" '.status.conditions[?(@.type=="Ready")].status' 2>/dev/null) == True ]]; }
 
-# Waits until the node of a pod has caught up with all others, through a free local port.
-catch_up() {
+# Runs 'kv status' with these options for the node of a pod, through a free local port.
+status_of() {
   local line port result=0
   : >"$work/port"
   "${kube[@]}" port-forward "pod/$1" :3000 >"$work/port" &
@@ -30,11 +30,14 @@ catch_up() {
   until [[ -s $work/port ]] || ! kill -0 "$forward" 2>/dev/null; do sleep 0.1; done
   read -r line <"$work/port" || true # Forwarding from 127.0.0.1:40123 -> 3000
   port=${line#*:}
-  "$kv" status --wait --server "https://localhost:${port%% *}" >/dev/null || result=1
+  "$kv" status "${@:2}" --server "https://localhost:${port%% *}" >"$work/status" || result=1
   kill "$forward" 2>/dev/null || true
   forward=
   return $result
 }
+
+# Waits until the node of a pod has caught up with all others.
+catch_up() { status_of "$1" --wait; }
 
 restart() {
   echo "Restarting $*"
@@ -54,14 +57,32 @@ do sleep 1; done
   fail "Kubernetes itself updates statefulset/$name: first set its strategy to OnDelete (deploy/README.md, Updates)."
 newest=$(get "statefulset/$name" .status.updateRevision)
 
-all='' down='' up=''
-for ((i = $(get "statefulset/$name" .spec.replicas) - 1; i >= 0; i--)); do
-  pod=$name-$i
-  all+=" $pod"
-  [[ $(get "pod/$pod" .metadata.labels.controller-revision-hash 2>/dev/null) == "$newest" ]] && continue
-  if is_ready "$pod"; then up+=" $pod"; else down+=" $pod"; fi
+replicas=$(get "statefulset/$name" .spec.replicas)
+
+# Pod 0 is node A. All pods vote, unless one that serves names the voters.
+letters=ABCDEFGHIJKLMNOPQRSTUVWXYZ
+voters=$letters
+for ((i = 0; i < replicas; i++)); do
+  is_ready "$name-$i" && status_of "$name-$i" --json || continue
+  status=$(tr -d ' \n' <"$work/status")
+  [[ $status != *'"change":{'* ]] || fail "The nodes are being changed. Run this again when that has ended."
+  [[ ! $status =~ \"voters\":\[([A-Z\",]*)\] ]] || voters=${BASH_REMATCH[1]}
+  break
 done
 
+all='' down='' up='' outside=''
+for ((i = replicas - 1; i >= 0; i--)); do
+  pod=$name-$i
+  [[ $voters != *${letters:i:1}* ]] || all+=" $pod"
+  [[ $(get "pod/$pod" .metadata.labels.controller-revision-hash 2>/dev/null) == "$newest" ]] && continue
+  if [[ $voters != *${letters:i:1}* ]]; then outside+=" $pod"
+  elif is_ready "$pod"; then up+=" $pod"
+  else down+=" $pod"
+  fi
+done
+
+# A pod without a vote never becomes ready, and no other one needs it.
+[[ -z $outside ]] || "${kube[@]}" delete --ignore-not-found pod $outside >/dev/null
 [[ -z $down ]] || restart $down
 for pod in $up; do
   for other in $all; do

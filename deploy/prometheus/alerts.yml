@@ -33,7 +33,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.orleanskv_node }} has no vote"
-          description: "Another failure stops the cluster. See docs/troubleshooting.md, A node without a vote."
+          description: "If it is a voter, another failure may stop the cluster; otherwise take it out of the cluster file. See docs/troubleshooting.md, A node without a vote."
+
+      - alert: OrleansKvClusterFileIgnored
+        expr: orleanskv_cluster_file_ignored == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its cluster file"
+          description: "Its next start may fail. 'kv doctor' says why. See docs/configuration.md, Changing the file."
 
       - alert: OrleansKvPeerUnreachable
         expr: sum by (job, instance, orleanskv_node) (orleanskv_peer_state{orleanskv_state=~"suspected|unreachable"}) > 0

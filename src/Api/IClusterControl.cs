@@ -7,6 +7,15 @@ public interface IClusterControl
     /// <returns>Why not, for the operator; null when it has started, or had started before.</returns>
     Task<string?> ReplaceDiskAsync(NodeId node);
 
+    /// <summary>Starts to change the voters. Nodes that are added must run with empty disks.</summary>
+    /// <returns>Why not, for the operator; null when it has started, had started before, or is not needed.</returns>
+    Task<string?> ChangeNodesAsync(IReadOnlyCollection<NodeId> add, IReadOnlyCollection<NodeId> remove) =>
+        Task.FromResult<string?>("This node cannot change the voters.");
+
+    /// <summary>Returns to the voters from before the change that is in progress.</summary>
+    /// <returns>Why not, for the operator; null also if no change is in progress.</returns>
+    Task<string?> CancelChangeAsync() => Task.FromResult<string?>(null);
+
     /// <summary>
     /// Begins to compare all replicas, which each read at most so many bytes per second. The status of this node shows
     /// the progress and the result.

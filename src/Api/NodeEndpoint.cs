@@ -32,7 +32,7 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
         GET    /_/watch          follow changes; ?prefix= &values=false &snapshot=true
         GET    /_/apps           the applications; /_/apps/{name}/ has the above for the keys of one
         GET    /_/cluster        the nodes and what each knows of the others
-        POST   /_/cluster        ?replace=<node>: fill the new disk of a node, and give it its vote
+        POST   /_/cluster        change the voters: ?add=<nodes> &remove=<nodes>, ?replace=<node> or ?cancel
         POST   /_/verify         compare all replicas; ?rate=<MiB/s>
         GET    /_/health/live    /_/health/ready
         GET    /_/metrics        what the node measures, for Prometheus
@@ -74,17 +74,21 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
             : status;
     }
 
-    public async ValueTask<Problem?> ReplaceAsync(ApiRequest request)
+    public async ValueTask<Problem?> ChangeAsync(ApiRequest request)
     {
-        var (context, query) = (request.Context, request.Query);
-        const string Bodiless = "The node goes in the query string, as in ?replace=C: send no body.";
-        var named = query.Find("replace");
-        if (named.Problem is { } problem) return problem;
-        if (!NodeId.TryParse(named.Value, out var node))
-            return Problems.BadRequest("Say which node has a new disk: ?replace=C.");
-        if (await RequestBody.UnwantedAsync(context, Bodiless) is { } unwanted) return unwanted;
-        if (await control.ReplaceDiskAsync(node) is { } refusal) return Problems.NotReplaced(refusal);
-        context.Response.StatusCode = StatusCodes.Status204NoContent;
+        const string Bodiless = "The nodes go in the query string, as in ?add=D or ?replace=C: send no body.";
+        var asked = NodeChangeRequest.Parse(request.Query);
+        if (asked.Problem is { } problem) return problem;
+        if (await RequestBody.UnwantedAsync(request.Context, Bodiless) is { } unwanted) return unwanted;
+        var refusal = await (asked.Value! switch
+        {
+            { Replace: { } node } => control.ReplaceDiskAsync(node),
+            { Add: [], Remove: [] } => control.CancelChangeAsync(),
+            var change => control.ChangeNodesAsync(change.Add, change.Remove),
+        });
+        if (refusal is not null)
+            return asked.Value!.Replace is null ? Problems.NotChanged(refusal) : Problems.NotReplaced(refusal);
+        request.Context.Response.StatusCode = StatusCodes.Status204NoContent;
         return null;
     }
 

@@ -59,7 +59,7 @@ internal sealed class Routes
             new(Get, "_/health/ready", Role.None, node.ReadyAsync),
             new(Get, "_/metrics", Role.Read, metrics.AnswerAsync),
             new(Get, "_/cluster", Role.Read, node.ClusterAsync),
-            new(Post, "_/cluster", Role.Admin, node.ReplaceAsync),
+            new(Post, "_/cluster", Role.Admin, node.ChangeAsync),
             // The page itself asks for a token, and a browser must get there first.
             .. ConsoleEndpoint.Paths.Select(path => new Route(Get, path, Role.None, ConsoleEndpoint.SendAsync)),
         ];

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using OrleansKv.Api;
+using OrleansKv.Consensus;
 using OrleansKv.Engine;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
@@ -24,6 +25,7 @@ internal sealed class HostedNode : IAsyncDisposable
         (_setup, Disk) = (setup, disk.Identity);
         Replica = NodeEnvironment.NewReplica(options, disk, setup.Logs, setup.Time, setup.Fatal, noVote);
         Engine = NodeEnvironment.NewEngine(Replica, setup.Limits, hasTokens: options.Certificates is not null);
+        Engine.Access.TrustsNode = TrustsNode;
         Http = setup.Hosts is { } hosts ? new(options, Replica, Engine, hosts, setup.Logs, setup.Log) : null;
     }
 
@@ -79,6 +81,18 @@ internal sealed class HostedNode : IAsyncDisposable
             _ = CreateFirstTokenAsync(token, Replica.SystemKeys, log, time, _stop.Token);
     }
 
+    /// <summary>Uses the addresses of a cluster file that has changed.</summary>
+    /// <param name="hosts">Further names by which clients call the nodes.</param>
+    /// <returns>Why it cannot; null if it does.</returns>
+    public string? SetNodes(IReadOnlyDictionary<NodeId, NodeAddress> nodes, IEnumerable<string> hosts)
+    {
+        // A node outside the cluster has no use for a file that no longer lists it.
+        if (!nodes.ContainsKey(_setup.Options.Node) && !IsVoter(Replica.Members)) return null;
+        if (Replica.SetNodes((_setup.Options with { Nodes = nodes }).Replica.Nodes) is { } refusal) return refusal;
+        _setup.Hosts?.Update(nodes.Values.Select(node => node.Http), hosts);
+        return null;
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
@@ -88,6 +102,12 @@ internal sealed class HostedNode : IAsyncDisposable
         await Replica.DisposeAsync();
         _stop.Dispose();
     }
+
+    private bool IsVoter(NodeSet members) => members.Contains(_setup.Options.Node);
+
+    /// <summary>A node outside the cluster shows only its own status, and may not know the current voters.</summary>
+    private bool TrustsNode(NodeId node) =>
+        Replica.Members is var members && (members.Contains(node) || !IsVoter(members));
 }
 
 /// <summary>What the host of a node decides.</summary>

@@ -1,6 +1,8 @@
 using OrleansKv.Api;
+using OrleansKv.Consensus;
 using OrleansKv.Engine;
 using OrleansKv.Replication;
+using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Hosting;
 
@@ -8,7 +10,7 @@ namespace OrleansKv.Hosting;
 internal class ReplicaView(ReplicaHost host, StoreEngine engine) : IClusterView, IClusterControl
 {
     /// <summary>Shorter than clients wait for an answer.</summary>
-    private static readonly TimeSpan ReplaceTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(3);
 
     private readonly long _start = engine.Time.GetTimestamp();
 
@@ -24,7 +26,20 @@ internal class ReplicaView(ReplicaHost host, StoreEngine engine) : IClusterView,
     /// <summary>The share of all possible keys whose grains live on this node; null without grains.</summary>
     protected virtual double? OwnedShare => null;
 
-    public Task<string?> ReplaceDiskAsync(NodeId node) => host.ReplaceAsync(node, ReplaceTimeout);
+    public Task<string?> ReplaceDiskAsync(NodeId node) => host.ReplaceAsync(node, ChangeTimeout);
+
+    public async Task<string?> ChangeNodesAsync(IReadOnlyCollection<NodeId> add, IReadOnlyCollection<NodeId> remove)
+    {
+        BeforeChange();
+        var change = new VoterChange(NodeSet.Of(add), NodeSet.Of(remove), Replace: default);
+        return (await host.ChangeVotersAsync(change, ChangeTimeout)).Refusal;
+    }
+
+    public async Task<string?> CancelChangeAsync() => (await host.CancelChangeAsync(ChangeTimeout)).Refusal;
 
     public string? Verify(long bytesPerSecond) => host.Verify(bytesPerSecond);
+
+    protected virtual void BeforeChange()
+    {
+    }
 }

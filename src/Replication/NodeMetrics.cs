@@ -78,6 +78,7 @@ internal sealed class StatusMetrics
         (_meter, _view, _time) = (meter, view, time);
         AddNode();
         AddPeers();
+        AddVoters();
         AddChecks();
     }
 
@@ -126,6 +127,21 @@ internal sealed class StatusMetrics
                   from state in PeerStates
                   select new Measurement<int>(node.State == state ? 1 : 0, new(Node, node.Node), new(State, state)),
             null, "1: the peer is in this state.");
+    }
+
+    private void AddVoters()
+    {
+        Gauge("orleanskv.cluster.voters", "{node}", "Nodes that vote.", s => s.Voters?.Count);
+        Gauge("orleanskv.node.removed", null, "1: the node was removed from the cluster.", s => Flag(s.Removed));
+        Gauge(
+            "orleanskv.cluster_file.ignored", null, "1: the node cannot use its cluster file.",
+            s => Flag(s.FileProblem is not null));
+        _meter.CreateObservableGauge<double>(
+            "orleanskv.change.progress",
+            () => Status.Change is { } change
+                ? [new(change.Progress ?? 0, new KeyValuePair<string, object?>("orleanskv.step", change.Step))]
+                : [],
+            null, "How much of the current step of a change of nodes is done, 0 to 1.");
     }
 
     private void AddChecks()

@@ -132,6 +132,8 @@ internal static class OptionWarnings
         if (file.Nodes.Count < 3)
             yield return $"{file.Nodes.Count} of the 3 recommended nodes: the store is unavailable whenever a node is"
                 + " down";
+        else if (file.Nodes.Count > Limits.Voters)
+            yield return $"{file.Nodes.Count} nodes cannot form a new cluster: at most {Limits.Voters} of them vote";
         else if (file.Nodes.Count % 2 == 0)
             yield return $"{file.Nodes.Count} nodes tolerate no more failures than {file.Nodes.Count - 1} nodes do";
         if (file.Timing.Grace < ShortGrace)

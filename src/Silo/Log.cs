@@ -59,6 +59,21 @@ internal static partial class Log
         + " started: check NOTIFY_SOCKET")]
     public static partial void SystemdFailed(ILogger log, NodeId node, string reason);
 
+    [LoggerMessage(150, LogLevel.Information, "{Node} has read the cluster file again: {Nodes}")]
+    public static partial void NodesChanged(ILogger log, NodeId node, string nodes);
+
+    [LoggerMessage(151, LogLevel.Error, "{Node} keeps the nodes that it knows, and ignores its cluster file: {Reason}")]
+    public static partial void ClusterFileRejected(ILogger log, NodeId node, string reason);
+
+    [LoggerMessage(152, LogLevel.Information, "{Node} uses its cluster file again")]
+    public static partial void ClusterFileUsable(ILogger log, NodeId node);
+
+    [LoggerMessage(153, LogLevel.Information, "{Node} uses the new value of {Options} only after a restart")]
+    public static partial void RestartNeeded(ILogger log, NodeId node, string options);
+
+    [LoggerMessage(154, LogLevel.Information, "The silo of {Node} stops, because the node has no vote anymore")]
+    public static partial void SiloRemoved(ILogger log, NodeId node);
+
     [LoggerMessage(140, LogLevel.Information,
         "{Node} converts its store to the format of this program, and serves when that is done. If it is stopped, the"
         + " next start begins again")]

@@ -32,8 +32,9 @@ internal static class NodeProgram
             return new ConfigurationCheck(machine, Console.Out, Console.Error).Run(options);
         try
         {
-            var given = Settings.Read(new OptionTable(new LimitOptions()), arguments, machine);
-            await RunAsync(NodeArguments.Of(given, machine), stop);
+            Settings Read() => Settings.Read(new OptionTable(new LimitOptions()), arguments, machine);
+            var given = Read();
+            await RunAsync(NodeArguments.Of(given, machine), new(given, Read), stop);
             return 0;
         }
         catch (Exception e) when (e is StartException or StoreException)
@@ -60,7 +61,7 @@ internal static class NodeProgram
         }
     }
 
-    private static async Task RunAsync(NodeArguments arguments, CancellationToken stop)
+    private static async Task RunAsync(NodeArguments arguments, OptionSource source, CancellationToken stop)
     {
         var file = arguments.File;
         var options = arguments.Options();
@@ -84,7 +85,7 @@ internal static class NodeProgram
                 Hosts = hosts,
                 FirstToken = file.Tls?.FirstToken,
             };
-            await ServeAsync(setup, silo, file.RedisOrdersByKey, stop);
+            await ServeAsync(setup, silo, file.RedisOrdersByKey, source, stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -93,7 +94,8 @@ internal static class NodeProgram
         Log.Stopped(log, options.Node, TimeProvider.System.GetElapsedTime(since).TotalSeconds);
     }
 
-    private static async Task ServeAsync(NodeSetup setup, SiloSettings? silo, bool ordersByKey, CancellationToken stop)
+    private static async Task ServeAsync(
+        NodeSetup setup, SiloSettings? silo, bool ordersByKey, OptionSource source, CancellationToken stop)
     {
         var (options, logs, log, time, fatal) = setup;
         await using var node = await HostedNode.OpenAsync(setup, () =>
@@ -106,7 +108,8 @@ internal static class NodeProgram
         var (replica, http) = (node.Replica, node.Http!);
         await using var runner = new SiloRunner(replica, options, silo, logs, time, fatal);
         var refused = RedisPort.Add(http, setup, replica, ordersByKey);
-        var view = new NodeView(replica, runner, node.Engine, refused);
+        var file = new ClusterFileMonitor(options.Node, source.Started, source.Read, Use, log);
+        var view = new NodeView(replica, runner, node.Engine, refused, file);
         using var telemetry = NodeTelemetry.Start(http.Builder.Services, node.Disk, Version);
         await node.StartAsync(view, () => telemetry?.Measure(replica, view, http.Services, refused), stop);
         RedisPort.Announce(options, log);
@@ -114,9 +117,16 @@ internal static class NodeProgram
         var readiness = new ReadinessLog(
             options.Node, () => view.IsReady, () => view.Status.Problem, log,
             new(new SystemdNotifier(), options.Node, log));
-        await readiness.RunAsync(time, stop); // until the node is asked to stop
+        await Task.WhenAll(readiness.RunAsync(time, stop), file.RunAsync(time, stop)); // until it is asked to stop
         await replica.PrepareToStopAsync(); // the other nodes take over its keys, while it still serves
         await http.StopAsync();
+
+        string? Use(ClusterSettings changed)
+        {
+            var refusal = node.SetNodes(changed.Nodes, changed.Hosts ?? []);
+            if (refusal is null) runner.SetNodes(changed.Nodes);
+            return refusal;
+        }
     }
 
     private static long StopRequested(ILogger log, NodeOptions options)
@@ -156,6 +166,9 @@ internal static class NodeProgram
             // The disk may be full; the exit code reports the failure as well.
         }
     }
+
+    /// <param name="Read">Reads the options again.</param>
+    private sealed record OptionSource(Settings Started, Func<Settings> Read);
 }
 
 /// <summary>The "limits" of the cluster file.</summary>

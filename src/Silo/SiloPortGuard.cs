@@ -7,6 +7,7 @@ using Orleans;
 using Orleans.Configuration;
 using Orleans.Connections.Security;
 using Orleans.Hosting;
+using OrleansKv.Engine;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Storage;
 
@@ -109,18 +110,19 @@ internal static class SiloPortGuard
 }
 
 /// <summary>
-/// Mutual TLS for the ports of a silo: only nodes connect to the silo port, nodes and clients to the gateway.
+/// Mutual TLS for the ports of a silo: only voters connect to the silo port, voters and clients to the gateway.
 /// </summary>
 internal static class SiloTls
 {
     /// <summary>Anything: what a certificate names is checked, not the address.</summary>
     private const string AnyHost = "orleanskv";
 
-    public static void UseCertificates(this ISiloBuilder silo, ClusterCertificates certificates) =>
+    public static void UseCertificates(
+        this ISiloBuilder silo, ClusterCertificates certificates, AccessControl access) =>
         silo.Configure<SiloConnectionOptions>(options =>
         {
-            var nodes = Options(certificates, owner => owner.Node is not null);
-            var members = Options(certificates, _ => true);
+            var nodes = Options(certificates, owner => owner.Node is not null && access.Trusts(owner.Node));
+            var members = Options(certificates, owner => access.Trusts(owner.Node));
             options.ConfigureSiloInboundConnection(connection => connection.UseServerTls(nodes));
             options.ConfigureSiloOutboundConnection(connection => connection.UseClientTls(nodes));
             options.ConfigureGatewayInboundConnection(connection => connection.UseServerTls(members));

@@ -41,6 +41,8 @@ internal sealed class SiloRunner(
     private readonly ILogger _log = logs.CreateLogger<SiloRunner>();
     private readonly LogThrottle _downs = new(time);
     private readonly CancellationTokenSource _stop = new();
+    private readonly StoreSilos _silos = new(node, time);
+    private volatile IReadOnlyDictionary<NodeId, NodeAddress> _nodes = node.Nodes;
     private volatile ActiveNodes? _active;
     private volatile SiloState _state = options is null ? SiloState.None : SiloState.Starting;
     private volatile string? _problem;
@@ -62,7 +64,7 @@ internal sealed class SiloRunner(
         Owners = _active?.Silos.Keys.Order().Select(owner => owner.ToString()).ToArray(),
         Nodes = [.. status.Nodes.Select(listed => listed with
         {
-            Gateway = node.Nodes.GetValueOrDefault(NodeId.Parse(listed.Node))?.Gateway,
+            Gateway = _nodes.GetValueOrDefault(NodeId.Parse(listed.Node))?.Gateway,
         })],
     };
 
@@ -76,6 +78,9 @@ internal sealed class SiloRunner(
             _running = RunAsync(options, engine, view);
     }
 
+    /// <summary>The cluster file has changed.</summary>
+    public void SetNodes(IReadOnlyDictionary<NodeId, NodeAddress> nodes) => _silos.Update(_nodes = nodes);
+
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
@@ -87,7 +92,7 @@ internal sealed class SiloRunner(
     {
         if (!await TryMembershipAsync(silo.Membership)) return;
         while (!host.IsReady && !_stop.IsCancellationRequested) await WaitAsync(Pause);
-        while (!_stop.IsCancellationRequested)
+        while (!_stop.IsCancellationRequested && !host.IsRemoved)
         {
             try
             {
@@ -147,18 +152,17 @@ internal sealed class SiloRunner(
     {
         var dead = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         var address = await silo.ResolveAsync(_stop.Token);
-        var store = new StoreSilos(node, time);
         await using var orleans = new SiloHost(
             await SiloFactory.BuildAsync(
-                silo, address, host, engine, store, view, logs, new SiloFatalErrorHandler(dead)),
+                silo, address, host, engine, _silos, view, logs, new SiloFatalErrorHandler(dead)),
             node.Node, () => IsAlone, _log, time, _stop.Token);
         Log.SiloStarting(_log, node.Node);
         var table = orleans.Services.GetRequiredService<IMembershipTable>();
         var claim = silo.Membership == MembershipOptions.Quorum || host.ClusterId is not { } cluster
             ? null // a table in the store belongs to it
-            : new TableClaim(silo.Membership, table, cluster, store, time);
+            : new TableClaim(silo.Membership, table, cluster, _silos, time);
         if (claim is not null) await claim.TakeAsync(_stop.Token);
-        await DeadSilos.MarkAsync(table, address, $"{node.Node}", store, time, _stop.Token);
+        await DeadSilos.MarkAsync(table, address, $"{node.Node}", _silos, time, _stop.Token);
         if (_failedToJoin) await DeadSilos.MarkSilentAsync(table, time, _stop.Token);
         await DeadSilos.RaiseGenerationAsync(table, address, _stop.Token);
         _failedToJoin = true;
@@ -183,9 +187,12 @@ internal sealed class SiloRunner(
         _downs.Clear();
         Log.SiloUp(_log, node.Node);
         using var serving = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-        var stopping = Task.Delay(Timeout.InfiniteTimeSpan, time, serving.Token);
-        if (await Task.WhenAny(dead, WatchTable(orleans, serving.Token) ?? dead, stopping)
-            is Task<string> { IsCompletedSuccessfully: true } ended)
+        var table = orleans.Services.GetRequiredService<IMembershipTable>();
+        var voters = new VoterWatch(node.Node, table, () => host.Members);
+        var first = await Task.WhenAny(
+            dead, WatchTable(orleans, serving.Token) ?? dead, voters.UntilRemovedAsync(time, serving.Token));
+        if (host.IsRemoved) Log.SiloRemoved(_log, node.Node);
+        else if (first is Task<string> { IsCompletedSuccessfully: true } ended)
             Log.SiloReplaced(_log, node.Node, await ended);
         await serving.CancelAsync();
         host.Store.Grains = null;
@@ -243,7 +250,8 @@ internal sealed class SiloFatalErrorHandler(TaskCompletionSource<string> dead) :
 
 /// <summary>A node with the state of its silo. While the silo is not up, the node proposes changes itself.</summary>
 internal sealed class NodeView(
-    ReplicaHost host, SiloRunner runner, StoreEngine engine, RefusedCommands? refused = null) : ReplicaView(host, engine)
+    ReplicaHost host, SiloRunner runner, StoreEngine engine, RefusedCommands? refused = null,
+    ClusterFileMonitor? file = null) : ReplicaView(host, engine)
 {
     public override ClusterStatus Status
     {
@@ -255,11 +263,15 @@ internal sealed class NodeView(
                 Silo = Name(runner.State),
                 Problem = replica.Problem ?? runner.Problem,
                 RefusedRedisCommands = refused?.Counts,
+                FileProblem = file?.Problem,
             };
         }
     }
 
     protected override double? OwnedShare => runner.OwnedShare;
+
+    /// <summary>The operator may have changed the file a moment ago.</summary>
+    protected override void BeforeChange() => file?.Check();
 
     private static string Name(SiloState silo) => silo switch
     {

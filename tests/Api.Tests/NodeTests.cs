@@ -23,6 +23,30 @@ public sealed class NodeTests : ApiTest
     }
 
     [Fact]
+    public async Task Nodes_are_added_and_removed_and_a_change_is_canceled_on_request()
+    {
+        foreach (var query in new[] { "add=E,d", "remove=A", "add=D%2C+E&remove=B,B", "cancel", "cancel=true" })
+            (await Node.SendAsync("POST", $"/_/cluster?{query}")).Is(204);
+        Assert.Equal(["+D,E -", "+ -A", "+D,E -B", "cancel", "cancel"], Control.Changes);
+        Control.Refusal = "D is not running.";
+        Assert.Contains("D is not", (await Node.SendAsync("POST", "/_/cluster?add=D")).IsProblem(409, "not-changed"));
+    }
+
+    [Fact]
+    public async Task An_unclear_change_of_nodes_starts_nothing()
+    {
+        string[] queries =
+        [
+            "add", "add=", "add=D,", "add=DE", "add=D&add=E", "add=D&remove=D", "add=D&remov=A", "add=D&cancel",
+            "add=D&replace=C", "replace=B,C", "replace=C&cancel", "cancel=false", "cancel=D",
+        ];
+        foreach (var query in queries)
+            (await Node.SendAsync("POST", $"/_/cluster?{query}")).IsProblem(400, "bad-request");
+        Assert.Empty(Control.Changes);
+        Assert.Empty(Control.Replaced);
+    }
+
+    [Fact]
     public async Task The_disk_of_a_node_is_replaced_on_request()
     {
         (await Node.SendAsync("POST", "/_/cluster?replace=C")).Is(204);

@@ -62,6 +62,25 @@ public class Diagnoses
         Check(Peer(b => b with { Http = "elsewhere:1" }), "differ: A has A at a:3000, B at elsewhere:1", "same file");
     }
 
+    [Fact]
+    public void A_change_of_nodes_an_even_number_and_an_ignored_file_are_warnings()
+    {
+        Check(a => a with { FileProblem = "it is empty" }, "A ignores its cluster file: it is empty.", "config check");
+        Check(
+            a => a with { Voters = ["A"], Change = new(["A", "B", "C"], ["B", "C"], "filling", 0.4) },
+            "The voters are changing from A to A, B, C: filling, 40 %.", "kv node cancel");
+        var two = Healthy("A") with { Voters = ["A", "B"] };
+        var down = new NodeReport("C", "http://x", null, null, null, "connection refused");
+        var examination = new Examination([Report(two), Report(two with { Node = "B" }), down], NoLogs, Now);
+        Assert.Equal(
+            [
+                "C is in the cluster file, but is not a voter and does not answer.",
+                "2 voters tolerate no more failures than 1: use an odd number.",
+            ],
+            examination.Findings.Where(finding => !finding.IsUrgent).Select(finding => finding.Problem));
+        Assert.StartsWith("All 2 nodes serve. If one more fails", examination.Summary, StringComparison.Ordinal);
+    }
+
     /// <summary>Alone it matters to nobody yet; with another one, writes fail.</summary>
     [Fact]
     public void A_full_disk_is_urgent_as_soon_as_the_others_are_no_majority()

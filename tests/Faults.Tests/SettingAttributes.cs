@@ -1,4 +1,6 @@
 using OrleansKv.Faults.Etcd;
+using OrleansKv.Faults.Machines;
+using OrleansKv.Faults.Network;
 
 namespace OrleansKv.Faults;
 
@@ -31,6 +33,20 @@ public sealed class DiskTheoryAttribute : TheoryAttribute
 public sealed class ClockFactAttribute : FactAttribute
 {
     public ClockFactAttribute() => Skip = FakeClock.Missing is { } why ? $"No test clock: {why}." : null;
+}
+
+/// <summary>A long test on hosts in network namespaces.</summary>
+public sealed class LongNetworkFactAttribute : FactAttribute
+{
+    public LongNetworkFactAttribute() => Skip = !Settings.IsLong ? "Only with KV_LONG=1."
+        : TestNetwork.Missing is { } why ? $"No test network: {why}." : null;
+}
+
+/// <summary>A long test on virtual machines.</summary>
+public sealed class LongMachineFactAttribute : FactAttribute
+{
+    public LongMachineFactAttribute() => Skip = !Settings.IsLong ? "Only with KV_LONG=1."
+        : Machine.Missing is { } why ? $"No virtual machines: {why}." : null;
 }
 
 internal static class Settings

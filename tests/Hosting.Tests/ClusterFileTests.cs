@@ -17,6 +17,18 @@ public sealed class ClusterFileTests
         Assert.Equal(new ReplicationTiming(), file.Timing);
     }
 
+    [Fact]
+    public void A_list_has_up_to_26_hosts_and_an_empty_one_keeps_its_letter()
+    {
+        static string List(int count) =>
+            $$"""{ "nodes": ["", {{string.Join(',', Enumerable.Range(2, count - 1).Select(i => $"\"kv{i}\""))}}] }""";
+        var nodes = Read(List(26)).Nodes;
+        Assert.Equal("BCDEFGHIJKLMNOPQRSTUVWXYZ", string.Concat(nodes.Keys));
+        Assert.Equal("kv26:3100", nodes[NodeId.Parse("Z")].Peer);
+        Assert.Contains("use 1 to 26", Assert.Throws<StartException>(() => Read(List(27))).Message);
+        Assert.Contains("names no nodes", Assert.Throws<StartException>(() => Read("""{ "nodes": [""] }""")).Message);
+    }
+
     [Theory]
     [InlineData("", null)]
     [InlineData(", \"silo\": \"a:1\", \"gateway\": \"a:2\"", "quorum")]
@@ -195,7 +207,6 @@ public sealed class ClusterFileTests
     [InlineData("""["kv1", null]""", "has '' among its nodes")]
     [InlineData("""["kv1", 2]""", "has '2' among its nodes")]
     [InlineData("""["kv1", "kv1"]""", "same peer address")]
-    [InlineData("""["1","2","3","4","5","6","7","8"]""", "names 8 nodes; use 1 to 7")]
     [InlineData("""[]""", "names no nodes")]
     [InlineData("3", "names no nodes")]
     public void A_list_with_anything_but_hosts_is_refused(string nodes, string reason)

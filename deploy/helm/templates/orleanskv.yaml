@@ -1,6 +1,15 @@
 {{- /* The manifests of deploy/kubernetes, changed by the values of this chart. */ -}}
-{{- $config := .Files.Get "manifests/cluster.json" | replace ".default.svc" (printf ".%s.svc" .Release.Namespace) }}
+{{- $config := .Files.Get "manifests/cluster.json" | replace ".default.svc" (printf ".%s.svc" .Release.Namespace) | fromJson }}
 {{- $nodes := .Files.Get "manifests/statefulset.yaml" | fromYaml }}
+{{- if not (regexMatch "^[1-7]$" (toString .Values.replicas)) }}
+{{- fail (printf "replicas is %v: use 1 to 7, and preferably an odd number" .Values.replicas) }}
+{{- end }}
+{{- $_ := set $nodes.spec "replicas" (int .Values.replicas) }}
+{{- $hosts := list }}
+{{- range until (int .Values.replicas) }}
+{{- $hosts = append $hosts (printf "orleanskv-%d.orleanskv" .) }}
+{{- end }}
+{{- $_ := set $config "nodes" $hosts }}
 {{- $pod := $nodes.spec.template }}
 {{- $node := first $pod.spec.containers }}
 {{- $_ := set $node "image" .Values.image }}
@@ -15,8 +24,8 @@
 {{- $_ := set $volume.secret "secretName" $.Values.secret }}
 {{- end }}
 {{- end }}
-{{- /* With a changed file, the pods need an update. */ -}}
-{{- $_ := set $pod.metadata "annotations" (dict "orleanskv/config" (sha256sum $config)) }}
+{{- /* Running pods learn other nodes from the file. For any other change of it, they need an update. */ -}}
+{{- $_ := set $pod.metadata "annotations" (dict "orleanskv/config" (omit $config "nodes" | toJson | sha256sum)) }}
 {{- $disk := (first $nodes.spec.volumeClaimTemplates).spec }}
 {{- $_ := set $disk.resources.requests "storage" .Values.storage.size }}
 {{- with .Values.storage.class }}
@@ -27,7 +36,7 @@ kind: ConfigMap
 metadata:
   name: orleanskv
 data:
-  cluster.json: {{ $config | quote }}
+  cluster.json: {{ toJson $config | quote }}
 ---
 {{ toYaml $nodes }}
 ---

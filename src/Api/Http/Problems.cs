@@ -57,9 +57,11 @@ internal static class Problems
         + "address, or the host name of a node. Nodes that have a cluster file also accept the names in it: "
         + $"\"hosts\": [\"{host}\"].");
 
-    public static Problem NoToken() => new(
+    /// <param name="outsider">The node whose certificate the connection has; null if it has none.</param>
+    public static Problem NoToken(NodeId? outsider = null) => new(
         StatusCodes.Status401Unauthorized, "no-token", "The request has no token",
-        "Send a token: Authorization: Bearer <token>. 'kv token create' creates one.")
+        (outsider is null ? "" : $"The certificate of {outsider} has no rights, because {outsider} is not a voter. ")
+        + "Send a token: Authorization: Bearer <token>. 'kv token create' creates one.")
     { Challenge = Bearer };
 
     /// <param name="page">The origin of a page that might be this cluster's behind a proxy.</param>
@@ -79,6 +81,9 @@ internal static class Problems
 
     public static Problem NotReplaced(string why) => new(
         StatusCodes.Status409Conflict, "not-replaced", "The disk replacement was not started", why);
+
+    public static Problem NotChanged(string why) => new(
+        StatusCodes.Status409Conflict, "not-changed", "The voters are not being changed", why);
 
     public static Problem NotVerified(string why) => new(
         StatusCodes.Status409Conflict, "not-verified", "The replicas are not being compared", why);

@@ -17,13 +17,12 @@ namespace OrleansKv.Api;
 /// <param name="names">Additional names, such as "*.example.com": "hosts" in the cluster file.</param>
 public sealed class AllowedHosts(IEnumerable<string> addresses, IEnumerable<string> names)
 {
-    private readonly List<StringSegment> _listed =
-        [.. names.Select(name => (StringSegment)new HostString(name).ToUriComponent())];
+    private volatile List<StringSegment> _listed = Listed(names);
+    private volatile List<StringSegment> _known = Known(addresses);
 
-    private readonly List<StringSegment> _known =
-    [
-        "localhost", "*.localhost", .. addresses.Select(address => (StringSegment)new HostString(address).Host),
-    ];
+    /// <summary>The cluster file has changed.</summary>
+    public void Update(IEnumerable<string> newAddresses, IEnumerable<string> newNames) =>
+        (_known, _listed) = (Known(newAddresses), Listed(newNames));
 
     /// <param name="header">The raw Host header: the framework throws on invalid Punycode.</param>
     public bool Contains(string header)
@@ -41,6 +40,12 @@ public sealed class AllowedHosts(IEnumerable<string> addresses, IEnumerable<stri
 
     internal bool ListsExactly(string name) =>
         _listed.Contains((StringSegment)name, StringSegmentComparer.OrdinalIgnoreCase);
+
+    private static List<StringSegment> Listed(IEnumerable<string> names) =>
+        [.. names.Select(name => (StringSegment)new HostString(name).ToUriComponent())];
+
+    private static List<StringSegment> Known(IEnumerable<string> addresses) =>
+        ["localhost", "*.localhost", .. addresses.Select(address => (StringSegment)new HostString(address).Host)];
 }
 
 /// <summary>

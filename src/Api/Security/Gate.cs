@@ -27,7 +27,7 @@ internal sealed class Gate(StoreEngine engine, ILoggerFactory logs)
         {
             var keys = KeysOf(route, path, query);
             if (keys.Problem is { } unclear) return unclear;
-            if (context.Request.Headers.Authorization.Count == 0) return Problems.NoToken();
+            if (context.Request.Headers.Authorization.Count == 0) return Problems.NoToken(NodeOf(context));
             var found = SecretOf(context) is { } secret
                 ? await engine.Access.FindAsync(secret)
                 : new Refusal.WrongToken();
@@ -41,13 +41,15 @@ internal sealed class Gate(StoreEngine engine, ILoggerFactory logs)
     }
 
     /// <summary>
-    /// A watch may last for months, and ends when its token is revoked, even if it was created again with fewer rights.
+    /// A watch may last for months, and ends when its token is revoked, even if it was created again with fewer rights,
+    /// or when the node whose certificate it has is removed.
     /// </summary>
     /// <returns>Is canceled when the token no longer allows reading these keys.</returns>
     public CancellationToken KeepChecking(ApiRequest request, string prefix)
     {
         var context = request.Context;
-        if (WithoutToken(context) is not null || SecretOf(context) is not { } secret) return CancellationToken.None;
+        var (node, secret) = (NodeOf(context), WithoutToken(context) is null ? SecretOf(context) : null);
+        if (node is null && secret is null) return CancellationToken.None;
         var need = new Need(Role.Read, prefix, request.Caller.Application);
         // It needs no disposal: it has no timer, and linked sources unlink themselves.
         var revoked = new CancellationTokenSource();
@@ -58,9 +60,15 @@ internal sealed class Gate(StoreEngine engine, ILoggerFactory logs)
         // The context must not be used here: it may be another request's by then.
         async Task CheckAsync()
         {
-            var found = await engine.Access.FindAsync(secret);
-            if (found.Refusal is Refusal.WrongToken || (found.Refusal is null && !found.Value.ToGrant().Allows(need)))
+            if (secret is null ? !engine.Access.Trusts(node) : await IsRevokedAsync(secret))
                 await revoked.CancelAsync();
+        }
+
+        async Task<bool> IsRevokedAsync(string token)
+        {
+            var found = await engine.Access.FindAsync(token);
+            return found.Refusal is Refusal.WrongToken
+                || (found.Refusal is null && !found.Value.ToGrant().Allows(need));
         }
     }
 
@@ -83,8 +91,13 @@ internal sealed class Gate(StoreEngine engine, ILoggerFactory logs)
             ? text[Scheme.Length..].Trim()
             : null;
 
-    private Grant? WithoutToken(HttpContext context) =>
-        engine.Access.WithoutToken(context.Features.Get<CertificateOwner>()?.ToString());
+    private static NodeId? NodeOf(HttpContext context) => context.Features.Get<CertificateOwner>()?.Node;
+
+    private Grant? WithoutToken(HttpContext context)
+    {
+        var owner = context.Features.Get<CertificateOwner>();
+        return engine.Access.WithoutToken(owner?.ToString(), owner?.Node);
+    }
 
     /// <summary>Logs who changes the cluster itself, before it is done. The target is logged as it was sent.</summary>
     private void Audit(HttpContext context, Route route, Grant grant)

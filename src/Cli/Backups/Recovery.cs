@@ -78,6 +78,7 @@ internal sealed class Recovery(Terminal terminal, Home home, string folder, stri
                 writer.WriteNumber("unreadable", done.Unreadable);
                 writer.WriteNumber("locks", done.Locks);
                 writer.WriteString("loss", done.Loss);
+                if (done.Warning is { } stale) writer.WriteString("warning", stale);
                 writer.WriteNumber("bytes", done.Bytes!.Value);
             });
             return;
@@ -86,6 +87,7 @@ internal sealed class Recovery(Terminal terminal, Home home, string folder, stri
         to.WriteLine(
             $"Recovered {Print.Count(done.Keys, "key")} from {folder} to {file} ({done.Bytes:N0} bytes). {Risks}");
         if (done.Loss is { } loss) to.WriteLine($"The store is damaged: {loss.TrimEnd('.')}.");
+        if (done.Warning is { } warning) terminal.Error.WriteLine($"warning: {warning}");
         if (done.Unreadable > 0) to.WriteLine(Unreadable(done));
         if (done.Locks > 0)
             to.WriteLine($"Transactions had locked {Print.Count(done.Locks, "key")}: the file may hold a part of them.");
@@ -116,12 +118,7 @@ internal sealed class Recovery(Terminal terminal, Home home, string folder, stri
         ];
     }
 
-    private static string MoveAway(string data)
-    {
-        var lost = $"{data}.lost";
-        for (var number = 2; Path.Exists(lost); number++) lost = $"{data}.lost{number}";
-        return $"mv {data} {lost}";
-    }
+    private static string MoveAway(string data) => $"mv {data} {Home.FreeName($"{data}.lost")}";
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]

@@ -18,6 +18,8 @@ internal sealed class CertificateFolder(string folder)
         .Select(file => System.IO.Path.GetFileNameWithoutExtension(file)!)
         .Where(name => name != Authority).Order(StringComparer.Ordinal);
 
+    public bool HasAuthorityKey => new FileInfo(KeyOf(Authority)) is { Exists: true, LinkTarget: null };
+
     public bool Has(string name) => File.Exists(CertificateOf(name));
 
     public X509Certificate2 Read(string name) => X509Certificate2.CreateFromPem(ReadText(CertificateOf(name)));

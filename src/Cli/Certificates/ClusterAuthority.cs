@@ -27,6 +27,22 @@ internal sealed class ClusterAuthority(Terminal terminal, Home home)
             $"{home.ConfigurationPath} does not name the cluster: write \"tls\": {{ \"cluster\": \"prod\" }}, with "
             + "letters, digits and hyphens.");
 
+    /// <summary>
+    /// The credentials for a change of nodes, which may take the rights from every node's certificate that is here.
+    /// With the key of the CA, kv shows a client certificate instead, which exists only in memory.
+    /// </summary>
+    public static Access AsOperator(Terminal terminal, Home home, Access access)
+    {
+        if (access.Certificate is null) return access;
+        var authority = new ClusterAuthority(terminal, home);
+        // While the CA is being replaced, the nodes may not trust the new one yet.
+        if (!authority.Folder.HasAuthorityKey || authority.Folder.Authorities().Count != 1) return access;
+        using var signer = authority.Folder.AuthorityWithKey();
+        var owner = new CertificateOwner(authority.Cluster, "kv", IsClient: true);
+        var issued = CertificateMaker.Issue(signer, owner, [], terminal.Time.GetUtcNow(), AuthorityDays);
+        return access with { Certificate = CertificateSet.WithKey(issued) };
+    }
+
     /// <summary>Creates what is missing: the CA, and the certificates of the nodes or of one client.</summary>
     /// <returns>The names of the new certificates.</returns>
     public IReadOnlyList<string> Create(string? client, IReadOnlyList<string> hosts, int days)

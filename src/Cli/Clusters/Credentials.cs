@@ -10,13 +10,15 @@ namespace OrleansKv.Cli.Clusters;
 internal static class Credentials
 {
     /// <param name="certificates">The folder with the certificates of the home's cluster; null if it has none.</param>
+    /// <param name="nodes">Those in the cluster file: the certificate of a removed node has no rights.</param>
     /// <exception cref="CliException">A file that the user named cannot be used.</exception>
     public static Access Find(
-        Func<string, string?> environment, string? certificates, string? caFile, string? tokenFile)
+        Func<string, string?> environment, string? certificates, string? caFile, string? tokenFile,
+        IEnumerable<string>? nodes = null)
     {
         var ca = CaFile(environment, caFile) ?? (certificates is null ? null : Existing(certificates, "ca.crt"));
         var token = Token(environment, tokenFile);
-        return new(ca, token, token is null && certificates is not null ? OfNode(certificates) : null);
+        return new(ca, token, token is null && certificates is not null ? OfNode(certificates, nodes ?? []) : null);
     }
 
     /// <summary>For the servers of a context.</summary>
@@ -38,9 +40,10 @@ internal static class Credentials
         environment(name) is { Length: > 0 } value ? value : null;
 
     /// <summary>Anyone who can read the key of a node may do everything, and needs no token on its machine.</summary>
-    private static X509Certificate2? OfNode(string folder)
+    private static X509Certificate2? OfNode(string folder, IEnumerable<string> listed)
     {
-        for (var node = 'A'; node <= 'Z'; node++)
+        var all = Enumerable.Range('A', NodeId.Last).Select(letter => $"{(char)letter}");
+        foreach (var node in listed.Select(name => name.ToUpperInvariant()).Union(all))
             try
             {
                 if (Existing(folder, $"{node}.key") is { } key)

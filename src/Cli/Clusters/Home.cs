@@ -35,10 +35,9 @@ internal sealed class Home(string folder, bool isNamed = false)
     private string StandalonePath => Path.Combine(Folder, "standalone");
 
     /// <summary>How this user proves who they are to the nodes of the home.</summary>
-    public Access Access => _access ??= FindAccess(CertificateFolder);
+    public Access Access => _access ??= FindAccess(this);
 
-    /// <summary>Finds it, given the folder with the certificates.</summary>
-    private Func<string?, Access> FindAccess { get; init; } = _ => Access.None;
+    private Func<Home, Access> FindAccess { get; init; } = _ => Access.None;
 
     /// <summary>Null if the cluster file has no "tls".</summary>
     public string? CertificateFolder =>
@@ -58,10 +57,19 @@ internal sealed class Home(string folder, bool isNamed = false)
         return new(Path.GetFullPath(isNamed ? named! : new Installation(terminal.Environment).Home), isNamed)
         {
             Service = terminal.Environment("KV_SERVICE"),
-            FindAccess = folder => context is null
-                ? Credentials.Find(terminal.Environment, folder, caFile, tokenFile)
+            FindAccess = home => context is null
+                ? Credentials.Find(
+                    terminal.Environment, home.CertificateFolder, caFile, tokenFile, home.Existing()?.Nodes.Keys)
                 : Credentials.FindFor(terminal.Environment, context, caFile, tokenFile),
         };
+    }
+
+    /// <returns>This path, with a number if it exists.</returns>
+    public static string FreeName(string path)
+    {
+        var free = path;
+        for (var number = 2; Path.Exists(free); number++) free = $"{path}{number}";
+        return free;
     }
 
     /// <summary>A new folder that only this user can read; one that exists stays as it is.</summary>
@@ -102,15 +110,17 @@ internal sealed class Home(string folder, bool isNamed = false)
     /// <param name="basePort">The port given by the user; null: the default.</param>
     /// <param name="hasMembershipFile">Whether the user wants a file with the membership; null: no wish.</param>
     /// <param name="isFree">Whether a port can be a Redis port; null: a new cluster gets none.</param>
-    /// <exception cref="CliException">A cluster already exists and has other ports, or another membership.</exception>
-    public ClusterFile MakeCluster(int? basePort, bool? hasMembershipFile = null, Func<int, bool>? isFree = null)
+    /// <param name="nodes">How many the user wants; null: no wish.</param>
+    /// <exception cref="CliException">A cluster already exists, with other ports, nodes or membership.</exception>
+    public ClusterFile MakeCluster(
+        int? basePort, bool? hasMembershipFile = null, Func<int, bool>? isFree = null, int? nodes = null)
     {
         MakePrivate(Folder);
         MembershipFile.Correct(this);
         var existing = Existing();
         var wanted = HomeNodes.New(
             basePort ?? NodeAddress.DefaultPort, hasMembershipFile == true ? MembershipFile.In(Folder) : null,
-            existing is null ? isFree : null);
+            existing is null ? isFree : null, nodes ?? HomeNodes.UsualCount);
         if (existing is null)
         {
             wanted.Write(ConfigurationPath);
@@ -120,10 +130,14 @@ internal sealed class Home(string folder, bool isNamed = false)
             throw CliException.Usage(
                 $"{ConfigurationPath} already exists with another membership: stop the nodes with 'kv down', change "
                 + $"\"membership\" there to {wanted.Membership?.GetRawText()}, and start them again.");
-        if (basePort is null || existing.Nodes.First().Value.Http == wanted.Nodes.First().Value.Http)
-            return existing;
+        if (nodes is { } count && count != existing.Nodes.Count)
+            throw CliException.Usage(
+                $"{ConfigurationPath} already exists with {string.Join(", ", existing.Nodes.Keys)}: start the cluster "
+                + "with 'kv up', then use 'kv node add' or 'kv node remove'.");
+        if (basePort is null || existing.BasePort() == basePort) return existing;
+        var (first, address) = existing.Nodes.First();
         throw CliException.Usage(
-            $"{ConfigurationPath} already exists with other ports (A at {existing.Nodes.First().Value.Http}): "
+            $"{ConfigurationPath} already exists with other ports ({first} at {address.Http}): "
             + "edit it while the nodes are down, or choose another home with KV_HOME.");
     }
 

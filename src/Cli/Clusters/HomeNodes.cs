@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text.Json;
 
 namespace OrleansKv.Cli.Clusters;
@@ -5,19 +6,28 @@ namespace OrleansKv.Cli.Clusters;
 /// <summary>The nodes of a home: those of a new cluster, and how kv calls them.</summary>
 internal static class HomeNodes
 {
+    public const int UsualCount = 3;
+
     private const string Loopback = "127.0.0.1";
 
-    private static readonly string[] Names = ["A", "B", "C"];
+    /// <summary>Between the HTTP port of a node and its highest one.</summary>
+    private const int PortSpan = 300;
 
-    /// <summary>Three nodes on this machine, at consecutive ports.</summary>
+    /// <summary>Between the first HTTP port and the first Redis port.</summary>
+    private const int RedisOffset = 63;
+
+    /// <summary>Nodes on this machine, at consecutive ports.</summary>
     /// <param name="database">The database with the membership of the silos; null: it is in the store itself.</param>
     /// <param name="isFree">Whether a port can be a Redis port; null: the nodes get none.</param>
-    public static ClusterFile New(int basePort, MembershipOptions? database = null, Func<int, bool>? isFree = null)
+    public static ClusterFile New(
+        int basePort, MembershipOptions? database = null, Func<int, bool>? isFree = null, int count = UsualCount)
     {
-        var redis = isFree is null ? null : FirstRedisPort(basePort, isFree);
+        if (basePort + PortSpan + count - 1 > IPEndPoint.MaxPort)
+            throw CliException.Usage($"{count} nodes need ports up to {PortSpan + count - 1} above --ports: lower it.");
+        var redis = isFree is null ? null : FirstRedisPort(basePort, isFree, count);
         var nodes = new SortedDictionary<string, NodeAddress>(StringComparer.Ordinal);
-        foreach (var (i, name) in Names.Index())
-            nodes[name] = NodeAddress.At(Loopback, basePort + i) with
+        for (var i = 0; i < count; i++)
+            nodes[$"{(char)('A' + i)}"] = NodeAddress.At(Loopback, basePort + i) with
             {
                 Redis = redis is null ? null : $"{Loopback}:{redis + i}",
             };
@@ -26,19 +36,56 @@ internal static class HomeNodes
             : JsonSerializer.SerializeToElement(database, ClusterJson.Default.MembershipOptions));
     }
 
+    /// <summary>
+    /// The addresses of one more node: at the ports of its letter, or the next free ones. It has the same kinds of
+    /// ports as the first node.
+    /// </summary>
+    /// <exception cref="CliException">None are free.</exception>
+    public static NodeAddress Further(ClusterFile file, string name, Func<int, bool> isFree)
+    {
+        var (first, model) = file.Nodes.First();
+        var (basePort, host) = (file.BasePort(), new Uri($"http://{model.Http}").Host);
+        var used = file.Nodes.Values.SelectMany(PortsOf).ToHashSet();
+        for (var offset = Offset(name); offset < RedisOffset; offset++)
+        {
+            var address = NodeAddress.At(host, basePort + offset) with
+            {
+                Redis = model.Redis is null ? null : $"{host}:{PortOf(model.Redis) - Offset(first) + offset}",
+            };
+            if (model.Silo is null) address = address with { Silo = null, Gateway = null };
+            if (PortsOf(address).All(port => port <= IPEndPoint.MaxPort && !used.Contains(port) && isFree(port)))
+                return address;
+        }
+        throw CliException.Usage(
+            $"There are no free ports for {name} above {basePort}: add it to the cluster file with its addresses, and "
+            + "repeat the command.");
+    }
+
+    /// <summary>The HTTP port that A has, or would have.</summary>
+    public static int BasePort(this ClusterFile file) =>
+        PortOf(file.Nodes.First().Value.Http) - Offset(file.Nodes.First().Key);
+
     public static IReadOnlyList<Server> Servers(this ClusterFile file) => [.. file.Nodes.Keys.Select(file.Server)];
 
     public static Server Server(this ClusterFile file, string node) =>
         new(node, $"{(file.Tls is null ? "http" : "https")}://{file.Nodes[node].Http}");
 
+    private static int Offset(string node) => NodeId.TryParse(node, out var id) ? id.Number - 1 : 0;
+
+    private static int PortOf(string address) =>
+        int.TryParse(address.AsSpan(address.LastIndexOf(':') + 1), out var port) ? port : 0;
+
+    private static IEnumerable<int> PortsOf(NodeAddress node) =>
+        new[] { node.Http, node.Peer, node.Silo, node.Gateway, node.Redis }.OfType<string>().Select(PortOf);
+
     /// <summary>
     /// 63 above the HTTP ports: within the range of the cluster and away from round numbers, where other clusters
     /// begin. If one is taken, they are 73, 83 or 93 above, or there are none.
     /// </summary>
-    private static int? FirstRedisPort(int basePort, Func<int, bool> isFree)
+    private static int? FirstRedisPort(int basePort, Func<int, bool> isFree, int count)
     {
-        for (var first = basePort + 63; first < basePort + 100; first += 10)
-            if (Enumerable.Range(first, Names.Length).All(isFree))
+        for (var first = basePort + RedisOffset; first < basePort + 100; first += 10)
+            if (Enumerable.Range(first, count).All(isFree))
                 return first;
         return null;
     }

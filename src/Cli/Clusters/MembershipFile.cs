@@ -1,5 +1,4 @@
 using System.Data.Common;
-using System.Text;
 using System.Text.Json;
 
 namespace OrleansKv.Cli.Clusters;
@@ -27,13 +26,8 @@ internal static class MembershipFile
     {
         if (home.Existing()?.Membership is not { ValueKind: JsonValueKind.Object } membership) return;
         if (Text(membership, "invariant") != Sqlite || Text(membership, "connectionString") is not { } given) return;
-        var (path, own) = (home.ConfigurationPath, In(home.Folder).ConnectionString);
-        if (given == own || !IsOfOtherHome(home.Folder, given)) return;
-        var content = File.ReadAllBytes(path);
-        if (Find(content, given) is not { } place) return;
-        var literal = JsonSerializer.SerializeToUtf8Bytes(own, ClusterJson.Default.String);
-        File.WriteAllBytes(path + ".new", [.. content[..place.Start], .. literal, .. content[place.End..]]);
-        DurableFile.Rename(path + ".new", path, overwrite: true);
+        var own = In(home.Folder).ConnectionString;
+        if (given != own && IsOfOtherHome(home.Folder, given)) ClusterFileEdit.ReplaceText(home, given, own);
     }
 
     private static string? Text(JsonElement membership, string name) =>
@@ -64,21 +58,5 @@ internal static class MembershipFile
             const string start = Source + "=";
             return connection.StartsWith(start, StringComparison.Ordinal) ? connection[start.Length..] : null;
         }
-    }
-
-    /// <returns>Where the JSON string with this text is, with its quotes.</returns>
-    private static (int Start, int End)? Find(byte[] json, string text)
-    {
-        var isMarked = json.AsSpan().StartsWith(Encoding.UTF8.Preamble);
-        var offset = isMarked ? Encoding.UTF8.Preamble.Length : 0;
-        var reader = new Utf8JsonReader(json.AsSpan(offset), new JsonReaderOptions
-        {
-            CommentHandling = JsonCommentHandling.Skip,
-            AllowTrailingCommas = true,
-        });
-        while (reader.Read())
-            if (reader.TokenType == JsonTokenType.String && reader.ValueTextEquals(text))
-                return (offset + (int)reader.TokenStartIndex, offset + (int)reader.BytesConsumed);
-        return null;
     }
 }

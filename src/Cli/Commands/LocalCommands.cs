@@ -33,7 +33,7 @@ internal static class LocalCommands
         server.Subcommands.Add(Named("run", "Run a node in the foreground, for example in a container.", Required.Yes,
             (parsed, name, cancellation) => Servers(parsed).RunAsync(name!, cancellation)));
         yield return server;
-        yield return Node(terminal);
+        yield return NodeCommands.Node(terminal);
         yield return Verify(terminal);
         yield return Diagnose(terminal);
         yield return Top(terminal);
@@ -50,10 +50,16 @@ internal static class LocalCommands
         var detach = new Option<bool>("--detach", "-d") { Description = "Return when the nodes are ready." };
         var ports = new Option<int?>("--ports")
         {
-            Description = "First HTTP port of a new cluster (default 3000); the cluster uses ports up to 302 above it.",
+            Description = "First HTTP port of a new cluster (default 3000); three nodes use ports up to 302 above it.",
             HelpName = "port",
         };
         ports.RequireRange(1, 65_233, "as the first of 303 ports");
+        var nodes = new Option<int?>("--nodes")
+        {
+            Description = "How many nodes a new cluster has (default 3); 'kv node' changes that later.",
+            HelpName = "count",
+        };
+        nodes.RequireRange(1, Limits.Voters, "nodes");
         var membership = new Option<string?>("--membership")
         {
             Description = "Where a new cluster keeps the membership of its silos: in the store (quorum, the default), "
@@ -71,7 +77,7 @@ internal static class LocalCommands
             HelpName = "file",
         };
         const string does = "Create the cluster if needed, and start the nodes on this machine.";
-        var up = new Command("up", does) { detach, ports, membership, standalone, restore, NewJson() };
+        var up = new Command("up", does) { detach, nodes, ports, membership, standalone, restore, NewJson() };
         up.SetAction((parsed, cancellation) =>
         {
             var options = new UpOptions(
@@ -79,29 +85,11 @@ internal static class LocalCommands
                 parsed.GetValue(membership) is { } word ? word == "sqlite" : null, parsed.GetValue(standalone))
             {
                 Restore = parsed.GetValue(restore),
+                Nodes = parsed.GetValue(nodes),
             };
             return new UpCommand(terminal, HomeOf(terminal, options.Json), options).RunAsync(cancellation);
         });
         return up;
-    }
-
-    private static Command Node(Terminal terminal)
-    {
-        var client = new ClientOptions();
-        var name = NameArgument(Required.Yes);
-        var detach = new Option<bool>("--detach", "-d") { Description = "Return when the replacement has started." };
-        const string does =
-            "Give the new disk of a node its vote. First stop the node, move its data folder away, and start it again.";
-        var replace = new Command("replace", does) { name, detach };
-        client.AddTo(replace);
-        replace.SetAction(async (parsed, cancellation) =>
-        {
-            using var connection = client.Connect(parsed, terminal);
-            using var replacement = new DiskReplacement(terminal, connection, IsJson(parsed));
-            return await replacement.RunAsync(
-                parsed.GetValue(name)!, wait: !parsed.GetValue(detach), cancellation);
-        });
-        return new("node", "Replace the disk of a node.") { replace };
     }
 
     private static Command Verify(Terminal terminal)

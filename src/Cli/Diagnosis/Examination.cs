@@ -36,6 +36,7 @@ internal sealed partial class Examination(
         .. nodes.Where(node => node.Status is null).Select(Silent)
             .Concat(DifferentClusters())
             .Concat(DifferentFiles())
+            .Concat(Voters())
             .Concat(_answers.SelectMany(Problems))
             .DistinctBy(finding => Number().Replace(finding.Problem, "0")) // several nodes report the same
             .OrderBy(finding => !finding.IsUrgent),
@@ -48,10 +49,13 @@ internal sealed partial class Examination(
         {
             var serving = _answers.Count(answer => answer.Ready);
             if (serving == 0) return "No node serves: nothing can be read or written.";
-            var voters = _answers.Max(answer => answer.Nodes.Count(node => node.Voter));
+            var voters = Newest!.Voters?.Count ?? _answers.Max(answer => answer.Nodes.Count(node => node.Voter));
+            var members = nodes.Count(node => !IsOutside(node));
             var spare = serving - (voters / 2 + 1);
-            var all = serving == nodes.Count ? "All" : $"{serving} of";
-            return $"{all} {nodes.Count} nodes serve." + spare switch
+            if (members == 1) return "The only node serves. If it fails, nothing can be read or written.";
+            var all = serving == members ? "All" : $"{serving} of";
+            if (Newest.Change is not null) return $"{all} {members} nodes serve.";
+            return $"{all} {members} nodes serve." + spare switch
             {
                 > 1 => $" {spare} more may fail without an interruption.",
                 1 => " One more may fail without an interruption.",
@@ -74,8 +78,25 @@ internal sealed partial class Examination(
 
     private bool HasNewNode => _answers.Any(answer => answer.Process is { UptimeSeconds: < NewNode });
 
+    private ClusterStatus? Newest => StatusVoters.Newest(_answers);
+
+    private bool IsOutside(NodeReport node) =>
+        NodeId.TryParse(node.Node, out _) && Newest?.HasMember(node.Node) == false;
+
+    private IEnumerable<Finding> Voters()
+    {
+        if (Newest?.ChangeText() is { } change)
+            yield return new($"{change}.", "Stop no node until it has ended. 'kv node cancel' cancels it.");
+        else if (Newest?.Voters is { } voters && StatusVoters.EvenWarning(voters.Count) is { } even)
+            yield return new(even, "'kv node add' and 'kv node remove' change the number.");
+    }
+
     private Finding Silent(NodeReport node)
     {
+        if (IsOutside(node))
+            return new(
+                $"{node.Node} is in the cluster file, but is not a voter and does not answer.",
+                $"Take it out of the file; or start it with an empty folder, and run 'kv node add {node.Node}'.");
         if (NodeClient.ConversionIn(node.NoAnswer) is { } conversion)
             return new(
                 $"{node.Node} is {conversion}: its store has an older format.",
@@ -119,13 +140,13 @@ internal sealed partial class Examination(
 
     private IEnumerable<Finding> DifferentFiles()
     {
-        var files = _answers.Where(answer => answer.Nodes.All(node => node.Http is not null))
+        var files = _answers.Where(answer => !answer.Removed && answer.Nodes.All(node => node.Http is not null))
             .GroupBy(answer => string.Join(", ", answer.Nodes.Select(node => $"{node.Node} at {node.Http}")))
             .Select(file => $"{file.First().Node} has {file.Key}").ToArray();
         if (files.Length > 1)
             yield return new(
                 $"The cluster files differ: {string.Join("; ", files)}.",
-                "Give all nodes the same file, and restart them one by one.");
+                "Give all nodes the same file. They read it while they run.");
     }
 
     private IEnumerable<Finding> Problems(ClusterStatus node)
@@ -134,8 +155,13 @@ internal sealed partial class Examination(
         if (node.Problem is { } problem)
             yield return new(
                 $"{char.ToUpperInvariant(problem[0])}{problem[1..].TrimEnd('.')}.", AdviceFor(node),
-                !node.Ready || RefusesValues(node));
-        foreach (var peer in node.Nodes.Where(peer => peer.State is "unreachable" or "suspected"))
+                !node.IsOutside() && (!node.Ready || RefusesValues(node)));
+        if (node.FileProblem is { } file)
+            yield return new(
+                $"{name} ignores its cluster file: {file}.",
+                "Correct the file, or the next start of the node may fail. 'kv config check' checks it.");
+        if (node.Removed) yield break;
+        foreach (var peer in node.Nodes.Where(p => p.State is "unreachable" or "suspected" && node.HasMember(p.Node)))
             if (node.ClusterId is not null // before, the nodes only look for each other
                 && _answers.Any(answer => answer.Node == peer.Node))
                 yield return new(
@@ -205,9 +231,9 @@ internal sealed partial class Examination(
         { Disk.HangsForSeconds: not null } =>
             "The other nodes serve in the meantime. Look for errors of the disk with 'dmesg'; a broken disk is replaced"
             + " with 'kv node replace'.",
-        { Ready: true } or { Fill: not null } => null,
+        { Ready: true } or { Fill: not null } or { Removed: true } => null,
         // An emptied disk belongs to no cluster either, but its problem says what to do.
-        { Problem: { } problem } when problem.Contains("kv node replace", StringComparison.Ordinal) => null,
+        { Problem: { } problem } when problem.Contains("kv node ", StringComparison.Ordinal) => null,
         { ClusterId: null } =>
             "A new cluster is formed as soon as all its nodes run and reach each other's peer ports, by default 3100."
             + " Their logs say which nodes they are waiting for.",

@@ -41,7 +41,10 @@ internal sealed class StoreClient : IDisposable
         : choice.Servers;
 
     /// <summary>A new client like this one for another application, or null for none; the caller disposes it.</summary>
-    public StoreClient For(string? application) => _with(Access with { Application = application });
+    public StoreClient For(string? application) => With(Access with { Application = application });
+
+    /// <summary>A new client like this one with other credentials; the caller disposes it.</summary>
+    public StoreClient With(Access access) => _with(access);
 
     /// <returns>The final answer, success or not; never 503 or 504.</returns>
     /// <exception cref="CliException">Unavailable (definitely not applied) or unknown.</exception>

@@ -16,6 +16,19 @@ internal sealed class CatchingUp(TimeProvider time, Func<string, CancellationTok
     /// <summary>Whether a node without a status converts its store: the wait for that has no limit.</summary>
     public Func<string, CancellationToken, Task<bool>> IsConverting { get; init; } = (_, _) => Task.FromResult(false);
 
+    /// <returns>The nodes without those that were removed or have not been added, which never catch up.</returns>
+    public async Task<IReadOnlyList<string>> MembersAsync(IReadOnlyList<string> nodes, CancellationToken cancellation)
+    {
+        var answers = await Task.WhenAll(nodes.Select(node => statusOf(node, cancellation)));
+        var newest = StatusVoters.Newest(answers);
+        string[] members =
+        [
+            .. nodes.Where((node, i) =>
+                !NodeId.TryParse(answers[i]?.Node ?? node, out var name) || newest?.HasMember($"{name}") != false),
+        ];
+        return members.Length > 0 ? members : nodes;
+    }
+
     /// <returns>Null when the node has caught up; otherwise why not.</returns>
     public async Task<string?> WaitAsync(string node, CancellationToken cancellation)
     {
@@ -25,6 +38,7 @@ internal sealed class CatchingUp(TimeProvider time, Func<string, CancellationTok
             var status = await statusOf(node, cancellation);
             if (status is { Ready: true } && LaggingPeer(status) is null && (status.Silo is "up" or "none"))
                 return null;
+            if (status?.Removed == true) return Reason(node, status);
             if (status is { Silo: null })
                 return $"{node} runs the first release, which cannot serve beside this one: upgrade all nodes at the "
                     + "same time, with 'kv restart'";
@@ -38,7 +52,8 @@ internal sealed class CatchingUp(TimeProvider time, Func<string, CancellationTok
 
     /// <returns>A node whose changes are not all known yet; null when there is none.</returns>
     private static NodeStatus? LaggingPeer(ClusterStatus status) =>
-        status.Nodes.FirstOrDefault(n => n.State is not "self" && (n.State is not "up" || n.CaughtUp is not true));
+        status.Nodes.FirstOrDefault(n =>
+            n.State is not "self" && status.HasMember(n.Node) && (n.State is not "up" || n.CaughtUp is not true));
 
     private static string Reason(string node, ClusterStatus? status)
     {

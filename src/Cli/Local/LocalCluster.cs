@@ -15,6 +15,7 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly NodeClient _nodes = new(time, home.Access);
+    private ClusterFile _file = file;
 
     /// <summary>When a node last said that it converts its store: the others may need it for a majority.</summary>
     private long _converting = long.MinValue;
@@ -24,12 +25,25 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
     /// <summary>How long a node may take to end before it is killed.</summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    public IReadOnlyList<string> Names { get; } = [.. file.Nodes.Keys];
+    public IReadOnlyList<string> Names => [.. _file.Nodes.Keys];
 
-    public Server Server(string node) => file.Server(node);
+    /// <summary>Takes note of nodes that were added or removed. A file that is being edited changes nothing.</summary>
+    public void ReadFile()
+    {
+        try
+        {
+            _file = Home.Existing() ?? _file;
+        }
+        catch (Exception e) when (e is CliException or IOException)
+        {
+            // The nodes report it.
+        }
+    }
+
+    public Server Server(string node) => _file.Server(node);
 
     /// <returns>Null if the node has no Redis port.</returns>
-    public string? Redis(string node) => file.Nodes[node].Redis ?? file.Redis;
+    public string? Redis(string node) => _file.Nodes[node].Redis ?? _file.Redis;
 
     public CatchingUp CatchingUp =>
         new(time, async (node, cancellation) => (await ReportAsync(node, cancellation)).Status)
@@ -55,7 +69,7 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
     /// <exception cref="CliException">The node belongs to another machine.</exception>
     public async Task CheckPlaceAsync(string node, CancellationToken cancellation)
     {
-        if (Pid(node) is not null || file.Nodes[node].Listen is not null) return;
+        if (Pid(node) is not null || _file.Nodes[node].Listen is not null) return;
         var host = new Uri(Server(node).Address).Host;
         if (await ThisMachine.IsAtAsync(host, cancellation)) return;
         throw CliException.Usage(
@@ -71,7 +85,7 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
         await CheckPlaceAsync(node, cancellation);
         if (Pid(node) is not null || await IsFreeAsync(node, cancellation)) return;
         throw CliException.Usage(
-            $"{node} cannot start: {file.Nodes[node].Http} is taken by another process. Stop that process, "
+            $"{node} cannot start: {_file.Nodes[node].Http} is taken by another process. Stop that process, "
             + "or create a cluster on other ports: KV_HOME=<folder> kv up --ports 4000.");
     }
 
@@ -99,6 +113,7 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
             start = Math.Max(start, Volatile.Read(ref _converting));
             if (time.GetElapsedTime(start) > maxWait) return new(true, Reason(status));
             // It will not change without the operator.
+            if (status?.IsOutside() == true) return new(true, Reason(status)) { IsOutside = true };
             if (status?.Problem is { } problem && NodeMessage.SaysNoVote(node.Node, problem)) return new(true, problem);
             await Task.Delay(PollInterval, time, cancellation);
         }
@@ -168,7 +183,11 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
 internal sealed record Started(string Node, int Pid, bool Fresh, long LogFrom);
 
 /// <param name="Running">False if the process ended.</param>
-internal sealed record NotReady(bool Running, string Reason);
+internal sealed record NotReady(bool Running, string Reason)
+{
+    /// <summary>It is in the cluster file, but was removed or has not been added yet.</summary>
+    public bool IsOutside { get; init; }
+}
 
 internal enum Stopped
 {
@@ -183,7 +202,11 @@ internal enum Stopped
 /// <param name="Pid">Null also for a node outside this home; so is its data folder.</param>
 /// <param name="NoAnswer">Why there is no status.</param>
 internal sealed record NodeReport(
-    string Node, string Url, int? Pid, string? Data, ClusterStatus? Status, string? NoAnswer = null);
+    string Node, string Url, int? Pid, string? Data, ClusterStatus? Status, string? NoAnswer = null)
+{
+    /// <inheritdoc cref="Screens.State"/>
+    public string State => Screens.State(this);
+}
 
 internal static class ThisMachine
 {

@@ -28,17 +28,19 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
         using var held = home.Lock();
         foreach (var node in cluster.Names) await cluster.CheckPlaceAsync(node, cancellation);
         var program = NodeLauncher.Of(terminal, home);
-        await CheckAllAsync(cluster, cancellation);
-        for (var i = 0; i < cluster.Names.Count; i++)
-            await RestartAsync(cluster, program, i, cancellation);
+        var nodes = await cluster.CatchingUp.MembersAsync(cluster.Names, cancellation);
+        await CheckAllAsync(cluster, nodes, cancellation);
+        for (var i = 0; i < nodes.Count; i++)
+            await RestartAsync(cluster, program, nodes[i], [.. nodes.Skip(i + 1)], cancellation);
         ((DeferredErrorWriter)_steady.Out).Check();
         return ExitCode.Ok;
     }
 
     /// <exception cref="CliException">A node is not ready: restarting another one would leave no majority.</exception>
-    private async Task CheckAllAsync(LocalCluster cluster, CancellationToken cancellation)
+    private static async Task CheckAllAsync(
+        LocalCluster cluster, IReadOnlyList<string> nodes, CancellationToken cancellation)
     {
-        foreach (var node in cluster.Names)
+        foreach (var node in nodes)
         {
             var report = await cluster.ReportAsync(node, cancellation);
             if (Screens.State(report) == "ready" && report.Pid is not null) continue;
@@ -51,16 +53,16 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
                 + $"serve while one restarts. Start it with 'kv server start {node}', or restart all nodes at the "
                 + "same time with 'kv restart'.");
         }
-        foreach (var node in cluster.Names)
+        foreach (var node in nodes)
             if (await cluster.CatchingUp.WaitAsync(node, cancellation) is { } problem)
                 throw new CliException(ExitCode.NotReady, $"{problem}. No node was restarted.");
     }
 
     /// <exception cref="CliException">The node did not come back: no other one may be stopped.</exception>
     private async Task RestartAsync(
-        LocalCluster cluster, NodeLauncher program, int index, CancellationToken cancellation)
+        LocalCluster cluster, NodeLauncher program, string node, string[] left, CancellationToken cancellation)
     {
-        var (node, begin) = (cluster.Names[index], terminal.Time.GetTimestamp());
+        var begin = terminal.Time.GetTimestamp();
         var end = await cluster.StopAsync(node, CancellationToken.None);
         if (end == Stopped.Killed) terminal.Error.WriteLine(Stopping.OfStop(cluster, node, end));
         // What was stopped is started again, whatever the user has pressed meanwhile.
@@ -70,13 +72,12 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
             ? await cluster.CatchingUp.WaitAsync(node, cancellation)
             : notReady.Running ? $"{node} is not ready: {NodeMessage.WithoutName(node, notReady.Reason)}"
             : notReady.Reason;
-        if (problem is not null) throw Abandoned(cluster, index, problem);
+        if (problem is not null) throw Abandoned(left, problem);
         Report(started, terminal.Time.GetElapsedTime(begin).TotalSeconds);
     }
 
-    private static CliException Abandoned(LocalCluster cluster, int index, string problem)
+    private static CliException Abandoned(string[] left, string problem)
     {
-        var left = cluster.Names.Skip(index + 1).ToArray();
         var rest = left.Length switch
         {
             0 => "",

@@ -41,19 +41,27 @@ internal static class Screens
                 terminal.Out.WriteLine(NodeMessage.WithName(report.Node, problem));
             else if (State(report) is "no answer" or "converting" && report.NoAnswer is { } why)
                 terminal.Out.WriteLine(NodeMessage.WithName(report.Node, why));
-        if (reports.Select(r => r.Status).FirstOrDefault(s => s is not null) is not { } any) return;
+        foreach (var report in reports)
+            if (report.Status?.FileProblem is { } problem)
+                terminal.Out.WriteLine($"{report.Node} ignores its cluster file: {problem}");
+        if (StatusVoters.Newest(reports.Select(report => report.Status)) is not { } any) return;
+        if (any.ChangeText() is { } change) terminal.Out.WriteLine(change);
+        else if (any.Voters is { } voters && !voters.SequenceEqual(any.Nodes.Select(node => node.Node)))
+            terminal.Out.WriteLine($"voters: {StatusVoters.Text(voters)}");
         var id = any.ClusterId ?? "not formed yet";
         var level = any.FeatureLevel is { } known ? $", feature level {known}" : "";
         terminal.Out.WriteLine($"cluster {id}, configuration {any.ConfigurationEpoch}{level}");
     }
 
     /// <summary>
-    /// "ready", "not ready", "converting", "down" or "no answer": from the process and from what the node reports.
+    /// "ready", "not ready", "removed", "not added", "converting", "down" or "no answer": from the process and from
+    /// what the node reports.
     /// </summary>
     public static string State(NodeReport report) => report switch
     {
         { Status.Ready: true } => "ready",
-        { Status: not null } => "not ready",
+        { Status.Removed: true } => "removed",
+        { Status: { } status } => status.IsOutside() ? "not added" : "not ready",
         { Pid: null, NoAnswer: null or FailoverNotices.Down } => "down",
         _ when NodeClient.ConversionIn(report.NoAnswer) is not null => "converting",
         _ => "no answer",
@@ -106,8 +114,8 @@ internal static class Screens
     public static Text Cell(string text) => new(text, text switch
     {
         "ready" => new Style(Color.Green),
-        "not ready" or "no answer" or "converting" or "starting" or "stopping" or "killing" =>
-            new Style(Color.Yellow),
+        "not ready" or "no answer" or "converting" or "starting" or "stopping" or "killing" or "removed"
+            or "not added" => new Style(Color.Yellow),
         "down" => new Style(Color.Red),
         _ => Style.Plain,
     });

@@ -98,7 +98,7 @@ internal sealed class ServerCommands(Terminal terminal, Home home, bool json)
     private static async Task WaitAsync(
         CatchingUp catchingUp, IEnumerable<string> nodes, CancellationToken cancellation)
     {
-        foreach (var node in nodes)
+        foreach (var node in await catchingUp.MembersAsync([.. nodes], cancellation))
             if (await catchingUp.WaitAsync(node, cancellation) is { } problem)
                 throw new CliException(ExitCode.NotReady, $"{problem}.");
     }

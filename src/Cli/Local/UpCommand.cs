@@ -13,6 +13,9 @@ internal sealed record UpOptions(
 {
     /// <summary>The backup with which a new cluster begins; null: none.</summary>
     public string? Restore { get; init; }
+
+    /// <summary>How many a new cluster has; null for the default.</summary>
+    public int? Nodes { get; init; }
 }
 
 /// <summary>'up': the whole local cluster, from nothing to ready.</summary>
@@ -23,7 +26,9 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
         using var backup = options.Restore is { } path
             ? await BackupInput.OpenAsync(terminal, path, "up --restore", cancellation)
             : null;
-        var file = home.MakeCluster(options.BasePort, options.HasMembershipFile, ThisMachine.IsFree);
+        var file = home.MakeCluster(options.BasePort, options.HasMembershipFile, ThisMachine.IsFree, options.Nodes);
+        if (options is { Json: false, Nodes: { } count } && StatusVoters.EvenWarning(count) is { } warning)
+            terminal.Error.WriteLine($"warning: {warning}");
         using var cluster = new LocalCluster(home, file, terminal.Time);
         try
         {
@@ -35,6 +40,7 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
         }
         catch (Exception e) when (!options.Detach && e is OperationCanceledException or OutputLostException)
         {
+            cluster.ReadFile();
             await Stopping.StopAllAsync(terminal, cluster, options.Json);
         }
         return ExitCode.Ok;
@@ -58,7 +64,9 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
                     terminal.Out.WriteLine($"{old.Node} is already running.");
             var begin = terminal.Time.GetTimestamp();
             var ends = await Task.WhenAll(started.Select(s => WaitAsync(cluster, s, cancellation)));
-            if (ends.All(end => end is null)) return Ready(cluster, begin);
+            string[] ready = [.. started.Where((_, i) => ends[i] is null).Select(s => s.Node)];
+            if (ready.Length > 0 && ends.All(end => end is null or { IsOutside: true }))
+                return Ready(cluster, ready, begin);
             // A running node may still become ready, so with --detach it is left running. Without it, this command
             // ends here and stops what it started.
             if (!options.Detach || ends.Any(end => end is { Running: false }))
@@ -82,13 +90,14 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
             terminal.Error.WriteLine($"Stopped the nodes that this 'up' started: {string.Join(", ", own)}.");
     }
 
-    private int Ready(LocalCluster cluster, long begin)
+    private int Ready(LocalCluster cluster, string[] nodes, long begin)
     {
         if (options.Json) return ExitCode.Ok;
         var seconds = terminal.Time.GetElapsedTime(begin).TotalSeconds;
-        terminal.Out.WriteLine($"{string.Join(", ", cluster.Names)} are ready ({seconds:0.0} s).");
+        var verb = nodes.Length == 1 ? "is" : "are";
+        terminal.Out.WriteLine($"{string.Join(", ", nodes)} {verb} ready ({seconds:0.0} s).");
         Screens.Nodes(terminal, cluster);
-        Example(cluster.Server(cluster.Names[0]), cluster.Redis(cluster.Names[0]));
+        Example(cluster.Server(nodes[0]), cluster.Redis(nodes[0]));
         return ExitCode.Ok;
     }
 
@@ -129,6 +138,7 @@ internal sealed class NodeStateReporter(Terminal terminal, LocalCluster cluster,
         foreach (var node in cluster.Names) _states[node] = "ready";
         while (true)
         {
+            cluster.ReadFile();
             foreach (var node in cluster.Names) Report(await cluster.ReportAsync(node, cancellation));
             await Task.Delay(PollInterval, terminal.Time, cancellation);
         }
@@ -137,7 +147,7 @@ internal sealed class NodeStateReporter(Terminal terminal, LocalCluster cluster,
     private void Report(NodeReport report)
     {
         var state = Screens.State(report);
-        if (_states[report.Node] == state) return;
+        if (_states.GetValueOrDefault(report.Node) == state) return;
         _states[report.Node] = state;
         if (json)
         {

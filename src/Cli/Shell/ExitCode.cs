@@ -46,7 +46,8 @@ internal static class ExitCode
           1  wrong usage, or input that was rejected
           2  no such key
           3  the condition was not met (server start: running, but not ready;
-             verify: not complete; lock, elect: not acquired in time)
+             verify: not complete; node: canceled;
+             lock, elect: not acquired in time)
           4  no node answered or could serve it: definitely not applied
           5  outcome unknown: it may have taken effect, or may still
           6  an internal error in a node or in this tool

@@ -5,7 +5,7 @@ namespace OrleansKv;
 
 /// <summary>
 /// The short form of "nodes" in the cluster file: a host name or IP address stands for the addresses of a node at the
-/// default ports, and a list of hosts for the nodes A, B, C and so on.
+/// default ports, and a list of hosts for the nodes A, B, C and so on. "" keeps the place of a removed node.
 /// </summary>
 public static class ShortNodes
 {
@@ -13,12 +13,19 @@ public static class ShortNodes
     /// <exception cref="FormatException">An entry is not a host. The message follows the name of the file.</exception>
     public static JsonNode? InFull(JsonNode? nodes) => nodes switch
     {
-        JsonArray { Count: > Limits.Voters } hosts =>
-            throw new FormatException($"names {hosts.Count} nodes; use 1 to {Limits.Voters}"),
-        JsonArray hosts => new JsonObject(hosts.Select((host, i) => new KeyValuePair<string, JsonNode?>(
-            new NodeId((byte)(i + 1)).ToString(), At(HostIn(host) ?? throw NotAHost($"{host?.ToJsonString()}"))))),
-        JsonObject named => new JsonObject(named.Select(node => new KeyValuePair<string, JsonNode?>(
-            node.Key, HostIn(node.Value) is { } host ? At(host) : node.Value?.DeepClone()))),
+        JsonArray { Count: > NodeId.Last } hosts =>
+            throw new FormatException($"names {hosts.Count} nodes; use 1 to {NodeId.Last}"),
+        JsonArray hosts => new JsonObject(
+            from host in hosts.Index()
+            where HostIn(host.Item) is not ""
+            select new KeyValuePair<string, JsonNode?>(
+                new NodeId((byte)(host.Index + 1)).ToString(),
+                At(HostIn(host.Item) ?? throw NotAHost($"{host.Item?.ToJsonString()}")))),
+        JsonObject named => new JsonObject(
+            from node in named
+            where HostIn(node.Value) is not ""
+            select new KeyValuePair<string, JsonNode?>(
+                node.Key, HostIn(node.Value) is { } host ? At(host) : node.Value?.DeepClone())),
         _ => nodes?.DeepClone(),
     };
 

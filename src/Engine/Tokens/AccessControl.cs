@@ -16,10 +16,18 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time)
 
     public bool HasTokens => store is not null;
 
+    /// <summary>Whether the certificate of a node has the rights of one. A removed node loses them.</summary>
+    public Func<NodeId, bool> TrustsNode { get; set; } = _ => true;
+
     /// <param name="certificate">The owner of the connection's certificate, if it has one of the cluster.</param>
+    /// <param name="node">The node whose certificate it is; null for that of a client.</param>
     /// <returns>Null if the client needs a token.</returns>
-    public Grant? WithoutToken(string? certificate) =>
-        !HasTokens ? Anonymous : certificate is null ? null : Grant.Everything(certificate);
+    public Grant? WithoutToken(string? certificate, NodeId? node) =>
+        !HasTokens ? Anonymous : certificate is null || !Trusts(node) ? null : Grant.Everything(certificate);
+
+    /// <summary>A connection that stays open has to ask again.</summary>
+    /// <inheritdoc cref="WithoutToken" path="/param[@name='node']"/>
+    public bool Trusts(NodeId? node) => node is not { } name || TrustsNode(name);
 
     public ValueTask<Result<AccessToken>> FindAsync(string secret) =>
         _cache?.FindAsync(secret) ?? new(new Refusal.WrongToken());

@@ -32,16 +32,11 @@ public sealed record NodeOptions(
         CatchUpRecords = (Disk ?? new()).CatchUpRecordsPerSecond,
     };
 
-    /// <exception cref="StartException">
-    /// A value is missing or out of range; the message says which one and what is allowed.
-    /// </exception>
+    /// <exception cref="StartException">This node is not among the nodes.</exception>
     public NodeOptions Validated()
     {
         if (!Nodes.ContainsKey(Node))
             throw new StartException($"the cluster file has no node {Node}, only {Names}");
-        if (Nodes.Count is 0 or > Limits.Voters)
-            throw new StartException(
-                $"the cluster file names {Nodes.Count} nodes; use 1 to {Limits.Voters}");
         return this;
     }
 }

@@ -25,9 +25,12 @@ internal sealed class RedisSession(ConnectionContext connection, RedisNode node,
 
     /// <summary>Null: the client needs a token.</summary>
     private readonly Caller? _withoutToken =
-        node.Engine.Access.WithoutToken(connection.Features.Get<CertificateOwner>()?.ToString()) is { } grant
+        node.Engine.Access.WithoutToken(connection.Features.Get<CertificateOwner>()?.ToString(), null) is { } grant
             ? new(grant, RedisNode.Rules)
             : null;
+
+    /// <summary>The node whose certificate the client has. It may be removed while the connection is open.</summary>
+    private readonly NodeId? _certified = connection.Features.Get<CertificateOwner>()?.Node;
 
     private volatile Login? _login;
     private bool _hasFailedChange;
@@ -40,7 +43,9 @@ internal sealed class RedisSession(ConnectionContext connection, RedisNode node,
 
     public string User => _login?.Token.Name ?? DefaultUser;
 
-    public bool IsAnonymous => _withoutToken is null && _login is null;
+    public bool IsAnonymous => WithoutToken is null && _login is null;
+
+    private Caller? WithoutToken => node.Engine.Access.Trusts(_certified) ? _withoutToken : null;
 
     public bool IsResp3 { get; set; }
 
@@ -87,7 +92,7 @@ internal sealed class RedisSession(ConnectionContext connection, RedisNode node,
     public async ValueTask<Caller> CallerAsync()
     {
         if (_login is not { } login)
-            return _withoutToken ?? throw new CommandException("NOAUTH Authentication required.");
+            return WithoutToken ?? throw new CommandException("NOAUTH Authentication required.");
         if (node.Time.GetElapsedTime(login.CheckedAt) < Trust) return login.Caller;
         var fresh = await LoginAsync(login.Secret)
             ?? throw new CommandException("NOAUTH The token has been revoked.");

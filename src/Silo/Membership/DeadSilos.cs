@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Orleans;
 using Orleans.Runtime;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Silo.Membership;
 
@@ -56,6 +57,17 @@ internal static class DeadSilos
     {
         foreach (var silo in await FindSilentAsync(table, await ReadAsync(table, cancellation), time, cancellation))
             await MarkAsync(table, silo.SiloAddress, cancellation);
+    }
+
+    /// <summary>
+    /// Marks the silos of nodes that were removed. They cannot leave a table in the store themselves, and the silos
+    /// that remain may be too few to evict them.
+    /// </summary>
+    public static async Task MarkRemovedAsync(IMembershipTable table, NodeSet removed, CancellationToken cancellation)
+    {
+        foreach (var silo in await ReadAsync(table, cancellation))
+            if (NodeId.TryParse(silo.SiloName, out var node) && removed.Contains(node))
+                await MarkAsync(table, silo.SiloAddress, cancellation);
     }
 
     /// <summary>

@@ -21,26 +21,32 @@ internal sealed class StoreSilos : IStoreSilos
     /// <summary>Between two look-ups of the same names.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
 
-    private readonly Dictionary<NodeId, ListenAddress> _addresses;
     private readonly TimeProvider _time;
     private readonly Func<string, Task<IPAddress[]>> _resolve;
     private volatile IReadOnlyDictionary<NodeId, IPAddress[]> _found = new Dictionary<NodeId, IPAddress[]>();
+    private volatile Dictionary<NodeId, ListenAddress> _addresses = [];
     private int _version;
     private int _isLooking;
 
     /// <param name="resolve">Resolves a host name; null: as the system does.</param>
     public StoreSilos(NodeOptions options, TimeProvider time, Func<string, Task<IPAddress[]>>? resolve = null)
     {
-        _addresses = options.Nodes.Where(node => node.Value.Silo is not null)
-            .ToDictionary(node => node.Key, node => new ListenAddress("silo", node.Value.Silo!));
         (_time, _resolve) = (time, resolve ?? Dns.GetHostAddressesAsync);
-        Text = string.Join(", ", _addresses.OrderBy(node => node.Key).Select(node => node.Value.Text));
+        Update(options.Nodes);
     }
 
     public int Version => Volatile.Read(ref _version);
 
     /// <summary>The addresses of all nodes, by which people recognize the cluster.</summary>
-    public string Text { get; }
+    public string Text => string.Join(", ", _addresses.OrderBy(node => node.Key).Select(node => node.Value.Text));
+
+    /// <summary>The cluster file has changed.</summary>
+    public void Update(IReadOnlyDictionary<NodeId, NodeAddress> nodes)
+    {
+        _addresses = nodes.Where(node => node.Value.Silo is not null)
+            .ToDictionary(node => node.Key, node => new ListenAddress("silo", node.Value.Silo!));
+        Interlocked.Increment(ref _version);
+    }
 
     public bool Contains(NodeId node, SiloAddress silo)
     {

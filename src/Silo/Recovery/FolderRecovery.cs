@@ -36,14 +36,15 @@ internal static class FolderRecovery
         var cluster = ClusterSettings.Read(config);
         using var store = StoreSalvage.Open(folder);
         await OtherVoters.RefuseAsync(cluster, folder, store, stop);
-        await WriteAsync(store, file, stop);
+        await WriteAsync(store, file, OtherVoters.Warning(cluster, store), stop);
     }
 
-    private static async Task WriteAsync(StoreSalvage store, string file, CancellationToken stop)
+    private static async Task WriteAsync(StoreSalvage store, string file, string? warning, CancellationToken stop)
     {
         using var writer = new BackupWriter(file);
         var (started, reported) = (TimeProvider.System.GetUtcNow(), TimeProvider.System.GetTimestamp());
-        var report = new RecoveryReport(0, store.Count, Loss: store.Loss);
+        var loss = OtherVoters.IsRemoved(store) ? null : store.Loss; // the mark of a removed disk is no damage
+        var report = new RecoveryReport(0, store.Count, Loss: loss, Warning: warning);
         var (part, version) = (new ArrayBufferWriter<byte>(), 1);
         foreach (var (key, entry) in store.Entries())
         {

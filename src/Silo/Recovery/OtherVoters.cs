@@ -1,6 +1,7 @@
 using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text.Json;
+using OrleansKv.Consensus;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
@@ -20,15 +21,21 @@ internal static class OtherVoters
         ClusterSettings cluster, string folder, StoreSalvage store, CancellationToken stop)
     {
         var mine = store.Found;
-        var names = string.Join(',', cluster.Nodes.Keys.Order());
-        if (mine?.Configuration is { } configuration && configuration.Names != names)
+        var names = NodeSet.Of(cluster.Nodes.Keys);
+        // A folder that the file still lists must have the addresses of its voters there, so that they can be asked.
+        if (mine?.Configuration is { } configuration && Warning(cluster, store) is null
+            && !((configuration.Current | configuration.Target) - names).IsEmpty)
             throw new StartException(
-                $"the cluster file names the nodes {names}, but {folder} belongs to a cluster of {configuration.Names}:"
-                + " use the file that it was formed with");
+                $"the cluster file names the nodes {names}, but {folder} belongs to a cluster of"
+                + $" {configuration.Names}: use a file that has all of them");
         var others = cluster.Nodes.Where(node => node.Key != mine?.Identity.Node);
         var answers = await Task.WhenAll(others.Select(node => AskAsync(cluster, node.Key, stop)));
         var voter = answers.FirstOrDefault(status => MayVote(status, mine?.Configuration?.ClusterId));
         if (voter is null) return;
+        if (IsRemoved(store))
+            throw new StartException(
+                $"{voter.Node} runs, and is a voter of the cluster from which the node of {folder} was removed: its"
+                + $" data is newer. To recover from {folder} anyway, stop {voter.Node} first.");
         throw new StartException(
             $"{voter.Node} runs, and its disk belongs to the same cluster. "
             + (store.Loss is null && mine is not null
@@ -37,12 +44,27 @@ internal static class OtherVoters
             + $"To recover from {folder} anyway, stop {voter.Node} first.");
     }
 
+    public static bool IsRemoved(StoreSalvage store) =>
+        store.Found is { Configuration: { } configuration } found && configuration.Find(found.Identity.Node) is null;
+
+    /// <returns>Null unless the node of the folder was removed, or may have been while it was down.</returns>
+    public static string? Warning(ClusterSettings cluster, StoreSalvage store)
+    {
+        const string Advice = "its folder lacks everything written since. Prefer the folder of a voter, or a backup.";
+        if (store.Found is not { Identity.Node: var node, Configuration: not null }) return null;
+        if (IsRemoved(store)) return $"{node} was removed from its cluster: {Advice}";
+        return cluster.Nodes.ContainsKey(node)
+            ? null
+            : $"{node} is not in the cluster file. If it was removed, {Advice}";
+    }
+
     /// <summary>
     /// A node that has reached no majority yet says that it has no vote; only a disk that was lost has a reason for it.
     /// </summary>
     private static bool MayVote(ClusterStatus? status, Guid? cluster)
     {
         if (status?.ClusterId is not { } id || (cluster is { } mine && id != mine.ToString("N"))) return false;
+        if (status.Removed || status.Voters?.Contains(status.Node) == false) return false;
         var isLost = status.Problem?.StartsWith($"{status.Node} has no vote", StringComparison.Ordinal) == true;
         var isNew = status.Problem?.StartsWith($"the new disk of {status.Node}", StringComparison.Ordinal) == true;
         return !isLost && !isNew;

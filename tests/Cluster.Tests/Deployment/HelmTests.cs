@@ -1,5 +1,6 @@
 using k8s;
 using k8s.Models;
+using OrleansKv.Hosting.Options;
 using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Cluster.Tests.Deployment;
@@ -37,6 +38,21 @@ public sealed class HelmTests
         Assert.Equal(("Parallel", "OnDelete"), (nodes.PodManagementPolicy, nodes.UpdateStrategy.Type));
         var volumes = nodes.Template.Spec.Volumes;
         Assert.Contains(volumes, v => v.ConfigMap?.Name == all.OfType<V1ConfigMap>().Single().Name());
+    }
+
+    [HelmFact]
+    public async Task Replicas_changes_the_pods_and_the_cluster_file_and_makes_no_pod_outdated()
+    {
+        var (three, five) = (await RenderAsync(), await RenderAsync("--set", "replicas=5"));
+        V1StatefulSetSpec Nodes(List<object> all) => all.OfType<V1StatefulSet>().Single().Spec;
+        Assert.Equal((3, 5), (Nodes(three).Replicas, Nodes(five).Replicas));
+        Assert.Equal(KubernetesYaml.Serialize(Nodes(three).Template), KubernetesYaml.Serialize(Nodes(five).Template));
+        using var folder = new TempFolder();
+        await File.WriteAllTextAsync(folder["file"], five.OfType<V1ConfigMap>().Single().Data["cluster.json"]);
+        var file = ClusterSettings.Read(folder["file"]);
+        Assert.Equal(("orleanskv-4.orleanskv:3100", "prod"), (file.Nodes[NodeId.Parse("E")].Peer, file.Tls?.Cluster));
+        var refused = await ProgramRun.EndAsync(new("helm", ["template", "kv", Chart, "--set", "replicas=8"]));
+        Assert.Contains("replicas is 8: use 1 to 7", refused.Error);
     }
 
     private static async Task<List<object>> RenderAsync(params string[] options)

@@ -28,6 +28,18 @@ public sealed class KubernetesTests
         Assert.Contains(file.Hosts!, host => host == Service(isHeadless: false).Name());
     }
 
+    /// <summary>Kubernetes does not update a file that is mounted by subPath.</summary>
+    [Fact]
+    public void Running_pods_see_a_changed_cluster_file()
+    {
+        var node = Nodes.Spec.Template.Spec.Containers.Single();
+        string Variable(string name) => node.Env.Single(variable => variable.Name == name).Value;
+        V1VolumeMount Mount(string name) => node.VolumeMounts.Single(mount => mount.Name == name);
+        Assert.Null(Mount("config").SubPath);
+        Assert.Equal($"{Mount("config").MountPath}/cluster.json", Variable("ORLEANSKV_CONFIG"));
+        Assert.Equal(Mount("certs").MountPath, Variable("ORLEANSKV_TLS__FOLDER"));
+    }
+
     [Fact]
     public void Nodes_reach_each_other_before_they_are_ready()
     {

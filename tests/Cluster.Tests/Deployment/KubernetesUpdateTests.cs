@@ -31,6 +31,7 @@ public sealed class KubernetesUpdateTests : IDisposable
     private const string Kv = """
         #!/usr/bin/env bash
         cd "$(dirname "$0")"
+        if [[ $2 == --json ]]; then cat status; exit; fi
         [[ $* == 'status --wait --server https://localhost:1' ]] && ! grep -qsf asked behind
         """;
 
@@ -41,6 +42,7 @@ public sealed class KubernetesUpdateTests : IDisposable
         Program("kubectl", Kubectl);
         Program("kv", Kv);
         File.WriteAllText(Path.Combine(_folder, "strategy"), "OnDelete");
+        Status("""{ "voters": [ "A", "B", "C" ] }""");
         for (var i = 0; i < 3; i++) Pod(i, "old", isReady: true);
     }
 
@@ -79,6 +81,23 @@ public sealed class KubernetesUpdateTests : IDisposable
     }
 
     [Fact]
+    public async Task A_pod_without_a_vote_is_not_waited_for()
+    {
+        Status("{\n  \"voters\": [\n    \"A\",\n    \"C\"\n  ]\n}");
+        Pod(1, "new", isReady: false);
+        Assert.Equal(0, (await UpdateAsync()).Code);
+        Assert.Equal([Restart(2, ready: [0, 2]), Restart(0, ready: [0, 2])], Restarts());
+    }
+
+    [Fact]
+    public async Task No_pod_restarts_during_a_change_of_nodes()
+    {
+        Status("""{ "voters": [ "A" ], "change": { "to": [ "A", "B", "C" ] } }""");
+        Assert.Contains("The nodes are being changed", (await UpdateAsync()).Error);
+        Assert.Empty(Restarts());
+    }
+
+    [Fact]
     public async Task It_leaves_pods_alone_that_Kubernetes_updates()
     {
         await File.WriteAllTextAsync(Path.Combine(_folder, "strategy"), "RollingUpdate");
@@ -94,6 +113,8 @@ public sealed class KubernetesUpdateTests : IDisposable
 
     private string[] Restarts() =>
         File.Exists(Path.Combine(_folder, "log")) ? File.ReadAllLines(Path.Combine(_folder, "log")) : [];
+
+    private void Status(string json) => File.WriteAllText(Path.Combine(_folder, "status"), json);
 
     private void Pod(int number, string revision, bool isReady)
     {

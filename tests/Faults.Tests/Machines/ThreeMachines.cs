@@ -69,6 +69,9 @@ public sealed class ThreeMachines : IAsyncLifetime
         await AddAsync(TestNetwork.Spare, name);
     }
 
+    /// <summary>A fourth machine, with nothing installed.</summary>
+    internal Task AddSpareAsync(string name) => AddAsync(TestNetwork.Spare, name);
+
     /// <summary>A file in the home folder of the operator.</summary>
     internal string FileOfOperator(string name) => Path.Combine(_folder["wire"], Operator.Name, name);
 

@@ -7,13 +7,18 @@ internal sealed class MixedLoad
 {
     private const int ClientsPerNode = 2;
 
-    private readonly Slot[] _slots = [.. Enumerable.Range(0, 4).Select(number => new Slot(number))];
+    private readonly Slot[] _slots;
     private readonly Task _running;
     private volatile bool _stopping;
 
-    public MixedLoad(IEnumerable<Node> nodes, int seed) => _running = Task.WhenAll(nodes
-        .SelectMany(node => Enumerable.Repeat(node.Client, ClientsPerNode))
-        .Select((client, i) => Task.Run(() => RunAsync(client, new(seed + i)))));
+    /// <param name="name">The first part of the names of its keys: no other load may have used it.</param>
+    public MixedLoad(IEnumerable<Node> nodes, int seed, string name = "mixed")
+    {
+        _slots = [.. Enumerable.Range(0, 4).Select(number => new Slot($"{name}/{number}"))];
+        _running = Task.WhenAll(nodes
+            .SelectMany(node => Enumerable.Repeat(node.Client, ClientsPerNode))
+            .Select((client, i) => Task.Run(() => RunAsync(client, new(seed + i)))));
+    }
 
     public Recorder Recorder { get; } = new();
 
@@ -56,7 +61,7 @@ internal sealed class MixedLoad
     /// <summary>
     /// A key for a while: the checker takes 128 operations, and each unknown one may double its work.
     /// </summary>
-    private sealed class Slot(int number)
+    private sealed class Slot(string prefix)
     {
         private const int MostOperations = 90;
         private const int MostUnknown = 4;
@@ -72,7 +77,7 @@ internal sealed class MixedLoad
             {
                 if (++_operations > MostOperations || _unknown >= MostUnknown)
                     (_generation, _operations, _unknown) = (_generation + 1, 1, 0);
-                return $"mixed/{number}/{_generation}";
+                return $"{prefix}/{_generation}";
             }
         }
 

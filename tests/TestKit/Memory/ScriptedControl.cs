@@ -7,6 +7,9 @@ public sealed class ScriptedControl : IClusterControl
 {
     public List<NodeId> Replaced { get; } = [];
 
+    /// <summary>Such as "+D,E -A", or "cancel".</summary>
+    public List<string> Changes { get; } = [];
+
     /// <summary>The rates of verifications.</summary>
     public List<long> Verified { get; } = [];
 
@@ -18,6 +21,18 @@ public sealed class ScriptedControl : IClusterControl
     {
         if (IsBroken) throw new InvalidOperationException("a bug");
         Replaced.Add(node);
+        return Task.FromResult(Refusal);
+    }
+
+    public Task<string?> ChangeNodesAsync(IReadOnlyCollection<NodeId> add, IReadOnlyCollection<NodeId> remove)
+    {
+        Changes.Add($"+{string.Join(',', add)} -{string.Join(',', remove)}");
+        return Task.FromResult(Refusal);
+    }
+
+    public Task<string?> CancelChangeAsync()
+    {
+        Changes.Add("cancel");
         return Task.FromResult(Refusal);
     }
 

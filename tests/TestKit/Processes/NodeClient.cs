@@ -90,7 +90,9 @@ public sealed class NodeClient(
     }
 
     /// <summary>Starts to replace the disk of a node.</summary>
-    public Task<Answer> ReplaceAsync(string node) => SendAsync(new(HttpMethod.Post, $"/_/cluster?replace={node}"));
+    public Task<Answer> ReplaceAsync(string node) => ChangeNodesAsync($"replace={node}");
+
+    public Task<Answer> ChangeNodesAsync(string query) => SendAsync(new(HttpMethod.Post, $"/_/cluster?{query}"));
 
     public Task<Answer> ClearAsync() => SendAsync(new(HttpMethod.Post, "/clear"));
 

@@ -71,8 +71,8 @@ export function chart(title, format, lines, field) {
         svg('text', { x: MARGIN.left - 6, y: y(value) + 4, 'text-anchor': 'end' }, format(value).replace(' ms', '')))),
       ...marks(span).map(([ago, text]) =>
         svg('text', { x: x(now - ago), y: HEIGHT - 4, 'text-anchor': ago === 0 ? 'end' : 'middle' }, text)),
-      ...points.map((line, i) => svg('path', { class: `series series-${i}`, d: path(line, x, y) })),
-      ...ends.map(end => svg('text', { class: `end series-${end.i}`, x: right + 6, y: end.y + 4 }, end.name)),
+      ...points.map((line, i) => svg('path', { class: `series series-${i % 3}`, d: path(line, x, y) })),
+      ...ends.map(end => svg('text', { class: `end series-${end.i % 3}`, x: right + 6, y: end.y + 4 }, end.name)),
       chosen === null ? '' : svg('line', {
         class: 'cursor', x1: x(shown.at), x2: x(shown.at), y1: MARGIN.top, y2: bottom,
       }));

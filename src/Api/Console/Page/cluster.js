@@ -39,7 +39,7 @@ export function showCluster(main, _, signal) {
   ];
   main.append(summary, cards, el('section', { class: 'charts', 'aria-label': 'The last 15 minutes' },
     charts.map(one => one.element)), tools());
-  const known = new Map();
+  let known = new Map();
   onStatus(status => {
     if (status.nodes.length === 0) {
       const { error } = status;
@@ -49,13 +49,12 @@ export function showCluster(main, _, signal) {
     const summed = summaryOf(status);
     setText(title, summed.title);
     setText(text, summed.text);
-    for (const node of status.nodes) {
-      if (!known.has(node.name)) {
-        known.set(node.name, card(node.name));
-        cards.append(known.get(node.name).element);
-      }
-      known.get(node.name).update(node, status);
+    const names = status.nodes.map(node => node.name);
+    if (names.join() !== [...known.keys()].join()) {
+      known = new Map(names.map(name => [name, known.get(name) ?? card(name)]));
+      cards.replaceChildren(...[...known.values()].map(one => one.element));
     }
+    for (const node of status.nodes) known.get(node.name).update(node, status);
     for (const one of charts) one.update(status.samples);
   }, signal);
 }

@@ -1,6 +1,6 @@
 // What the page says about one node: its state in a word, a shape and a color, and its figures.
 
-import { sentence } from './text.js';
+import { percent, sentence } from './text.js';
 
 /** `shape` tells the states apart without color; see icon() in cluster.js. */
 export const STATES = {
@@ -8,6 +8,9 @@ export const STATES = {
   starting: { word: 'Starting', is: 'is starting', shape: 'half', tone: 'wait' },
   behind: { word: 'Catching up', is: 'is catching up', shape: 'half', tone: 'wait' },
   joining: { word: 'Joining', is: 'is joining with a new disk', shape: 'half', tone: 'wait' },
+  leaving: { word: 'Leaving', is: 'is leaving', shape: 'half', tone: 'wait' },
+  outside: { word: 'Not added', is: 'is not a voter', shape: 'ring', tone: 'none' },
+  removed: { word: 'Removed', is: 'was removed', shape: 'ring', tone: 'none' },
   full: { word: 'Disk full', is: 'has a full disk', shape: 'square', tone: 'bad' },
   suspected: { word: 'Suspected', is: 'hangs or is cut off', shape: 'triangle', tone: 'bad' },
   mute: { word: 'No vote', is: 'has no vote', shape: 'ring', tone: 'bad' },
@@ -22,8 +25,9 @@ const USUAL_LAG = 1000;
 /**
  * @param seen what the node that serves the page knows about it.
  * @param report what it says of itself; null if it does not answer.
+ * @param cluster the status of the node that serves the page.
  */
-export function nodeOf(seen, report, rate, previous) {
+export function nodeOf(seen, report, rate, previous, cluster) {
   const others = report?.nodes.filter(node => node.node !== seen.node) ?? [];
   // Changes are examined a few seconds after they were made: newer ones are on their way, and nothing is missing.
   const lags = others.filter(node => node.state === 'up' && node.lag !== null)
@@ -32,8 +36,8 @@ export function nodeOf(seen, report, rate, previous) {
   return {
     name: seen.node,
     http: seen.http,
-    state: stateOf(seen, report, others, lag, previous),
-    problem: report?.problem ?? damage(report?.scrub?.lastProblem),
+    state: standingOf(seen, report, cluster) ?? stateOf(seen, report, others, lag, previous, cluster),
+    problem: report?.problem ?? damage(report?.scrub?.lastProblem) ?? ignored(report?.fileProblem),
     silent: seen.silentSeconds,
     share: report?.process?.ownedShare ?? null,
     rate,
@@ -49,13 +53,26 @@ export function nodeOf(seen, report, rate, previous) {
 
 const damage = problem => problem ? `Its disk could not be verified: ${problem}` : null;
 
-function stateOf(seen, report, others, lag, previous) {
+const ignored = problem => problem ? `It ignores its cluster file: ${problem}` : null;
+
+/** Before a cluster is formed, all nodes of its file count. */
+const isMember = (name, { voters, change }) => !voters || voters.includes(name) || change?.to.includes(name) === true;
+
+/** Null for a node that votes, or will after the change in progress. */
+function standingOf(seen, report, cluster) {
+  if (report?.removed) return 'removed';
+  return isMember(seen.node, cluster) ? null : 'outside';
+}
+
+function stateOf(seen, report, others, lag, previous, { change }) {
   if (seen.state === 'joining') return 'joining';
   // The others refuse a disk that they do not know, so its node is unreachable for them: it has to say so itself.
   if (seen.state === 'not a voter' || report?.problem?.includes('has no vote:')) return 'mute';
   if (report && !report.ready) return isAlone(report) ? 'alone' : 'starting';
   if (seen.state === 'suspected') return 'suspected';
   if (seen.state === 'unreachable') return report ? 'suspected' : 'down';
+  if (change?.joining.includes(seen.node)) return 'joining';
+  if (change && !change.to.includes(seen.node)) return 'leaving';
   if (seen.diskFull) return 'full';
   // Right after a start a node has not examined anything yet; later only a real arrear counts.
   const isLate = others.some(node => node.state === 'up' && node.caughtUp === false)
@@ -64,9 +81,10 @@ function stateOf(seen, report, others, lag, previous) {
 }
 
 /** Before a cluster is formed its nodes only look for each other. */
-function isAlone({ clusterId, nodes }) {
-  const reached = nodes.filter(node => node.state === 'self' || node.state === 'up');
-  return clusterId !== null && reached.length <= nodes.length / 2;
+function isAlone({ clusterId, nodes, voters }) {
+  const voting = nodes.filter(node => voters?.includes(node.node) ?? true);
+  const reached = voting.filter(node => node.state === 'self' || node.state === 'up');
+  return clusterId !== null && reached.length <= voting.length / 2;
 }
 
 /** A node that refuses a request is not one that is gone. */
@@ -76,12 +94,26 @@ export const complaint = error => error.status === 0 ? 'does not answer' : 'answ
 export function summaryOf({ nodes, self, cluster, error }) {
   if (error) return { title: `Node ${self} ${complaint(error)}`, text: 'The page continues as soon as it can.' };
   if (!cluster.ready) return { title: `Node ${self} cannot serve`, text: sentence(cluster.problem) };
-  const troubled = nodes.filter(node => node.state !== 'up');
-  const serving = nodes.filter(node => ['up', 'behind', 'full'].includes(node.state));
+  if (cluster.change) return changeOf(cluster);
+  const members = nodes.filter(node => isMember(node.name, cluster));
+  const troubled = members.filter(node => node.state !== 'up');
+  const serving = members.filter(node => ['up', 'behind', 'full'].includes(node.state));
   return {
     title: troubled.length === 0
       ? 'All nodes are up'
       : sentence(troubled.map(node => `node ${node.name} ${STATES[node.state].is}`).join(', ')).slice(0, -1),
-    text: `${serving.length} of ${nodes.length} nodes serve all keys.`,
+    text: `${serving.length} of ${members.length} nodes serve all keys.` + (members.length % 2 === 0
+      ? ` ${members.length} voters tolerate no more failures than ${members.length - 1}: use an odd number.`
+      : ''),
+  };
+}
+
+function changeOf({ voters, change: { to, joining, step, progress } }) {
+  const doing = step === 'filling' ? 'The new disks are copying the keys' : 'Every key is being checked';
+  return {
+    title: to.join() === voters.join()
+      ? `The disk of ${joining.join(', ')} is being replaced`
+      : `The voters are changing from ${voters.join(', ')} to ${to.join(', ')}`,
+    text: `${doing}${progress === null ? '' : `: ${percent(progress)}`}. The cluster serves meanwhile.`,
   };
 }

@@ -10,8 +10,8 @@ export async function replaceDisk(name) {
     content: [
       el('p', {}, `Node ${name} must run with a new, empty data folder. The other nodes copy every key to it, and then `
         + 'it gets its vote.'),
-      el('p', {}, `The disk that ${name} had before never gets a vote again. Until the copy is complete, every write `
-        + 'needs both other nodes.'),
+      el('p', {}, `The disk that ${name} had before never gets a vote again. Until the copy is complete, ${name} `
+        + 'counts as a node that is down.'),
     ],
     action: `Fill the disk of ${name}`,
     danger: true,

@@ -40,7 +40,7 @@ async function update() {
     const latency = await probe();
     const previous = new Map(status.nodes.map(node => [node.name, node.state]));
     status.nodes = cluster.nodes.map((seen, i) =>
-      nodeOf(seen, reports[i], rateOf(seen.node, reports[i], cluster.node), previous.get(seen.node)));
+      nodeOf(seen, reports[i], rateOf(seen.node, reports[i], cluster.node), previous.get(seen.node), cluster));
     Object.assign(status, { self: cluster.node, cluster, error: null });
     keep({ at, latency, nodes: new Map(status.nodes.map(({ name, rate, lag }) => [name, { rate, lag }])) });
   } catch (error) {

@@ -1,0 +1,75 @@
+using System.CommandLine;
+using OrleansKv.Cli.Certificates;
+using OrleansKv.Cli.Nodes;
+using static OrleansKv.Cli.Commands.ClientOptions;
+
+namespace OrleansKv.Cli.Commands;
+
+/// <summary>node add, remove, replace and cancel: which nodes vote.</summary>
+internal static class NodeCommands
+{
+    public static Command Node(Terminal terminal) => new("node", "Add or remove nodes, or replace the disk of one.")
+    {
+        Add(terminal), Remove(terminal), Replace(terminal), Cancel(terminal),
+    };
+
+    private static Command Add(Terminal terminal)
+    {
+        var names = Names();
+        var insteadOf = new Option<string[]>("--instead-of")
+        {
+            Description = "Remove these nodes in the same change.",
+            HelpName = "node",
+            AllowMultipleArgumentsPerToken = true,
+        };
+        const string does = "Give nodes a vote. For a cluster of 'kv up' it starts them; elsewhere, first add them to "
+            + "the cluster file and start them with empty folders.";
+        return Changing(
+            terminal, new("add", does) { names, insteadOf },
+            parsed => new(Split(parsed.GetValue(names)), Split(parsed.GetValue(insteadOf))));
+    }
+
+    private static Command Remove(Terminal terminal)
+    {
+        var names = Names();
+        const string does = "Take the vote from nodes, alive or dead. For a cluster of 'kv up' it then stops them.";
+        return Changing(terminal, new("remove", does) { names }, parsed => new([], Split(parsed.GetValue(names))));
+    }
+
+    private static Command Replace(Terminal terminal)
+    {
+        var name = new Argument<string>("voter") { Description = "Its letter or its host." };
+        const string does =
+            "Give the new disk of a node its vote. First stop the node, move its data folder away, and start it again.";
+        return Changing(terminal, new("replace", does) { name }, parsed => new([], [], parsed.GetValue(name)));
+    }
+
+    private static Command Cancel(Terminal terminal) => Changing(
+        terminal, new("cancel", "Cancel the change of nodes that is in progress."), _ => NodeChange.Cancel,
+        canDetach: false);
+
+    private static Argument<string[]> Names() =>
+        new("node") { Description = "Their letters or their hosts.", Arity = ArgumentArity.OneOrMore };
+
+    /// <summary>"B,C" is how the HTTP API takes them. An empty name is kept, and refused later.</summary>
+    private static string[] Split(string[]? names) =>
+        [.. (names ?? []).SelectMany(name => name.TrimEnd(',').Split(',', StringSplitOptions.TrimEntries))];
+
+    private static Command Changing(
+        Terminal terminal, Command command, Func<ParseResult, NodeChange> changeIn, bool canDetach = true)
+    {
+        var client = new ClientOptions();
+        var detach = new Option<bool>("--detach", "-d") { Description = "Return when the change has started." };
+        if (canDetach) command.Options.Add(detach);
+        client.AddTo(command);
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            using var chosen = client.Connect(parsed, terminal);
+            var access = ClusterAuthority.AsOperator(terminal, chosen.Home, chosen.Client.Access);
+            using var connection = chosen with { Client = chosen.Client.With(access) };
+            using var run = new NodeChangeRun(terminal, connection, IsJson(parsed));
+            return await run.RunAsync(changeIn(parsed), wait: !(canDetach && parsed.GetValue(detach)), cancellation);
+        });
+        return command;
+    }
+}

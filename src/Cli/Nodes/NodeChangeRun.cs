@@ -1,0 +1,229 @@
+using OrleansKv.Cli.Clusters;
+using OrleansKv.Cli.Http;
+using OrleansKv.Cli.Local;
+using OrleansKv.Client.Retrying;
+using static OrleansKv.Cli.Local.StatusVoters;
+
+namespace OrleansKv.Cli.Nodes;
+
+/// <summary>
+/// 'node add', 'remove', 'replace' and 'cancel': starts a change of the voters and follows it to its end. The cluster
+/// carries it out, so the command can be interrupted and repeated.
+/// </summary>
+internal sealed class NodeChangeRun(Terminal terminal, Connection connection, bool json) : IDisposable
+{
+    /// <summary>Between two lines that differ only in their numbers.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
+
+    /// <summary>For a node that was started a moment ago.</summary>
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>The nodes read their cluster file every second.</summary>
+    private static readonly TimeSpan FileTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>The change has ended by then: catching up only decides how soon another node may be stopped.</summary>
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(60);
+
+    private readonly ClusterWatch _cluster = new(terminal.Time, connection);
+    private readonly OwnNodes? _own = OwnNodes.Of(terminal, connection, json);
+    private (string Line, long At) _shown = ("", 0);
+
+    /// <param name="wait">False: return when the change has started.</param>
+    public async Task<int> RunAsync(NodeChange asked, bool wait, CancellationToken cancellation)
+    {
+        await _cluster.PollAsync(cancellation);
+        var change = asked.WithLetters(_cluster.NodeOf);
+        var before = _cluster.Newest;
+        Check(change, before);
+        var started = _own is null || before is null ? [] : await _own.StartAsync(change.Add, _cluster, cancellation);
+        await StartAsync(change, started, cancellation);
+        var warning = Announce(change, before);
+        if (!wait && before is not null && !change.IsDoneIn(before)) return Print("started", before, warning);
+        var end = await FollowAsync(change, before?.ConfigurationEpoch ?? 0, cancellation);
+        var isDone = change.IsDoneIn(end);
+        if (isDone) await CatchUpAsync(change, end, cancellation);
+        if (isDone) Report(Result(change, before, end));
+        var named = change.IsCancel ? before?.Change?.Joining ?? [] : change.Add.Concat(change.Remove);
+        await DismissAsync([.. named.Where(node => !end.HasMember(node))]);
+        if (isDone) return Print("done", end, warning);
+        throw new CliException(
+            ExitCode.NotReady,
+            "The change was canceled, by 'kv node cancel' or because too few of the new voters were up. "
+            + $"The voters are {Text(end.Voters ?? [])}.");
+    }
+
+    public void Dispose()
+    {
+        _cluster.Dispose();
+        _own?.Dispose();
+    }
+
+    /// <summary>The cluster checks the same; this avoids starting nodes for a change that it refuses.</summary>
+    private static void Check(NodeChange change, ClusterStatus? status)
+    {
+        if (change.Add.Count == 0 || status?.Voters is not { } voters) return;
+        if (change.VotersAfter(voters).Length is > Limits.Voters and var count)
+            throw CliException.Usage($"That would be {count} voters: a cluster has at most {Limits.Voters}.");
+    }
+
+    /// <param name="started">Nodes that were started for this change; they are stopped if it is refused.</param>
+    private async Task StartAsync(NodeChange change, IReadOnlyList<string> started, CancellationToken cancellation)
+    {
+        var since = terminal.Time.GetTimestamp();
+        for (var isFirst = true; Awaited(change, terminal.Time.GetElapsedTime(since)) is { } node; isFirst = false)
+        {
+            _own?.Check(started);
+            if (isFirst) Report($"Waiting until {node} is connected to the other nodes.");
+            await _cluster.PollLaterAsync(cancellation);
+        }
+        var reply = await connection.Client.SendAsync(_cluster.Servers, change.Request, cancellation);
+        if (reply.Succeeded) return;
+        if (started.Count > 0) await _own!.StopAsync(started, isUnused: true);
+        if (change.Replace is null && _cluster.Answers.Any(status => status is { Ready: true, Voters: null }))
+            throw CliException.Usage(
+                "Some nodes run an older release, which cannot add or remove nodes: finish the upgrade first.");
+        var failure = StoreClient.FailureOf(reply);
+        throw _cluster.Newest?.ChangeText() is { } other && !change.IsCancel
+            ? CliException.Usage($"{failure.Message} {other}; 'kv node cancel' cancels that.")
+            : failure;
+    }
+
+    /// <returns>A new node that a voter does not reach yet; null if there is none, or time is up.</returns>
+    private string? Awaited(NodeChange change, TimeSpan waited) => change.Joining.FirstOrDefault(node =>
+        (change.Replace is not null || _cluster.Newest?.HasMember(node) == false)
+        && _cluster.Answers.Where(status => status.Ready && status.Node != node).Any(voter =>
+            voter.Nodes.FirstOrDefault(seen => seen.Node == node) is { } seen
+                ? seen.State is "unreachable" or "suspected" && waited < StartTimeout
+                : change.Replace is null && waited < (_own is null ? FileTimeout : StartTimeout)));
+
+    /// <returns>The warning that was printed; null if there is none.</returns>
+    private string? Announce(NodeChange change, ClusterStatus? before)
+    {
+        if (change.Replace is { } node)
+            Report($"The new disk of {node} is being filled from the other nodes. It gets its vote when that is done.");
+        if (change.Replace is not null || change.IsCancel || before?.Voters is not { } voters) return null;
+        var after = change.VotersAfter(voters);
+        if (!change.IsDoneIn(before)) Report($"Changing the voters from {Text(voters)} to {Text(after)}.");
+        var warning = EvenWarning(after.Length);
+        if (warning is not null && !json) terminal.Error.WriteLine($"warning: {warning}");
+        return warning;
+    }
+
+    /// <param name="epoch">Of the configuration before the request.</param>
+    /// <returns>A status after the change, or after its cancellation.</returns>
+    private async Task<ClusterStatus> FollowAsync(NodeChange change, long epoch, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            await _cluster.PollLaterAsync(cancellation);
+            var status = _cluster.Newest;
+            // A ready voter shares its configuration with a majority. A removed node has learned a chosen one.
+            if (status is { Change: null } and ({ Ready: true } or { Removed: true }))
+            {
+                if (change.IsDoneIn(status)) return status;
+                if (status.ConfigurationEpoch > epoch && status.Voters is not null && !MayJoin(change)) return status;
+            }
+            if (Progress(change, status) is { } line) Show(line);
+        }
+    }
+
+    /// <summary>After a replacement, the other nodes may need a moment to see that the new disk votes.</summary>
+    private bool MayJoin(NodeChange change) => change.Replace is { } node && _cluster.Of(node) is { } own
+        && !NodeMessage.SaysNoVote(node, own.Problem ?? "");
+
+    private string? Progress(NodeChange change, ClusterStatus? status)
+    {
+        if (status is null) return "No node answers; waiting.";
+        if (change.IsCancel) return null;
+        if (status.Change is { Step: not "filling" } step)
+            return "Checking every key on the old and the new voters"
+                + (_cluster.Answers.Max(answer => answer.Change?.Progress) is { } part && step.Progress is not null
+                    ? $": {Math.Floor(part * 100):0} %."
+                    : ".");
+        var lines = change.Joining.Select(node => Filling(node, status)).OfType<string>().ToArray();
+        return lines.Length > 0 ? string.Join(' ', lines) : status.ChangeText() is { } text ? $"{text}." : null;
+    }
+
+    private string? Filling(string node, ClusterStatus cluster)
+    {
+        if (_cluster.Of(node)?.Fill is { Records: > 0, RecordsLeft: > 0 and var left } fill)
+            return $"{node} has copied {fill.Records:N0} records ({Screens.Size(fill.Bytes)}); about {left:N0} are left"
+                + (fill.SecondsLeft is { } seconds ? $", {LiveTable.Duration(seconds)}." : ".");
+        var isSilent = cluster.Nodes.Any(seen => seen.Node == node && seen.SilentSeconds is null or > 2);
+        return isSilent && _cluster.Of(node) is null
+            ? $"{node} does not answer; it will continue where it left off once it is back."
+            : null;
+    }
+
+    /// <summary>Afterwards a removed node may be stopped, and so may any one voter.</summary>
+    private async Task CatchUpAsync(NodeChange change, ClusterStatus end, CancellationToken cancellation)
+    {
+        bool IsBehind(ClusterStatus node) => end.HasMember(node.Node) && (node.Ready
+            ? node.ConfigurationEpoch < end.ConfigurationEpoch || node.Nodes.Any(peer =>
+                end.HasMember(peer.Node) && _cluster.Of(peer.Node) is { Ready: true }
+                && peer is not ({ State: "self" } or { State: "up", CaughtUp: true }))
+            : change.Joining.Contains(node.Node));
+        var since = terminal.Time.GetTimestamp();
+        while (_cluster.Answers.FirstOrDefault(IsBehind) is { } late)
+        {
+            if (terminal.Time.GetElapsedTime(since) > CatchUpTimeout)
+            {
+                if (!json) terminal.Error.WriteLine($"warning: {late.Node} has not caught up yet: see 'kv doctor'.");
+                return;
+            }
+            await _cluster.PollLaterAsync(cancellation);
+        }
+    }
+
+    private static string Result(NodeChange change, ClusterStatus? before, ClusterStatus end)
+    {
+        if (change.Replace is { } node) return $"{node} has its vote: its new disk holds everything.";
+        var voters = $"{(end.Voters is [_] ? "The only voter is" : "The voters are")} {Text(end.Voters ?? [])}.";
+        if (!change.IsCancel) return voters;
+        if (before?.Change is not { } canceled) return $"No change is in progress. {voters}";
+        return end.Voters?.SequenceEqual(canceled.To) == true && before.Voters?.SequenceEqual(canceled.To) == false
+            ? $"The change ended before it could be canceled. {voters}"
+            : $"The change was canceled. {voters}";
+    }
+
+    /// <param name="nodes">They have no vote, and will get none.</param>
+    private async Task DismissAsync(string[] nodes)
+    {
+        string[] listed = [.. nodes.Where(node => _cluster.Answers.Any(s => s.Nodes.Any(seen => seen.Node == node)))];
+        if (_own is not null) await _own.StopAsync(nodes, isUnused: false);
+        else if (listed.Length > 0)
+            Report(
+                $"You can stop {Text(listed)} now, and take {(listed.Length == 1 ? "it" : "them")} out of the cluster "
+                + "file. A node's data folder must be emptied before it is added again.");
+    }
+
+    private int Print(string state, ClusterStatus status, string? warning)
+    {
+        if (json)
+            Shell.Print.Json(terminal.Out, writer =>
+            {
+                writer.WriteString("state", state);
+                writer.WriteStartArray("voters");
+                foreach (var voter in status.Voters ?? [.. status.Nodes.Select(node => node.Node)])
+                    writer.WriteStringValue(voter);
+                writer.WriteEndArray();
+                if (warning is not null) writer.WriteString("warning", warning);
+            });
+        return ExitCode.Ok;
+    }
+
+    /// <summary>Numbers change all the time; any other difference is shown immediately.</summary>
+    private void Show(string line)
+    {
+        static string Words(string text) => string.Concat(text.Where(char.IsLetter));
+        if (line == _shown.Line) return;
+        if (Words(line) == Words(_shown.Line) && terminal.Time.GetElapsedTime(_shown.At) < Pause) return;
+        _shown = (line, terminal.Time.GetTimestamp());
+        Report(line);
+    }
+
+    private void Report(string line)
+    {
+        if (!json) terminal.Out.WriteLine(line);
+    }
+}
