@@ -114,16 +114,21 @@ public sealed class ConnectionTests : RespTest
         Assert.True($"${Large.Length} {Large}" == await client.AskAsync("GET k"));
     }
 
-    [Fact]
-    public async Task A_client_that_never_reads_holds_bounded_memory_and_is_closed()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_client_that_never_reads_holds_bounded_memory_and_is_closed(bool ordersByKey)
     {
+        OrdersByKey = ordersByKey;
         var time = new FakeTimeProvider();
         var node = await StartAsync(time: time);
         var client = await ConnectAsync(node);
         await client.SendAsync(RespClient.Frame("SET", "k", Large));
         await client.ReadAsync();
         await client.SendAsync(string.Concat(Enumerable.Repeat("GET k\r\n", 1000)));
-        await Poll.UntilAsync("replies pile up", () => node.Admission.Bytes >= Limits.MaxBatchAnswerBytes);
+        // In order, a reply that found no room holds up the rest, also after the socket has taken some earlier ones.
+        var least = ordersByKey ? Limits.MaxBatchAnswerBytes : Large.Length;
+        await Poll.UntilAsync("replies pile up", () => node.Admission.Bytes >= least);
         Assert.InRange(node.Admission.Bytes, 0, 2 * Limits.MaxBatchAnswerBytes);
         await WhileTimePassesAsync(time, Poll.UntilAsync("its memory is free", () => node.Admission.Bytes == 0));
         Assert.EndsWith(RespClient.Closed, await client.ReadAsync(1000));
