@@ -63,7 +63,7 @@ internal sealed class QueueCache(
 
     public ILogger Log => log;
 
-    public void Start(Checkpoint checkpoint) => (_oldest, End, _unsettled) =
+    public void Start(QueueCheckpoint checkpoint) => (_oldest, End, _unsettled) =
         (checkpoint.Oldest, checkpoint.Next, checkpoint.Next);
 
     /// <summary>

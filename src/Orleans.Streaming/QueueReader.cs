@@ -84,7 +84,11 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
         catch (Exception e) when (e is KeyValueException or OrleansException)
         {
             if (MayLog()) _log.QueueNotRead(_store.Name, e.Message);
-            await Task.Delay(Pause, _time, cancellationToken);
+            await Task.Delay(Pause, _time, CancellationToken.None);
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            return found; // the agent shuts down, and would log the exception as an error
         }
         // The agent runs the subscribers of a stream only when it has read something of that stream.
         found.AddRange(woken.Select(stream => new EventBatch(_serializer)

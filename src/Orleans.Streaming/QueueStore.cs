@@ -28,7 +28,7 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
     private readonly ProviderStore _store = queues.Store;
     private readonly string _prefix = queues.EntriesOf(queue);
     private readonly string _checkpointKey = queues.CheckpointOf(queue);
-    private volatile Checkpoint _checkpoint = Checkpoint.Start;
+    private volatile QueueCheckpoint _checkpoint = QueueCheckpoint.Start;
 
     /// <summary>Of the checkpoint; 0: it is not stored yet.</summary>
     private long _revision;
@@ -38,7 +38,7 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
 
     public string Name => _prefix;
 
-    public Checkpoint Checkpoint => _checkpoint;
+    public QueueCheckpoint Checkpoint => _checkpoint;
 
     private string HeadKey => SequenceKeys.HeadOf(_prefix);
 
@@ -81,7 +81,7 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
         var found = await _store.GetAsync(_checkpointKey, cancellation).ConfigureAwait(false);
         try
         {
-            _checkpoint = found is null ? Checkpoint.Start : Checkpoint.Parse(found.Value);
+            _checkpoint = found is null ? QueueCheckpoint.Start : QueueCheckpoint.Parse(found.Value);
             _revision = found?.Revision ?? 0;
         }
         catch (JsonException)

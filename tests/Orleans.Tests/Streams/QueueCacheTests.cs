@@ -141,7 +141,7 @@ public sealed class QueueCacheTests
     private void Start(long maxBytes)
     {
         _cache = new(_agent, () => { }, _time, _log, maxBytes);
-        _cache.Start(Checkpoint.Start);
+        _cache.Start(QueueCheckpoint.Start);
     }
 
     /// <summary>One entry, with a batch for each stream.</summary>

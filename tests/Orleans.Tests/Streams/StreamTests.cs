@@ -179,5 +179,5 @@ public sealed class StreamTests(StoreCluster cluster) : ProviderTest(cluster)
 
     private Task UntilDeliveredAsync() => Poll.UntilAsync("the checkpoint is at the end", async () =>
         await KeysAsync($"streams/{Inbox.Provider}/checkpoints/") is [var stored]
-        && Checkpoint.Parse(stored.Value!).Next == await CountAsync() + 1);
+        && QueueCheckpoint.Parse(stored.Value!).Next == await CountAsync() + 1);
 }

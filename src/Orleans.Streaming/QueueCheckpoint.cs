@@ -8,16 +8,16 @@ namespace OrleansKv.Streaming;
 /// </param>
 /// <param name="Oldest">The entries below this position are deleted, or about to be.</param>
 /// <param name="Marks">Earlier values of <paramref name="Next"/> within the retention, the oldest first.</param>
-internal sealed record Checkpoint(long Next, long Oldest, Checkpoint.Mark[] Marks)
+internal sealed record QueueCheckpoint(long Next, long Oldest, QueueCheckpoint.Mark[] Marks)
 {
     /// <summary>Marks in one retention: an entry is kept for up to a sixteenth longer.</summary>
     private const int Steps = 16;
 
-    public static readonly Checkpoint Start = new(1, 1, []);
+    public static readonly QueueCheckpoint Start = new(1, 1, []);
 
     /// <exception cref="JsonException">The value is not a checkpoint.</exception>
-    public static Checkpoint Parse(Value value) =>
-        JsonSerializer.Deserialize<Checkpoint>(value.Bytes.Span, JsonSerializerOptions.Web) is
+    public static QueueCheckpoint Parse(Value value) =>
+        JsonSerializer.Deserialize<QueueCheckpoint>(value.Bytes.Span, JsonSerializerOptions.Web) is
         { Next: >= 1, Oldest: >= 1, Marks: not null } valid
             ? valid
             : throw new JsonException("The value is not a checkpoint.");
@@ -26,7 +26,7 @@ internal sealed record Checkpoint(long Next, long Oldest, Checkpoint.Mark[] Mark
     /// The first position that a subscriber still needs. It is below <see cref="Next"/> while one reads old events.
     /// </param>
     /// <returns>The same object if nothing has changed.</returns>
-    public Checkpoint Advance(long needed, DateTimeOffset now, TimeSpan retention)
+    public QueueCheckpoint Advance(long needed, DateTimeOffset now, TimeSpan retention)
     {
         var (time, kept) = (now.ToUnixTimeMilliseconds(), (long)retention.TotalMilliseconds);
         var moved = this;
