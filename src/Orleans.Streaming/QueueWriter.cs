@@ -56,6 +56,8 @@ internal sealed class QueueWriter(IQueues queues, int queue, Serializer serializ
                 var bytes = serializer.SerializeToArray(entry.Select(waiter => waiter.Events).ToArray());
                 await queues.AppendAsync(queue, bytes, Providers.ProviderStore.NewId()).ConfigureAwait(false);
                 foreach (var waiter in entry) waiter.SetResult();
+                // Lets those producers send their next events first, or they would miss every second entry.
+                await Task.Yield();
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
