@@ -18,10 +18,10 @@ namespace OrleansKv.GrainState;
 /// </remarks>
 internal static class StreamSilo
 {
-    private const int Producers = 20;
+    private const int Producers = 120;
 
     /// <summary>Each has producers on all silos. The odd ones have explicit subscribers.</summary>
-    private const int Streams = 10;
+    private const int Streams = 40;
 
     public static async Task RunAsync(string home, IConfiguration settings)
     {
@@ -56,7 +56,7 @@ internal static class StreamSilo
         {
             await RepeatAsync(() => stream.OnNextAsync(new(producer, number)));
             Console.WriteLine($"sent {producer} {number}");
-            await Task.Delay(20); // or the auditors, which write for each event, would fall behind without end
+            await Task.Delay(50); // or the auditors, which write for each event, would fall behind without end
         }
     }
 
