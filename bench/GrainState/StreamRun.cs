@@ -13,7 +13,7 @@ namespace OrleansKv.GrainState;
 /// Events of 100 bytes from OnNextAsync to the grain that subscribes, in turns with writes of grain state: three silos
 /// in this process, and 64 producers with a stream each. Then the same at a fixed rate, and without any events.
 /// </summary>
-/// <remarks>--rounds 6  --seconds 3  --rate 1000  --queues 4  --retention 3600 (seconds)</remarks>
+/// <remarks>--rounds 6  --seconds 3  --rate 1000  --queues 1  --retention 3600 (seconds)</remarks>
 internal sealed class StreamRun(IHost[] silos, TimeSpan turn)
 {
     public const string Provider = "events";

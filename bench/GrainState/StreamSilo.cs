@@ -38,7 +38,8 @@ internal static class StreamSilo
                 for (var i = 0; i < settings.GetValue("nodes", 3); i++) o.Nodes.Add($"127.0.0.1:{ports + i}");
                 (o.Self, o.DataFolder) = (o.Nodes[number], Path.Combine(home, $"silo-{number}"));
             })
-            .AddOrleansKvStreams(StreamRun.Provider, o => o.Retention = TimeSpan.FromSeconds(5))).Build();
+            .AddOrleansKvStreams(StreamRun.Provider, o => (o.QueueCount, o.Retention) = (4, TimeSpan.FromSeconds(5))))
+            .Build();
         await host.StartAsync();
         var client = host.Services.GetRequiredService<IClusterClient>();
         foreach (var producer in Enumerable.Range(0, Producers))

@@ -12,7 +12,7 @@ public sealed class OrleansKvStreamOptions : OrleansKvProviderOptions
 
     /// <summary>
     /// The number of queues that the streams share, 1 to 256; each is read by one silo. It is stored at the first
-    /// start, and another number then fails the start. Null, the default: the stored number, or 4 at the first start.
+    /// start, and another number then fails the start. Null, the default: the stored number, or 1 at the first start.
     /// </summary>
     public int? QueueCount { get; set; }
 }

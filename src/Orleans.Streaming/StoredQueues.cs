@@ -13,7 +13,7 @@ internal sealed class StoredQueues(string name, ProviderStore store, OrleansKvSt
     public const int MaxCount = 256;
 
     /// <summary>Fewer queues put more events into one write; more of them spread the delivery over silos.</summary>
-    private const int DefaultCount = 4;
+    private const int DefaultCount = 1;
 
     private readonly string _prefix = $"streams/{ProviderKeys.Part(name)}/";
 

@@ -55,7 +55,7 @@ public sealed class StreamClusterTests : IAsyncLifetime
     private sealed class Streams : ISiloConfigurator, IClientBuilderConfigurator
     {
         public void Configure(ISiloBuilder siloBuilder) => siloBuilder.AddOrleansKvStreams(
-            Inbox.Provider, configureStream: stream => stream.ConfigurePullingAgent(agent =>
+            Inbox.Provider, o => o.QueueCount = 8, stream => stream.ConfigurePullingAgent(agent =>
                 agent.Configure(o => o.StreamInactivityPeriod = TimeSpan.FromSeconds(10))));
 
         public void Configure(IConfiguration configuration, IClientBuilder clientBuilder) =>
