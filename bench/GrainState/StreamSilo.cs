@@ -14,7 +14,7 @@ namespace OrleansKv.GrainState;
 /// for each acknowledged event, and its <see cref="Auditor"/> grains print what they get. It logs to standard error.
 /// </summary>
 /// <remarks>
-/// --silo 0  --ports 4200 (the first of 20)  --nodes 3 (how many silos hold the store)
+/// --silo 0  --ports 4200 (the first of 20)  --replace 1 (by silo 3; default: none)
 /// </remarks>
 internal static class StreamSilo
 {
@@ -35,7 +35,13 @@ internal static class StreamSilo
             .ConfigureEndpoints(IPAddress.Loopback, ports + 10 + number, gatewayPort: 0)
             .UseOrleansKv(o =>
             {
-                for (var i = 0; i < settings.GetValue("nodes", 3); i++) o.Nodes.Add($"127.0.0.1:{ports + i}");
+                var replaced = settings.GetValue<int?>("replace");
+                for (var i = 0; i < (replaced is null ? 3 : 4); i++) o.Nodes.Add($"127.0.0.1:{ports + i}");
+                if (replaced is { } leaving)
+                {
+                    o.Joining.Add(o.Nodes[3]);
+                    o.Leaving.Add(o.Nodes[leaving]);
+                }
                 (o.Self, o.DataFolder) = (o.Nodes[number], Path.Combine(home, $"silo-{number}"));
             })
             .AddOrleansKvStreams(StreamRun.Provider, o => (o.QueueCount, o.Retention) = (4, TimeSpan.FromSeconds(5))))

@@ -18,6 +18,8 @@ public sealed class StreamKillTests(ITestOutputHelper output) : IAsyncLifetime
     /// <summary>Also those that were killed, for their output.</summary>
     private readonly List<NodeProcess> _all = [];
 
+    private string[] _options = [];
+
     private string Logs => string.Join('\n', _silos.Values.SelectMany(silo => silo.Errors.TakeLast(15)));
 
     [LongFact]
@@ -32,6 +34,25 @@ public sealed class StreamKillTests(ITestOutputHelper output) : IAsyncLifetime
             Start(silos);
             await SendAsync(20_000);
         }
+        await CheckAsync();
+    }
+
+    [LongFact]
+    public async Task Nor_when_a_killed_node_is_replaced_by_a_new_one()
+    {
+        Start(0, 1, 2);
+        await SendAsync(2_000);
+        await Task.WhenAll(_silos.Values.Select(silo => silo.KillAsync()));
+        _options = ["--replace", "1"];
+        Start(0, 2, 3);
+        await Poll.UntilAsync(
+            "the change is complete",
+            () => _silos.Values.Any(silo => silo.Errors.Any(line => line.Contains("is complete"))),
+            Patience, () => Logs);
+        await SendAsync(2_000);
+        // The new node is now needed for a majority.
+        await _silos[0].KillAsync();
+        await SendAsync(2_000);
         await CheckAsync();
     }
 
@@ -52,9 +73,10 @@ public sealed class StreamKillTests(ITestOutputHelper output) : IAsyncLifetime
         var built = new DirectoryInfo(AppContext.BaseDirectory);
         var program = Path.Combine(
             Repository.Root, "bench", "GrainState", "bin", built.Parent!.Name, built.Name, "OrleansKv.GrainState.dll");
+        string[] common = [_folder.Path, "stream-silo", "--ports", $"{_ports}", .. _options];
         foreach (var silo in silos)
             _all.Add(_silos[silo] = new(
-                new("dotnet", [program, _folder.Path, "stream-silo", "--silo", $"{silo}", "--ports", $"{_ports}"]),
+                new("dotnet", [program, .. common, "--silo", $"{silo}"]),
                 start => Process.Start(start)!));
     }
 
