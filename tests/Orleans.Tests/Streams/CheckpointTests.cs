@@ -37,7 +37,9 @@ public sealed class CheckpointTests
     {
         const string Stored = """{"next":9,"oldest":3,"marks":[{"next":9,"by":1000}]}""";
         var checkpoint = QueueCheckpoint.Parse(Value.FromText(Stored));
-        Assert.Equal((9, 3, new QueueCheckpoint.Mark(9, 1000)), (checkpoint.Next, checkpoint.Oldest, checkpoint.Marks[0]));
+        Assert.Equal(
+            (9, 3, new QueueCheckpoint.Mark(9, 1000)),
+            (checkpoint.Next, checkpoint.Oldest, checkpoint.Marks[0]));
         Assert.Equal(Value.FromText(Stored).Bytes.ToArray(), Value.FromJson(checkpoint).Bytes.ToArray());
     }
 }
