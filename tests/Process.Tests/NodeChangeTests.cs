@@ -83,6 +83,7 @@ public sealed class NodeChangeTests(ITestOutputHelper output) : IAsyncLifetime
         }
         await clients.StopAsync();
         output.WriteLine($"{clients.Count} operations, {clients.Failures.Count} errors");
+        foreach (var failure in clients.Failures) output.WriteLine(failure);
         Assert.Empty(clients.Failures);
         await AllKeysAreThereAsync();
     }
