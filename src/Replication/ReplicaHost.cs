@@ -110,9 +110,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     /// <summary>Whether this disk was a voter and is none any more. It remembers that across restarts.</summary>
     public bool IsRemoved => _voters.Standing == Standing.Removed;
 
-    /// <summary>The nodes of the cluster file with their addresses, voters or not.</summary>
-    public IReadOnlyDictionary<NodeId, (string Http, string Peer)> Nodes => _voters.Nodes;
-
+    /// <summary>For tests.</summary>
     internal ChangeDriver Driver => _background.Driver;
 
     /// <summary>What answers the peers.</summary>
@@ -148,7 +146,9 @@ public sealed class ReplicaHost : IAsyncDisposable
         _voters.Start();
     }
 
-    /// <summary>Uses the nodes of a cluster file that was read again. That changes no voter. One call at a time.</summary>
+    /// <summary>
+    /// Uses the nodes of a cluster file that was read again. That changes no voter. One call at a time.
+    /// </summary>
     /// <returns>Why nothing was changed; null if the list is in use.</returns>
     public string? SetNodes(IReadOnlyDictionary<NodeId, (string Http, string Peer)> nodes)
     {

@@ -27,6 +27,10 @@ public sealed class GenericClientTests : ApiTest
             await node.SendAsync("PUT", "/users%2F7", Text("1"), token);
             var answer = await node.SendAsync(call.Method, call.Target, call.Body(), [.. call.Headers, token]);
             int[] ends = call.IsConditional ? [200, 201, 204, 304, 412] : [200, 201, 204];
+            // OpenAPI cannot say that a change of nodes needs one of its parameters, or which exclude each other.
+            if (call.Method == "POST" && call.Target.Split('?') is ["/_/cluster", .. var query]
+                && query is not (["add=D%2CE"] or ["add=D,E"] or ["remove=A"] or ["replace=C"]))
+                ends = [204, 400];
             Assert.True(ends.Contains(answer.Status), $"{call}: {answer.Status} {answer.Text}");
             count++;
         }

@@ -3,7 +3,9 @@ using OrleansKv.TestKit.Histories;
 namespace OrleansKv.Simulation;
 
 /// <summary>The checker of transactions must fail for every known anomaly, or it proves nothing.</summary>
-/// <remarks>A request is "invoked returned" and its reads (==), exclusions (!=) and writes (:=); ? is unknown.</remarks>
+/// <remarks>
+/// A request is "invoked returned" and its reads (==), exclusions (!=) and writes (:=); ? is unknown.
+/// </remarks>
 public sealed class SerializabilityTests
 {
     [Theory]

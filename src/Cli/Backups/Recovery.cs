@@ -90,7 +90,8 @@ internal sealed class Recovery(Terminal terminal, Home home, string folder, stri
         if (done.Warning is { } warning) terminal.Error.WriteLine($"warning: {warning}");
         if (done.Unreadable > 0) to.WriteLine(Unreadable(done));
         if (done.Locks > 0)
-            to.WriteLine($"Transactions had locked {Print.Count(done.Locks, "key")}: the file may hold a part of them.");
+            to.WriteLine(
+                $"Transactions had locked {Print.Count(done.Locks, "key")}: the file may hold only parts of them.");
         to.WriteLine();
         to.WriteLine("Next, make a new cluster. Each step can be repeated after an interruption:");
         to.WriteLine();

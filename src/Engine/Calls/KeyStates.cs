@@ -2,7 +2,9 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Engine;
 
-/// <summary>The keys of a transaction while it is decided: as it found them, and what its changes make of them.</summary>
+/// <summary>
+/// The keys of a transaction while it is decided: as it found them, and what its changes make of them.
+/// </summary>
 /// <param name="now">From when a time to live counts.</param>
 internal sealed class KeyStates(IReadOnlyList<KeyState> found, UnixTime now)
 {

@@ -32,7 +32,8 @@ public static class DraftTransaction
             foreach (var (i, draft) in drafts.Index())
             {
                 var change = draft.ToChange();
-                refusal = change.Refusal ?? (change.Value is null ? null : engine.RefusalOf(caller, keys[i], change.Value));
+                refusal =
+                    change.Refusal ?? (change.Value is null ? null : engine.RefusalOf(caller, keys[i], change.Value));
                 if (refusal is not null) return TransactionDecision.None;
                 if (change.Value is not null) states.Apply(i, change.Value);
             }

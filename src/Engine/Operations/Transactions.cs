@@ -72,7 +72,8 @@ public static class Transactions
             foreach (var key in request.If.Select(test => test.Key).Concat(operations.Select(step => step.Key)))
                 _indexes.TryAdd(key, _indexes.Count);
             var written = operations.Where(step => step.Change is not null).Select(step => _indexes[step.Key]);
-            var plan = new TransactionPlan([.. _indexes.Keys], written.ToHashSet(), (found, now) => new(Decide(found, now)));
+            var plan =
+                new TransactionPlan([.. _indexes.Keys], written.ToHashSet(), (found, now) => new(Decide(found, now)));
             return request.Idempotency is { } given ? plan with { Identity = given.IdentifyTransaction(Hash()) } : plan;
         }
 
@@ -108,13 +109,15 @@ public static class Transactions
         }
 
         private static bool IsNothingToDelete(Change change, WriteResult failure) =>
-            change is { IsDelete: true, Condition.Kind: ConditionKind.Always } && failure is WriteResult.ConditionFailed;
+            change is { IsDelete: true, Condition.Kind: ConditionKind.Always }
+                && failure is WriteResult.ConditionFailed;
 
         /// <summary>Before the commit: a value that a change returns may exist nowhere else afterwards.</summary>
         private Refusal? NoRoom(List<OperationResult> results)
         {
             var values = results
-                .Select(result => (result.Read as ReadResult.Found)?.Value ?? (result.Written as WriteResult.Committed)?.Value)
+                .Select(result =>
+                    (result.Read as ReadResult.Found)?.Value ?? (result.Written as WriteResult.Committed)?.Value)
                 .OfType<Value>().ToList();
             var limit = Math.Max(engine.Options.MaxBatchAnswerBytes, Limits.ValueBytes);
             if (values.Sum(value => (long)value.Bytes.Length) > limit)

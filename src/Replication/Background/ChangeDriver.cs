@@ -64,7 +64,8 @@ internal sealed class ChangeDriver(
             var mine = voters.Voting;
             if (mine is null || !mine.Equals(_configuration)) Restart(mine);
             if (mine is not null && await StepAsync(mine)) continue;
-            await cluster.PauseAsync(mine?.IsJoint == true ? cluster.Timing.Ping : cluster.Timing.CatchUp, cancellation);
+            await cluster.PauseAsync(
+                mine?.IsJoint == true ? cluster.Timing.Ping : cluster.Timing.CatchUp, cancellation);
         }
     }
 

@@ -59,8 +59,11 @@ internal sealed class Expirer(
     /// </summary>
     public bool HasBacklog => cluster.Now < Volatile.Read(ref _busyUntil);
 
-    /// <summary>Names the oldest lock that this node has failed to end, for the operator; null if there is none.</summary>
-    public string? StuckLock => _stuck.ToArray().OrderBy(pair => pair.Value.Rank).FirstOrDefault() is (var key, { } held)
+    /// <summary>
+    /// Names the oldest lock that this node has failed to end, for the operator; null if there is none.
+    /// </summary>
+    public string? StuckLock =>
+        _stuck.ToArray().OrderBy(pair => pair.Value.Rank).FirstOrDefault() is (var key, { } held)
         ? $"The key '{key}' has been locked for {Math.Max(0, Now - held.ArrivedAt) / 1000} s by a transaction of "
             + $"{held.Attempt.Node}. It is released once a majority of the nodes is up and has room on its disks"
         : null;

@@ -16,6 +16,8 @@ public sealed record ReplicaOptions(
     /// <summary>Bytes per second that each replica reads to be compared with the others; 0: only on demand.</summary>
     public long VerifyBytes { get; init; }
 
-    /// <summary>Records per second that catch-up fetches; 0: no bound; null: as many as clients leave room for.</summary>
+    /// <summary>
+    /// Records per second that catch-up fetches; 0: no bound; null: as many as clients leave room for.
+    /// </summary>
     public int? CatchUpRecords { get; init; }
 }

@@ -238,7 +238,8 @@ internal sealed class Voters : ILocalIdentity
 
     /// <summary>
     /// The frame identity for a peer. Null unless the disk of the peer is in the configuration of the peer, and both
-    /// nodes have the same configuration. A voter's node can still read without its disk, with the identity of its peers.
+    /// nodes have the same configuration. A voter's node can still read without its disk, with the identity of its
+    /// peers.
     /// </summary>
     public FrameIdentity? IdentityFor(NodeId peer)
     {

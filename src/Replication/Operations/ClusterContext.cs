@@ -57,7 +57,9 @@ public sealed record ClusterContext(
     /// <summary>That of the current configuration. A round must read it once only.</summary>
     public Quorum Quorum => Terms.Quorum;
 
-    /// <summary>The link to the replica of this process, even if it has no vote; then those to all other voters.</summary>
+    /// <summary>
+    /// The link to the replica of this process, even if it has no vote; then those to all other voters.
+    /// </summary>
     public ImmutableArray<IReplicaLink> Links => LinksOf(Quorum);
 
     /// <summary>Whether a majority is reachable, as far as this node knows.</summary>

@@ -19,7 +19,9 @@ internal static class ForeignAttempts
         else LinkOf(cluster, attempt)?.Send(new PeerRequest.Wound(attempt), _ => { });
     }
 
-    /// <summary>Releases the lock if its attempt is decided. An open one of a suspected node is aborted first.</summary>
+    /// <summary>
+    /// Releases the lock if its attempt is decided. An open one of a suspected node is aborted first.
+    /// </summary>
     /// <param name="mustEnd">So is any other open one.</param>
     /// <returns>Whether the lock is gone.</returns>
     public static async Task<bool> EndLockAsync(
@@ -33,7 +35,9 @@ internal static class ForeignAttempts
         return released.Result is WriteResult.Committed;
     }
 
-    /// <summary>What a get shows of a chosen entry, which may be locked (rule R97). It is not checked for expiry.</summary>
+    /// <summary>
+    /// What a get shows of a chosen entry, which may be locked (rule R97). It is not checked for expiry.
+    /// </summary>
     /// <param name="again">Reads the chosen entry once more.</param>
     /// <returns>Null if there is no proof.</returns>
     public static async Task<ProvenEntry?> VisibleAsync(

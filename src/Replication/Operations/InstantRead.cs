@@ -43,7 +43,9 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
     internal static bool IsOneInstant(KeyState[] before, KeyState[] after, long elapsed, long grace) =>
         elapsed < grace / 2 && before.Zip(after).All(pair => pair.First.Version == pair.Second.Version);
 
-    /// <summary>One round for all keys: a majority with the ballot of this replica proves its entry (rule R20).</summary>
+    /// <summary>
+    /// One round for all keys: a majority with the ballot of this replica proves its entry (rule R20).
+    /// </summary>
     /// <returns>For each key null if that is no proof; null if the values are too large.</returns>
     private async Task<ProvenEntry?[]?> ProveTogetherAsync(TransactionPlan plan, long deadline)
     {

@@ -27,7 +27,8 @@ internal sealed class OpenAttempts
 
     public void CountWait() => Interlocked.Increment(ref _waits);
 
-    public IEnumerable<Measurement<long>> ReadEnds() => Enum.GetValues<AttemptEnd>().Select(end => new Measurement<long>(
+    public IEnumerable<Measurement<long>> ReadEnds() =>
+        Enum.GetValues<AttemptEnd>().Select(end => new Measurement<long>(
         Volatile.Read(ref _ends[(int)end]),
         new KeyValuePair<string, object?>("orleanskv.outcome", end.ToString().ToLowerInvariant())));
 }

@@ -30,7 +30,8 @@ public sealed class ProposerPool(ClusterContext cluster, Replica own) : IPropose
 
     public Task<Proposed> ProposeAsync(Key key, Change? change, long deadline) => RunAsync(key, change, null, deadline);
 
-    public Task<Proposed> StepAsync(Key key, LockStep lockStep, long deadline) => RunAsync(key, null, lockStep, deadline);
+    public Task<Proposed> StepAsync(Key key, LockStep lockStep, long deadline) =>
+        RunAsync(key, null, lockStep, deadline);
 
     private async Task<Proposed> RunAsync(Key key, Change? change, LockStep? step, long deadline)
     {

@@ -39,7 +39,8 @@ public sealed class QuorumOperations
     }
 
     private Task<ProvenEntry?> VisibleAsync(Key key, Entry locked, long deadline) =>
-        ForeignAttempts.VisibleAsync(_cluster, key, locked, deadline, () => QuorumRead.RunAsync(_cluster, key, deadline));
+        ForeignAttempts.VisibleAsync(_cluster, key, locked, deadline, () =>
+            QuorumRead.RunAsync(_cluster, key, deadline));
 
     /// <summary>The proposers of this node, and the operations on them.</summary>
     internal IProposer Proposers => _proposers;

@@ -2,7 +2,9 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <summary>The slots of this node (rules R91, R92 and R94). Deadlines are on <see cref="ClusterContext.Now"/>.</summary>
+/// <summary>
+/// The slots of this node (rules R91, R92 and R94). Deadlines are on <see cref="ClusterContext.Now"/>.
+/// </summary>
 internal sealed class SlotPool(ClusterContext cluster, KeyOwners owners, IProposer proposers)
 {
     /// <summary>Milliseconds before a slot is proposed again.</summary>

@@ -10,12 +10,14 @@ public static class TransactionRules
 
     public static readonly WriteResult TooMuchWritten = new WriteResult.TooLong(TransactionPlan.TooMuchWritten);
 
-    /// <summary>Up to so many bytes in all, every written key keeps the receipt: a busy key soon drops its own.</summary>
+    /// <summary>
+    /// Up to so many bytes in all, every written key keeps the receipt: a busy key soon drops its own.
+    /// </summary>
     private const int SharedReceiptBytes = 4096;
 
     public static WriteResult TooMuchRead(TransactionPlan plan) => new WriteResult.TooLong(
-        $"The keys of a transaction may hold at most {plan.MaxReadBytes:N0} bytes together: use fewer keys. Nothing was "
-        + "changed.");
+        $"The keys of a transaction may hold at most {plan.MaxReadBytes:N0} bytes together: use fewer keys. "
+        + "Nothing was changed.");
 
     public static KeyState[] States(Entry[] entries) => Array.ConvertAll(entries, entry => StateOf(entry, entry.Epoch));
 
@@ -51,7 +53,9 @@ public static class TransactionRules
         return found.Count > 0 || written.Any(entry => stamp.MayBeDroppedBy(entry)) ? OutcomeTable.Forgotten : null;
     }
 
-    /// <summary>The record of the transaction. If the receipt does not fit into it, a repeat ends as forgotten.</summary>
+    /// <summary>
+    /// The record of the transaction. If the receipt does not fit into it, a repeat ends as forgotten.
+    /// </summary>
     public static Dictionary<Key, LockedWrite> Writes(
         TransactionPlan plan, Change stamp, Entry[] entries, TransactionDecision decision)
     {
@@ -64,7 +68,8 @@ public static class TransactionRules
         var keeper = (long)receipt.Bytes.Length * updates.Count <= SharedReceiptBytes
             ? -1
             : updates.MinBy(update => update.Value?.Bytes.Length ?? 0).Index;
-        return With(receipt, keeper) is var writes && LockCodec.WriteRecord(writes) is not null ? writes : With(null, -1);
+        return With(receipt, keeper) is var writes && LockCodec.WriteRecord(writes) is not null
+            ? writes : With(null, -1);
 
         Dictionary<Key, LockedWrite> With(Value? kept, int only) => updates.ToDictionary(
             update => plan.Keys[update.Index],

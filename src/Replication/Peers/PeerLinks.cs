@@ -28,7 +28,9 @@ internal sealed class PeerLinks(IReplicaLink own, Func<NodeId, string, PeerLink>
         return null;
     }
 
-    /// <summary>Keeps the links whose addresses are unchanged, closes the others, and creates what is missing.</summary>
+    /// <summary>
+    /// Keeps the links whose addresses are unchanged, closes the others, and creates what is missing.
+    /// </summary>
     public void Set(IEnumerable<KeyValuePair<NodeId, string>> nodes)
     {
         var addresses = nodes.Where(node => node.Key != own.Node).ToDictionary();

@@ -20,7 +20,9 @@ public sealed class WatchHub : IWatchable, IDisposable
     private CancellationTokenSource _vote = new();
     private int _watchers;
 
-    /// <param name="configuration">The configuration of the cluster; null while this node has no vote, or is filling.</param>
+    /// <param name="configuration">
+    /// The configuration of the cluster; null while this node has no vote, or is filling.
+    /// </param>
     internal WatchHub(
         Replica replica, NodeStore store, ClusterContext cluster, Func<ClusterConfiguration?> configuration,
         ILogger log)

@@ -72,6 +72,9 @@ public sealed class ForgedNumberTests
     {
         foreach (var node in cluster.Hosts.Keys)
         {
+            // The outcome of a change that a clear overtakes at its own node is unknown.
+            await Poll.UntilAsync(
+                "all are in one epoch", () => cluster.Hosts.Values.DistinctBy(h => h.Cluster.Terms.Epoch).Count() == 1);
             foreach (var key in new[] { "k", $"new-{node}" })
             {
                 Assert.IsType<WriteResult.Committed>(await cluster.SetAsync(node, key, node));

@@ -17,7 +17,7 @@ public sealed class RemovalTests
         await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
         await cluster.SetAsync("A", "k", "v");
         var (a, c) = (cluster["A"], cluster["C"]);
-        var without = a.Nodes.Where(node => node.Key != c.Cluster.Self).ToDictionary();
+        var without = "A B".Split(' ').ToDictionary(NodeId.Parse, name => ("127.0.0.1:1", cluster.PeerAddress(name)));
         Assert.Contains("leaves out the voter C", a.SetNodes(without), StringComparison.Ordinal);
         var watch = Assert.IsType<WatchOpening.Opened>(await c.Watches.WatchAsync(new(""), default));
         var watching = watch.Events.CountAsync().AsTask();
@@ -47,6 +47,7 @@ public sealed class RemovalTests
             reply => answered.SetResult((reply, store.State)));
         var (page, state) = await answered.Task.Soon();
         Assert.Empty(Assert.IsType<PeerReply.HandedOver>(page).Held);
-        Assert.Equal((2, seal, 70, FeatureLevel.Handovers), (state.Epoch, state.Seal, state.Floor.Revision, store.Level));
+        Assert.Equal((2, seal, 70, FeatureLevel.Handovers),
+            (state.Epoch, state.Seal, state.Floor.Revision, store.Level));
     }
 }

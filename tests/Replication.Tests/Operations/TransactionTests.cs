@@ -5,7 +5,9 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <summary>Transactions on real streams: limits, full disks, versions and watches. The simulation has the rules.</summary>
+/// <summary>
+/// Transactions on real streams: limits, full disks, versions and watches. The simulation has the rules.
+/// </summary>
 public sealed class TransactionTests
 {
     private static readonly Key X = Key.From("x");
@@ -19,10 +21,12 @@ public sealed class TransactionTests
         {
             for (var i = 0; i < 10; i++)
                 Assert.Equal(TransactionRules.Done, await RunAsync(
-                    cluster, $"{"ABC"[client % 3]}", keys => [Put(0, Number(keys[0]) + 1), Put(1, Number(keys[1]) - 1)]));
+                    cluster, $"{"ABC"[client % 3]}", keys =>
+                        [Put(0, Number(keys[0]) + 1), Put(1, Number(keys[1]) - 1)]));
         }));
         for (var sum = 0L; !transfers.IsCompleted; Assert.Equal(0, sum))
-            await RunAsync(cluster, "B", keys => (sum = keys.Sum(Number)) == 0 ? [] : Array.Empty<KeyUpdate>(), mayWrite: 0);
+            await RunAsync(cluster, "B", keys =>
+                (sum = keys.Sum(Number)) == 0 ? [] : Array.Empty<KeyUpdate>(), mayWrite: 0);
         await transfers;
         Assert.Equal(("120", "-120"), (await cluster.GetAsync("C", "x"), await cluster.GetAsync("A", "y")));
     }
@@ -98,7 +102,8 @@ public sealed class TransactionTests
             await RunAsync(cluster, "B", _ => []) is WriteResult.InsufficientStorage);
         await Poll.UntilAsync("it is deleted", async () =>
             await cluster.DeleteAsync("C", "x") is WriteResult.Committed or WriteResult.ConditionFailed);
-        await Poll.UntilAsync("no status names it", () => cluster.Hosts.Values.All(host => host.Status.StuckLock is null));
+        await Poll.UntilAsync("no status names it", () =>
+            cluster.Hosts.Values.All(host => host.Status.StuckLock is null));
 
         KeyUpdate[] Full(KeyUpdate[] updates)
         {
@@ -120,7 +125,8 @@ public sealed class TransactionTests
         var slot = new SlotAttempt(NodeId.Parse("A"), 0, 0);
         await RunAsync(cluster, "A", _ => [Put(0, 1), Put(1, 1)]);
         await cluster["B"].Store.Transactions.Slots.EmptyAsync(slot);
-        await Poll.UntilAsync("it is empty", () => cluster.Disks["B"].Read(slot.SlotKey)?.Entry?.Value?.Bytes.Length == 0);
+        await Poll.UntilAsync("it is empty", () =>
+            cluster.Disks["B"].Read(slot.SlotKey)?.Entry?.Value?.Bytes.Length == 0);
         Assert.Equal(TransactionRules.Done, await RunAsync(cluster, "A", keys => [Put(0, keys.Sum(Number))]));
         Assert.Equal("2", await cluster.GetAsync("C", "x"));
     }
@@ -132,7 +138,8 @@ public sealed class TransactionTests
     private static Task<WriteResult> RunAsync(
         TestCluster cluster, string node, Func<IReadOnlyList<KeyState>, KeyUpdate[]> decide, int mayWrite = 2,
         long maxRead = long.MaxValue) => cluster[node].Store.TransactAsync(
-            new([X, Y], Enumerable.Range(0, mayWrite).ToHashSet(), (keys, _) => new(new TransactionDecision(decide(keys))))
+            new([X, Y], Enumerable.Range(0, mayWrite).ToHashSet(), (keys, _) =>
+                new(new TransactionDecision(decide(keys))))
             {
                 Identity = new(cluster[node].Ids.Next(), null, default),
                 MaxReadBytes = maxRead,

@@ -13,7 +13,8 @@ internal static class TransactionMutants
     private static readonly Edit IgnoresLock = new(
         typeof(ForeignAttempts), "VisibleAsync", "slot.IsOpen(attempt)", "slot.Revision >= 0");
 
-    private static readonly Edit DoesNotWait = new(typeof(Batch), "Decide", "Entry.Lock is not null", "Entry.Epoch < 0");
+    private static readonly Edit DoesNotWait =
+        new(typeof(Batch), "Decide", "Entry.Lock is not null", "Entry.Epoch < 0");
 
     private static readonly Edit CommitsAlways = new(
         typeof(ForeignAttempts), "Decision", "Condition.At(attempt.Revision)", "Condition.Always");
@@ -29,7 +30,8 @@ internal static class TransactionMutants
     public static IEnumerable<Mutant> ByScenarios =>
     [
         Wrong("keys that are only compared are not locked", "ComparedKeysAreLocked",
-            new(typeof(LockingAttempt), "LockAsync", "index], take,", "index], plan.MayWrite.Contains(index) ? take : null,"),
+            new(typeof(LockingAttempt), "LockAsync", "index], take,",
+                "index], plan.MayWrite.Contains(index) ? take : null,"),
             new(typeof(LockingAttempt), "LockAsync", "|| entry.Lock != take.Lock", "")),
         Wrong("a lock takes a revision", "ALockKeepsTheRevision",
             new Edit(typeof(Batch), "Take", "Entry.IsUnwritten ? 1 : 0", "1")),
@@ -39,10 +41,12 @@ internal static class TransactionMutants
             new Edit(typeof(LockingAttempt), "RunAsync", "entry.Epoch != _entries[0].Epoch", "entry.Epoch < 0")),
         Wrong("a commit has no condition", "AnAbortedAttemptCommitsNothing", CommitsAlways),
         Wrong("an abort deletes the slot, so that it can be erased", "AChangeWaitsForALock", new Edit(
-            typeof(ForeignAttempts), "Decision", "Change.Set(cluster.Ids.Next(), record, Condition.At(attempt.Revision))",
+            typeof(ForeignAttempts), "Decision",
+                "Change.Set(cluster.Ids.Next(), record, Condition.At(attempt.Revision))",
             "record.Bytes.IsEmpty ? Change.Delete(cluster.Ids.Next()) : Change.Set(cluster.Ids.Next(), record)")),
         Wrong("a failed comparison is answered without a commit", "AFailedComparisonIsProven", new Edit(
-            typeof(LockingAttempt), "CommitAsync", "if (hasWon is not true)", "if (hasWon is not true && writes.Count > 0)")),
+            typeof(LockingAttempt), "CommitAsync", "if (hasWon is not true)",
+                "if (hasWon is not true && writes.Count > 0)")),
         Wrong("an unknown commit is only read", "AnUnknownCommitIsSettled", new Edit(
             typeof(SlotPool), "DecideAsync", "if (first.Result is not WriteResult.Unknown)",
             """
@@ -59,11 +63,13 @@ internal static class TransactionMutants
         Wrong("a new process does not release what its slot holds", "ANewProcessAdoptsItsSlots",
             new Edit(typeof(SlotPool), "AdoptAsync", "state.Record.Keys.Select(", "state.Record.Keys.Take(0).Select(")),
         Wrong("a new process uses a slot at the revision that it finds", "ANewProcessAdoptsItsSlots",
-            new Edit(typeof(SlotPool), "AdoptAsync", "abort = ForeignAttempts", "if (last.Slot >= 0) return entry.Revision; abort = ForeignAttempts")),
+            new Edit(typeof(SlotPool), "AdoptAsync", "abort = ForeignAttempts",
+                "if (last.Slot >= 0) return entry.Revision; abort = ForeignAttempts")),
         Wrong("a change does not wait for a lock", "AChangeWaitsForALock", DoesNotWait),
         Wrong("a lock is released before its abort is chosen", "AChangeWaitsForALock",
             new(typeof(ForeignAttempts), "EndLockAsync", "slot?.IsOpen(attempt) is true &&", "key.IsSystem &&"),
-            new(typeof(ForeignAttempts), "EndLockAsync", "|| slot.IsOpen(attempt)", "|| (slot.IsOpen(attempt) && !mustEnd)")),
+            new(typeof(ForeignAttempts), "EndLockAsync", "|| slot.IsOpen(attempt)",
+                "|| (slot.IsOpen(attempt) && !mustEnd)")),
         Wrong("a waiter never aborts an attempt by its age", "AChangeWaitsForALock",
             new(typeof(LockWait), "Tick", "now - _since >= timing.LockPatience", "false"),
             new(typeof(Expirer), "Announce", "cluster.Timing.Suspicion", "cluster.Timing.Operation")),
@@ -75,12 +81,14 @@ internal static class TransactionMutants
         Wrong("a get does not read the key again", "AGetReadsAgain",
             new Edit(typeof(ForeignAttempts), "VisibleAsync", "await again()", "new(locked)")),
         Wrong("a get reads the slot at one replica", "AGetReadsTheSlotAtAMajority", new Edit(
-            typeof(ForeignAttempts), "ReadAsync", "await QuorumRead.RunAsync(cluster, attempt.SlotKey, deadline) is { } read",
+            typeof(ForeignAttempts), "ReadAsync",
+                "await QuorumRead.RunAsync(cluster, attempt.SlotKey, deadline) is { } read",
             """
             await cluster.Links[0].AskAsync(new Request.Read(attempt.SlotKey, 0, Ballot.None), cluster)
                 is Reply.ReadAnswer read
             """)),
-        Wrong("an overdue value under a lock is absent without its expiry", "ALockedValueExpiresThroughConsensus", new Edit(
+        Wrong("an overdue value under a lock is absent without its expiry", "ALockedValueExpiresThroughConsensus",
+            new Edit(
             typeof(KeyOperations), "ResultOrExpireAsync", "return await ExpireAsync",
             "if (entry.Lock is not null) return new ReadResult.Absent(); return await ExpireAsync")),
         Wrong("a locked tombstone is erased", "ALockedTombstoneIsAValue",

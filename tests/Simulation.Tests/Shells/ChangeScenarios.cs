@@ -135,7 +135,9 @@ internal static class ChangeScenarios
         stage.Expect('A', own, 2);
     }
 
-    /// <summary>Neither set decides alone, nor does a majority of their union, nor a new disk by its name (R71).</summary>
+    /// <summary>
+    /// Neither set decides alone, nor does a majority of their union, nor a new disk by its name (R71).
+    /// </summary>
     private static void BothSets(Stage stage)
     {
         var key = stage.World.Keys[0];
@@ -163,7 +165,9 @@ internal static class ChangeScenarios
         }
     }
 
-    /// <summary>C misses a delete, is being replaced, and gets its vote back when that is canceled (rule R77).</summary>
+    /// <summary>
+    /// C misses a delete, is being replaced, and gets its vote back when that is canceled (rule R77).
+    /// </summary>
     private static void EraseThenCancel(Stage stage)
     {
         var key = stage.World.Keys[0];
@@ -262,7 +266,9 @@ internal static class ChangeScenarios
         stage.Until("A knows that it was removed", () => stage['A'].Host!.IsRemoved);
     }
 
-    /// <summary>A dead node keeps the level down, but not its own removal. It learns of that, and remembers it.</summary>
+    /// <summary>
+    /// A dead node keeps the level down, but not its own removal. It learns of that, and remembers it.
+    /// </summary>
     private static void DeadBeforeLevel3(Stage stage)
     {
         var key = stage.World.Keys[0];
@@ -281,7 +287,9 @@ internal static class ChangeScenarios
             throw new Violation(key, $"a removed node reads {local}");
     }
 
-    /// <summary>A release has begun to replace the disk of C, and all nodes are upgraded before that has ended.</summary>
+    /// <summary>
+    /// A release has begun to replace the disk of C, and all nodes are upgraded before that has ended.
+    /// </summary>
     private static void BegunByRelease(Stage stage)
     {
         var key = stage.World.Keys[0];

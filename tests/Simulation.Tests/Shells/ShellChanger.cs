@@ -54,7 +54,9 @@ internal sealed class ShellChanger(ShellWorld world)
         if (world.Dice.Chance(0.2)) Ask(VoterChange.To(AnySet()));
     }
 
-    /// <summary>A removed node may be stopped once a majority of the new voters knows that the change has ended.</summary>
+    /// <summary>
+    /// A removed node may be stopped once a majority of the new voters knows that the change has ended.
+    /// </summary>
     private void EmptyRemoved(ClusterConfiguration cluster)
     {
         if (!cluster.ToQuorum().IsMet(cluster.Current.Where(id => world.Node(id).HasStoredItsVote))) return;

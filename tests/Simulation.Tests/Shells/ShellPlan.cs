@@ -81,7 +81,9 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>How many disks are lost, one after the other, and replaced by the operator.</summary>
     public int Replacements { get; init; }
 
-    /// <summary>How often the operator asks for other voters, among these and <see cref="Spares"/> more nodes.</summary>
+    /// <summary>
+    /// How often the operator asks for other voters, among these and <see cref="Spares"/> more nodes.
+    /// </summary>
     public int Changes { get; init; }
     public int Spares { get; init; }
 

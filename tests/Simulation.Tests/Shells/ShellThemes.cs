@@ -46,7 +46,9 @@ internal static class ShellThemes
             ["new-keys-changes"] = plan => Changing(NewKeys(plan)),
         }.ToFrozenDictionary();
 
-    /// <summary>Few keys, so that transactions meet. A client repeats only where no node is paused (rule R60).</summary>
+    /// <summary>
+    /// Few keys, so that transactions meet. A client repeats only where no node is paused (rule R60).
+    /// </summary>
     private static ShellPlan Transactions(ShellPlan plan) => plan with
     {
         TransactionClients = plan.Clients + 1,

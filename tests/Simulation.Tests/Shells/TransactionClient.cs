@@ -69,8 +69,7 @@ internal sealed class TransactionClient(ShellWorld world, int number)
         TransactionPlan PlanFor(ReplicaHost host) => new(shape.Keys, shape.MayWrite, async (found, now) =>
         {
             var updates = Decide(shape, request, states = found, now);
-            if (world.Dice.Chance(0.1))
-                await Task.Delay(TimeSpan.FromMilliseconds(world.Dice.Around(50)), host.Cluster.Time);
+            if (world.Dice.Chance(0.1)) await host.Cluster.PauseAsync((int)world.Dice.Around(50), default);
             return new(updates, new[] { receipt });
         })
         {
@@ -150,7 +149,8 @@ internal sealed class TransactionClient(ShellWorld world, int number)
         Ask(host => host.Store.ClearAsync(0, default).AsTask(), result => End(request, result), _ => Start());
     }
 
-    private void Get(Key key) => Read(host => host.Store.GetAsync(key, Consistency.Linearizable, default), (request, read) =>
+    private void Get(Key key) =>
+        Read(host => host.Store.GetAsync(key, Consistency.Linearizable, default), (request, read) =>
     {
         if (read is ReadResult.Unavailable) return false;
         request.Reads[key.Text] = _seen[key] = TextOf((read as ReadResult.Found)?.Value);

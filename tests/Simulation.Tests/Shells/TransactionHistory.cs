@@ -70,5 +70,6 @@ internal sealed class TransactionHistory(ShellWorld world)
         return new(null, $"no order explains {unexplained}:\n{string.Join('\n', before)}", unexplained.Returned);
     }
 
-    private bool IsLocked(Key key) => world.Nodes.Any(node => node.IsVoter && node.Disk.Shows(key).Item2?.Lock is not null);
+    private bool IsLocked(Key key) =>
+        world.Nodes.Any(node => node.IsVoter && node.Disk.Shows(key).Item2?.Lock is not null);
 }

@@ -14,7 +14,8 @@ internal static class TransactionScenarios
         AnAbortedAttemptCommitsNothing, AFailedComparisonIsProven, AnUnknownCommitIsSettled, ALateLockWritesNothing,
         AReleaseEndsOnlyItsLock, ASlotKeepsItsRecord, ANewProcessAdoptsItsSlots, AChangeWaitsForALock,
         OneAcceptReleasesAndServes, AGetSeesThroughALock, AGetReadsAgain, AGetReadsTheSlotAtAMajority,
-        ALockedValueExpiresThroughConsensus, ALockedTombstoneIsAValue, ALockedRowCountsOneRevisionMore, ALockDoesNotStay,
+        ALockedValueExpiresThroughConsensus, ALockedTombstoneIsAValue, ALockedRowCountsOneRevisionMore,
+            ALockDoesNotStay,
         KeysAreReadTwice, EqualReadsProveAnInstant, ARepeatIsAppliedOnce,
     }.ToDictionary(scenario => scenario.Method.Name);
 
@@ -102,7 +103,7 @@ internal static class TransactionScenarios
         Expect(("2 ", "1", "1"), (finish(), s.Get(s.X), s.Get(s.Y)), "what it saw and wrote");
     }
 
-    /// <summary>It locks X, and is aborted there while it waits for Y: its two entries never existed together.</summary>
+    /// <summary>Its locks are taken away while it decides, so what it has seen proves nothing.</summary>
     private static void AFailedComparisonIsProven(TransactionScript s)
     {
         var finish = Hold(s, []);
@@ -151,7 +152,8 @@ internal static class TransactionScenarios
         s.World.OwnerOf(key).Process!.Pause(Suspicion / 2);
         finish();
         var next = s.Do(s.C, host => host.Store.Transactions.Slots.TakeAsync(host.Cluster.Deadline).AsTask())!;
-        s.Do(s.C, host => host.Store.Transactions.Slots.DecideAsync(next.Attempt, SlotState.Empty, host.Cluster.Deadline));
+        s.Do(s.C, host =>
+            host.Store.Transactions.Slots.DecideAsync(next.Attempt, SlotState.Empty, host.Cluster.Deadline));
         var read = s.Do(s.C, host => host.Store.GetAsync(key, Consistency.Linearizable, default).AsTask());
         Expect(true, read is ReadResult.Found, "the acknowledged write is there");
     }
@@ -208,7 +210,9 @@ internal static class TransactionScenarios
         Expect("2", s.Get(s.X), "under a committed lock");
     }
 
-    /// <summary>The reader stalls after it has found the lock, until the write is released and the slot reused.</summary>
+    /// <summary>
+    /// The reader stalls after it has found the lock, until the write is released and the slot reused.
+    /// </summary>
     private static void AGetReadsAgain(TransactionScript s)
     {
         var (attempt, locked, write) = s.Committed(s.X, 1);
@@ -259,7 +263,8 @@ internal static class TransactionScenarios
         var acknowledged = s.Committed(s.X, 2).Write.Change.Revision;
         s.Pass(10);
         var (state, row) = (s.A.Disk.Content.State with { Epoch = 9 }, s.A.Disk.Content.Read(s.X)!);
-        var promise = (Reply.Promise)Acceptor.On(state, row, new Request.Prepare(s.X, 9, new(1 << 20, s.A.Id, 1, 0))).Reply;
+        var promise =
+            (Reply.Promise)Acceptor.On(state, row, new Request.Prepare(s.X, 9, new(1 << 20, s.A.Id, 1, 0))).Reply;
         Expect(acknowledged, promise.Revision, "the promise after a clear");
         Expect(acknowledged, Acceptor.Erase(state, row, row.Accepted).State.Floor.Revision, "the floor after an erase");
         s.Clear();
@@ -317,7 +322,8 @@ internal static class TransactionScenarios
         };
         s.Commit(attempt, s.X, new(Attempt.ValueOf(1), 0, change));
         Expect(change.Value, (Write(s, s.A, 2, first) as WriteResult.Committed)?.Value, "the receipt");
-        Expect<WriteResult>(new WriteResult.IdempotencyMismatch(), Write(s, s.A, 2, first with { Fingerprint = 8 }), "another");
+        Expect<WriteResult>(new WriteResult.IdempotencyMismatch(), Write(s, s.A, 2, first with { Fingerprint = 8 }),
+            "another");
         for (var i = 0; i < Limits.AppliedChanges; i++) s.Put(s.X, 10 + i);
         Expect<WriteResult>(OutcomeTable.Forgotten, Write(s, s.B, 2, first with { Age = 500 }), "a late repeat");
     }

@@ -53,7 +53,8 @@ internal sealed class TransactionScript
     public void Start(params ShellNode[] nodes)
     {
         foreach (var node in nodes) node.Start();
-        Until("all are ready", () => World.Nodes.All(node => node.Host is { IsReady: true, Cluster.Clock.IsKnown: true }));
+        Until("all are ready", () =>
+            World.Nodes.All(node => node.Host is { IsReady: true, Cluster.Clock.IsKnown: true }));
     }
 
     public void Until(string what, Func<bool> holds)
@@ -91,7 +92,8 @@ internal sealed class TransactionScript
         ? done.Revision
         : throw new Violation(key, "a put is not served");
 
-    public ReadResult Read(Key key) => Do(A, host => host.Store.GetAsync(key, Consistency.Linearizable, default).AsTask());
+    public ReadResult Read(Key key) =>
+        Do(A, host => host.Store.GetAsync(key, Consistency.Linearizable, default).AsTask());
 
     public string? Get(Key key) => TransactionHistory.TextOf((Read(key) as ReadResult.Found)?.Value);
 
@@ -123,9 +125,11 @@ internal sealed class TransactionScript
         return attempt with { Revision = Propose(attempt, Change.Set(World.NewId(), SlotState.Empty)).Entry!.Revision };
     }
 
-    public Entry Lock(SlotAttempt attempt, Key key) => Step(key, new LockStep.Take(new(attempt, World.EarliestClock))).Entry!;
+    public Entry Lock(SlotAttempt attempt, Key key) =>
+        Step(key, new LockStep.Take(new(attempt, World.EarliestClock))).Entry!;
 
-    public void Release(SlotAttempt attempt, Key key, LockedWrite? write) => Step(key, new LockStep.Release(attempt, write));
+    public void Release(SlotAttempt attempt, Key key, LockedWrite? write) =>
+        Step(key, new LockStep.Release(attempt, write));
 
     public LockedWrite WriteOf(Entry locked, int? value, long expiresAt = 0) => new(
         value is { } number ? Attempt.ValueOf(number) : null, expiresAt,

@@ -29,11 +29,16 @@ public sealed class Serializability
             write.Value is null || vague.Contains(write.Key) || seen.Contains((write.Key, write.Value))))];
     }
 
-    /// <param name="history">Without the requests that were definitely not applied. All keys begin without a value.</param>
+    /// <param name="history">
+    /// Without the requests that were definitely not applied. All keys begin without a value.
+    /// </param>
     /// <param name="budget">The most states to visit.</param>
-    /// <returns>Whether it holds, null if the budget ran out; if not, the first request that no order reaches.</returns>
+    /// <returns>
+    /// Whether it holds, null if the budget ran out; if not, the first request that no order reaches.
+    /// </returns>
     public static (bool? Holds, Transcribed? Unexplained) Check(
-        IReadOnlyCollection<Transcribed> history, int budget = 1_000_000) => new Serializability(history).Search(budget);
+        IReadOnlyCollection<Transcribed> history, int budget = 1_000_000) =>
+            new Serializability(history).Search(budget);
 
     private (bool?, Transcribed?) Search(int budget)
     {
@@ -104,7 +109,8 @@ public sealed class Serializability
         _state[key] = value;
     }
 
-    private long CodeOf(object part) => _codes.TryGetValue(part, out var code) ? code : _codes[part] = _random.NextInt64();
+    private long CodeOf(object part) =>
+        _codes.TryGetValue(part, out var code) ? code : _codes[part] = _random.NextInt64();
 
     private sealed record Move(Transcribed Request, Queue<Transcribed> Others, int First, (string, string?)[] Before);
 }

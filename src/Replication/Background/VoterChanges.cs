@@ -63,7 +63,8 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
             return answer.Result;
         var outdated = NodeSet.Of(voting.Where(link => link.Level is > 0 and < FeatureLevel.Handovers)
             .Select(link => link.Node));
-        var problem = outdated.IsEmpty ? $"{self} has no vote, and no voter answers." : Reconfiguration.Upgrade(outdated);
+        var problem =
+            outdated.IsEmpty ? $"{self} has no vote, and no voter answers." : Reconfiguration.Upgrade(outdated);
         return new(known.Target, false, problem, MayPass: true);
     }
 

@@ -50,7 +50,9 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
         return null;
     }
 
-    /// <summary>The seal, above all that a majority of the old voters has promised, and their highest revision.</summary>
+    /// <summary>
+    /// The seal, above all that a majority of the old voters has promised, and their highest revision.
+    /// </summary>
     private async Task<Floor?> SurveyAsync()
     {
         var request = new PeerRequest.Highest { ConfigurationEpoch = joint.ConfigurationEpoch };
@@ -61,7 +63,9 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
             : new(answers.Max(highest => highest.Of.Ballot).Seal(), answers.Max(highest => highest.Of.Revision));
     }
 
-    /// <summary>For each key that all pages cover, its accepted ballot in each of them; none where it is missing.</summary>
+    /// <summary>
+    /// For each key that all pages cover, its accepted ballot in each of them; none where it is missing.
+    /// </summary>
     private static Dictionary<Key, Ballot[]> HeldBy(
         IReadOnlyList<(NodeId From, PeerReply.HandedOver Answer)> pages, string? last)
     {

@@ -6,7 +6,7 @@ namespace OrleansKv.Replication.Cluster;
 /// <param name="Replace">Voters that have lost their disks, and run with empty ones.</param>
 public sealed record VoterChange(NodeSet Add = default, NodeSet Remove = default, NodeSet Replace = default)
 {
-    /// <summary>Makes exactly these nodes the voters.</summary>
+    /// <summary>Makes exactly these nodes the voters. For tests.</summary>
     public static VoterChange To(NodeSet target) => new(target, NodeSet.First(NodeId.Last) - target);
 
     public NodeSet AppliedTo(NodeSet voters) => (voters - Remove) | Add;
