@@ -42,6 +42,7 @@ public sealed class MessageTests
         if (type == typeof(Value)) return Value.FromText("value");
         if (type == typeof(DateTimeOffset)) return DateTimeOffset.UnixEpoch;
         if (type.IsPrimitive || type == typeof(string)) return Convert.ChangeType(7, type, null);
+        if (type == typeof(IReadOnlyDictionary<string, long>)) return new Dictionary<string, long> { ["7"] = 7 };
         if (type.IsInterface)
         {
             var list = Array.CreateInstance(type.GenericTypeArguments[0], 1);

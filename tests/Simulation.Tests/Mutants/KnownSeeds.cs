@@ -45,6 +45,7 @@ internal static class KnownSeeds
         ["a repair trusts one replica"] = 21,
         ["the time of a dropped id is forgotten"] = 21,
         ["a tombstone is erased once a majority holds it"] = 18,
+        ["a condition that held for an overdue value, which its batch replaced, has failed"] = 19,
         ["a retried increment gets the current sum"] = 13,
         ["an absent key answers its floor as accepted"] = 13,
         ["an erased row's revision is forgotten"] = 13,
