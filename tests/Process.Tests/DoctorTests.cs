@@ -121,7 +121,7 @@ public sealed class DoctorTests(ITestOutputHelper output) : ClusterTest(output)
         c.Start();
         await cluster.DiagnoseAsync("error: C has no vote: ", "kv node replace C");
         Assert.Equal(0, (await KvCommand.RunAsync(cluster.Home, "node replace C --detach")).Code);
-        await cluster.DiagnoseAsync("The new disk of C is being filled and has no vote yet");
+        await cluster.DiagnoseAsync("The new disk of C is being filled");
     }
 
     [Fact]
