@@ -47,11 +47,11 @@ public sealed class ClusterFileEdits : IDisposable
         const UnixFileMode Mode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
         var path = Home.ConfigurationPath;
         File.WriteAllText(path, $"{Before}[\"\", \"localhost\"]{After}", Encoding.GetEncoding(encoding));
-        File.SetUnixFileMode(path, Mode);
+        if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(path, Mode);
         ClusterFileEdit.Add(Home, ["C"], _ => true);
         Assert.StartsWith(Before, File.ReadAllText(path), StringComparison.Ordinal);
         Assert.EndsWith(After, File.ReadAllText(path), StringComparison.Ordinal);
-        Assert.Equal(Mode, File.GetUnixFileMode(path));
+        if (!OperatingSystem.IsWindows()) Assert.Equal(Mode, File.GetUnixFileMode(path));
         Assert.Equal(
             ["B localhost:3100", "C localhost:3101"], Home.Cluster().Nodes.Select(n => $"{n.Key} {n.Value.Peer}"));
     }

@@ -154,28 +154,6 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         await page.SeesAsync("h1", "All nodes are up");
     }
 
-    /// <remarks>docs/operations.md, Replacing a disk.</remarks>
-    [ChromiumFact]
-    public async Task The_new_disk_of_a_node_is_filled_after_a_confirmation()
-    {
-        await kv.OkAsync("set kept-on-others before");
-        await kv.OkAsync("server stop C");
-        kv.MoveDataAway("C");
-        await kv.RunAsync("server start C");
-        await using var page = await Browser.OpenAsync(ConsoleOf("A"));
-        await page.SeesAsync(Card("C"), "No vote");
-        await page.ClickAsync("article button", "Fill the new disk of C");
-        await page.ClickAsync("dialog button", "Fill the disk of C");
-        await Poll.UntilAsync("C has its vote", async () =>
-        {
-            // A node that is too slow for the decision is asked again, as a person would.
-            if (await page.ShowsAsync("dialog button", "Try again"))
-                await page.ClickAsync("dialog button", "Try again");
-            return await page.ShowsAsync("h1", "All nodes are up");
-        });
-        Assert.Equal("before", await kv.OkAsync("get kept-on-others --server C"));
-    }
-
     [ChromiumFact]
     public async Task Keys_and_locks_are_shown_as_they_are_and_no_edit_spoils_a_value()
     {
@@ -269,7 +247,7 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         await page.ClickAsync("button", "Edit");
     }
 
-    private static string Card(string node) => $"article[data-node={node}] .state";
+    internal static string Card(string node) => $"article[data-node={node}] .state";
 
     /// <summary>Returns once the view is shown: a click before would meet the old one.</summary>
     private static async Task OpenViewAsync(Browser page, string view)
@@ -295,7 +273,9 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         await page.ClickAsync("button", "Create");
     }
 
-    private string ConsoleOf(string node)
+    private string ConsoleOf(string node) => ConsoleOf(kv, node);
+
+    internal static string ConsoleOf(CommandLine kv, string node)
     {
         using var cluster = JsonDocument.Parse(File.ReadAllText(Path.Combine(kv.Home, "cluster.json")));
         return $"http://{cluster.RootElement.GetProperty("nodes").GetProperty(node).GetProperty("http")}/_/ui";

@@ -1,0 +1,27 @@
+namespace OrleansKv.Processes;
+
+/// <summary>On a cluster of its own: after a change of the voters, new keys no longer begin at revision 1.</summary>
+public sealed class ConsoleDiskTests(CommandLine kv) : IClassFixture<CommandLine>
+{
+    /// <remarks>docs/operations.md, Replacing a disk.</remarks>
+    [ChromiumFact]
+    public async Task The_new_disk_of_a_node_is_filled_after_a_confirmation()
+    {
+        await kv.OkAsync("set kept-on-others before");
+        await kv.OkAsync("server stop C");
+        kv.MoveDataAway("C");
+        await kv.RunAsync("server start C");
+        await using var page = await Browser.OpenAsync(ConsoleTests.ConsoleOf(kv, "A"));
+        await page.SeesAsync(ConsoleTests.Card("C"), "No vote");
+        await page.ClickAsync("article button", "Fill the new disk of C");
+        await page.ClickAsync("dialog button", "Fill the disk of C");
+        await Poll.UntilAsync("C has its vote", async () =>
+        {
+            // A node that is too slow for the decision is asked again, as a person would.
+            if (await page.ShowsAsync("dialog button", "Try again"))
+                await page.ClickAsync("dialog button", "Try again");
+            return await page.ShowsAsync("h1", "All nodes are up");
+        });
+        Assert.Equal("before", await kv.OkAsync("get kept-on-others --server C"));
+    }
+}
