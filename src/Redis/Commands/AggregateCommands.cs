@@ -51,7 +51,8 @@ internal static class AggregateCommands
                         keys, _ => SortedSetCommands.Score(call, ++i, "ERR weight value is not a float"));
                     break;
                 case "AGGREGATE" when kind != Kind.Difference && i + 1 < call.Count
-                    && (aggregate = call.Word(++i)) is "SUM" or "MIN" or "MAX": break;
+                    && (aggregate = call.Word(++i)) is "SUM" or "MIN" or "MAX":
+                    break;
                 case "WITHSCORES" when call.Command.Role == Role.Read: withScores = true; break;
                 default: throw CommandException.Syntax;
             }
