@@ -27,7 +27,7 @@ public sealed class NegativeControlTests(MutantBuild build, ITestOutputHelper ou
 [Collection(HostControls.Name)]
 public sealed class ShellControlTests(MutantBuild build, ITestOutputHelper output)
 {
-    public static TheoryData<string> Names => [.. KnownSeeds.Tried(ReplicationMutants.All)];
+    public static TheoryData<string> Names => [.. ReplicationMutants.All.Select(m => m.Name)];
 
     [Theory]
     [MemberData(nameof(Names))]

@@ -12,7 +12,7 @@ public sealed class WatchTests(MutantBuild build, ITestOutputHelper output)
 {
     private const string Theme = "watches";
 
-    public static TheoryData<string> Names => [.. KnownSeeds.Tried(WatchMutants.All)];
+    public static TheoryData<string> Names => [.. WatchMutants.All.Select(m => m.Name)];
 
     [Fact]
     public void Every_watcher_receives_the_last_revision_of_every_key_wherever_it_resumes()

@@ -13,18 +13,23 @@ internal static class KnownSeeds
         ["a term that began a key outlives its deletion"] = 4065,
         ["a read treats a known entry as absent beside a newer one"] = 1648,
         ["there is no boot number"] = 1607,
+        ["a listing shows a clear that no majority knows"] = 1596,
         ["a repeated clear increments the epoch again"] = 1235,
         ["the revision floors of a share term's majority are not asked"] = 1124,
         ["an accept of an older epoch is stored"] = 1110,
         ["a read of a newer epoch is answered before the epoch is stored"] = 670,
+        ["a clear reads the epochs before it raises the floor"] = 647,
         ["absent is answered although the expiry was not committed"] = 487,
         ["a share term counts before its peer was examined"] = 378,
         ["a node announces two clusters at the same time"] = 330,
+        ["a clear that was missed is not delivered"] = 238,
+        ["catch-up moves on though a record was not fetched"] = 202,
         ["a newer epoch is answered but not stored"] = 190,
         ["a share term is used for keys of other shares"] = 170,
         ["all new keys of a share have one term"] = 164,
         ["two proposers resume one parked term"] = 135,
         ["a new key is begun twice under a share term"] = 130,
+        ["the age of a repeat has no slack"] = 123,
         ["a row is erased although it changed"] = 108,
         ["answers of a start count before it is stored"] = 91,
         ["a deleted key is taken for a new one"] = 79,
@@ -34,6 +39,7 @@ internal static class KnownSeeds
         ["a clear or a listing asks one replica"] = 68,
         ["a cached entry is relabeled with the new epoch"] = 66,
         ["the progress of a watermark is taken after the feed was read"] = 61,
+        ["a deletion is skipped before it is chosen"] = 46,
         ["a higher promise at a minority is ignored"] = 42,
         ["a share term promises nothing"] = 38,
         ["a lost disk votes"] = 33,
@@ -44,8 +50,8 @@ internal static class KnownSeeds
         ["a clear, repeated, installs one epoch more"] = 23,
         ["a repair trusts one replica"] = 21,
         ["the time of a dropped id is forgotten"] = 21,
-        ["a tombstone is erased once a majority holds it"] = 18,
         ["a condition that held for an overdue value, which its batch replaced, has failed"] = 19,
+        ["a tombstone is erased once a majority holds it"] = 18,
         ["a retried increment gets the current sum"] = 13,
         ["an absent key answers its floor as accepted"] = 13,
         ["an erased row's revision is forgotten"] = 13,
@@ -82,21 +88,6 @@ internal static class KnownSeeds
         ["half a batch counts after a crash"] = 3,
         ["two proposers of one process draw one counter"] = 3,
     };
-
-    /// <summary>Rare ones without a known seed. The search takes minutes, so it needs KV_LONG.</summary>
-    private static readonly string[] WithoutSeed =
-    [
-        "a clear that was missed is not delivered",
-        "a listing shows a clear that no majority knows",
-        "the age of a repeat has no slack",
-        "a clear reads the epochs before it raises the floor",
-        "catch-up moves on though a record was not fetched",
-        "a deletion is skipped before it is chosen",
-    ];
-
-    /// <summary>The names of the controls that this run tries.</summary>
-    public static IEnumerable<string> Tried(IEnumerable<Mutant> mutants) => mutants.Select(mutant => mutant.Name)
-        .Except(Environment.GetEnvironmentVariable("KV_LONG") is null ? WithoutSeed : []);
 
     /// <summary>The seeds that may catch it, in the order in which they are tried.</summary>
     public static IEnumerable<int> Of(Mutant mutant)
