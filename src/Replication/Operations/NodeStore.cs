@@ -13,6 +13,9 @@ namespace OrleansKv.Replication.Operations;
 /// </summary>
 public sealed class NodeStore : INodeStore
 {
+    /// <summary>Milliseconds between two looks at the feature level.</summary>
+    private const int LevelPause = 20;
+
     /// <summary>A change that was stuck in the queues of a paused node must not be applied after the pause.</summary>
     public static readonly WriteResult TooLate = new WriteResult.NotApplied("It arrived after its deadline.");
 
@@ -142,6 +145,12 @@ public sealed class NodeStore : INodeStore
         WriteResult? result = null;
         try
         {
+            // A new cluster raises its level within moments; with an older program, waiting is of no use.
+            for (var until = _cluster.Deadline; !HasTransactions && _cluster.Now < until;)
+            {
+                if (!_cluster.Links.All(link => link.TakesPages)) break;
+                await Task.Delay(TimeSpan.FromMilliseconds(LevelPause), _cluster.Time, cancellationToken);
+            }
             return result = !HasTransactions ? NoTransactions
                 : _cluster.Pauses.HasResumed && plan.MayWrite.Count > 0 ? Resumed
                 : _cluster.DeadlineBy(deadline.Milliseconds) is not { } end ? TooLate

@@ -44,6 +44,13 @@ public sealed class TransactionTests
     }
 
     [Fact]
+    public async Task A_cluster_that_has_just_formed_waits_for_its_level_and_commits()
+    {
+        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        Assert.Equal(TransactionRules.Done, await RunAsync(cluster, "A", _ => [Put(0, 1)]));
+    }
+
+    [Fact]
     public async Task Below_feature_level_3_nothing_is_locked()
     {
         await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
