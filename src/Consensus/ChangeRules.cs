@@ -1,6 +1,6 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>What each operation does to an entry: docs/protocol.md, Computed changes.</summary>
+/// <summary>What each operation does to an entry: docs/internals/protocol.md, Computed changes.</summary>
 public static class ChangeRules
 {
     /// <summary>Whether the condition holds for the current entry.</summary>

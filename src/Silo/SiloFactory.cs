@@ -80,7 +80,7 @@ internal static class SiloFactory
     }
 
     /// <summary>
-    /// Killed, stopped and cut-off silos are evicted within seconds (docs/orleans.md, Failure detection).
+    /// Killed, stopped and cut-off silos are evicted within seconds (docs/internals/orleans.md, Failure detection).
     /// </summary>
     internal static void DetectFailures(ClusterMembershipOptions o)
     {

@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>CASPaxos, section 2.2; docs/protocol.md, rules R2 to R4, R10, R22 and R23.</remarks>
+/// <remarks>CASPaxos, section 2.2; docs/internals/protocol.md, rules R2 to R4, R10, R22 and R23.</remarks>
 public sealed class AcceptorTests
 {
     private static readonly Key K = Key.From("k");

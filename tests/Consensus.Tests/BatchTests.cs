@@ -3,7 +3,7 @@ using OrleansKv.Consensus.Tests.Scripting;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>docs/protocol.md, rules R13 to R16.</remarks>
+/// <remarks>docs/internals/protocol.md, rules R13 to R16.</remarks>
 public sealed class BatchTests
 {
     private static readonly Value X = Notation.Value("x")!;

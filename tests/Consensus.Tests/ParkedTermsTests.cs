@@ -3,7 +3,7 @@ using OrleansKv.Consensus.Tests.Scripting;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>docs/protocol.md, rule R12.</remarks>
+/// <remarks>docs/internals/protocol.md, rule R12.</remarks>
 public sealed class ParkedTermsTests
 {
     private const long Boot = 5;
@@ -24,7 +24,7 @@ public sealed class ParkedTermsTests
         Assert.True(_parked.IsEmpty);
     }
 
-    /// <remarks>docs/protocol.md, rule R45.</remarks>
+    /// <remarks>docs/internals/protocol.md, rule R45.</remarks>
     [Fact]
     public void A_term_of_another_configuration_is_void()
     {

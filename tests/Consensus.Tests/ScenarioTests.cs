@@ -4,7 +4,7 @@ using OrleansKv.Consensus.Tests.Scripting;
 namespace OrleansKv.Consensus.Tests;
 
 /// <summary>Every scenario in Scenarios/*.txt, against the real acceptors and proposers.</summary>
-/// <remarks>docs/protocol.md, rules R1 to R23 and R42.</remarks>
+/// <remarks>docs/internals/protocol.md, rules R1 to R23 and R42.</remarks>
 public sealed class ScenarioTests
 {
     public static TheoryData<string, string> All()

@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>docs/protocol.md, New keys: rules R56 and R57.</remarks>
+/// <remarks>docs/internals/protocol.md, New keys: rules R56 and R57.</remarks>
 public sealed class ShareTermTests
 {
     private static readonly NodeSet Voters = NodeSet.Of([new(1), new(2), new(3)]);

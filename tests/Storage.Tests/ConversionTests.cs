@@ -177,7 +177,7 @@ public sealed class ConversionTests : IDisposable
         AssertContent(store, boot: 2);
     }
 
-    /// <remarks>docs/protocol.md, R59: programs of level 1 refuse a barrier, so it must not come earlier.</remarks>
+    /// <remarks>docs/internals/protocol.md, R59: level 1 refuses a barrier, so it must not come earlier.</remarks>
     [Fact]
     public void A_store_that_was_never_converted_gets_its_barrier_when_its_level_is_raised()
     {

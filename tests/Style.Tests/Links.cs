@@ -65,7 +65,7 @@ public partial class Links
 
     [Theory]
     [InlineData("docs/operations.md, Backups: its commands", true)]
-    [InlineData("docs/protocol.md, R60.", true)]
+    [InlineData("docs/internals/protocol.md, R60.", true)]
     [InlineData("See docs/operations.", false)]
     [InlineData("# docs/decisions/0031.", false)]
     [InlineData("docs/operations.md, Full disks.", false)]

@@ -47,7 +47,7 @@ internal readonly record struct Operation(string Name, Repetition Repetition, Ti
         condition.Kind == ConditionKind.Revision ? Repetition.AtRevision : Repetition.InWindow;
 }
 
-/// <summary>What repeating an operation can do after its answer was lost (docs/protocol.md).</summary>
+/// <summary>What repeating an operation can do after its answer was lost (docs/internals/protocol.md).</summary>
 internal enum Repetition
 {
     /// <summary>Harmless: the operation changes nothing.</summary>

@@ -8,8 +8,8 @@ namespace OrleansKv.Replication.Operations;
 
 /// <summary>
 /// The store as served by one node, to every interface: it refuses what this node must not begin, and measures the
-/// rest. A change continues in <see cref="ChangeAttempts"/>, a read in <see cref="QuorumRead"/>. docs/architecture.md
-/// follows both through the files.
+/// rest. A change continues in <see cref="ChangeAttempts"/>, a read in <see cref="QuorumRead"/>.
+/// docs/internals/architecture.md follows both through the files.
 /// </summary>
 public sealed class NodeStore : INodeStore
 {

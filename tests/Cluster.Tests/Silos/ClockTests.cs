@@ -6,7 +6,7 @@ namespace OrleansKv.Cluster.Tests.Silos;
 [Collection(SiloCollection.Name)]
 public sealed class ClockTests(SiloCluster cluster) : SiloTest(cluster)
 {
-    /// <remarks>docs/orleans.md, Grains.</remarks>
+    /// <remarks>docs/internals/orleans.md, Grains.</remarks>
     [Theory]
     [InlineData(-1)]
     [InlineData(1)]

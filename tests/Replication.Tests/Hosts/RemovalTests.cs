@@ -8,7 +8,7 @@ using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Replication.Hosts;
 
-/// <remarks>docs/protocol.md, Changing the voters. The rules themselves are tested in the simulation.</remarks>
+/// <remarks>docs/internals/protocol.md, Changing the voters. The simulation tests the rules themselves.</remarks>
 public sealed class RemovalTests
 {
     [Fact]

@@ -4,7 +4,7 @@ using OrleansKv.Replication.Hosts;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>A sends increments of a key to B, whose grain misbehaves.</summary>
-/// <remarks>docs/protocol.md, rules R68 to R70.</remarks>
+/// <remarks>docs/internals/protocol.md, rules R68 to R70.</remarks>
 public sealed class ChangeAttemptsTests : IAsyncLifetime
 {
     private static readonly Key K = Key.From("k");

@@ -12,7 +12,9 @@ using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <remarks>docs/architecture.md, One put. At level 2; <see cref="ChangeAttemptsTests"/> has level 3.</remarks>
+/// <remarks>
+/// docs/internals/architecture.md, One put. At level 2; <see cref="ChangeAttemptsTests"/> has level 3.
+/// </remarks>
 public sealed class NodeStoreTests
 {
     private static readonly Key K = Key.From("k");
@@ -65,7 +67,7 @@ public sealed class NodeStoreTests
         Assert.Equal(Committed, await changing);
     }
 
-    /// <remarks>docs/protocol.md, rule R17.</remarks>
+    /// <remarks>docs/internals/protocol.md, rule R17.</remarks>
     [Fact]
     public void What_waited_in_the_socket_of_a_paused_node_is_not_applied()
     {

@@ -7,7 +7,7 @@ using OrleansKv.Replication.Support;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>Every <see cref="OperationCase"/> at a proposer.</summary>
-/// <remarks>docs/protocol.md, Computed changes and R59.</remarks>
+/// <remarks>docs/internals/protocol.md, Computed changes and R59.</remarks>
 public sealed class OperationTests : IDisposable
 {
     private static readonly Key K = Key.From("k");
