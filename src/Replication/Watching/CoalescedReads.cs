@@ -158,11 +158,11 @@ internal sealed class SettlingReader(QuorumOperations store, Replica replica, Cl
             foreach (var pause in Pauses)
             {
                 if (await store.TryReadEntryAsync(key) is { } read && IsSettled(key, read.Entry, held))
-                    return Shown(read.Entry);
+                    return read.Entry;
                 await PauseAsync(pause, cancellation);
             }
             // A proposal was interrupted. Proposing the identity decides it.
-            if (await store.ReadEntryByProposingAsync(key) is { } written) return Shown(written.Entry);
+            if (await store.ReadEntryByProposingAsync(key) is { } written) return written.Entry;
             await PauseAsync(LongPause, cancellation);
         }
     }
@@ -173,9 +173,6 @@ internal sealed class SettlingReader(QuorumOperations store, Replica replica, Cl
     /// </summary>
     private bool IsSettled(Key key, Entry? chosen, Entry? held) =>
         held is null || held.Epoch < ClearEpochs.Of(key, cluster.Terms.Epoch) || chosen?.Revision >= held.Revision;
-
-    /// <summary>Otherwise the lock on a new key would be delivered as its deletion.</summary>
-    private static Entry? Shown(Entry? chosen) => chosen is { IsBlank: true } ? null : chosen;
 
     private Task PauseAsync(int milliseconds, CancellationToken cancellation) =>
         Task.Delay(TimeSpan.FromMilliseconds(milliseconds), cluster.Time, cancellation);

@@ -29,7 +29,9 @@ internal sealed class Watcher
     /// <summary>Of their entries. Each watcher holds a page of its own; large entries are read once for all.</summary>
     private const int SnapshotBytes = 64 * 1024;
 
+    /// <summary>In milliseconds.</summary>
     private const int RetryPause = 100;
+    private const int ReleasePause = 10;
 
     private readonly WatchContext _context;
     private readonly string _prefix;
@@ -144,6 +146,7 @@ internal sealed class Watcher
                 {
                     var key = candidate.Key;
                     var entry = candidate.Chosen ?? await _context.Reads.ReadAsync(key, 0, ticket, cancellation);
+                    if (entry is { Lock: not null }) entry = await CaughtUpAsync(key, entry, cancellation);
                     _token = _token with { After = key.Text };
                     if (entry is null or { IsTombstone: true } || Cluster.IsDue(entry)) continue;
                     if (await ClearBeforeAsync(entry.Epoch, cancellation) is { } clear) yield return clear;
@@ -157,6 +160,27 @@ internal sealed class Watcher
             if (_resync is not null) yield break;
         }
         _token = _token with { After = null };
+    }
+
+    /// <summary>
+    /// A snapshot has every acknowledged write, so it waits for one that a transaction has committed and not yet
+    /// released. Taken from the record, the write could be followed by the older entry that the feed still has.
+    /// </summary>
+    private async Task<Entry?> CaughtUpAsync(Key key, Entry locked, CancellationToken cancellation)
+    {
+        ProvenEntry? visible;
+        while ((visible = await ForeignAttempts.VisibleAsync(
+            Cluster, key, locked, Cluster.Deadline, async () => new(await ReadAsync()))) is null)
+            await PauseAsync(cancellation);
+        if (visible.Entry?.Revision == locked.Revision) return locked;
+        while (true)
+        {
+            var entry = await ReadAsync();
+            if (entry?.Lock != locked.Lock) return entry;
+            await Task.Delay(TimeSpan.FromMilliseconds(ReleasePause), Cluster.Time, cancellation);
+        }
+
+        ValueTask<Entry?> ReadAsync() => _context.Reads.ReadAsync(key, 0, _context.Reads.Ticket, cancellation);
     }
 
     private async Task<CandidatePage?> NextPageAsync(KeySelection keys)
@@ -200,6 +224,7 @@ internal sealed class Watcher
             for (; started < Math.Min(wanted.Length, i + _readAhead); started++)
                 _context.Reads.Prefetch(wanted[started].Key, wanted[started].Change, _staleUpTo);
             var entry = await _context.Reads.ReadAsync(change.Key, change.Change, _staleUpTo, cancellation);
+            if (entry is { IsBlank: true }) entry = null; // the lock on a new key is no deletion
             _readAhead = entry?.Bytes > SmallEntry ? ReadAhead : Math.Min(_readAhead + 1, MaxReadAhead);
             if (entry is null && MayHaveMissed(change.Change - 1)) yield break;
             if (entry is not null && await ClearBeforeAsync(entry.Epoch, cancellation) is { } before)
