@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 
 namespace OrleansKv.Client;
@@ -15,6 +16,15 @@ public static class TransactionCalls
     private static readonly int[] Pauses = [4, 16, 32, 16, 8];
 
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
+
+    /// <summary>Milliseconds after which an update competes without its turn.</summary>
+    private const int Patience = 5000;
+
+    /// <summary>
+    /// Once an update has lost a round, those of one client take turns on its keys: they would only defeat each other,
+    /// and some for long. Updates without conflicts never wait here.
+    /// </summary>
+    private static readonly ConditionalWeakTable<IKeyValueClient, Turns<string>> Contended = [];
 
 #pragma warning disable RS0030 // a pause against other processes, which no test has to repeat
     private static readonly TimeProvider Time = TimeProvider.System;
@@ -72,7 +82,8 @@ public static class TransactionCalls
 
     /// <summary>
     /// Reads keys, lets the function compute changes, and commits them if none of the keys has changed meanwhile.
-    /// Otherwise it pauses for a moment, and calls the function again with the new values.
+    /// Otherwise it calls the function again with the new values. Updates of one client that conflict take turns, so
+    /// share the client.
     /// </summary>
     /// <param name="keys">Those that the function may read. It may also write others.</param>
     /// <param name="update">
@@ -101,23 +112,37 @@ public static class TransactionCalls
         this IKeyValueClient client, IEnumerable<string> keys, Func<TransactionDraft, T> update,
         CancellationToken cancellationToken = default)
     {
+        ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(update);
         if (typeof(T).IsAssignableTo(typeof(Task)))
             throw new ArgumentException("The function must not be asynchronous: await beforehand.", nameof(update));
         string[] names = [.. GetsOf(keys).Select(get => get.Key).Distinct()];
+        var turns = Contended.GetValue(client, _ => new(1, Time));
+        if (!turns.IsAnyNamed(names) && await TryAsync(await ReadAsync().ConfigureAwait(false)).ConfigureAwait(false)
+            is (true, var first))
+            return first;
+        using var turn = turns.Enter(names, Patience);
+        await turn.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
         IReadOnlyList<KeyEntry?> before = [];
         for (var round = 0; ; round++)
         {
             var began = Time.GetTimestamp();
-            var entries = await GetManyAsync(client, names, cancellationToken).ConfigureAwait(false);
+            var entries = await ReadAsync().ConfigureAwait(false);
             if (round == Rounds) throw Conflict(names, before, entries);
-            var draft = new TransactionDraft(client, names.Zip(entries).ToDictionary());
-            var computed = update(draft);
-            if (draft.End() is not { } transaction
-                || (await TransactAsync(client, transaction, cancellationToken).ConfigureAwait(false)).Succeeded)
-                return computed;
+            if (await TryAsync(entries).ConfigureAwait(false) is (true, var computed)) return computed;
             before = entries;
             await Task.Delay(Pause(round, Time.GetElapsedTime(began)), Time, cancellationToken).ConfigureAwait(false);
+        }
+
+        Task<IReadOnlyList<KeyEntry?>> ReadAsync() => GetManyAsync(client, names, cancellationToken);
+
+        async Task<(bool HasCommitted, T Computed)> TryAsync(IReadOnlyList<KeyEntry?> entries)
+        {
+            var draft = new TransactionDraft(client, names.Zip(entries).ToDictionary());
+            var computed = update(draft);
+            return (draft.End() is not { } transaction
+                || (await TransactAsync(client, transaction, cancellationToken).ConfigureAwait(false)).Succeeded,
+                computed);
         }
     }
 

@@ -7,7 +7,11 @@ public abstract record LockStep
     {
     }
 
-    /// <summary>Rule R89. The key is locked if the chosen entry of the result has this lock.</summary>
+    /// <summary>
+    /// Rule R89. The key is locked if the chosen entry of the result has this lock. A failed condition means: ask
+    /// again,
+    /// because the key may have another owner by now.
+    /// </summary>
     public sealed record Take(KeyLock Lock) : LockStep
     {
         /// <summary>A value that is overdue by this time is not locked. The node that proposes it sets this.</summary>

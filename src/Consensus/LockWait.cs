@@ -27,8 +27,12 @@ internal sealed class LockWait(ProposerTiming timing, Queue<Effect> effects)
     public void Tick(long now)
     {
         if (now < WakeAt) return;
-        WakeAt = now + timing.LockPoll;
-        effects.Enqueue(new Effect.Inquire(_awaited!.Attempt, MustEnd: now - _since >= timing.LockPatience));
+        // Slow nodes hold locks longer, and must not be slowed further by reads of the slots.
+        var (waited, end) = (now - _since, _since + timing.LockPatience);
+        WakeAt = Math.Min(now + Math.Min(waited, 4 * timing.LockPoll), now < end ? end : long.MaxValue);
+        // The holder ignores a wound between two rounds of locks.
+        if (_hasOlderWaiter) effects.Enqueue(new Effect.Wound(_awaited!.Attempt));
+        effects.Enqueue(new Effect.Inquire(_awaited!.Attempt, MustEnd: now >= end));
     }
 
     public void End() => (_awaited, WakeAt) = (null, long.MaxValue);

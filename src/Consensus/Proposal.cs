@@ -50,7 +50,7 @@ public sealed record ProposerTiming(long RoundTimeout, long MinBackOff, long Max
 {
     public static readonly ProposerTiming Default = new(RoundTimeout: 1000, MinBackOff: 1, MaxBackOff: 200);
 
-    /// <summary>Pause between two reads of the slot of a lock for which operations wait.</summary>
+    /// <summary>The shortest pause before the slot of a lock is read, while operations wait for it.</summary>
     public long LockPoll { get; init; } = 30;
 
     /// <summary>How long operations wait for an open attempt before they abort it.</summary>

@@ -298,6 +298,7 @@ public sealed class Proposer(
         DropOverdue(now);
         var adopted = _adopted.Entry;
         var start = adopted ?? Entry.Unwritten(_epoch, _adopted.HighestRevision);
+        if (_steps > 0 && start.Lock is { } held) HandBack(held);
         _batch = KeepingIds(start, NextBatch(start, now));
         _beginsKey = adopted is null;
         var isFirst = _beginsKey && !_batch.IsAltered;
@@ -378,12 +379,23 @@ public sealed class Proposer(
     }
 
     /// <summary>An attempt that is over no longer waits for its lock.</summary>
-    private void Withdraw(SlotAttempt attempt)
+    private void Withdraw(SlotAttempt attempt) => EndTakers(
+        (_, wanted) => wanted.Attempt == attempt, taker => taker.Abandon("Its transaction has ended."));
+
+    /// <summary>
+    /// Another proposer has passed the lock on. It may keep doing so without a gap, so those who wait here must ask the
+    /// key's present owner (rule R96).
+    /// </summary>
+    private void HandBack(KeyLock held) => EndTakers(
+        (taker, wanted) => taker.WaitsFor is { } before && before != held && wanted != held,
+        _ => new WriteResult.ConditionFailed(null));
+
+    private void EndTakers(Func<Proposal, KeyLock, bool> ends, Func<Proposal, WriteResult> result)
     {
-        while (_queue.FirstOrDefault(waiter => (waiter.Step as LockStep.Take)?.Lock.Attempt == attempt) is { } taker)
+        while (_queue.FirstOrDefault(one => one.Step is LockStep.Take take && ends(one, take.Lock)) is { } taker)
         {
             _queue.Remove(taker);
-            Complete(taker, taker.Abandon("Its transaction has ended."), null);
+            Complete(taker, result(taker), null);
         }
     }
 

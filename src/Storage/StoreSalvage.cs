@@ -1,6 +1,7 @@
 using System.Text;
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Slots;
 
 namespace OrleansKv.Storage;
 

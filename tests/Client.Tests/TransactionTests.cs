@@ -125,6 +125,21 @@ public sealed class TransactionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Updates_of_one_client_that_conflict_take_turns_instead_of_defeating_each_other()
+    {
+        const int Callers = 32;
+        var calls = 0;
+        await Task.WhenAll(Enumerable.Range(0, Callers).Select(_ => _store.UpdateManyAsync(["sum"], keys =>
+        {
+            Interlocked.Increment(ref calls);
+            keys.Set("sum", keys.Get<int>("sum") + 1);
+        })));
+        Assert.Equal(Callers, await _store.GetAsync<int>("sum"));
+        // One round before its turn, and one in it; each of the former can defeat at most one of the latter.
+        Assert.InRange(calls, Callers, 2 * Callers);
+    }
+
+    [Fact]
     public async Task An_update_that_would_lose_a_write_or_a_comparison_is_refused()
     {
         await Assert.ThrowsAsync<ArgumentException>(() => _store.UpdateManyAsync(["a"], keys => keys.GetValue("b")));

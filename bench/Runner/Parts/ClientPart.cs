@@ -26,7 +26,12 @@ internal static class ClientPart
         using (var few = new Group(store, 3, o => o.PreferOwner = false))
             await few.RunAsync(TimeSpan.FromSeconds(options.WarmSeconds / 8.0), UpdateAsync); // compiles the path
         Console.WriteLine($"  transfers by increments: {await all.RunAsync(2 * turn, IncrementsAsync)}");
-        Console.WriteLine($"  transfers by UpdateManyAsync: {await all.RunAsync(2 * turn, UpdateAsync)}");
+        foreach (var clients in (int[])[1, 3, Clients])
+        {
+            using var group = new Group(store, clients, _ => { }) { Callers = Clients };
+            var measured = await group.RunAsync(2 * turn, UpdateAsync);
+            Console.WriteLine($"  transfers by UpdateManyAsync, callers that share {clients} clients: {measured}");
+        }
         var victim = store.Servers.Last();
         await FailAsync(store, "paused", victim.Freeze, turn);
         victim.Thaw();
@@ -123,15 +128,18 @@ internal static class ClientPart
             return new HttpKeyValueClient(options);
         })];
 
+        /// <summary>They share the clients.</summary>
+        public int Callers { get; init; } = count;
+
         public async Task<Measured> RunAsync(TimeSpan time, Func<IKeyValueClient, Task> call)
         {
             var (start, latencies, errors) = (Stopwatch.GetTimestamp(), new Histogram(), 0);
-            await Task.WhenAll(_clients.Select(client => Task.Run(async () =>
+            await Task.WhenAll(Enumerable.Range(0, Callers).Select(caller => Task.Run(async () =>
             {
                 while (Stopwatch.GetTimestamp() is var begin && Stopwatch.GetElapsedTime(start) < time)
                     try
                     {
-                        await call(client);
+                        await call(_clients[caller % _clients.Length]);
                         lock (latencies) latencies.Record((long)Stopwatch.GetElapsedTime(begin).TotalMicroseconds);
                     }
                     catch (KeyValueException)

@@ -1,6 +1,6 @@
 using OrleansKv.Consensus.Codec;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Consensus.Slots;
 
 /// <summary>The chosen entry of a slot, and what it says about the attempts of that slot (rule R91).</summary>
 /// <param name="Record">The writes of the attempt at the revision before; empty if it has committed none.</param>

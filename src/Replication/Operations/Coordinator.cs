@@ -18,7 +18,7 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
     private static readonly WriteResult Starved =
         new WriteResult.NotApplied("Other transactions on these keys kept coming first.");
 
-    private readonly Turns<Key> _turns = new(PerKey, cluster);
+    private readonly Turns<Key> _turns = new(PerKey, cluster.Time);
     private readonly InstantRead _instant = new(cluster, replica, owners, quorum.Operations);
 
     public SlotPool Slots { get; } = new(cluster, owners, quorum.Proposers);
@@ -32,8 +32,8 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
         if (plan.MayWrite.Count == 0 && await _instant.TryAsync(plan, new(now), deadline) is { } read) return read;
         if (plan.MayWrite.Count == 0 && plan.GivesWay) return Starved;
         var stamp = cluster.WithSentAfter(plan.Identity) with { LastSentBy = new(now) };
-        using var turn = await _turns.EnterAsync(plan.Keys, plan.GivesWay ? cluster.Now : deadline);
-        while (turn is not null && cluster.Now < deadline)
+        using var turn = _turns.Enter(plan.Keys, plan.GivesWay ? 0 : deadline - cluster.Now);
+        while (await turn.Task && cluster.Now < deadline)
         {
             if (await quorum.Operations.WaitForClocksAsync(deadline) is null) break;
             if (await Slots.TakeAsync(deadline) is not { } slot) break;

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Consensus.Slots;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Operations;

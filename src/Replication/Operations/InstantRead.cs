@@ -17,9 +17,10 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
     public async Task<WriteResult?> TryAsync(TransactionPlan plan, UnixTime now, long deadline)
     {
         var (began, before) = (cluster.Now, (KeyState[]?)null);
+        var known = new (Ballot Accepted, ProvenEntry? Read)[plan.Keys.Count];
         for (var gets = 0; gets <= Tries; gets++)
         {
-            var proven = await ProveTogetherAsync(plan, deadline);
+            var proven = await ProveTogetherAsync(plan, known);
             if (proven is null) return TransactionRules.TooMuchRead(plan);
             var got = await Task.WhenAll(plan.Keys.Select((key, i) => GetAsync(key, proven[i], deadline)));
             if (got.Contains(null)) return new WriteResult.NotApplied(KeyOperations.NoMajority);
@@ -46,30 +47,44 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
     /// <summary>
     /// One round for all keys: a majority with the ballot of this replica proves its entry (rule R20).
     /// </summary>
+    /// <param name="known">The rows that earlier rounds have read: a ballot names one entry.</param>
     /// <returns>For each key null if that is no proof; null if the values are too large.</returns>
-    private async Task<ProvenEntry?[]?> ProveTogetherAsync(TransactionPlan plan, long deadline)
+    private async Task<ProvenEntry?[]?> ProveTogetherAsync(
+        TransactionPlan plan, (Ballot Accepted, ProvenEntry? Read)[] known)
     {
-        var proven = new ProvenEntry?[plan.Keys.Count];
-        var ask = new PeerRequest.Ballots(plan.Keys) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
-        if (await cluster.Links[0].AskAsync(ask) is not PeerReply.Ballots own) return proven;
-        var others = await Majority.AskAsync(
-            cluster, ask,
-            reply => reply is PeerReply.Ballots other && other.Epoch == own.Epoch && other.Held.Count == proven.Length
-                ? other
-                : null,
-            Math.Min(deadline, cluster.Now + cluster.Timing.Round), own);
+        var (proven, ask) = (new ProvenEntry?[plan.Keys.Count], new PeerRequest.Ballots(plan.Keys));
+        var answers =
+            await new NearestMajority<PeerReply.Ballots>(cluster, cluster.Quorum, ask).AskAsync(ask,
+                cluster.Timing.Hedge);
+        if (answers is not [var own, ..] || answers.Any(one =>
+            one.Epoch != own.Epoch || one.Held.Count != proven.Length))
+            return proven;
         var bytes = 0L;
-        for (var i = 0; others is not null && i < proven.Length; i++)
+        for (var i = 0; i < proven.Length; i++)
         {
-            var (accepted, epoch, index) = (own.Held[i].Accepted, ClearEpochs.Of(plan.Keys[i], own.Epoch), i);
-            if (others.Any(other => other.Held[index].Accepted != accepted)) continue;
-            if (accepted.IsNone) proven[i] = new(null) { Epoch = epoch };
-            else if (replica.TryReadRow(plan.Keys[i], out var row) && row?.Holds(accepted, epoch) is true)
-                proven[i] = new(row.Entry);
+            var (accepted, epoch) = (own.Held[i].Accepted, ClearEpochs.Of(plan.Keys[i], own.Epoch));
+            if (!AllHold(answers, i, accepted)) continue;
+            if (known[i].Accepted != accepted || known[i].Read?.Epoch != epoch)
+                known[i] = (accepted, ReadRow(plan.Keys[i], accepted, epoch));
+            proven[i] = known[i].Read;
             if ((bytes += proven[i]?.Entry?.Value?.Bytes.Length ?? 0) > plan.MaxReadBytes) return null;
         }
         return proven;
     }
+
+    private static bool AllHold(PeerReply.Ballots[] answers, int index, Ballot accepted)
+    {
+        foreach (var answer in answers)
+            if (answer.Held[index].Accepted != accepted)
+                return false;
+        return true;
+    }
+
+    /// <returns>Null if this replica no longer has that ballot.</returns>
+    private ProvenEntry? ReadRow(Key key, Ballot accepted, long epoch) =>
+        accepted.IsNone ? new(null) { Epoch = epoch }
+        : replica.TryReadRow(key, out var row) && row?.Holds(accepted, epoch) is true ? new(row.Entry)
+        : null;
 
     /// <summary>A get that also shows the revision of a tombstone, and the clear epoch.</summary>
     /// <param name="read">The chosen entry, if it is proven already.</param>

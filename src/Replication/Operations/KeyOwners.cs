@@ -69,8 +69,9 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
     }
 
     /// <summary>
-    /// Repeats a step of a transaction until it has a result, without the nodes that fail. Even without grains all
-    /// nodes send the steps of a key to one proposer, where they wait in order.
+    /// Repeats a step of a transaction until it has a result, without the nodes that fail. All nodes send the steps
+    /// of a key to one node, where they wait in order. So the choice does not depend on the silos, which the nodes see
+    /// differently for seconds after a start.
     /// </summary>
     /// <param name="step">Null: reads the chosen entry.</param>
     /// <param name="isWanted">Null: always.</param>
@@ -78,10 +79,11 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
     {
         for (var failed = default(NodeSet); ;)
         {
-            var proposer = _grains is null ? DeputyOf(key, failed) : ProposerOf(key, failed);
+            var proposer = DeputyOf(key, failed) ?? ProposerOf(key, failed);
             var proposed = await TryStepAsync(proposer, key, step, deadline);
             if (proposed.Result is WriteResult.Committed or WriteResult.InsufficientStorage) return proposed;
             if (cluster.Now >= deadline || isWanted?.Invoke() is false) return proposed;
+            if (proposed.Result is WriteResult.ConditionFailed) continue;
             if (proposer is { } node) failed = failed.With(node);
             else if (cluster.NoVote is not null || cluster.LacksMajority) return proposed;
             else await cluster.PauseAsync(StepPause, CancellationToken.None);

@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Codec;
+using OrleansKv.Consensus.Slots;
 
 namespace OrleansKv.Replication.Operations;
 

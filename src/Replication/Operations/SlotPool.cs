@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Consensus.Slots;
 
 namespace OrleansKv.Replication.Operations;
 
@@ -12,7 +13,7 @@ internal sealed class SlotPool(ClusterContext cluster, KeyOwners owners, IPropos
 
     private static readonly int[] AnySlot = [0];
 
-    private readonly Turns<int> _turns = new(SlotAttempt.Slots, cluster);
+    private readonly Turns<int> _turns = new(SlotAttempt.Slots, cluster.Time);
 
     /// <summary>
     /// The last one is taken first, so that few are in use and their terms are held. Revision 0: what it holds is not
@@ -24,7 +25,7 @@ internal sealed class SlotPool(ClusterContext cluster, KeyOwners owners, IPropos
     /// <returns>Null if no slot could be opened in time; otherwise it must be given back.</returns>
     public async ValueTask<SlotLease?> TakeAsync(long deadline)
     {
-        if (await _turns.EnterAsync(AnySlot, deadline) is not { } turn) return null;
+        if (await EnterAsync(deadline) is not { } turn) return null;
         SlotAttempt slot;
         lock (_free)
         {
@@ -74,11 +75,20 @@ internal sealed class SlotPool(ClusterContext cluster, KeyOwners owners, IPropos
             await AdoptAsync(slot, cluster.Deadline);
             return;
         }
-        if (await _turns.EnterAsync(AnySlot, cluster.Deadline) is not { } turn) return;
+        if (await EnterAsync(cluster.Deadline) is not { } turn) return;
         bool isFree;
         lock (_free) isFree = _free.RemoveAll(free => free.Slot == slot.Slot) > 0;
         if (isFree) GiveBack(new(slot, turn), await AdoptAsync(slot, cluster.Deadline));
         else turn.Dispose();
+    }
+
+    /// <returns>Null if all slots stay in use; otherwise one is free until this is disposed.</returns>
+    private async ValueTask<IDisposable?> EnterAsync(long deadline)
+    {
+        var turn = _turns.Enter(AnySlot, deadline - cluster.Now);
+        if (await turn.Task) return turn;
+        turn.Dispose();
+        return null;
     }
 
     /// <summary>

@@ -1,5 +1,6 @@
 using OrleansKv.Backups;
 using OrleansKv.Consensus;
+using OrleansKv.Consensus.Slots;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 

@@ -88,13 +88,15 @@ internal static class ReplicaScan
         while (true)
         {
             var epoch = store.State.Epoch;
-            var rows = keys.Select(store.Read).ToArray();
-            if (store.State.Epoch != epoch || rows.Any(row => row?.Entry?.Epoch > epoch)) continue;
-            return new(epoch, [.. keys.Zip(rows, (key, row) => Held(row, ClearEpochs.Of(key, epoch)))]);
+            var (held, hasMoved) = (new HeldBallot[keys.Count], false);
+            for (var i = 0; i < held.Length; i++)
+            {
+                if (store.Read(keys[i]) is not { Entry: { } entry } row) continue;
+                hasMoved |= entry.Epoch > epoch;
+                if (entry.Epoch == ClearEpochs.Of(keys[i], epoch)) held[i] = new(row.Accepted, !entry.IsVacant);
+            }
+            if (!hasMoved && store.State.Epoch == epoch) return new(epoch, held);
         }
-
-        static HeldBallot Held(Register? row, long epoch) =>
-            row is { Entry: { } entry } && entry.Epoch == epoch ? new(row.Accepted, !entry.IsVacant) : default;
     }
 
     /// <summary>Applications may have millions of keys, which a listing of other keys passes in one step.</summary>

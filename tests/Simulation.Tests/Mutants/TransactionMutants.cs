@@ -2,6 +2,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Watching;
 using OrleansKv.Simulation.Shells;
 using OrleansKv.Storage;
 
@@ -71,12 +72,16 @@ internal static class TransactionMutants
             new(typeof(ForeignAttempts), "EndLockAsync", "|| slot.IsOpen(attempt)",
                 "|| (slot.IsOpen(attempt) && !mustEnd)")),
         Wrong("a waiter never aborts an attempt by its age", "AChangeWaitsForALock",
-            new(typeof(LockWait), "Tick", "now - _since >= timing.LockPatience", "false"),
+            new(typeof(LockWait), "Tick", "now >= end", "false"),
             new(typeof(Expirer), "Announce", "cluster.Timing.Suspicion", "cluster.Timing.Operation")),
         Wrong("a release takes an accept of its own", "OneAcceptReleasesAndServes",
             new Edit(typeof(Proposer), "NextBatch", "var changes =", "if (next.IsAltered) return next; var changes =")),
         Wrong("waiting locks are served as they arrived", "OneAcceptReleasesAndServes",
             new Edit(typeof(Proposer), "AddLocks", "((LockStep.Take)proposal.Step!).Lock.Rank", "0")),
+        Wrong("a waiter stays at a proposer that has lost the key", "AWaiterIsHandedBack",
+            new Edit(typeof(Proposer), "HandBack", "before != held", "before == held")),
+        Wrong("a watch's snapshot ignores a lock", "ASnapshotHasACommittedWrite",
+            new Edit(typeof(Watcher), "CaughtUpAsync", "Revision == locked.Revision", "Revision >= 0")),
         Wrong("a get ignores a lock", "AGetSeesThroughALock", IgnoresLock),
         Wrong("a get does not read the key again", "AGetReadsAgain",
             new Edit(typeof(ForeignAttempts), "VisibleAsync", "await again()", "new(locked)")),

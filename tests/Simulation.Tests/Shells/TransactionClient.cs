@@ -64,7 +64,7 @@ internal sealed class TransactionClient(ShellWorld world, int number)
     {
         var (request, receipt, states) = (History.Begin(), (byte)sent.Count, (IReadOnlyList<KeyState>)[]);
         sent.Add(request);
-        Ask(host => host.Store.TransactAsync(PlanFor(host), UnixTime.None, default).AsTask(), Ended, then);
+        Ask(host => host.Store.TransactAsync(Varied(PlanFor(host)), UnixTime.None, default).AsTask(), Ended, then);
 
         TransactionPlan PlanFor(ReplicaHost host) => new(shape.Keys, shape.MayWrite, async (found, now) =>
         {
@@ -93,6 +93,19 @@ internal sealed class TransactionClient(ShellWorld world, int number)
             }
         }
     }
+
+    /// <summary>
+    /// Some give way, as a Redis pipeline does; some lock their last key in a second round, as a push.
+    /// </summary>
+    private TransactionPlan Varied(TransactionPlan plan) =>
+        world.Dice.Chance(0.1) ? plan with { GivesWay = true }
+        : plan.MayWrite.Count == 0 || !world.Dice.Chance(0.2) ? plan
+        : plan with
+        {
+            Keys = [.. plan.Keys.SkipLast(1)],
+            MayWrite = plan.MayWrite.Where(index => index < plan.Keys.Count - 1).ToHashSet(),
+            MoreKeys = _ => [plan.Keys[^1]],
+        };
 
     /// <summary>Only the last decision of a request can take effect. Now and then its comparison fails.</summary>
     private List<KeyUpdate> Decide(Shape shape, Transcribed request, IReadOnlyList<KeyState> states, UnixTime now)

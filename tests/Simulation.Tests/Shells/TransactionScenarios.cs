@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Codec;
+using OrleansKv.Consensus.Slots;
 using OrleansKv.Replication.Operations;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 
@@ -15,8 +16,7 @@ internal static class TransactionScenarios
         AReleaseEndsOnlyItsLock, ASlotKeepsItsRecord, ANewProcessAdoptsItsSlots, AChangeWaitsForALock,
         OneAcceptReleasesAndServes, AGetSeesThroughALock, AGetReadsAgain, AGetReadsTheSlotAtAMajority,
         ALockedValueExpiresThroughConsensus, ALockedTombstoneIsAValue, ALockedRowCountsOneRevisionMore,
-            ALockDoesNotStay,
-        KeysAreReadTwice, EqualReadsProveAnInstant, ARepeatIsAppliedOnce,
+        ALockDoesNotStay, KeysAreReadTwice, EqualReadsProveAnInstant, ARepeatIsAppliedOnce, AWaiterIsHandedBack,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -29,7 +29,8 @@ internal static class TransactionScenarios
         {
             script.Start([.. script.World.Nodes]);
             script.Pass(600); // the first walk of a store ends every lock that it finds
-            All[name](script);
+            // A watch runs only in the assembly of the controls (see WatchRun), which also try the right code.
+            (name == nameof(ASnapshotHasACommittedWrite) ? ASnapshotHasACommittedWrite : All[name])(script);
             return null;
         }
         catch (Violation broken)
@@ -198,6 +199,44 @@ internal static class TransactionScenarios
         s.Pass(10);
         var (row, expected) = (s.A.Disk.Content.Read(s.X)!, (before.Next(), locked.Revision + 1, (SlotAttempt?)old));
         Expect(expected, (row.Accepted, row.Entry!.Revision, row.Entry.Lock?.Attempt), "the next accept");
+    }
+
+    /// <summary>
+    /// It waits at a former owner, while the present one passes the lock from one attempt to the next.
+    /// </summary>
+    private static void AWaiterIsHandedBack(TransactionScript s)
+    {
+        var (holder, next, stray) = (s.Open(), s.Open(61), s.Open(62));
+        var owner = Rendezvous.Owner(s.X.Text, [.. s.World.Nodes.Select(node => node.Id)]);
+        s.Lock(holder, s.X);
+        var waiting = s.Begin(s.World.Nodes.First(node => node.Id != owner), host =>
+            host.Store.Quorum.Operations.StepAsync(s.X, TakeFor(stray), host.Cluster.Deadline));
+        s.Pass(10);
+        s.Begin(s.A, host => host.Store.Owners.StepAsync(s.X, TakeFor(next), host.Cluster.Deadline));
+        s.Pass(10);
+        s.Release(holder, s.X, null);
+        s.Open();
+        Expect(true, waiting().Result is WriteResult.ConditionFailed, "it is to ask again");
+
+        LockStep TakeFor(SlotAttempt attempt) => new LockStep.Take(new(attempt, s.World.LatestClock));
+    }
+
+    /// <summary>X has a value and Y has none when a transaction commits, and its node does not release them.</summary>
+    private static void ASnapshotHasACommittedWrite(TransactionScript s)
+    {
+        s.Put(s.X, 1);
+        s.Committed(s.X, 2);
+        s.Committed(s.Y, 3, slot: 62);
+        var shown = s.Do(s.A, async host =>
+        {
+            var values = new SortedSet<string?>(StringComparer.Ordinal);
+            var watch = (WatchOpening.Opened)await host.Watches.WatchAsync(new("", Snapshot: true), default);
+            await foreach (var change in watch.Events)
+                if (change.Kind == WatchKind.Synced) break;
+                else if (change.Kind == WatchKind.Put) values.Add(TransactionHistory.TextOf(change.Value));
+            return string.Join(' ', values);
+        });
+        Expect("2 3", shown, "the snapshot");
     }
 
     private static void AGetSeesThroughALock(TransactionScript s)

@@ -1,6 +1,7 @@
 using OrleansKv.Backups;
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Codec;
+using OrleansKv.Consensus.Slots;
 using OrleansKv.Replication.Operations;
 
 namespace OrleansKv.TestKit.Memory;

@@ -1,17 +1,24 @@
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv;
 
 /// <summary>
 /// Admits callers that each name some keys, first come, first served, so that at most so many are admitted for a key.
 /// A caller joins all its queues in one step, so two never wait for each other.
 /// </summary>
-internal sealed class Turns<T>(int width, ClusterContext cluster)
+internal sealed class Turns<T>(int width, TimeProvider time)
     where T : notnull
 {
     private readonly Dictionary<T, List<Turn>> _queues = [];
 
+    /// <summary>Whether any caller has named one of these keys, and has not left.</summary>
+    public bool IsAnyNamed(IEnumerable<T> keys)
+    {
+        lock (_queues) return keys.Any(_queues.ContainsKey);
+    }
+
     /// <param name="keys">Distinct.</param>
-    /// <returns>Null if it was not admitted by the deadline; otherwise it must be disposed.</returns>
-    public async ValueTask<IDisposable?> EnterAsync(IReadOnlyList<T> keys, long deadline)
+    /// <param name="patience">In milliseconds.</param>
+    /// <returns>It keeps its places until it is disposed, admitted or not.</returns>
+    public Turn Enter(IReadOnlyList<T> keys, long patience)
     {
         var turn = new Turn(this, keys);
         lock (_queues)
@@ -22,18 +29,17 @@ internal sealed class Turns<T>(int width, ClusterContext cluster)
                 queue.Add(turn);
                 if (queue.Count > width) turn.Blocked++;
             }
-            if (turn.Blocked == 0) return turn;
+            if (turn.Blocked == 0) turn.SetResult(true);
+            else turn.Limit = time.CreateTimer(
+                _ => turn.TrySetResult(false), null, TimeSpan.FromMilliseconds(Math.Max(1, patience)),
+                Timeout.InfiniteTimeSpan);
         }
-        using var limit = cluster.Time.CreateTimer(
-            _ => turn.TrySetResult(false), null, TimeSpan.FromMilliseconds(Math.Max(1, deadline - cluster.Now)),
-            Timeout.InfiniteTimeSpan);
-        if (await turn.Task) return turn;
-        turn.Dispose();
-        return null;
+        return turn;
     }
 
     private void Leave(Turn turn, IReadOnlyList<T> keys)
     {
+        turn.Limit?.Dispose();
         lock (_queues)
             foreach (var key in keys)
             {
@@ -46,11 +52,14 @@ internal sealed class Turns<T>(int width, ClusterContext cluster)
             }
     }
 
-    private sealed class Turn(Turns<T> turns, IReadOnlyList<T> keys)
+    /// <summary>Its task says whether it was admitted in time.</summary>
+    internal sealed class Turn(Turns<T> turns, IReadOnlyList<T> keys)
         : TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously), IDisposable
     {
         /// <summary>The queues in which it is not among the first.</summary>
         public int Blocked { get; set; }
+
+        public ITimer? Limit { get; set; }
 
         public void Dispose() => turns.Leave(this, keys);
     }
