@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Simulation;
 
 /// <summary>
-/// Clients that watch whole hosts under a seed (docs/watch.md), with the controls of what they check.
+/// Clients that watch simulated hosts, and the controls of what they check (docs/internals/protocol.md, Watches).
 /// </summary>
 [Collection(HostControls.Name)]
 public sealed class WatchTests(MutantBuild build, ITestOutputHelper output)
