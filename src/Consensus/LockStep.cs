@@ -9,8 +9,7 @@ public abstract record LockStep
 
     /// <summary>
     /// Rule R89. The key is locked if the chosen entry of the result has this lock. A failed condition means: ask
-    /// again,
-    /// because the key may have another owner by now.
+    /// again, because the key may have another owner by now.
     /// </summary>
     public sealed record Take(KeyLock Lock) : LockStep
     {
