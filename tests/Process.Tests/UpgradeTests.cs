@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using OrleansKv.Client;
 using OrleansKv.TestKit.Histories;
 using Xunit.Abstractions;
 
@@ -75,7 +76,9 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             await UseAsync(Today, home, cluster.Nodes.Select(node => node.Http));
             await released.KvAsync(home, $"backup {home}/old.backup");
             using var clients = new SteadyClients(cluster.Nodes);
-            output.WriteLine(await Today.KvAsync(home, "restart --rolling"));
+            var rolling = Today.KvAsync(home, "restart --rolling");
+            await TransactThroughAsync(cluster, rolling);
+            output.WriteLine(await rolling);
             await RaisedAsync(cluster);
             await clients.StopAsync();
             output.WriteLine($"{clients.Count} operations, {clients.Failures.Count} errors");
@@ -132,6 +135,39 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         {
             await Today.TryKvAsync(home, "server kill all");
         }
+    }
+
+    /// <summary>Transactions are refused, with a reason, until all nodes know them; none is applied in part.</summary>
+    private async Task TransactThroughAsync(LocalCluster cluster, Task upgrade)
+    {
+        var options = new OrleansKvHttpOptions { Retry = { Deadline = TimeSpan.FromSeconds(3) } };
+        foreach (var node in cluster.Nodes) options.Nodes.Add(node.Http);
+        using var store = new HttpKeyValueClient(options);
+        string[] keys = ["pair/1", "pair/2"];
+        var both = new Transaction().Then(keys.Select(key => new BatchOperation.Increment(key)));
+        var (committed, unknown, refusals) = (0, 0, new HashSet<string>());
+        await Poll.UntilAsync("transactions commit after the upgrade", async () =>
+        {
+            try
+            {
+                await store.TransactAsync(both);
+                committed++;
+            }
+            catch (OutcomeUnknownException)
+            {
+                unknown++;
+            }
+            catch (Exception e) when (e is KeyValueException or NotSupportedException)
+            {
+                refusals.Add(e.Message);
+            }
+            return upgrade.IsFaulted || (upgrade.IsCompleted && committed > 0);
+        }, 4 * Poll.Patience);
+        await upgrade;
+        output.WriteLine($"{committed} committed, {unknown} unknown; refused with:\n{string.Join('\n', refusals)}");
+        Assert.NotEmpty(refusals);
+        var counts = (await store.GetManyAsync<int>(keys)).Select(entry => entry?.Value ?? 0).Distinct();
+        Assert.InRange(Assert.Single(counts), committed, committed + unknown);
     }
 
     /// <summary>With kv, over HTTP and over Orleans.</summary>
