@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds once, runs every test project and ends with one line: N passed, N failed, N skipped.
+# Builds once, runs the test projects and ends with one line: N passed, N failed, N skipped.
 set -uo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 cd "$root" || exit 1
@@ -11,7 +11,7 @@ usage() {
   --seed S          repeat one simulation: Simulation.Tests only
   --soak [MINUTES]  let the simulation search for so long (default 10)
   --in-turn         one project after the other: slower, and leaves more time to each test
-  --long            the long variants, with more time for each project
+  --long            also the long tests, and more seeds, rounds and cases of the others
   --faults [MINUTES]  real nodes under random faults for so long (default 30); --seed S repeats a sequence
                     of faults
   --coverage        how many lines and branches of src/ the tests of one process reach, in obj/coverage
@@ -39,7 +39,7 @@ while (($#)); do
       if [[ ${2:-} =~ ^[0-9]+$ ]]; then KV_SOAK=$2; shift; fi
       filter=Simulation.Tests limit=$((KV_SOAK * 60 + 600)) ;;
     --in-turn) in_turn=yes ;;
-    --long) export KV_LONG=1; limit=3600 ;;
+    --long) export KV_LONG=1; limit=7200 ;;
     --faults)
       export KV_FAULTS=30
       if [[ ${2:-} =~ ^[0-9]+$ ]]; then KV_FAULTS=$2; shift; fi
@@ -66,6 +66,8 @@ fi
 
 command -v dotnet >/dev/null && dotnet --list-sdks | grep -q '^1[0-9]\.' || fail 'The .NET SDK 10 is needed.'
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
+# The analyzers take as long as the compiler. "dotnet build" and .ci/run have them.
+export RunAnalyzers=${RunAnalyzers:-false}
 logs=$root/obj/test
 mkdir -p "$logs"
 # What the simulation reports besides its verdict: seeds, operations, which seed caught which control.
@@ -79,7 +81,13 @@ else
 fi
 # The collector finds the framework's assemblies only beside the tests.
 context=(${coverage:+-p:PreserveCompilationContext=true})
-if ! dotnet build "$what" ${context[@]+"${context[@]}"} -c Release -v quiet --nologo -clp:NoSummary </dev/null >"$logs/build.log" 2>&1; then
+# What runs for seconds, or a minute or two, would spend much of the processor on optimizing itself: only what is called
+# thousands of times is worth it. Nor does what it compiles need to be protected from it, which costs a starting node a
+# tenth of its time. Idle threads that spin take the processor from other processes. The numbers are hexadecimal.
+frugal=(DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0)
+brief=("${frugal[@]}" DOTNET_TC_CallCountThreshold=2000 DOTNET_TC_CallCountingDelayMs=64)
+if ! env "${brief[@]}" dotnet build "$what" ${context[@]+"${context[@]}"} -c Release -v quiet --nologo -clp:NoSummary \
+  </dev/null >"$logs/build.log" 2>&1; then
   cat "$logs/build.log"
   fail 'The build failed.'
 fi
@@ -144,18 +152,15 @@ run() {
   fi
   # By the assembly, so that nothing is evaluated or built again. A hang costs its limit, not the run.
   if [[ $project == Faults.Tests ]]; then watch_attacks; watcher=$!; fi
-  # Nodes and tests that run for seconds would spend most of the processor on optimizing themselves: only what is called
-  # thousands of times is worth it. The simulation runs for minutes, but only a long one gains from profiles.
-  # Nor does what they compile need to be protected from them, which costs a starting node a tenth of its time.
-  local runtime=(DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=2000 DOTNET_TC_CallCountingDelayMs=64
-    DOTNET_EnableWriteXorExecute=0) # the numbers are hexadecimal
+  local runtime=("${brief[@]}")
+  # The simulation runs for minutes, but only a long one gains from profiles.
   if [[ $project == Simulation.Tests ]]; then
-    runtime=(DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0)
+    runtime=("${frugal[@]}")
     [[ -z ${KV_SOAK:-}${KV_LONG:-}${KV_SEEDS:-} ]] || runtime=(DOTNET_TieredPGO=1)
   fi
   [[ -z $scratch || $project == Faults.Tests ]] || runtime+=("TMPDIR=$scratch")
   local gently=''
-  [[ -n $filter || $patient != *" $project "* ]] || gently='nice -n 10'
+  [[ -n $filter || " ${patient[*]} " != *" $project "* ]] || gently='nice -n 10'
   local target=("$assembly")
   if [[ -n $coverage ]]; then
     # By the project: only its evaluation knows where the collector is.
@@ -190,13 +195,12 @@ run() {
 }
 
 rm -f "$logs"/*.count
-# Three lanes, which take about the same time.
-nodes=(Faults.Tests Process.Tests)
-simulated=(Cluster.Tests Simulation.Tests)
-rest=(Core.Tests Consensus.Tests Api.Tests Redis.Tests Style.Tests Storage.Tests Replication.Tests Hosting.Tests
-  Engine.Tests Load.Tests Client.Tests Cli.Tests Orleans.Tests Bank.Tests)
-# These do not depend on real time and leave the processor to the others.
-patient=' Simulation.Tests Core.Tests Consensus.Tests Style.Tests '
+# Three lanes of about the same length, ordered so that the projects with most nodes do not run side by side.
+first=(Process.Tests Storage.Tests Client.Tests Hosting.Tests Load.Tests)
+second=(Cluster.Tests Orleans.Tests Bank.Tests)
+third=(Api.Tests Redis.Tests Replication.Tests Engine.Tests Cli.Tests Faults.Tests)
+# These do not depend on real time: they get the processor while the tests of the lanes wait.
+patient=(Style.Tests Core.Tests Consensus.Tests Simulation.Tests)
 lane() {
   local project
   for project in "$@"; do
@@ -211,11 +215,12 @@ if [[ -n $coverage ]]; then
   dotnet reportgenerator -reports:"$coverage/*/*/coverage.cobertura.xml" -targetdir:"$coverage" \
     -reporttypes:'Html;MarkdownSummaryGithub' -verbosity:Error && show_coverage
 elif [[ -z $filter && -n $in_turn ]]; then
-  lane "${rest[@]}" "${simulated[@]}" "${nodes[@]}"
+  lane "${patient[@]}" "${third[@]}" "${second[@]}" "${first[@]}"
 elif [[ -z $filter ]]; then
-  lane "${simulated[@]}" & lanes=($!)
-  lane "${rest[@]}" & lanes+=($!)
-  lane "${nodes[@]}"
+  lane "${patient[@]}" & lanes=($!)
+  lane "${third[@]}" & lanes+=($!)
+  lane "${second[@]}" & lanes+=($!)
+  lane "${first[@]}"
   wait "${lanes[@]}"
 else
   run "${projects[0]}"
