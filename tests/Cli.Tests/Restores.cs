@@ -123,7 +123,7 @@ public class Restores
         await cluster.RunAsync("backup", file);
         await cluster.RunAsync("clear", "--yes");
         var (whole, changes, refused) = (await File.ReadAllBytesAsync(file), cluster.Changes, 0);
-        var step = Environment.GetEnvironmentVariable("KV_LONG") is null ? 3 : 1; // still in every field of four bytes
+        var step = Effort.Of(usually: 3, inLongRuns: 1); // still in every field of four bytes
         for (var i = 0; i < whole.Length; i += step)
         {
             await RefusedAsync(whole[..i]);

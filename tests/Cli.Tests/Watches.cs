@@ -39,7 +39,7 @@ public class Watches
             await FakeApi.ProblemAsync(context, 503, "Not yet.");
             return true;
         };
-        await cluster.A.GoDownAsync();
+        await cluster.A.GoDownAsync(cutsRequests: true);
         Put(cluster, "b", "2");
         Put(cluster, "c", "3");
         Assert.Equal(0, await watching);

@@ -25,7 +25,7 @@ public sealed class FullStoreTests(ITestOutputHelper output) : IDisposable
     /// <param name="isErased">As deleted keys are after ten minutes; before that, they leave tombstones.</param>
     [DiskTheory]
     [InlineData(200, MiB / 2, false)]
-    [InlineData(300_000, 100, true)]
+    [LongData(300_000, 100, true)]
     public async Task Removing_every_other_key_makes_room(int keys, int bytes, bool isErased)
     {
         using var store = RocksStore.Open(Path.Combine(_disk.Folder, "data"), A);

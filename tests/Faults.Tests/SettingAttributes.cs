@@ -38,22 +38,20 @@ public sealed class ClockFactAttribute : FactAttribute
 /// <summary>A long test on hosts in network namespaces.</summary>
 public sealed class LongNetworkFactAttribute : FactAttribute
 {
-    public LongNetworkFactAttribute() => Skip = !Settings.IsLong ? "Only with KV_LONG=1."
-        : TestNetwork.Missing is { } why ? $"No test network: {why}." : null;
+    public LongNetworkFactAttribute() => Skip =
+        Effort.Skip ?? (TestNetwork.Missing is { } why ? $"No test network: {why}." : null);
 }
 
 /// <summary>A long test on virtual machines.</summary>
 public sealed class LongMachineFactAttribute : FactAttribute
 {
-    public LongMachineFactAttribute() => Skip = !Settings.IsLong ? "Only with KV_LONG=1."
-        : Machine.Missing is { } why ? $"No virtual machines: {why}." : null;
+    public LongMachineFactAttribute() => Skip =
+        Effort.Skip ?? (Machine.Missing is { } why ? $"No virtual machines: {why}." : null);
 }
 
 internal static class Settings
 {
     public static double? Minutes { get; } = Get("KV_FAULTS") is { } text ? double.Parse(text) : null;
-
-    public static bool IsLong { get; } = Get("KV_LONG") is not null;
 
     public static bool IsComparing { get; } = Get("KV_COMPARE") is not null;
 

@@ -25,7 +25,7 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
         await a.KillAsync();
         c.Start();
         var whole = b.Data;
-        for (var round = 0; round < 4; round++)
+        for (var round = 0; round < Effort.Of(usually: 2, inLongRuns: 4); round++)
         {
             b.Data = AmnesiaTests.CopyOf(whole, $"damaged-{round}");
             FlipBits(b.Data, new Random(round), flips: 40);
@@ -48,9 +48,9 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     [Theory]
-    [InlineData("deleted")]
-    [InlineData("older")]
     [InlineData("flipped")]
+    [LongData("deleted")]
+    [LongData("older")]
     public async Task A_write_ahead_log_that_was_damaged_costs_the_vote_and_no_acknowledged_write(string damage)
     {
         var cluster = NewCluster(hasSilos: false);

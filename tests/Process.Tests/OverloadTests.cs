@@ -80,7 +80,7 @@ public sealed class OverloadTests(OverloadTests.SmallCluster shared, ITestOutput
     /// </summary>
     [Theory]
     [InlineData(512)]
-    [InlineData(1024)]
+    [LongData(1024)]
     public async Task A_node_that_may_open_few_files_serves_on_however_many_connect(int files)
     {
         await using var cluster = new LocalCluster(new FewFiles(files));

@@ -2,18 +2,34 @@ using Xunit.Abstractions;
 
 namespace OrleansKv.Processes;
 
-/// <summary>Each disk is lost in turn and replaced while clients write and read; the replaced one comes back.</summary>
+/// <summary>A disk is lost and replaced while clients write and read; the replaced one comes back.</summary>
 /// <remarks>docs/internals/protocol.md, rules R44, R45 and R71 to R78.</remarks>
 [Collection(BareCollection.Name)]
 public sealed class ReplacementTests(BareCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]
-    public async Task Every_disk_is_replaced_in_turn_under_load_and_nothing_acknowledged_is_lost()
+    public Task A_disk_is_replaced_under_load_and_nothing_acknowledged_is_lost() => ReplaceAsync(disks: 1, keys: 90);
+
+    [LongFact]
+    public Task The_same_holds_when_every_disk_is_replaced_in_turn() => ReplaceAsync(disks: 3, keys: 300);
+
+    [Fact]
+    public async Task A_disk_is_not_replaced_while_the_node_has_it_and_the_answer_says_what_to_do()
+    {
+        var cluster = await WholeAsync(shared);
+        var refused = (await cluster.A.Client.ReplaceAsync("C")).MustBe(409);
+        Assert.Contains("there is nothing to replace", refused.Body, StringComparison.Ordinal);
+        Assert.Contains("move its data folder away", refused.Body, StringComparison.Ordinal);
+        var unknown = (await cluster.A.Client.ReplaceAsync("D")).MustBe(409);
+        Assert.Contains("There is no node D", unknown.Body, StringComparison.Ordinal);
+    }
+
+    private async Task ReplaceAsync(int disks, int keys)
     {
         var cluster = NewCluster(hasSilos: false);
         await cluster.StartAsync();
-        for (var i = 0; i < 300; i++) (await cluster.Nodes[i % 3].Client.PutAsync($"k{i}", $"{i}")).MustBe(201);
-        foreach (var node in cluster.Nodes)
+        for (var i = 0; i < keys; i++) (await cluster.Nodes[i % 3].Client.PutAsync($"k{i}", $"{i}")).MustBe(201);
+        foreach (var node in cluster.Nodes.TakeLast(disks))
         {
             var others = cluster.AllBut(node);
             var load = new Load(others, $"load-{node.Name}");
@@ -33,23 +49,12 @@ public sealed class ReplacementTests(BareCluster shared, ITestOutputHelper outpu
             await load.VerifyAsync(cluster.Nodes);
             await TheOldDiskHasNoVoteAsync(node, old, cluster);
         }
-        for (var i = 0; i < 300; i++)
+        for (var i = 0; i < keys; i++)
             Assert.Equal($"{i}", (await cluster.Nodes[i % 3].Client.ReadAsync($"k{i}")).MustBe(200).Value());
-        // No disk is left that was there at the beginning: any two of the new ones must do.
+        // The majority that is left needs the new disk of C.
         await cluster.A.KillAsync();
-        for (var i = 0; i < 300; i++)
+        for (var i = 0; i < keys; i++)
             Assert.Equal($"{i}", (await cluster.C.Client.ReadAsync($"k{i}")).MustBe(200).Value());
-    }
-
-    [Fact]
-    public async Task A_disk_is_not_replaced_while_the_node_has_it_and_the_answer_says_what_to_do()
-    {
-        var cluster = await WholeAsync(shared);
-        var refused = (await cluster.A.Client.ReplaceAsync("C")).MustBe(409);
-        Assert.Contains("there is nothing to replace", refused.Body, StringComparison.Ordinal);
-        Assert.Contains("move its data folder away", refused.Body, StringComparison.Ordinal);
-        var unknown = (await cluster.A.Client.ReplaceAsync("D")).MustBe(409);
-        Assert.Contains("There is no node D", unknown.Body, StringComparison.Ordinal);
     }
 
     private static async Task TheOldDiskHasNoVoteAsync(Node node, string old, LocalCluster cluster)

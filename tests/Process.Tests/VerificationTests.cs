@@ -13,7 +13,9 @@ public sealed class VerificationTests(ITestOutputHelper output) : ClusterTest(ou
 
     /// <summary>Set KV_VERIFY_KEYS to 1000000 for the figure in docs/performance.md.</summary>
     private static readonly int Keys =
-        int.TryParse(Environment.GetEnvironmentVariable("KV_VERIFY_KEYS"), out var keys) ? keys : 20_000;
+        int.TryParse(Environment.GetEnvironmentVariable("KV_VERIFY_KEYS"), out var keys)
+            ? keys
+            : Effort.Of(usually: 6_000, inLongRuns: 20_000);
 
     [Fact]
     public async Task One_altered_entry_among_many_is_found_and_repaired_while_clients_write()

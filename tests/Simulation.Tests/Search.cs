@@ -102,8 +102,7 @@ internal static class Seeds
     public static (int First, int Count) Asked(int usually, int inLongRuns)
     {
         if (Number("KV_SEED") is { } seed) return (seed, 1);
-        var isLong = Environment.GetEnvironmentVariable("KV_LONG") is not null;
-        return (1, Number("KV_SEEDS") ?? (isLong ? inLongRuns : usually));
+        return (1, Number("KV_SEEDS") ?? TestKit.Effort.Of(usually, inLongRuns));
     }
 
     public static int? Number(string variable) =>

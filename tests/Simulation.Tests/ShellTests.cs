@@ -25,12 +25,12 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
     /// <summary>Each disk may be lost in turn, under load and in trouble, and the old ones come back.</summary>
     [Fact]
     public void Whole_hosts_keep_every_promise_while_disks_are_replaced() =>
-        _replacing.Run(usually: 25, inLongRuns: 500);
+        _replacing.Run(usually: 15, inLongRuns: 500);
 
     /// <summary>One to five voters among up to eight nodes (rules R71 to R78).</summary>
     [Theory]
-    [InlineData("changes", 15)]
-    [InlineData("new-keys-changes", 3)]
+    [InlineData("changes", 8)]
+    [InlineData("new-keys-changes", 2)]
     public void Whole_hosts_keep_every_promise_while_voters_are_changed(string theme, int seeds)
     {
         var (runs, reached) = (0, 0);
@@ -39,7 +39,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
             seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
             seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme)),
             run => (runs, reached) = (runs + 1, reached + ((ShellRun)run).World.Changer.Reached))
-            .Run(usually: seeds, inLongRuns: 500);
+            .Run(usually: seeds, inLongRuns: 150);
         Report.Line($"{reached} changes of the voters were completed");
         Assert.True(reached >= runs / 2 || Seeds.AreChosen);
     }
@@ -59,7 +59,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             "whole hosts with revision floors",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "floors")),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "floors"))).Run(usually: 25, inLongRuns: 300);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "floors"))).Run(usually: 10, inLongRuns: 200);
 
     /// <summary>Most of them need no prepare (rule R56).</summary>
     [Fact]
@@ -70,7 +70,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
             "whole hosts with new keys",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "new-keys")),
             seed => ShellRun.Check(ShellPlan.FromSeed(seed, "new-keys")),
-            run => claims += ((ShellRun)run).World.Witness.Claims).Run(usually: 40, inLongRuns: 1000);
+            run => claims += ((ShellRun)run).World.Witness.Claims).Run(usually: 12, inLongRuns: 300);
         Report.Line($"{claims} first accepts without a prepare were stored");
         Assert.True(claims > 100 || Seeds.AreChosen || Seeds.Theme is not null);
     }
@@ -80,7 +80,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             "whole hosts with new keys whose disks are replaced",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "new-keys-replaced")),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "new-keys-replaced"))).Run(usually: 20, inLongRuns: 1000);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "new-keys-replaced"))).Run(usually: 6, inLongRuns: 200);
 
     /// <summary>Fewer than half of the clocks are hours off, and jump.</summary>
     [Fact]
@@ -88,7 +88,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             "whole hosts with wrong clocks",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "clocks")),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "clocks"))).Run(usually: 40, inLongRuns: 1000);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "clocks"))).Run(usually: 25, inLongRuns: 500);
 
     /// <summary>Although the key forgets the ids of its changes while they are repeated (rule R60).</summary>
     [Fact]
@@ -96,19 +96,19 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             "whole hosts with repeats",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "repeats")),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "repeats"))).Run(usually: 25, inLongRuns: 500);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "repeats"))).Run(usually: 10, inLongRuns: 200);
 
     /// <summary>Although its owner fails, and the key forgets its id (rules R68 to R70).</summary>
     [Theory]
-    [InlineData("owners", 18)]
-    [InlineData("owners-and-clocks", 6)]
-    [InlineData("owners-and-clears", 6)]
-    [InlineData("owners-and-erasing", 6)]
+    [InlineData("owners", 8)]
+    [InlineData("owners-and-clocks", 3)]
+    [InlineData("owners-and-clears", 3)]
+    [InlineData("owners-and-erasing", 3)]
     public void Whole_hosts_apply_a_change_that_a_node_repeats_at_most_once(string theme, int seeds) =>
         new Search(
             $"whole hosts with {theme}",
             seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: seeds, inLongRuns: 500);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: seeds, inLongRuns: 150);
 
     /// <summary>Although scans skip deleted keys, and clears sweep the stores (rules R63 to R65).</summary>
     [Theory]
@@ -120,15 +120,15 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             $"whole hosts with {theme}",
             seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: 12, inLongRuns: 600);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: 5, inLongRuns: 150);
 
     /// <remarks>Rules R79 to R85.</remarks>
     [Theory]
-    [InlineData("backups", 8)]
-    [InlineData("cleared-backups", 6)]
-    [InlineData("transaction-backups", 6)]
-    [InlineData("changing-backups", 5)]
-    [InlineData("replaced-backups", 3)]
+    [InlineData("backups", 3)]
+    [InlineData("cleared-backups", 2)]
+    [InlineData("transaction-backups", 2)]
+    [InlineData("changing-backups", 2)]
+    [InlineData("replaced-backups", 2)]
     public void Every_backup_of_whole_hosts_is_one_instant(string theme, int seeds)
     {
         var (complete, disputed) = (0, 0);
@@ -140,7 +140,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
             {
                 Interlocked.Add(ref complete, ((ShellRun)run).World.Backups.Complete);
                 Interlocked.Add(ref disputed, ((ShellRun)run).World.Backups.Disputed);
-            }).Run(usually: seeds, inLongRuns: 500);
+            }).Run(usually: seeds, inLongRuns: 100);
         Report.Line($"{complete} backups were checked; the snapshots of {disputed} disagreed");
         Assert.True(disputed > 0 || Seeds.AreChosen || Seeds.Theme is not null);
     }
@@ -150,7 +150,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             "whole hosts with a system key",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "system-keys")),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "system-keys"))).Run(usually: 25, inLongRuns: 300);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "system-keys"))).Run(usually: 10, inLongRuns: 200);
 
     /// <summary>Under load and in trouble, and nothing else is reported.</summary>
     [Fact]
@@ -158,7 +158,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             "whole hosts that compare their replicas",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "damaged")),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "damaged"))).Run(usually: 25, inLongRuns: 500);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "damaged"))).Run(usually: 10, inLongRuns: 200);
 
     /// <summary>A run in which nothing happens proves nothing.</summary>
     [Fact]

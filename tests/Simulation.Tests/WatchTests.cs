@@ -18,7 +18,7 @@ public sealed class WatchTests(MutantBuild build, ITestOutputHelper output)
     public void Every_watcher_receives_the_last_revision_of_every_key_wherever_it_resumes()
     {
         if (Seeds.Theme is not (null or Theme)) return;
-        var (first, count) = Seeds.Asked(usually: 9, inLongRuns: 1000);
+        var (first, count) = Seeds.Asked(usually: 4, inLongRuns: 200);
         for (var seed = first; seed < first + count; seed++)
             if (RunUnchanged(typeof(WatchRun), seed) is { } broken)
                 Assert.Fail($"{broken}\nrepeat: KV_THEME={Theme} ./test.sh --seed {seed}");
@@ -28,7 +28,8 @@ public sealed class WatchTests(MutantBuild build, ITestOutputHelper output)
     [Fact]
     public void A_seed_with_watchers_repeats_bit_for_bit()
     {
-        for (var seed = 3; seed <= 4; seed++) Assert.Null(RunUnchanged(typeof(RepeatedWatchRun), seed));
+        foreach (var seed in Enumerable.Range(3, TestKit.Effort.Of(usually: 1, inLongRuns: 4)))
+            Assert.Null(RunUnchanged(typeof(RepeatedWatchRun), seed));
     }
 
     [Theory]

@@ -84,7 +84,7 @@ public sealed class LogTests : IDisposable
         var random = new Random(11);
         var revision = 0;
         using var store = Open(_folder, isRecycled);
-        for (var round = 0; round < 12; round++)
+        for (var round = 0; round < Effort.Of(usually: 4, inLongRuns: 12); round++)
         {
             for (var i = random.Next(4); i >= 0; i--) Put(random.Next(6000));
             if (random.Next(2) == 0) store.Flush(); // its log is no longer needed

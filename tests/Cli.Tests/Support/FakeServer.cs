@@ -65,10 +65,11 @@ internal sealed class FakeServer : IAsyncDisposable
     /// <summary>
     /// Connections are refused from now on. The port stays taken: another test must not answer on it.
     /// </summary>
-    public async Task GoDownAsync()
+    /// <param name="cutsRequests">False: it waits for those that are open, such as watches.</param>
+    public async Task GoDownAsync(bool cutsRequests = false)
     {
         var address = new Uri(Address);
-        await _app.StopAsync();
+        await _app.StopAsync(new CancellationToken(cutsRequests));
         _held = HeldPort.Take(address.Port);
     }
 

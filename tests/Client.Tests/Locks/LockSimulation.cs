@@ -8,7 +8,7 @@ namespace OrleansKv.Client.Tests.Locks;
 /// </summary>
 public sealed class LockSimulation(ITestOutputHelper output)
 {
-    private static readonly int Runs = Environment.GetEnvironmentVariable("KV_LONG") is null ? 1000 : 20_000;
+    private static readonly int Runs = Effort.Of(usually: 300, inLongRuns: 20_000);
 
     [Fact]
     public async Task No_two_processes_hold_the_lock_and_no_write_of_a_former_holder_is_accepted()

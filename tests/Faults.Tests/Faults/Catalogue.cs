@@ -14,7 +14,7 @@ internal static class Catalogue
         ClockFaults.Jump, MembershipFaults.TableGone, GarbageFault.OnEveryPort,
     ];
 
-    /// <summary>The faults of every ordinary run.</summary>
+    /// <summary>The faults of every ordinary run; a long one adds the rare ones.</summary>
     public static IEnumerable<Fault> Quick(Needs needs) =>
-        All.Where(fault => fault.Needs == needs && !fault.IsRare);
+        All.Where(fault => fault.Needs == needs && (Effort.IsLong || !fault.IsRare));
 }

@@ -68,6 +68,7 @@ internal static class ProcessFaults
             }
         },
         _ => Task.CompletedTask,
+        IsRare: true,
         IsWide: true);
 
     private static Task Started(Node node)

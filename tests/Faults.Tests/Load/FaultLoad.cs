@@ -13,7 +13,9 @@ internal sealed class FaultLoad : IAsyncDisposable
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
 
     /// <summary>The pause between two requests of a client: leaves the machine capacity to recover.</summary>
-    public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
+    /// <remarks>The default run shares the machine with other tests.</remarks>
+    public static readonly TimeSpan Pause =
+        TimeSpan.FromMilliseconds(Effort.IsLong || Settings.Minutes is not null || Settings.IsComparing ? 10 : 25);
 
     private static int _loads;
 

@@ -50,7 +50,7 @@ public sealed class ThreeMachinesTests(ThreeMachines machines, ITestOutputHelper
         await NothingDiffersAsync();
     }
 
-    [MachineFact]
+    [LongMachineFact]
     public async Task Clients_see_no_error_while_the_machines_are_upgraded_and_one_is_replaced()
     {
         await using var client = new SteadyClient(

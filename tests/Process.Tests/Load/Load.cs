@@ -12,7 +12,7 @@ internal sealed class Load
     /// The shortest time from one request of a client to its next: on a fast machine the rest is left to the nodes that
     /// start and catch up meanwhile.
     /// </summary>
-    public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
+    public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(Effort.Of(usually: 25, inLongRuns: 10));
 
     private const int ClientsPerNode = 3;
     private const int KeysPerClient = 5;

@@ -1,0 +1,15 @@
+namespace OrleansKv.TestKit;
+
+/// <summary>
+/// How often a test repeats what it shows. The default run has every kind of test, and `./test.sh --long` the
+/// repetitions.
+/// </summary>
+public static class Effort
+{
+    public static bool IsLong { get; } = Environment.GetEnvironmentVariable("KV_LONG") is { Length: > 0 };
+
+    /// <summary>Why a long test is skipped; null in a long run.</summary>
+    public static string? Skip => IsLong ? null : "Only with KV_LONG=1.";
+
+    public static int Of(int usually, int inLongRuns) => IsLong ? inLongRuns : usually;
+}
