@@ -54,6 +54,20 @@ public sealed class PageTests
     }
 
     [Fact]
+    public async Task A_cart_is_stored_and_updated()
+    {
+        await using var cluster = await KvCluster.StartAsync();
+        var store = cluster.Client();
+
+        var revision = await store.SetAsync("carts/ada", new Cart(["tea"]));
+        await store.SetAsync("carts/ada", new Cart(["tea", "cup"]), ifRevision: revision);
+        await store.UpdateAsync<Cart>("carts/ada", old => new([.. old?.Items ?? [], "pot"]));
+        var cart = await store.GetAsync<Cart>("carts/ada");
+
+        Assert.Equal(["tea", "cup", "pot"], cart!.Items);
+    }
+
+    [Fact]
     public void Two_clusters_have_nested_sections()
     {
         var json = string.Join('\n', Samples.Single(sample => sample[0] == "{"));
