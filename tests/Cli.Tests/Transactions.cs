@@ -52,6 +52,7 @@ public sealed class Transactions : IAsyncLifetime
 
     [Theory]
     [InlineData("", "The transaction is not JSON")]
+    [InlineData("{\n  then: []}", "is an invalid start of a property name. Expected a '\"' (line 2, byte 3).")]
     [InlineData("[1]", "not an object")]
     [InlineData("""{"then": [7, {"op": "\ud83d"}], "if": 1}""", "is not an array")]
     [InlineData("""{"then": [{"op": "put", "key": "a", "value": 1}, {"op": "put", "key": "b"}]}""", "then[1]: A put")]

@@ -56,7 +56,7 @@ internal static class BulkLine
         }
         catch (JsonException e)
         {
-            throw new FormatException($"the line is not JSON: {e.Message}");
+            throw new FormatException($"the line is not JSON: {JsonErrors.Reason(e)}");
         }
         catch (InvalidOperationException)
         {

@@ -119,7 +119,9 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         }
         catch (JsonException e)
         {
-            problem = isLast ? "the file ends in the middle of this entry" : $"the line is not JSON: {e.Message}";
+            problem = isLast
+                ? "the file ends in the middle of this entry"
+                : $"the line is not JSON: {JsonErrors.Reason(e)}";
             isOneLine = e.LineNumber == 0;
         }
         if (problem is not null)

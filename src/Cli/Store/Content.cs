@@ -74,7 +74,7 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            throw CliException.Usage($"The {Noun} is not JSON: {e.Message}");
+            throw CliException.Usage($"The {Noun} is not JSON: {JsonErrors.ReasonAndPlace(e)}");
         }
     }
 
