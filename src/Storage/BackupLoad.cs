@@ -24,10 +24,11 @@ public static class BackupLoad
         StoreOpening.Create(folder, options, (database, writer) =>
         {
             var floor = header.Totals.HighestRevision;
-            var (batch, bytes, rows) = (new List<StoredRow>(), 0, 0L);
+            var (batch, bytes, rows, keys) = (new List<StoredRow>(), 0, 0L, new LiveKeys(isComplete: true));
             foreach (var entry in entries.Where(entry => !entry.IsTransient))
             {
                 batch.Add(new(entry.Key, RegisterOf(entry, floor + 1), ++rows));
+                keys.AddLoaded(batch[^1]);
                 if ((bytes += batch[^1].BytesOnDisk) < BatchBytes) continue;
                 writer.Load(batch);
                 batch.Clear();
@@ -45,7 +46,9 @@ public static class BackupLoad
             };
             writer.LoadMeta(state);
             database.Flush(); // or the start would replay the log
-            return new(StoreOpening.NewIdentity(node), state);
+            var identity = StoreOpening.NewIdentity(node);
+            KeySummary.Save(folder, identity.DiskId, state, keys);
+            return new(identity, state);
         });
 
     /// <summary>An overdue entry is loaded too: the nodes would disagree on which ones are.</summary>

@@ -1,11 +1,14 @@
+using System.Runtime.InteropServices;
 using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Storage;
 
 /// <summary>
 /// What is known of all rows without reading them: how many keys have a value, which ones may have none, and the
-/// highest ballot and revision. After a start the rows are read once, in the order of their changes, and every commit
-/// corrects the result.
+/// highest ballot and revision. After a start without a <see cref="KeySummary"/> the rows are read once, in the order
+/// of their changes, and every commit corrects the result.
 /// </summary>
 /// <param name="isComplete">The store is new: there is nothing to count.</param>
 internal sealed class LiveKeys(bool isComplete)
@@ -88,7 +91,66 @@ internal sealed class LiveKeys(bool isComplete)
 
     public long Erasures => Volatile.Read(ref _erasures);
 
+    /// <summary>Whether <see cref="IsKnownToHaveValue"/> can be true for any key.</summary>
+    public bool KnowsValues
+    {
+        get
+        {
+            lock (_lock) return IsComplete && _cleared == 0;
+        }
+    }
+
     private bool IsComplete => _counted == long.MaxValue;
+
+    /// <summary>What <see cref="TryWrite"/> has written.</summary>
+    public static LiveKeys Read(ref ByteReader from)
+    {
+        var keys = new LiveKeys(isComplete: true);
+        (keys._epoch, keys._highestRevision) = (from.Number(), from.Number());
+        (keys._count, keys._ofApplications, keys._cleared) = (from.Number(), from.Number(), from.Number());
+        keys._highest = new(EntryCodec.ReadBallot(ref from), from.Number());
+        keys._highestOfAll = new(EntryCodec.ReadBallot(ref from), from.Number());
+        for (var slot = 0L; from.Remaining > 0; slot++)
+        {
+            if ((ulong)(slot += from.Number()) >= (ulong)keys._valueless.Length)
+                throw new CodecException("A slot is beyond the filter.");
+            keys._valueless[slot] = from.Byte();
+        }
+        return keys;
+    }
+
+    /// <returns>False if not all rows have been counted, or a commit is being written.</returns>
+    public bool TryWrite(ByteWriter to)
+    {
+        lock (_lock)
+        {
+            if (!IsComplete || _writing is not null) return false;
+            foreach (var number in (long[])[_epoch, _highestRevision, _count, _ofApplications, _cleared])
+                to.Number(number);
+            foreach (var floor in (Floor[])[_highest, _highestOfAll])
+            {
+                EntryCodec.Write(to, floor.Ballot);
+                to.Number(floor.Revision);
+            }
+            for (var rest = _valueless.AsSpan(); rest.IndexOfAnyExcept((byte)0) is >= 0 and var gap;)
+            {
+                to.Number(gap);
+                to.Byte(rest[gap]);
+                rest = rest[(gap + 1)..];
+            }
+            return true;
+        }
+    }
+
+    /// <summary>Counts a row that is loaded into a new store.</summary>
+    public void AddLoaded(StoredRow row)
+    {
+        lock (_lock)
+        {
+            SetEpoch(ReplicaState.Initial.Epoch);
+            Tally(row, +1);
+        }
+    }
 
     /// <summary>For a key that had a row after so many erasures. False: it has no value, or it may not.</summary>
     public bool IsKnownToHaveValue(Key key, long erasures)
@@ -184,5 +246,7 @@ internal sealed class LiveKeys(bool isComplete)
         if (epoch > _epoch) (_epoch, _cleared, _count) = (epoch, _cleared + _count, 0);
     }
 
-    private ref byte Slot(Key key) => ref _valueless[key.GetHashCode() & (_valueless.Length - 1)];
+    /// <summary>The same in every process.</summary>
+    private ref byte Slot(Key key) =>
+        ref _valueless[Crc32C.Of(MemoryMarshal.AsBytes(key.Text.AsSpan())) & (_valueless.Length - 1)];
 }

@@ -14,7 +14,6 @@ internal sealed class RocksDatabase : IDisposable
     /// <summary>Of the registers, the changes and the meta rows.</summary>
     private static readonly string[] FamilyNames = ["default", "changes", "meta"];
 
-    private const int NoCounters = 1;
     private const byte ForceOptimized = 3;
     private const int ForceGarbageCollection = 0;
 
@@ -84,7 +83,7 @@ internal sealed class RocksDatabase : IDisposable
     {
         using var use = Use();
         nint error = 0;
-        rocksdb_set_perf_level(NoCounters); // per thread; by default every comparison of keys is counted
+        StopCounting();
         rocksdb_write(_database, Synced, batch, ref error);
         ThrowIf(error);
     }

@@ -19,6 +19,7 @@ internal sealed class RocksIterator(nint iterator) : IDisposable
     /// <param name="snapshot">0: now. A snapshot is read once, so its blocks do not displace others in memory.</param>
     public static RocksIterator Of(nint database, nint family, KeySpan span, bool withValues, nint snapshot)
     {
+        StopCounting();
         var options = rocksdb_readoptions_create();
         var (from, to) = (Marshal.StringToCoTaskMemUTF8(span.From), Marshal.StringToCoTaskMemUTF8(span.To));
         if (!withValues) rocksdb_readoptions_set_allow_unprepared_value(options, 1);

@@ -21,6 +21,9 @@ internal static partial class RocksNative
     /// <summary>To be called before anything else: the package names the library for musl differently.</summary>
     public static void Load() => NativeLibrary.SetDllImportResolver(typeof(RocksNative).Assembly, Resolve);
 
+    /// <summary>For this thread. By default RocksDB counts every comparison of keys.</summary>
+    public static void StopCounting() => rocksdb_set_perf_level(1);
+
     [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
     public static partial nint rocksdb_open_column_families(
         nint options, string path, int families, string[] names, ReadOnlySpan<nint> familyOptions,
@@ -115,7 +118,7 @@ internal static partial class RocksNative
     [LibraryImport(Library)]
     public static partial void rocksdb_iter_destroy(nint iterator);
 
-    [LibraryImport(Library)]
+    [LibraryImport(Library), SuppressGCTransition] // it only reads a field, and is called for every row
     public static partial byte rocksdb_iter_valid(nint iterator);
 
     [LibraryImport(Library)]
@@ -133,10 +136,10 @@ internal static partial class RocksNative
     [LibraryImport(Library)]
     public static partial void rocksdb_iter_prev(nint iterator);
 
-    [LibraryImport(Library)]
+    [LibraryImport(Library), SuppressGCTransition]
     public static unsafe partial byte* rocksdb_iter_key(nint iterator, out nuint bytes);
 
-    [LibraryImport(Library)]
+    [LibraryImport(Library), SuppressGCTransition]
     public static unsafe partial byte* rocksdb_iter_value(nint iterator, out nuint bytes);
 
     [LibraryImport(Library)]

@@ -33,7 +33,7 @@ public sealed class RocksStore : IAcceptorStore
         Identity = open.Identity;
         _cache = new(options.CacheBytes, options.BallotFingerprints);
         _writer = new(_database);
-        _keys = new(isComplete: open.State.Count == 0);
+        _keys = KeySummary.Take(folder.Path, Identity.DiskId, open.State) ?? new(isComplete: open.State.Count == 0);
         _reserve = new(options, Measure, ballast);
         _reclaimer = new(_database, _reserve, options.Time);
     }
@@ -193,12 +193,13 @@ public sealed class RocksStore : IAcceptorStore
     }
 
     public IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit) =>
-        Scan(span, descending, limit, rows => DecodeKey(rows.Key));
+        Scan(span, descending, limit, withRecords: false, rows => DecodeKey(rows.Key));
 
     public IReadOnlyList<(Key Key, bool HasValue)> ScanValues(KeySpan span, bool descending, int limit)
     {
         var erasures = Erasures;
-        return Scan(span, descending, limit, rows =>
+        // If every record has to be read, the iterator does that several times faster than a lookup of each.
+        return Scan(span, descending, limit, withRecords: !_keys.KnowsValues, rows =>
         {
             var key = DecodeKey(rows.Key);
             if (IsKnownToHaveValue(key, erasures)) return (key, true);
@@ -270,6 +271,8 @@ public sealed class RocksStore : IAcceptorStore
     {
         if (_isDisposed) return;
         _isDisposed = true;
+        if (!_isBroken && Loss is null && Room == DiskRoom.Ample)
+            KeySummary.Save(_folder.Path, Identity.DiskId, _committed, _keys);
         _reclaimer.Dispose();
         _writer.Dispose();
         _database.Dispose();
@@ -303,15 +306,19 @@ public sealed class RocksStore : IAcceptorStore
     }
 
     /// <summary>It stops at the limit: the next step could pass many erased rows.</summary>
-    private List<T> Scan<T>(KeySpan span, bool descending, int limit, Func<RocksIterator, T> read)
+    private List<T> Scan<T>(KeySpan span, bool descending, int limit, bool withRecords, Func<RocksIterator, T> read)
     {
         var found = new List<T>();
-        Walk(() => span.IsEmpty || limit == 0 ? null : _database.Registers.Keys(span), descending, rows =>
+        Walk(Open, descending, rows =>
         {
             found.Add(read(rows));
             return found.Count < limit;
         });
         return found;
+
+        RocksIterator? Open() => span.IsEmpty || limit == 0 ? null
+            : withRecords ? _database.Registers.Rows(span, snapshot: 0)
+            : _database.Registers.Keys(span);
     }
 
     private void Walk(Func<RocksIterator?> open, bool descending, Func<RocksIterator, bool> next)

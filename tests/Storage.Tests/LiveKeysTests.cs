@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Storage;
+using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Storage.Tests;
 
@@ -94,6 +95,55 @@ public sealed class LiveKeysTests : IDisposable
         using var reopened = Open();
         while (reopened.CountKeys()) { }
         Assert.Equal(9, reopened.HighestRevision);
+    }
+
+    [Fact]
+    public void A_start_after_a_stop_knows_what_reading_all_rows_would_show_and_ignores_any_other_summary()
+    {
+        var (file, keys) = (_folder[KeySummary.FileName], Samples.Keys(KeySummary.MinRows).ToArray());
+        using (var store = OpenLarge())
+        {
+            store.Commit(new() { Level = FeatureLevel.Latest });
+            store.PutAll(keys, 1, "x");
+            // It is too long to be stored with its key, like a value.
+            store.Put(Key.From(new('t', 200)), Samples.Accepted(9, (string?)null));
+        }
+        var outdated = File.ReadAllBytes(file);
+        object known;
+        using (var store = OpenLarge())
+        {
+            Assert.Equal((keys.Length, 9), (store.Keys, store.HighestRevision));
+            Assert.False(Assert.Single(store.ScanValues(KeySpan.OfPrefix("tt"), false, 9)).HasValue);
+            store.Put(keys[0], Samples.Accepted(2, (string?)null));
+            known = Known(store);
+        }
+        using (var store = OpenLarge()) Assert.Equal(known, Known(store));
+        byte[] damaged = [.. File.ReadAllBytes(file)[..^1]];
+        foreach (var other in new[] { damaged, outdated, [] })
+        {
+            File.WriteAllBytes(file, other);
+            using var store = OpenLarge();
+            Assert.Null(store.Keys);
+            while (store.CountKeys()) { }
+            Assert.Equal(known, Known(store));
+        }
+
+        RocksStore OpenLarge() => RocksStore.Open(_folder.Path, Samples.A);
+
+        static object Known(RocksStore store) =>
+            (store.Keys, store.ApplicationKeys, store.Highest, store.HighestOfAll, store.HighestRevision);
+    }
+
+    [Fact]
+    public async Task A_store_that_was_loaded_from_a_backup_knows_its_keys_at_its_first_start()
+    {
+        var names = Samples.Keys(KeySummary.MinRows).Select(key => key.Text).Append("_/apps/shop/k");
+        var file = await BackupFiles.WriteAsync(_folder["backup"], 7, [.. names.Select(key => BackupFiles.Entry(key))]);
+        using var reader = await Backups.BackupReader.OpenAsync(file, null, _folder.Path, default);
+        using var folder = LockedStore.Lock(_folder["data"]);
+        folder.Load(Samples.A, reader.Header, reader.Entries());
+        using var store = folder.Open(Samples.A);
+        Assert.Equal((KeySummary.MinRows, 1, 8), (store.Keys, store.ApplicationKeys, store.HighestRevision));
     }
 
     private RocksStore Open() => RocksStore.Open(_folder.Path, Samples.A, Samples.Tiny);
