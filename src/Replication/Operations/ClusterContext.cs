@@ -30,6 +30,11 @@ public sealed record ClusterContext(
     private const long AgeSlack = 5000 + ClockSlack;
     private const long ClockSlack = 1000;
 
+    /// <summary>Longest wait, in milliseconds, for an unreachable majority.</summary>
+    private const int MajorityTimeout = 80;
+
+    private const int MajorityPause = 10;
+
     private readonly long _started = Time.GetTimestamp();
     private volatile ShareTerm? _share;
     private volatile VoterLinks? _voters;
@@ -168,6 +173,21 @@ public sealed record ClusterContext(
                 && quorum.IsMet(fewer))
                 chosen = fewer;
         return chosen;
+    }
+
+    /// <summary>
+    /// Pauses, and then waits for a majority: a broken stream is often back within moments, and waiting longer is of no
+    /// use.
+    /// </summary>
+    /// <returns>Whether one is reachable now.</returns>
+    internal async Task<bool> AwaitMajorityAsync(long deadline)
+    {
+        for (var waited = 0; (waited < MajorityTimeout || IsSwitching()) && Now < deadline; waited += MajorityPause)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(MajorityPause), Time);
+            if (ReachesMajority) return true;
+        }
+        return false;
     }
 
     /// <summary>A request whose answer counts in the current configuration only (rule R45).</summary>

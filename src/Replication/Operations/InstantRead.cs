@@ -53,11 +53,9 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
         TransactionPlan plan, (Ballot Accepted, ProvenEntry? Read)[] known)
     {
         var (proven, ask) = (new ProvenEntry?[plan.Keys.Count], new PeerRequest.Ballots(plan.Keys));
-        var answers =
-            await new NearestMajority<PeerReply.Ballots>(cluster, cluster.Quorum, ask).AskAsync(ask,
-                cluster.Timing.Hedge);
-        if (answers is not [var own, ..] || answers.Any(one =>
-            one.Epoch != own.Epoch || one.Held.Count != proven.Length))
+        var answers = await new NearestMajority<PeerReply.Ballots>(cluster, ask, ask, cluster.Timing.Hedge).AskAsync();
+        if (answers is not [(_, var own), ..]
+            || answers.Any(one => one.Answer.Epoch != own.Epoch || one.Answer.Held.Count != proven.Length))
             return proven;
         var bytes = 0L;
         for (var i = 0; i < proven.Length; i++)
@@ -72,9 +70,9 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
         return proven;
     }
 
-    private static bool AllHold(PeerReply.Ballots[] answers, int index, Ballot accepted)
+    private static bool AllHold((NodeId, PeerReply.Ballots)[] answers, int index, Ballot accepted)
     {
-        foreach (var answer in answers)
+        foreach (var (_, answer) in answers)
             if (answer.Held[index].Accepted != accepted)
                 return false;
         return true;

@@ -1,5 +1,4 @@
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Operations;
 
@@ -56,13 +55,13 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         return NoMajority;
     }
 
-    /// <summary>Where the digests of a count differ, its keys are named; then digests are tried again.</summary>
+    /// <summary>Where the digests of a count differ, a page of keys is named; then the digests grow again.</summary>
     private async Task<CandidatePage?> NextAsync(Page page, KeySelection keys, int values)
     {
         if (!page.IsCount) return await Scan.NextPresentAsync(keys, values, PeerRequest.Page.MaxBytes);
-        if (page.NamedPages == 0 && await Scan.TryCountAsync(keys) is { } counted) return counted;
-        page.NamedPages = (page.NamedPages + 1) % (ReplicaScan.CountedKeys / Limits.PageKeys);
-        return await Scan.NextPresentAsync(keys, values, bytes: 0);
+        var counted = await Scan.TryCountAsync(keys, page.Digested);
+        page.Digested = Math.Clamp(4 * (counted?.Counted ?? 0), Limits.PageKeys, PeerRequest.Count.MaxValues);
+        return counted ?? await Scan.NextPresentAsync(keys, values, bytes: 0);
     }
 
     /// <returns>Null if the page has room for more.</returns>
@@ -106,8 +105,8 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
 
         public long Count { get; set; }
 
-        /// <summary>Since a digest has last failed.</summary>
-        public int NamedPages { get; set; }
+        /// <summary>Keys that the next digest of a count may cover.</summary>
+        public int Digested { get; set; } = PeerRequest.Count.MaxValues;
 
         /// <summary>Keys that may be read by themselves at a time.</summary>
         public int Reads { get; private set; } = ParallelLarge;

@@ -12,11 +12,6 @@ namespace OrleansKv.Replication.Operations;
 /// </summary>
 public sealed class KeyProposer : IProposer, IDisposable
 {
-    /// <summary>Longest wait, in milliseconds, for an unreachable majority.</summary>
-    private const int MajorityTimeout = 80;
-
-    private const int MajorityPause = 10;
-
     private readonly Key _key;
     private readonly ClusterContext _cluster;
     private readonly InitialTerm? _initialTerm;
@@ -119,19 +114,11 @@ public sealed class KeyProposer : IProposer, IDisposable
         return operation.Task;
     }
 
-    /// <summary>
-    /// A broken stream is often back within moments. Waiting longer is of no use; nothing was sent.
-    /// </summary>
-    private async Task<Proposed> SubmitOnceReachedAsync(Change? change, LockStep? step, long deadline)
-    {
-        for (var waited = 0; waited < MajorityTimeout || _cluster.IsSwitching(); waited += MajorityPause)
-        {
-            if (_cluster.Now >= deadline) break;
-            await Task.Delay(TimeSpan.FromMilliseconds(MajorityPause), _cluster.Time);
-            if (_cluster.ReachesMajority) return await SubmitAsync(change, step, deadline);
-        }
-        return new(_cluster.NoMajority, null);
-    }
+    /// <summary>Nothing has been sent yet.</summary>
+    private async Task<Proposed> SubmitOnceReachedAsync(Change? change, LockStep? step, long deadline) =>
+        await _cluster.AwaitMajorityAsync(deadline)
+            ? await SubmitAsync(change, step, deadline)
+            : new(_cluster.NoMajority, null);
 
     /// <summary>
     /// Once disposed, it has no timer left to end an operation by its deadline, unless others still wait: perhaps for

@@ -5,45 +5,64 @@ namespace OrleansKv.Replication.Operations;
 
 /// <summary>
 /// Asks this replica and the rest of a majority for something that is costly to answer. More peers are asked only if
-/// one of the first fails or takes long.
+/// one of the first fails or takes long, or if the caller finds that the first disagree.
 /// </summary>
-internal sealed class NearestMajority<T>(ClusterContext cluster, Quorum quorum, PeerRequest ask) where T : PeerReply
+/// <param name="first">The request to the peers that are asked first.</param>
+/// <param name="full">The request to this replica and to further peers. Every quorum has one of these.</param>
+/// <param name="patience">In milliseconds, until the others are asked too.</param>
+internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest first, PeerRequest full, int patience)
+    where T : PeerReply
 {
-    private readonly TaskCompletionSource<T[]?> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly PeerRequest _ask = ask with { ConfigurationEpoch = quorum.ConfigurationEpoch };
+    private readonly TaskCompletionSource<bool> _majority = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _all = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>It is also the lock of the fields below it.</summary>
-    private readonly List<T> _answers = [];
-    private NodeSet _asked = NodeSet.Of([cluster.Self]);
-    private NodeSet _answered = NodeSet.Of([cluster.Self]);
+    private readonly List<(NodeId From, T Answer)> _answers = [];
+    private NodeSet _asked = NodeSet.Of(cluster.Self);
+    private NodeSet _answered = NodeSet.Of(cluster.Self);
     private NodeSet _failed;
 
-    /// <param name="own">The request to this replica.</param>
-    /// <param name="patience">In milliseconds, until the others are asked too.</param>
+    public Quorum Quorum { get; } = cluster.Quorum;
+
     /// <returns>This replica's answer comes first. Null if no majority knows the request, or answers in time.</returns>
-    public async Task<T[]?> AskAsync(PeerRequest own, int patience)
+    public async Task<(NodeId From, T Answer)[]?> AskAsync()
     {
         var turn = (int)(cluster.Now / 1000 % 64); // the peers share the load
-        if (cluster.SmallestQuorum(quorum, link => link.TakesPages, turn) is not { } first) return null;
-        using var hedge = After(patience, () => Ask(quorum.Members));
-        using var limit = After(cluster.Timing.Round, () => _done.TrySetResult(null));
-        Ask(first);
-        own = own with { ConfigurationEpoch = quorum.ConfigurationEpoch };
-        if (await cluster.Links[0].AskAsync(own) is not T answer) return null;
-        if (first.Count == 1) return [answer];
-        return await _done.Task is { } others ? [answer, .. others] : null;
+        if (cluster.SmallestQuorum(Quorum, link => link.TakesPages, turn) is not { } nearest) return null;
+        using var hedge = After(patience, AskOthersIfNeeded);
+        using var limit = After(cluster.Timing.Round, () => _majority.TrySetResult(false));
+        Ask(nearest, first);
+        if (await cluster.Links[0].AskAsync(InConfiguration(full)) is not T own) return null;
+        lock (_answers) _answers.Insert(0, (cluster.Self, own));
+        if (nearest.Count > 1 && !await _majority.Task) return null;
+        lock (_answers) return [.. _answers];
     }
 
-    private void Ask(NodeSet nodes)
+    /// <summary>Follows an <see cref="AskAsync"/> that has succeeded.</summary>
+    /// <returns>Its answers, and those of the other voters that came in time.</returns>
+    public async Task<(NodeId From, T Answer)[]> AskAllAsync()
     {
-        foreach (var link in cluster.LinksOf(quorum))
+        using var limit = After(cluster.Timing.Round / 4, () => _all.TrySetResult());
+        Ask(Quorum.Members, full);
+        if (Quorum.Members.Count > 1) await _all.Task;
+        lock (_answers) return [.. _answers];
+    }
+
+    private void AskOthersIfNeeded()
+    {
+        if (!_majority.Task.IsCompleted) Ask(Quorum.Members, full);
+    }
+
+    private void Ask(NodeSet nodes, PeerRequest request)
+    {
+        foreach (var link in cluster.LinksOf(Quorum))
         {
             lock (_answers)
             {
-                if (_done.Task.IsCompleted || !(nodes - _asked).Contains(link.Node)) continue;
+                if (!(nodes - _asked).Contains(link.Node)) continue;
                 _asked = _asked.With(link.Node);
             }
-            link.Send(_ask, reply => Count(link.Node, reply as T));
+            link.Send(InConfiguration(request), reply => Count(link.Node, reply as T));
         }
     }
 
@@ -53,12 +72,16 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, Quorum quorum, 
         {
             if (answer is null) _failed = _failed.With(from);
             else _answered = _answered.With(from);
-            if (answer is not null) _answers.Add(answer);
-            if (quorum.IsMet(_answered)) _done.TrySetResult([.. _answers]);
-            else if (!quorum.IsMet(quorum.Members - _failed)) _done.TrySetResult(null);
+            if (answer is not null) _answers.Add((from, answer));
+            if (Quorum.IsMet(_answered)) _majority.TrySetResult(true);
+            else if (!Quorum.IsMet(Quorum.Members - _failed)) _majority.TrySetResult(false);
+            if ((Quorum.Members - _answered - _failed).IsEmpty) _all.TrySetResult();
         }
-        if (answer is null) Ask(quorum.Members);
+        if (answer is null) AskOthersIfNeeded();
     }
+
+    private PeerRequest InConfiguration(PeerRequest request) =>
+        request with { ConfigurationEpoch = Quorum.ConfigurationEpoch };
 
     private ITimer After(int milliseconds, Action action) => cluster.Time.CreateTimer(
         _ => action(), null, TimeSpan.FromMilliseconds(milliseconds), Timeout.InfiniteTimeSpan);

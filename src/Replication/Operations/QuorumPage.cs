@@ -1,10 +1,20 @@
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <summary>Proves a page of a listing or a count in one round trip to the rest of a majority (rule R88).</summary>
+/// <summary>
+/// Proves a page of a listing or a count in one round trip to the rest of a majority (rule R88). If one of these
+/// replicas lags, the other voters are asked too, and any majority that agrees is proof.
+/// </summary>
 internal static class QuorumPage
 {
+    /// <summary>So many keys are read by themselves in less time than another page takes.</summary>
+    internal const int FewKeys = 32;
+
+    /// <summary>What even a busy peer reads. It is late only after that time.</summary>
+    private const int RowsPerMillisecond = 10;
+
     /// <param name="values">Each replica stops after so many rows with a value.</param>
     /// <param name="bytes">Or once its page has this size.</param>
     /// <returns>Null if no majority in one clear epoch has answered, or knows such pages: ask for keys alone.</returns>
@@ -12,52 +22,79 @@ internal static class QuorumPage
         ClusterContext cluster, KeySelection keys, int values, int bytes)
     {
         var ask = new PeerRequest.Page(keys, values, bytes);
-        var round = new NearestMajority<PeerReply.Page>(cluster, cluster.Quorum, ask);
-        if (await round.AskAsync(ask with { WithEntries = true }, cluster.Timing.Hedge) is not { } pages) return null;
-        if (!Array.TrueForAll(pages, page => page.Epoch == pages[0].Epoch)) return null;
-        var (merge, found) = (new PageMerge(pages, keys), new List<Candidate>(pages[0].Keys.Count));
-        string? last = null;
-        while (merge.MoveNext())
+        var patience = cluster.Timing.Hedge + (values / RowsPerMillisecond);
+        var round = new NearestMajority<PeerReply.Page>(cluster, ask, ask with { WithEntries = true }, patience);
+        if (await round.AskAsync() is not { } nearest || Merge(nearest) is not { } page) return null;
+        return page.Keys.Count(key => key.Chosen is null) <= FewKeys ? page : Merge(await round.AskAllAsync()) ?? page;
+
+        CandidatePage? Merge((NodeId From, PeerReply.Page Page)[] answers)
         {
-            last = merge.Key.Text;
-            if (Judge(merge.Key, merge.Rows, cluster) is { } candidate) found.Add(candidate);
+            if (!Array.TrueForAll(answers, answer => answer.Page.Epoch == answers[0].Page.Epoch)) return null;
+            var merge = new PageMerge([.. answers.Select(answer => answer.Page)], keys);
+            var (nodes, found) = (Array.ConvertAll(answers, answer => answer.From), new List<Candidate>(values));
+            string? last = null;
+            while (merge.MoveNext())
+            {
+                last = merge.Key.Text;
+                if (Judge(merge, nodes, round.Quorum, cluster) is { } candidate) found.Add(candidate);
+            }
+            return new([.. found], merge.Rest) { Last = last };
         }
-        return new([.. found], merge.Rest) { Last = last };
     }
 
     /// <summary>Counts the keys that have a value, if a majority has the same ones, and names the other rows.</summary>
-    /// <returns>Null if the replicas differ, or did not answer: ask for the keys.</returns>
-    public static async Task<CandidatePage?> TryCountAsync(ClusterContext cluster, KeySelection keys)
+    /// <param name="values">The most to count. Where the replicas differ, fewer are tried.</param>
+    /// <returns>Null if they differ within the next page, or did not answer: ask for the keys.</returns>
+    public static async Task<CandidatePage?> TryCountAsync(ClusterContext cluster, KeySelection keys, int values)
     {
-        var ask = new PeerRequest.Count(keys);
-        var round = new NearestMajority<PeerReply.Count>(cluster, cluster.Quorum, ask);
-        if (await round.AskAsync(ask, cluster.Timing.Round / 4) is not [var own, ..] all) return null;
-        var (epoch, end) = (own.Others.Epoch, own.Others.End);
-        if (all.Any(count => (count.Others.Epoch, count.Others.End, count.Hash) != (epoch, end, own.Hash)))
-            return null;
-        var others = all.SelectMany(count => count.Others.Keys).Select(row => row.Key).Distinct()
+        for (; values >= Limits.PageKeys; values /= 4)
+        {
+            var ask = new PeerRequest.Count(keys, values);
+            var round = new NearestMajority<PeerReply.Count>(cluster, ask, ask, cluster.Timing.Round / 4);
+            if (await round.AskAsync() is not { } nearest) return null;
+            if ((Agreeing(nearest, round.Quorum) ?? Agreeing(await round.AskAllAsync(), round.Quorum)) is { } same)
+                return Counted(same, keys);
+        }
+        return null;
+    }
+
+    /// <returns>The answers of a majority with the same keys; null if there is none.</returns>
+    private static PeerReply.Count[]? Agreeing((NodeId From, PeerReply.Count Count)[] answers, Quorum quorum) => answers
+        .GroupBy(answer => (answer.Count.Others.Epoch, answer.Count.Others.End, answer.Count.Hash))
+        .FirstOrDefault(same => quorum.IsMet(NodeSet.Of(same.Select(answer => answer.From))))
+        ?.Select(answer => answer.Count).ToArray();
+
+    private static CandidatePage Counted(PeerReply.Count[] same, KeySelection keys)
+    {
+        var others = same.SelectMany(count => count.Others.Keys).Select(row => row.Key).Distinct()
             .OrderBy(key => key.Text, KeyOrder.Instance).ToArray();
         return new(
             [.. others.Select(key => new Candidate(key, IsHeld: false, IsHeldByAll: false))],
-            keys.Beyond(keys.Span.UpTo(end, descending: false)))
+            keys.Beyond(keys.Span.UpTo(same[0].Others.End, descending: false)))
         {
-            Last = others.Select(key => key.Text).Append(own.Last).Max(KeyOrder.Instance!),
-            Counted = own.Values,
+            Last = others.Select(key => key.Text).Append(same[0].Last).Max(KeyOrder.Instance!),
+            Counted = same[0].Values,
         };
     }
 
-    /// <param name="rows">This replica's comes first.</param>
+    /// <param name="nodes">Those of the rows.</param>
     /// <returns>Null if the key is proven absent.</returns>
-    private static Candidate? Judge(Key key, PageRow[] rows, ClusterContext cluster)
+    private static Candidate? Judge(PageMerge merge, NodeId[] nodes, Quorum quorum, ClusterContext cluster)
     {
-        var (own, isProven, isHeld) = (rows[0], true, false);
+        var (rows, isHeld) = (merge.Rows, false);
         foreach (var row in rows)
         {
-            isProven &= row.Accepted == own.Accepted;
             isHeld |= row.HasValue;
+            if (row is { HasValue: true, Entry: null }) continue; // it was asked for ballots alone
+            var same = default(NodeSet);
+            for (var i = 0; i < rows.Length; i++)
+                if (rows[i].Accepted == row.Accepted)
+                    same = same.With(nodes[i]);
+            if (!quorum.IsMet(same)) continue;
+            if (row.Entry is not { } entry) return null;
+            var chosen = entry.Lock is null && !cluster.IsDue(entry) ? entry : null;
+            return new(merge.Key, IsHeld: true, IsHeldByAll: false) { Chosen = chosen };
         }
-        if (isProven && !own.HasValue) return null;
-        var chosen = isProven && own.Entry!.Lock is null && !cluster.IsDue(own.Entry) ? own.Entry : null;
-        return new(key, isHeld, IsHeldByAll: false) { Chosen = chosen };
+        return new(merge.Key, isHeld, IsHeldByAll: false);
     }
 }

@@ -8,9 +8,6 @@ namespace OrleansKv.Replication.Operations;
 /// <summary>Asks a majority of the replicas which keys may have a value (rule R63).</summary>
 internal sealed class QuorumScan(ClusterContext cluster)
 {
-    /// <summary>In milliseconds, while the streams of a new configuration are opened.</summary>
-    private const int SwitchPause = 10;
-
     /// <summary>Only with the help of a node that runs an older program is there a majority.</summary>
     public bool NeedsOlderProgram =>
         cluster.Links.Any(link => link is { IsReachable: true, TakesRanges: false })
@@ -22,13 +19,16 @@ internal sealed class QuorumScan(ClusterContext cluster)
     public async Task<CandidatePage?> NextAsync(KeySelection keys, int values)
     {
         if (keys.Span.IsEmpty) return new([], null);
-        var pages = NeedsOlderProgram ? await AskOlderAsync(keys, values) : await AskAsync(keys, values);
-        for (var deadline = cluster.Deadline; pages is null && cluster.IsSwitching() && cluster.Now < deadline;)
+        IReadOnlyList<PeerReply.Rows>? pages;
+        // A new configuration ends every round, and the peers may have it before this node knows.
+        for (var deadline = cluster.Deadline; ;)
         {
-            await cluster.PauseAsync(SwitchPause, CancellationToken.None);
-            pages = await AskAsync(keys, values);
+            pages = NeedsOlderProgram
+                ? await AskOlderAsync(keys, values, deadline)
+                : await AskAsync(keys, values, deadline);
+            if (pages is not null) break;
+            if (!await cluster.AwaitMajorityAsync(deadline)) return null;
         }
-        if (pages is null) return null;
         var covered = pages.Aggregate(keys.Span, (span, page) => span.UpTo(page.End, keys.Descending));
         var rows = pages.SelectMany(page => page.Keys).Where(row => covered.Contains(row.Key.Text));
         var found = rows.AggregateBy(row => row.Key, 0, (holders, row) => holders + (row.HasValue ? 1 : 0))
@@ -49,8 +49,8 @@ internal sealed class QuorumScan(ClusterContext cluster)
 
     /// <summary>The same for a count, of many more keys: those that a majority has a value for are not named.</summary>
     /// <returns>Null if the replicas differ there.</returns>
-    public async Task<CandidatePage?> TryCountAsync(KeySelection keys) =>
-        keys.Descending ? null : await WithoutAbsentAsync(await QuorumPage.TryCountAsync(cluster, keys));
+    public async Task<CandidatePage?> TryCountAsync(KeySelection keys, int values) =>
+        keys.Descending ? null : await WithoutAbsentAsync(await QuorumPage.TryCountAsync(cluster, keys, values));
 
     private async Task<CandidatePage?> WithoutAbsentAsync(CandidatePage? page)
     {
@@ -87,17 +87,17 @@ internal sealed class QuorumScan(ClusterContext cluster)
     }
 
     /// <summary>A replica may lack rows because of a clear that no majority knows yet: it is completed first.</summary>
-    private async Task<IReadOnlyList<PeerReply.Rows>?> AskAsync(KeySelection keys, int values)
+    private async Task<IReadOnlyList<PeerReply.Rows>?> AskAsync(KeySelection keys, int values, long deadline)
     {
         var ask = new PeerRequest.Rows(keys, values) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
-        var pages = await Majority.AskAsync(cluster, ask, reply => reply as PeerReply.Rows, cluster.Deadline);
+        var pages = await Majority.AskAsync(cluster, ask, reply => reply as PeerReply.Rows, deadline);
         if (pages is null) return null;
         var epoch = pages.Max(page => page.Epoch);
         return pages.All(page => page.Epoch == epoch) || await Majority.InstallAsync(cluster, epoch) ? pages : null;
     }
 
     /// <summary>Older programs name all their rows after a key, and only in ascending order.</summary>
-    private async Task<IReadOnlyList<PeerReply.Rows>?> AskOlderAsync(KeySelection keys, int values)
+    private async Task<IReadOnlyList<PeerReply.Rows>?> AskOlderAsync(KeySelection keys, int values, long deadline)
     {
         if (keys.Descending) return null;
         var (span, limit) = (keys.Span, Math.Max(values, DeletedRuns.LongestRun));
@@ -106,7 +106,7 @@ internal sealed class QuorumScan(ClusterContext cluster)
         {
             ConfigurationEpoch = cluster.Terms.ConfigurationEpoch,
         };
-        var pages = await Majority.AskAsync(cluster, ask, reply => (reply as PeerReply.Scan)?.Keys, cluster.Deadline);
+        var pages = await Majority.AskAsync(cluster, ask, reply => (reply as PeerReply.Scan)?.Keys, deadline);
         Key[] skipped =
             first.Text is not null && (keys.ShowsSystem || Key.TryCreate(first.Text, out _, out _)) ? [first] : [];
         return pages?.Select(page => new PeerReply.Rows(

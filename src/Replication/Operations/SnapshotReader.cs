@@ -35,7 +35,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
             (cursor, var problem) = await CutAsync(cancellation);
             if (cursor is null) return problem is null ? NoMajority : new SnapshotPage.Failed(problem);
         }
-        else if (!cluster.MayPropose() || !cluster.ReachesMajority)
+        else if (!await MayServeAsync())
         {
             return NoMajority; // the snapshots may still be read from another node
         }
@@ -48,6 +48,9 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         if (next is not null && page.IsBusy) await YieldAsync(cluster.Time.GetElapsedTime(began), cancellation);
         return new SnapshotPage.Read(page.Entries, new(next?.ToString(), page.HighestRevision, page.Disputed));
     }
+
+    private async Task<bool> MayServeAsync() =>
+        cluster.MayPropose() && (cluster.ReachesMajority || await cluster.AwaitMajorityAsync(cluster.Deadline));
 
     /// <summary>A cursor comes from a client: it can only narrow what the prefix allows.</summary>
     private static KeySelection SelectionOf(string prefix, SnapshotCursor cursor)
@@ -74,7 +77,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         for (var deadline = cluster.Deadline; ; await cluster.PauseAsync(RetryPause, cancellation))
         {
             cancellation.ThrowIfCancellationRequested();
-            if (!cluster.MayPropose() || cluster.LacksMajority) return default;
+            if (!await MayServeAsync()) return default;
             var (start, problem) = await TryCutAsync();
             // A cluster of new programs raises its level within moments; otherwise waiting is of no use.
             var isOld = cluster.Level() < FeatureLevel.Snapshots && !cluster.Links.All(link => link.TakesPages);

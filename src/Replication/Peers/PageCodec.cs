@@ -51,16 +51,29 @@ internal static class PageCodec
         return new(epoch, rows, end, highest) { IsBusy = isBusy };
     }
 
+    public static void Write(ByteWriter to, PeerRequest.Count request)
+    {
+        ListingCodec.Write(to, request.Keys);
+        to.Number(request.Values);
+    }
+
+    public static PeerRequest.Count ReadCountRequest(ref ByteReader from) =>
+        new(ListingCodec.ReadSelection(ref from), (int)Math.Clamp(from.Number(), 1, PeerRequest.Count.MaxValues));
+
     public static void Write(ByteWriter to, PeerReply.Count reply)
     {
         to.UInt32((uint)reply.Values);
         to.UInt64((ulong)(reply.Hash >> 64));
         to.UInt64((ulong)reply.Hash);
         ListingCodec.Write(to, reply.Others);
+        ListingCodec.WriteBound(to, reply.Last);
     }
 
     public static PeerReply.Count ReadCount(ref ByteReader from) =>
-        new((int)from.UInt32(), new(from.UInt64(), from.UInt64()), ListingCodec.ReadRows(ref from));
+        new((int)from.UInt32(), new(from.UInt64(), from.UInt64()), ListingCodec.ReadRows(ref from))
+        {
+            Last = ListingCodec.ReadBound(ref from),
+        };
 
     public static void Write(ByteWriter to, PeerRequest.Cut request)
     {

@@ -140,7 +140,7 @@ internal static class PeerCodec
                 break;
             case PeerRequest.Count m:
                 to.Byte((byte)Kind.Count);
-                ListingCodec.Write(to, m.Keys);
+                PageCodec.Write(to, m);
                 break;
             case PeerRequest.Cut m:
                 to.Byte((byte)Kind.Cut);
@@ -205,10 +205,7 @@ internal static class PeerCodec
             },
             Kind.Page => PageCodec.ReadRequest(ref from) with { ConfigurationEpoch = configuration },
             Kind.Cut => PageCodec.ReadCut(ref from) with { ConfigurationEpoch = configuration },
-            Kind.Count => new PeerRequest.Count(ListingCodec.ReadSelection(ref from))
-            {
-                ConfigurationEpoch = configuration,
-            },
+            Kind.Count => PageCodec.ReadCountRequest(ref from) with { ConfigurationEpoch = configuration },
             Kind.Release => new PeerRequest.Release(from.Number()),
             Kind.Entries => new PeerRequest.Entries(ListingCodec.ReadKeys(ref from))
             {

@@ -60,7 +60,7 @@ public abstract record PeerReply
     /// <param name="Others">The rows without a value or with a lock, and how far the scan has come.</param>
     internal sealed record Count(int Values, UInt128 Hash, Rows Others) : PeerReply
     {
-        /// <summary>The last key that has a value. It is not encoded.</summary>
+        /// <summary>The last key that has a value.</summary>
         public string? Last { get; init; }
     }
 

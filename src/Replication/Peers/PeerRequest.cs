@@ -59,7 +59,12 @@ public abstract record PeerRequest
     }
 
     /// <summary>Asks for a digest of the next keys that have a value, in ascending order (rule R88).</summary>
-    internal sealed record Count(KeySelection Keys) : PeerRequest;
+    /// <param name="Values">The most that it covers.</param>
+    internal sealed record Count(KeySelection Keys, int Values) : PeerRequest
+    {
+        /// <summary>Some ten milliseconds of work.</summary>
+        public const int MaxValues = 16 * Limits.PageKeys;
+    }
 
     /// <summary>Asks for a snapshot that shares an instant with those of the rest of the chain (rule R79).</summary>
     /// <param name="Id">Positive.</param>

@@ -55,7 +55,7 @@ internal static class ReplicaRequestHandler
                 reply(replica.Snapshots.Read(m));
                 break;
             case PeerRequest.Count m:
-                reply(Page(replica, m, store => ReplicaScan.Count(keys => Rows(store, replica.Runs, keys), m.Keys)));
+                reply(Page(replica, m, store => ReplicaScan.Count(keys => Rows(store, replica.Runs, keys), m)));
                 break;
             case PeerRequest.Release m:
                 replica.Snapshots.Release(m.Id);

@@ -13,9 +13,6 @@ internal static class ReplicaScan
     /// <summary>Seeks in one answer: a range may alternate between runs and gaps without any row.</summary>
     private const int MaxSeeks = 512;
 
-    /// <summary>Keys with a value in one answer to a count: some ten milliseconds of work.</summary>
-    internal const int CountedKeys = 16 * Limits.PageKeys;
-
     /// <summary>Pages end early where they pass many runs.</summary>
     private const int MaxCountedPages = 32;
 
@@ -53,14 +50,15 @@ internal static class ReplicaScan
 
     /// <summary>Replicas with the same values stop at the same key, unless one has many other rows.</summary>
     /// <param name="scan">Answers as <see cref="Rows"/> does.</param>
-    public static PeerReply.Count Count(Func<PeerRequest.Rows, PeerReply.Rows> scan, KeySelection keys)
+    public static PeerReply.Count Count(Func<PeerRequest.Rows, PeerReply.Rows> scan, PeerRequest.Count request)
     {
+        var (keys, most) = request;
         var (names, others) = (new ByteWriter(64 * 1024), new List<ScannedKey>());
         using var digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var (values, last) = (0, (string?)null);
         for (var pages = 1; ; pages++)
         {
-            var page = scan(new(keys, Math.Min(Limits.PageKeys, CountedKeys - values)));
+            var page = scan(new(keys, Math.Min(Limits.PageKeys, most - values)));
             var end = page.End;
             names.Clear();
             foreach (var row in page.Keys)
@@ -73,7 +71,7 @@ internal static class ReplicaScan
                 break;
             }
             digest.AppendData(names.Written);
-            if (end is null || values == CountedKeys || others.Count == Limits.PageKeys || pages == MaxCountedPages)
+            if (end is null || values == most || others.Count == Limits.PageKeys || pages == MaxCountedPages)
             {
                 var hash = BinaryPrimitives.ReadUInt128LittleEndian(digest.GetHashAndReset());
                 return new(values, hash, new(page.Epoch, others, end)) { Last = last };

@@ -154,7 +154,7 @@ public sealed class KeyListerTests
     public async Task Without_a_majority_the_listing_says_so()
     {
         _bench.Links[1].IsReachable = _bench.Links[2].IsReachable = false;
-        Assert.NotNull((await ListAsync("", null, 10)).Error);
+        Assert.NotNull((await _bench.PassUntilAsync(ListAsync("", null, 10))).Error);
     }
 
     [Fact]

@@ -73,7 +73,7 @@ public sealed class GoldenTests
         },
         { new PeerRequest.Cut(7, new(0b1100)), "29" + "07" + "0C000000" },
         { new PeerRequest.Release(7), "2A" + "07" },
-        { new PeerRequest.Count(new(new("a", null), false, false)), "2B" + "0161" + "00" + "0000" },
+        { new PeerRequest.Count(new(new("a", null), false, false), 5), "2B" + "0161" + "00" + "0000" + "05" },
         { new PeerRequest.Ballots([Name, Z]), "17" + "02" + KeyHex + "017A" },
         { new PeerRequest.Next(new(new("", null), false, true)), "18" + "00" + "00" + "0001" },
         {
@@ -117,8 +117,8 @@ public sealed class GoldenTests
         },
         { new PeerReply.Snapshot("z"), "29" + "017A" },
         {
-            new PeerReply.Count(2, new(4, 5), new(3, [new(Z, false)], null)),
-            "2B" + "02000000" + "0400000000000000" + "0500000000000000" + "03" + "00" + "01" + "017A00"
+            new PeerReply.Count(2, new(4, 5), new(3, [new(Z, false)], null)) { Last = "a" },
+            "2B" + "02000000" + "0400000000000000" + "0500000000000000" + "03" + "00" + "01" + "017A00" + "010161"
         },
         { new PeerReply.Ballots(3, [new(Second, true), default]), "17" + "03" + "02" + BallotHex + "01" + "0000" },
         { new PeerReply.Entries([new(default, null)]), "1F" + "01" + "00" },

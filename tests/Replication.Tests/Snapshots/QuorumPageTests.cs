@@ -1,6 +1,5 @@
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;
 using OrleansKv.Storage;
 using OrleansKv.TestKit.Stores;
@@ -85,7 +84,7 @@ public sealed class QuorumPageTests
         Everywhere("k", "proven");
         _bench.Links[silent].Holds = true;
         var listing = ListAsync();
-        _bench.Pass(_bench.Cluster.Timing.Hedge);
+        _bench.Pass(_bench.Cluster.Timing.Round / 4);
         Assert.Equal(["k=proven"], await listing);
     }
 
@@ -127,11 +126,11 @@ public sealed class QuorumPageTests
     /// <summary>A key that is read by itself counts.</summary>
     [Theory]
     [InlineData(false, 2)]
-    [InlineData(true, 18)]
+    [InlineData(true, 8)]
     public async Task A_count_names_keys_only_where_the_replicas_differ(bool differs, int mostScans)
     {
         _bench.Links[2].IsReachable = false;
-        foreach (var store in new[] { A, B }) store.PutAll(Samples.Keys(ReplicaScan.CountedKeys + 5), 1, "x");
+        foreach (var store in new[] { A, B }) store.PutAll(Samples.Keys(PeerRequest.Count.MaxValues + 5), 1, "x");
         Everywhere("deleted", null);
         Everywhere("locked", null);
         foreach (var store in new[] { A, B }) store.Lock("locked", new(Bench.A, 0, 1));
@@ -141,8 +140,68 @@ public sealed class QuorumPageTests
             B.Accept("b", ballot: 1, "as many keys, but others");
         }
         var page = await _lister.RunAsync(new("", null, 1) { Mode = ListMode.Count }, default);
-        Assert.Equal((ReplicaScan.CountedKeys + 6L + (differs ? 2 : 0), null), (page.Count, page.Cursor));
+        Assert.Equal((PeerRequest.Count.MaxValues + 6L + (differs ? 2 : 0), null), (page.Count, page.Cursor));
         Assert.InRange(_bench.Links[1].Requests.Count(request => request is not PeerRequest.Ballots), 2, mostScans);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task The_two_other_replicas_prove_a_page_and_a_count_if_one_lags(int lagging)
+    {
+        const int Keys = 2 * QuorumPage.FewKeys;
+        for (var i = 0; i < Keys; i++)
+        {
+            Everywhere($"changed{i:d2}", "old");
+            Everywhere($"deleted{i:d2}", "old");
+            foreach (var link in _bench.Links.Where(link => link != _bench.Links[lagging]))
+            {
+                link.Store.Accept($"changed{i:d2}", ballot: 2, "proven");
+                link.Store.Accept($"created{i:d2}", ballot: 2, "proven");
+                link.Store.Accept($"deleted{i:d2}", ballot: 2, null);
+            }
+        }
+        Assert.Equal(Enumerable.Repeat("proven", 2 * Keys), (await ListAsync()).Select(shown => shown.Split('=')[1]));
+        _bench.Forget();
+        var count = await _lister.RunAsync(new("c", null, 1) { Mode = ListMode.Count }, default);
+        Assert.Equal(2 * Keys, count.Count);
+        Assert.All(_bench.Links.SelectMany(link => link.Requests), ask => Assert.IsType<PeerRequest.Count>(ask));
+    }
+
+    [Fact]
+    public async Task Three_different_ballots_prove_nothing()
+    {
+        for (var i = 0; i <= QuorumPage.FewKeys; i++)
+            foreach (var link in _bench.Links)
+                link.Store.Accept($"k{i}", ballot: link.Node.Number, "not chosen");
+        Assert.Equal(QuorumPage.FewKeys + 1, (await ListAsync()).Count(shown => shown.Split('=')[1] == "read"));
+    }
+
+    /// <summary>This node learns of a new configuration only when it meets its peers again.</summary>
+    [Theory]
+    [InlineData(ListMode.Keys, true)]
+    [InlineData(ListMode.Keys, false)]
+    [InlineData(ListMode.Count, true)]
+    [InlineData(ListMode.Count, false)]
+    public async Task A_page_waits_for_peers_that_have_switched_to_other_voters(ListMode mode, bool isConnected)
+    {
+        Everywhere("k", "x");
+        var refused = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        foreach (var peer in _bench.Links.Skip(1))
+        {
+            peer.IsReachable = isConnected;
+            peer.Instead = request =>
+            {
+                if (request is PeerRequest.Rows && peer == _bench.Links[^1]) refused.TrySetResult();
+                return new PeerReply.Unreachable("another configuration");
+            };
+        }
+        var listing = _lister.RunAsync(new("", null, 10) { Mode = mode }, default).AsTask();
+        await refused.Task.Soon();
+        foreach (var peer in _bench.Links.Skip(1)) (peer.IsReachable, peer.Instead) = (true, null);
+        var page = await _bench.PassUntilAsync(listing);
+        Assert.Equal((1, null), (page.Count, page.Error));
     }
 
     [Fact]

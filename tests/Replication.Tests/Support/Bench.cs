@@ -51,6 +51,17 @@ internal sealed class Bench : ITermSource
 
     public void Pass(int milliseconds) => Time.Advance(TimeSpan.FromMilliseconds(milliseconds));
 
+    /// <summary>Moves the clock, in short steps, until the task has ended.</summary>
+    public async Task<T> PassUntilAsync<T>(Task<T> task)
+    {
+        await Poll.UntilAsync("it has ended", () =>
+        {
+            Pass(10);
+            return task.IsCompleted;
+        });
+        return await task;
+    }
+
     /// <summary>Node A has the clock of the test.</summary>
     /// <param name="leads">Milliseconds by which B, C and so on are ahead of it; null: nothing is known.</param>
     public void SetClocks(params long?[] leads)

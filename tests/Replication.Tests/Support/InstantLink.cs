@@ -71,7 +71,7 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
         PeerRequest.Scan m => new PeerReply.Scan(Store.Scan(m.Prefix, m.After, m.Limit)),
         PeerRequest.Rows m => ReplicaScan.Rows(Store, new(), m),
         PeerRequest.Page m => ReplicaPage.Read(Store, Store.Level, new(), m),
-        PeerRequest.Count m => ReplicaScan.Count(rows => ReplicaScan.Rows(Store, new(), rows), m.Keys),
+        PeerRequest.Count m => ReplicaScan.Count(rows => ReplicaScan.Rows(Store, new(), rows), m),
         PeerRequest.Ballots m => ReplicaScan.Ballots(Store, m.Keys),
         _ => throw new InvalidOperationException(),
     };

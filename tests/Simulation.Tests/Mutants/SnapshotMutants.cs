@@ -38,12 +38,12 @@ internal static class SnapshotMutants
     private static IEnumerable<Mutant> OfPages =>
     [
         new("a page believes its own replica", 300, new Edit(
-            typeof(QuorumPage), "Judge", "isProven &= row.Accepted == own.Accepted;", ""))
+            typeof(QuorumPage), "Judge", "if (!quorum.IsMet(same)) continue;", ""))
         {
             Theme = "pages",
         },
         new("a page believes the highest ballot", 1000, new Edit(
-            typeof(QuorumPage), "Judge", "row.Accepted == own.Accepted", "row.Accepted <= own.Accepted"))
+            typeof(QuorumPage), "Judge", "rows[i].Accepted == row.Accepted", "rows[i].Accepted <= row.Accepted"))
         {
             Theme = "pages",
         },
