@@ -13,5 +13,10 @@ storage:
   class: "" # that of the cluster
 resources: {} # those of the manifest
 
+# A backup that a new cluster begins with (docs/backup.md). It never replaces data, so it can stay in place.
+restore:
+  file: "" # its path in the volume, readable by user or group 1654
+  volume: {} # one that all pods can mount, such as persistentVolumeClaim: {claimName: backups}
+
 # Options of the nodes (docs/configuration.md), such as ORLEANSKV_LOG__FORMAT: json
 options: {}

@@ -24,6 +24,15 @@
 {{- $_ := set $volume.secret "secretName" $.Values.secret }}
 {{- end }}
 {{- end }}
+{{- with .Values.restore }}
+{{- if ne (empty .file) (empty .volume) }}
+{{- fail "restore needs both values: restore.volume, and the path of the backup in it as restore.file" }}
+{{- else if .file }}
+{{- $_ := set $pod.spec "volumes" (append $pod.spec.volumes (merge (dict "name" "restore") .volume)) }}
+{{- $_ := set $node "volumeMounts" (append $node.volumeMounts (dict "name" "restore" "mountPath" "/restore" "readOnly" true)) }}
+{{- $_ := set $node "env" (append $node.env (dict "name" "ORLEANSKV_RESTORE" "value" (clean (printf "/restore/%s" .file)))) }}
+{{- end }}
+{{- end }}
 {{- /* Running pods learn other nodes from the file. For any other change of it, they need an update. */ -}}
 {{- $_ := set $pod.metadata "annotations" (dict "orleanskv/config" (omit $config "nodes" | toJson | sha256sum)) }}
 {{- $disk := (first $nodes.spec.volumeClaimTemplates).spec }}

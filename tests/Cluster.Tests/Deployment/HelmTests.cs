@@ -55,6 +55,20 @@ public sealed class HelmTests
         Assert.Contains("replicas is 8: use 1 to 7", refused.Error);
     }
 
+    [HelmFact]
+    public async Task Restore_mounts_the_volume_of_a_backup_and_names_the_file_to_the_nodes()
+    {
+        string[] file = ["--set", "restore.file=daily/kv.backup"];
+        var all = await RenderAsync([.. file, "--set", "restore.volume.persistentVolumeClaim.claimName=backups"]);
+        var pod = all.OfType<V1StatefulSet>().Single().Spec.Template.Spec;
+        var volume = pod.Volumes.Single(v => v.PersistentVolumeClaim?.ClaimName == "backups");
+        var mount = pod.Containers.Single().VolumeMounts.Single(m => m.Name == volume.Name);
+        var option = pod.Containers.Single().Env.Single(e => e.Name == "ORLEANSKV_RESTORE");
+        Assert.Equal(($"{mount.MountPath}/daily/kv.backup", true), (option.Value, mount.ReadOnlyProperty));
+        var refused = await ProgramRun.EndAsync(new("helm", ["template", "kv", Chart, .. file]));
+        Assert.Contains("restore needs both values", refused.Error);
+    }
+
     private static async Task<List<object>> RenderAsync(params string[] options)
     {
         var run = await ProgramRun.EndAsync(new("helm", ["template", "kv", Chart, .. options]));
