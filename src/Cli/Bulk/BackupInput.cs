@@ -1,7 +1,6 @@
 using OrleansKv.Backups;
-using OrleansKv.Cli.Bulk;
 
-namespace OrleansKv.Cli.Backups;
+namespace OrleansKv.Cli.Bulk;
 
 /// <summary>The backup that a command was given.</summary>
 internal static class BackupInput

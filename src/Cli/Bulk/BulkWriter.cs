@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -15,6 +16,7 @@ internal static class BulkWriter
 
     public static void Write(IBufferWriter<byte> output, JsonElement entry)
     {
+        if (TryCopy(output, entry)) return;
         using (var writer = new Utf8JsonWriter(output, Writing))
         {
             writer.WriteStartObject();
@@ -25,6 +27,23 @@ internal static class BulkWriter
             writer.WriteEndObject();
         }
         output.Write("\n"u8);
+    }
+
+    /// <summary>Most entries are one line of JSON that never expires, and are listed as they are exported.</summary>
+    private static bool TryCopy(IBufferWriter<byte> output, JsonElement entry)
+    {
+        var key = JsonMarshal.GetRawUtf8Value(entry.GetProperty("key"u8));
+        var value = JsonMarshal.GetRawUtf8Value(entry.GetProperty("value"u8));
+        if (key.Contains((byte)'\\') || value.ContainsAny("\r\n"u8)
+            || !entry.TryGetProperty("contentType"u8, out var type) || !type.ValueEquals("application/json"u8)
+            || entry.TryGetProperty("encoding"u8, out _) || entry.TryGetProperty("expiresAt"u8, out _))
+            return false;
+        output.Write("{\"key\":"u8);
+        output.Write(key);
+        output.Write(",\"value\":"u8);
+        output.Write(value);
+        output.Write("}\n"u8);
+        return true;
     }
 
     /// <summary>

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OrleansKv.Cli.Backups;
+using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Http;
 using static OrleansKv.Cli.Commands.ClientOptions;

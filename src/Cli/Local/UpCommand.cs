@@ -1,5 +1,5 @@
 using OrleansKv.Backups;
-using OrleansKv.Cli.Backups;
+using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Clusters;
 using OrleansKv.Client.Retrying;
 
