@@ -101,7 +101,9 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
     [Fact]
     public async Task A_backup_by_a_call_is_restored_before_a_startup_task_runs_and_only_once()
     {
-        var (first, key, file) = (Build(0, 1), $"{Guid.NewGuid()}", _folder["shop.backup"]);
+        var (key, file) = ($"{Guid.NewGuid()}", _folder["shop.backup"]);
+        var first = Build(0, 1, more: builder =>
+            builder.Configure<ReminderOptions>(o => o.MinimumReminderPeriod = TimeSpan.FromSeconds(0.1)));
         var backups = first.Services.GetRequiredService<IOrleansKvBackups>();
         await Assert.ThrowsAsync<InvalidOperationException>(() => backups.WriteFileAsync(file));
         await first.StartAsync().Soon();
@@ -109,6 +111,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         var large = new byte[1_000_000];
         new Random(1).NextBytes(large);
         await Savings(first, key).AddAsync(7, Convert.ToBase64String(large));
+        await Savings(first, key).RemindAsync();
         await using (var stream = File.Create(file)) await backups.WriteAsync(stream);
         await first.StopAsync().Soon();
 
@@ -117,11 +120,12 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         Assert.Contains("no keys of the application other, which would start empty. It has: shop.", error.Message);
         foreach (var expected in new[] { 8, 9 })
         {
-            var seen = 0L;
+            var (seen, fired) = (0L, SavingsGrain.Reminded.Count(key.Equals));
             var silo = Build(0, 1, Restoring, more: builder => builder.AddStartupTask(async (services, _) =>
                 seen = await services.GetRequiredService<IGrainFactory>().GetGrain<ISavingsGrain>(key).AddAsync(1)));
             await silo.StartAsync().Soon();
             Assert.Equal(expected, seen);
+            await Poll.UntilAsync("the reminder fires", () => SavingsGrain.Reminded.Count(key.Equals) > fired);
             await silo.StopAsync().Soon();
         }
 
