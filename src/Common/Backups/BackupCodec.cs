@@ -5,7 +5,7 @@ using System.Text;
 namespace OrleansKv.Backups;
 
 /// <summary>
-/// Records as bytes, the same in a file and over HTTP: length, CRC-32C, content. docs/backup.md has the tables.
+/// Records as bytes, the same in a file and over HTTP: length, CRC-32C, content. FORMAT.md has the tables.
 /// </summary>
 public static class BackupCodec
 {

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 
 namespace OrleansKv.Backups;
 
-/// <summary>The first bytes of a backup file: what it holds, and the digest of the rest. docs/backup.md.</summary>
+/// <summary>The first bytes of a backup file: what it holds, and the digest of the rest. FORMAT.md.</summary>
 /// <param name="Digest">SHA-256 of everything after the header.</param>
 public sealed record BackupHeader(
     Guid ClusterId, DateTimeOffset Started, DateTimeOffset Ended, BackupTotals Totals, ReadOnlyMemory<byte> Digest)

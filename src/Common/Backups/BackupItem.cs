@@ -1,6 +1,6 @@
 namespace OrleansKv.Backups;
 
-/// <summary>What a stream of records consists of: docs/backup.md has the bytes.</summary>
+/// <summary>What a stream of records consists of: FORMAT.md has the bytes.</summary>
 public abstract record BackupItem
 {
     private BackupItem()
