@@ -65,6 +65,9 @@ public sealed class StoreEngine(
     /// <inheritdoc cref="INodeStore.HasTransactions"/>
     public bool HasTransactions => store.HasTransactions;
 
+    /// <inheritdoc cref="INodeStore.Grace"/>
+    public TimeSpan Grace => store.Grace;
+
     /// <summary>
     /// Checks the grant for every key and the limits of a transaction. Its decision has to check the values that it
     /// writes: Transactions and DraftTransaction do.

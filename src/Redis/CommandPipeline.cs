@@ -147,7 +147,7 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity) : I
         if (!_isBatchOpen) return;
         _replies.Writer.TryWrite(null);
         _isBatchOpen = false;
-        Ordered.Start();
+        _ = Ordered.StartAsync();
     }
 
     public void Complete()

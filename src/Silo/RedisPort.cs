@@ -40,7 +40,6 @@ internal static class RedisPort
             ConnectionLimit.ActivityOf)
         {
             Address = new(name.Trim('[', ']'), redis.Port),
-            AbsenceHolds = TimeSpan.FromMilliseconds(setup.Options.Timing.Grace / 2),
             OrdersByKey = ordersByKey,
         };
         var refused = new RefusedCommands(setup.Logs);

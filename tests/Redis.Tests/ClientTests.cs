@@ -103,7 +103,10 @@ public sealed class ClientTests : RespTest
         Assert.Equal("2\nf 2", await RunAsync("INCR a\nHGETALL b\n", "-3"));
     }
 
-    [NodeFact("redis", "ioredis", "keyv", "@keyv/redis", "rate-limiter-flexible", "redlock")]
+    [NodeFact(
+        "redis", "ioredis", "keyv", "@keyv/redis", "rate-limiter-flexible", "redlock", "connect-redis",
+        "express-session", "rate-limit-redis", "express-rate-limit", "redis-semaphore", "socket.io",
+        "@socket.io/redis-adapter")]
     public Task The_libraries_for_Node_work() => RunAsync("node", "node.js");
 
     [PythonFact("redis", "django", "django_redis", "flask_limiter")]

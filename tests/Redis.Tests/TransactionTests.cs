@@ -81,7 +81,8 @@ public sealed class TransactionTests : RespTest
     [Fact]
     public async Task Beyond_the_limits_of_a_transaction_older_commands_take_their_keys_one_by_one()
     {
-        var client = await NewClientAsync();
+        var node = await StartAsync(_store, _time);
+        var client = await ConnectAsync(node);
         var (keys, half) = (string.Join(' ', Many(200, i => $"k{i}")), new string('x', 600_000));
         Assert.Equal("+OK", await client.AskAsync("MSET " + string.Join(' ', Many(200, i => $"k{i} v"))));
         Assert.Equal(":200 | :200", await client.AskAsync($"EXISTS {keys}", $"DEL {keys}"));
@@ -90,12 +91,57 @@ public sealed class TransactionTests : RespTest
         Assert.Matches(@"^-ERR A transaction may write at most .* \| \+OK$", await client.ReadAsync(2));
         _store.BeforeTransaction = _ => new WriteResult.InsufficientStorage("");
         Assert.Equal(":2", await client.AskAsync("DEL a b"));
+        Assert.Equal([("DEL", 2), ("EXISTS", 1), ("MSET", 2)], node.Refused.Splits.Select(Pair).Order());
+
+        static (string, long) Pair(KeyValuePair<string, long> one) => (one.Key, one.Value);
+    }
+
+    [Theory]
+    [InlineData(1000, 1)]
+    [InlineData(30, 100_000)]
+    public async Task A_transaction_beyond_the_limits_runs_in_order_as_a_pipeline_and_is_counted(int keys, int bytes)
+    {
+        var node = await StartAsync(_store, _time);
+        var client = await ConnectAsync(node);
+        var sets = Many(keys, i => RespClient.Frame("SET", $"k{i}", new('x', bytes)) + "INCR n\r\n");
+        foreach (var before in new[] { 0, keys })
+        {
+            await client.SendAsync($"MULTI\r\n{string.Concat(sets)}SELECT 1\r\nLPOP n\r\nEXEC\r\n");
+            await client.ReadAsync((2 * keys) + 3);
+            Assert.Matches(
+                $@"^\*\d+ {string.Join(' ', Many(keys, i => $@"\+OK :{before + i + 1}"))} -ERR SELECT .* -WRONGTYPE",
+                await client.ReadAsync());
+        }
+        Assert.Equal($":{keys + 1}", await client.AskAsync("DBSIZE"));
+        Assert.Equal(2, node.Refused.Splits["MULTI"]);
+        Assert.Single(Refusals.Errors, line => line.Contains("not atomic"));
     }
 
     [Fact]
-    public async Task A_transaction_beyond_the_limits_changes_nothing() => Assert.Matches(
-        @"\| -EXECABORT .* at most 128 keys.* \| :0$",
-        await (await NewClientAsync()).AskAsync(["MULTI", .. Many(129, i => $"SET k{i} v"), "EXEC", "DBSIZE"]));
+    public async Task A_transaction_beyond_the_limits_stops_at_a_failure_and_says_how_far_it_got()
+    {
+        _store.BeforeTransaction = plan => Noted(plan, _plans.Count == 1 ? new WriteResult.Unknown("") : null);
+        var client = await NewClientAsync();
+        await client.AskAsync(["MULTI", .. Many(300, i => $"SET k{i} v")]);
+        Assert.Matches(
+            @"^-UNKNOWN .* The first 128 of its 300 commands were carried out.* \| :128$",
+            await client.AskAsync("EXEC", "DBSIZE"));
+    }
+
+    [Fact]
+    public async Task A_transaction_beyond_the_limits_has_the_same_limit_on_its_reply()
+    {
+        Limits.MaxBatchAnswerBytes = 2 << 20;
+        var client = await NewClientAsync();
+        await client.AskAsync("SETRANGE large 100000 x");
+        await client.AskAsync(["MULTI", .. Many(200, i => $"MGET k{i} large")]);
+        Assert.StartsWith("-ERR the reply would be larger", await client.AskAsync("EXEC"));
+    }
+
+    [Fact]
+    public async Task A_transaction_beyond_the_limits_that_watches_keys_changes_nothing() => Assert.Matches(
+        @"\| -EXECABORT .* at most 128 keys.* \| :0$", await (await NewClientAsync()).AskAsync(
+            ["WATCH k0", "MULTI", .. Many(129, i => $"SET k{i} v"), "EXEC", "DBSIZE"]));
 
     [Fact]
     public async Task A_watch_sees_a_change_through_another_node_and_of_an_unknown_key_ends_in_time()

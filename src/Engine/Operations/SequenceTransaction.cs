@@ -129,7 +129,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     private WriteResult? Earlier(Push push, KeyState key)
     {
         if (key.Receipt is not { Bytes: { Length: sizeof(long) + sizeof(uint) } receipt })
-            return push.Put.RepeatAge > TimeSpan.Zero && push.Put.RepeatAge >= engine.Store.Grace - push.Waited
+            return push.Put.RepeatAge > TimeSpan.Zero && push.Put.RepeatAge >= engine.Grace - push.Waited
                 ? OutcomeTable.Forgotten
                 : null;
         var fingerprint = BinaryPrimitives.ReadUInt32BigEndian(receipt.Span[sizeof(long)..]);

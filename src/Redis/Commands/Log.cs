@@ -16,4 +16,9 @@ internal static partial class Log
         "The Redis port refused {Command} from {Address} ({Library}), and the client may ignore that: see"
         + " docs/redis.md. Further refusals of it are only counted")]
     public static partial void Refused(ILogger log, string command, IPAddress? address, string library);
+
+    [LoggerMessage(283, LogLevel.Warning,
+        "The Redis port carried out {Command} from {Address} ({Library}) in several steps, because it could not be one"
+        + " transaction. It was not atomic: see docs/redis.md, Transactions. Further cases are only counted")]
+    public static partial void Split(ILogger log, string command, IPAddress? address, string library);
 }

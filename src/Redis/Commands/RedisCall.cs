@@ -27,6 +27,9 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
 
     public int Count => arguments.Length;
 
+    /// <summary>Of its arguments; for an EXEC, of its commands.</summary>
+    public long Bytes => Queued?.Bytes ?? arguments.Sum(argument => (long)argument.Length);
+
     /// <summary>Set by <see cref="Check"/>.</summary>
     public Key[] Keys { get; private set; } = [];
 

@@ -18,9 +18,6 @@ public sealed record RedisHosting(Func<long> Now, Func<ConnectionContext, Action
     /// <summary>Where clients reach this port; null: a Sentinel cannot name this node.</summary>
     public DnsEndPoint? Address { get; init; }
 
-    /// <summary>How long a watched key that is still unknown cannot have been written and erased meanwhile.</summary>
-    public TimeSpan AbsenceHolds { get; init; } = TimeSpan.FromMinutes(5);
-
     /// <summary>Of a new connection: only its commands on the same key keep their order.</summary>
     public bool OrdersByKey { get; init; }
 }

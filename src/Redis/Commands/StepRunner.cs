@@ -10,7 +10,8 @@ internal static class StepRunner
     public static ValueTask<RespReply> RunAsync(RedisCall call) => call.Command switch
     {
         { Step: { } step, Combine: null } => RunAsync(call, 0, step(call, 0)),
-        { Combine: not null } when call.Keys.Length == 1 || !call.Node.Engine.HasTransactions => RunEachAsync(call),
+        { Combine: not null } when call.Keys.Length == 1 => RunEachAsync(call),
+        { Combine: not null } when !call.Node.Engine.HasTransactions => SplitAsync(call),
         _ => RunTogetherAsync(call),
     };
 
@@ -30,13 +31,21 @@ internal static class StepRunner
         // A full disk takes no locks, and deleting is the way out.
         if (call.Command.Combine is not null
             && (tooLarge is not null || ended.Value is WriteResult.InsufficientStorage))
-            return await RunEachAsync(call);
+            return await SplitAsync(call);
+        if (tooLarge is not null && call.Queued is { Watched.Count: 0 })
+            return await new SplitTransaction(call).RunAsync();
         if (tooLarge is not null)
             throw call.Queued is not null
-                ? TransactionState.TooLarge(tooLarge)
+                ? TransactionState.TooLarge($"{tooLarge} With WATCH it must be atomic.")
                 : new($"ERR {tooLarge}") { Refused = $"{call.Command.Name.ToUpperInvariant()} beyond its limits" };
         Checked(ended);
         return run.Postponed ?? run.Replies[0];
+    }
+
+    private static ValueTask<RespReply> SplitAsync(RedisCall call)
+    {
+        call.Node.Refused.NoteSplit(call.Command.Name.ToUpperInvariant(), call.Session);
+        return RunEachAsync(call);
     }
 
     private static ValueTask<RespReply> RunAsync(RedisCall call, int index, KeyStep step) =>

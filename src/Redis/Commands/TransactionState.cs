@@ -128,9 +128,10 @@ internal sealed class TransactionState(RedisNode node)
             return call.Afford(RespReply.Array(replies));
         });
 
+        // After the grace, a key that is still unknown may have been written, deleted and erased.
         bool HasChanged((Key Key, KeyVersion Version) stored) => queued.Watched.TryGetValue(stored.Key, out var watched)
             && (watched.Version != stored.Version || (watched.Version.Revision == 0
-                && call.Node.Time.GetElapsedTime(watched.Since) >= call.Node.Hosting.AbsenceHolds));
+                && call.Node.Time.GetElapsedTime(watched.Since) >= call.Node.Engine.Grace / 2));
     }
 
     private static async Task<KeyVersion> VersionAsync(RedisCall call, Key key) =>

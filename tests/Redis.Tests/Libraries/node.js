@@ -7,6 +7,11 @@ const { Keyv } = require('keyv');
 const KeyvRedis = require('@keyv/redis').default;
 const { RateLimiterRedis } = require('rate-limiter-flexible');
 const Redlock = require('redlock');
+const { RedisStore: SessionStore } = require('connect-redis');
+const { RedisStore: LimitStore } = require('rate-limit-redis');
+const { Mutex, Semaphore } = require('redis-semaphore');
+const { Server } = require('socket.io');
+const { createAdapter } = require('@socket.io/redis-adapter');
 
 const urls = process.argv.slice(2).map(address => `redis://${address}/1`);
 const [a, b] = urls.map(url => new Redis(url));
@@ -35,7 +40,11 @@ async function keyv() {
   const store = new Keyv(new KeyvRedis(urls[0]));
   await store.setMany([{ key: 'one', value: 1 }, { key: 'two', value: 2, ttl: 3600000 }]);
   assert.deepEqual(await store.getMany(['one', 'two']), [1, 2]);
-  await store.deleteMany(['one']);
+  const many = Array.from({ length: 300 }, (_, i) => `k${i}`); // more than a transaction takes
+  await store.setMany(many.map(key => ({ key, value: key })));
+  assert.deepEqual(await store.getMany(many), many);
+  await store.deleteMany(many);
+  assert.equal(await store.has('k299'), false);
   await store.clear();
   assert.equal(await store.has('two'), false);
 }
@@ -54,7 +63,43 @@ async function redlock() {
   await yours.lock('job', 3600000);
 }
 
+async function sessions() {
+  const store = new SessionStore({ client: await createClient({ url: urls[0] }).connect() });
+  await store.set('id', { cookie: {}, user: 'ada' });
+  await store.touch('id', { cookie: {} });
+  assert.deepEqual((await store.all()).map(session => session.user), ['ada']);
+  await store.destroy('id');
+  assert.equal(await store.length(), 0);
+}
+
+async function expressLimit() {
+  const stores = [a, b].map(client => new LimitStore({ sendCommand: (...words) => client.call(...words) }));
+  for (const store of stores) await store.init({ windowMs: 3600000 });
+  await Promise.all(Array.from({ length: 20 }, (_, i) => stores[i % 2].increment('user')));
+  assert.equal((await stores[0].get('user')).totalHits, 20);
+}
+
+async function semaphore() {
+  const how = { acquireAttemptsLimit: 1, lockTimeout: 3600000 };
+  for (const make of [client => new Mutex(client, 'm', how), client => new Semaphore(client, 's', 1, how)]) {
+    const [mine, yours] = [a, b].map(make);
+    await mine.acquire();
+    assert.equal(await yours.tryAcquire(), false);
+    await mine.release();
+    assert.equal(await yours.tryAcquire(), true);
+  }
+}
+
+async function socketIo() {
+  const subscribers = [a, b].map(client => client.duplicate());
+  const [near, far] = [a, b].map((client, i) => new Server({ adapter: createAdapter(client, subscribers[i]) }));
+  await Promise.all(subscribers.map(subscriber => subscriber.ping())); // follows their subscriptions
+  far.on('ask', answer => answer('far'));
+  assert.deepEqual(await near.serverSideEmitWithAck('ask'), ['far']);
+}
+
 (async () => {
-  for (const check of [nodeRedis, ioredis, keyv, rateLimiter, redlock]) await check();
+  const checks = [nodeRedis, ioredis, keyv, rateLimiter, redlock, sessions, expressLimit, semaphore, socketIo];
+  for (const check of checks) await check();
   process.stdout.write('done', () => process.exit());
 })();

@@ -31,6 +31,8 @@ public static class TestEngine
 
         public bool HasTransactions => store is MemoryStore;
 
+        public TimeSpan Grace => TimeSpan.FromMinutes(10);
+
         public ValueTask<WriteResult> TransactAsync(
             TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken) =>
             (store as MemoryStore)?.TransactAsync(plan) ?? store.ChangeAsync(plan.Keys[0], plan.Identity, default);

@@ -1,7 +1,6 @@
-using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Wire;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands;
 
 /// <summary>
 /// Lets the commands of a connection take effect in the order in which they were sent. A round trip for each would be
@@ -27,6 +26,7 @@ internal sealed class OrderedCommands(
     private readonly Lock _gate = new();
     private readonly List<RedisCall> _waiting = [];
     private bool _isRunning;
+    private volatile bool _isStopped;
     private int _penalty;
     private int _oneByOne;
 
@@ -36,15 +36,19 @@ internal sealed class OrderedCommands(
     }
 
     /// <summary>Called when no further command is about to be added.</summary>
-    public void Start()
+    /// <returns>If it was idle: completes when it is idle again.</returns>
+    public Task StartAsync()
     {
         lock (_gate)
         {
-            if (_isRunning || _waiting.Count == 0) return;
+            if (_isRunning || _waiting.Count == 0) return Task.CompletedTask;
             _isRunning = true;
         }
-        _ = RunAllAsync();
+        return RunAllAsync();
     }
+
+    /// <summary>No further command starts; those that wait get no reply.</summary>
+    public void Stop() => _isStopped = true;
 
     /// <summary>A transaction that watches keys is left out: it must see them as they are stored.</summary>
     private static bool MayJoin(RedisCall call, RedisCall first) =>
@@ -85,9 +89,10 @@ internal sealed class OrderedCommands(
     {
         lock (_gate)
         {
-            if (!(_isRunning = _waiting.Count > 0)) return null;
+            if (!(_isRunning = _waiting.Count > 0 && !_isStopped)) return null;
             var length = ReferenceEquals(_waiting[0].Command, ChannelCommands.Publish)
-                ? _waiting.TakeWhile(call => ReferenceEquals(call.Command, ChannelCommands.Publish)).Count()
+                ? _waiting.Take(RedisLimits.Window)
+                    .TakeWhile(call => ReferenceEquals(call.Command, ChannelCommands.Publish)).Count()
                 : _waiting.Count >= ShortestRun && _oneByOne == 0 && LengthOfRun() is >= ShortestRun and var joined
                     ? joined
                     : 1;
@@ -104,9 +109,9 @@ internal sealed class OrderedCommands(
         foreach (var (i, call) in _waiting.Index())
         {
             keys.UnionWith(call.Keys);
-            bytes += call.Writes ? ((ReplySlot)call.Slot!).RequestBytes : 0;
+            bytes += call.Writes ? call.Bytes : 0;
             if (!MayJoin(call, _waiting[0]) || keys.Count > Limits.TransactionKeys || bytes > Limits.ValueBytes / 2
-                || (call.Writes && reads >= ManyReads))
+                || (call.Writes && reads >= ManyReads) || i == RedisLimits.Window)
                 return i;
             reads = call.Writes ? 0 : reads + 1;
             if (reads == ManyReads && reads <= i) return i + 1 - reads;
