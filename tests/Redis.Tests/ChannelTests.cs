@@ -84,4 +84,18 @@ public sealed class ChannelTests : RespTest
         (b.Peer.IsSilent, a.View.Status) = (true, a.View.Status with { Ready = false });
         await Poll.UntilAsync("it names none", async () => (await client.AskAsync(ask))[0] == '-');
     }
+
+    [Fact]
+    public async Task A_sentinel_that_was_never_asked_announces_any_node_that_joins_or_stops_serving()
+    {
+        var (a, _, c, d) = (await StartAsync(), await StartAsync(), await StartAsync(), await StartAsync());
+        d.Peer.IsSilent = true;
+        var listener = await ConnectAsync(a);
+        await listener.AskAsync("SUBSCRIBE +sentinel", "SUBSCRIBE +switch-master");
+        await Poll.UntilAsync("it has seen the nodes", () => a.Peer.Rounds > 1);
+        d.Peer.IsSilent = false;
+        Assert.Contains("sentinel D kv-D 6379 @ orleanskv kv-B 6379", await listener.ReadAsync(2));
+        c.Peer.IsSilent = true;
+        Assert.Contains("orleanskv kv-C 6379 kv-B 6379", await listener.ReadAsync(2));
+    }
 }

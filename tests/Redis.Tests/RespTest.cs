@@ -121,8 +121,12 @@ public sealed class MemoryPeer(string name, List<RespNode> nodes) : IPeerMessage
     /// <summary>It answers no other node.</summary>
     public bool IsSilent { get; set; }
 
+    /// <summary>How often it has asked the others.</summary>
+    public int Rounds { get; private set; }
+
     public async Task<IReadOnlyDictionary<string, byte[]>> AskAllAsync(byte[] message)
     {
+        Rounds++;
         MemoryPeer[] others = [.. nodes.Select(node => node.Peer).Where(peer => peer != this && !peer.IsSilent)];
         var answers = await Task.WhenAll([.. others.Select(peer => peer._answer!(message))]);
         return others.Select(peer => peer.Name).Zip(answers).ToDictionary();

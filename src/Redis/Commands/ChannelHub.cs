@@ -33,6 +33,8 @@ internal sealed class ChannelHub
         peers.Answer(Topics, asked => Task.Run(() => OwnTopics(asked[0], asked[1..])));
     }
 
+    public event Action<Topic>? Subscribed;
+
     public bool HasSubscribers => Volatile.Read(ref _bytes) > 0;
 
     /// <summary>To a token, a channel is like an ordinary key of its name.</summary>
@@ -55,6 +57,7 @@ internal sealed class ChannelHub
             if (subscription.Topic.IsPattern) _patterns.Add(subscription);
             _bytes += SizeOf(subscription);
         }
+        Subscribed?.Invoke(subscription.Topic);
     }
 
     public void Remove(Subscription subscription)

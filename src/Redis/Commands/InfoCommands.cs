@@ -26,7 +26,8 @@ internal static class InfoCommands
         RedisCommand.Plain("config", -2, Config) with { NoScript = true, RunsAlone = true },
         RedisCommand.Plain("command", -1, Commands),
         RedisCommand.Plain("role", 1, _ => RespReply.Array(Bulk("master"), 0, RespReply.Array())),
-        RedisCommand.Plain("cluster", -2, _ => Error("ERR This instance has cluster support disabled")),
+        RedisCommand.Plain("cluster", -2, _ => Error("ERR This instance has cluster support disabled"))
+            with { NoScript = true },
         RedisCommand.Alone("wait", 3, Role.Read, call => new(Wait(call))),
     ];
 

@@ -7,8 +7,8 @@ using static OrleansKv.Redis.Wire.RespReply;
 namespace OrleansKv.Redis.Commands;
 
 /// <summary>
-/// The node as a Redis Sentinel: it names a node that serves, and announces when it names another. Sentinels need not
-/// agree, because every node takes writes.
+/// The node as a Redis Sentinel: it names a node that serves, and announces a switch away from any node that stops
+/// serving: its listener may have asked another Sentinel. Sentinels need not agree, because every node takes writes.
 /// </summary>
 /// <remarks>
 /// It names another node than itself whenever it can. Some clients listen to one Sentinel only, and one that is frozen
@@ -19,6 +19,7 @@ internal sealed class Sentinel : BackgroundService
     private const string Question = "serving";
     private const string Switched = "+switch-master";
     private const string Down = "+sdown";
+    private const string Joined = "+sentinel";
 
     /// <summary>Fixed, because some clients look for theirs in a list. The second is Redis' example.</summary>
     private static readonly string[] Names = ["orleanskv", "mymaster"];
@@ -35,6 +36,8 @@ internal sealed class Sentinel : BackgroundService
     private readonly TimeProvider _time;
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly HashSet<string> _seen = [];
+    private Port[] _serving = [];
     private Task<Port[]>? _looking;
     private volatile Port? _named;
 
@@ -43,9 +46,14 @@ internal sealed class Sentinel : BackgroundService
         (_peers, _channels, _view, _hosting, _time) = (peers, channels, view, hosting, engine.Time);
         peers.Answer(Question, _ => Task.FromResult(Own()));
         peers.Listen();
+        channels.Subscribed += topic =>
+        {
+            // A client that comes back after a restart of this node listens without asking.
+            if (Announces(topic.Name) || topic.Name == "[-+]sdown") _asked.TrySetResult();
+        };
     }
 
-    public static bool Announces(string channel) => channel is Switched or Down;
+    public static bool Announces(string channel) => channel is Switched or Down or Joined;
 
     /// <summary>The topics that clients subscribe to by themselves when they connect, whatever their token.</summary>
     public static bool IsForEveryone(string topic) =>
@@ -56,8 +64,8 @@ internal sealed class Sentinel : BackgroundService
         await _asked.Task.WaitAsync(stoppingToken);
         while (true)
         {
-            await Task.Delay(Interval, _time, stoppingToken);
             if (_channels.HasSubscribers) await LookAsync();
+            await Task.Delay(Interval, _time, stoppingToken);
         }
     }
 
@@ -115,17 +123,32 @@ internal sealed class Sentinel : BackgroundService
         var before = _named is { } last ? last with { Serves = true } : null;
         var next = ports.Contains(before) && before!.Node != self ? before : ports.FirstOrDefault(port => port.Serves);
         _named = next ?? (before is null ? null : before with { Serves = false });
-        if (before is not null && next is not null && next != before)
-            foreach (var name in Names)
-            {
-                await AnnounceAsync(Down, $"master {name} {before.Host} {before.Number}");
-                await AnnounceAsync(Switched, $"{name} {before.Host} {before.Number} {next.Host} {next.Number}");
-            }
+        if (next is not null) await AnnounceChangesAsync(ports, before, next);
         return [.. ports.Where(port => port.Node != self)];
+    }
+
+    private async Task AnnounceChangesAsync(Port[] ports, Port? before, Port next)
+    {
+        Port[] left = [.. _serving.Where(port => port != next && (port == before || !ports.Contains(port)))];
+        Port[] joined = [.. ports.Where(port => _seen.Add(port.Node) && before is not null)];
+        _serving = [.. ports.Where(port => port.Serves)];
+        foreach (var name in Names)
+        {
+            foreach (var port in left)
+            {
+                await AnnounceAsync(Down, $"master {name} {port.Address}");
+                await AnnounceAsync(Switched, $"{name} {port.Address} {next.Address}");
+            }
+            foreach (var port in joined)
+                await AnnounceAsync(Joined, $"sentinel {port.Node} {port.Address} @ {name} {next.Address}");
+        }
     }
 
     private Task<int> AnnounceAsync(string channel, string message) =>
         _channels.DeliverAsync(Encoding.UTF8.GetBytes(channel), Encoding.UTF8.GetBytes(message), isForEveryone: true);
 
-    private sealed record Port(string Node, string Host, string Number, bool Serves);
+    private sealed record Port(string Node, string Host, string Number, bool Serves)
+    {
+        public string Address => $"{Host} {Number}";
+    }
 }
