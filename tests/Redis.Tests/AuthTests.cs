@@ -108,7 +108,8 @@ public sealed class AuthTests : RespTest
         Watch.Tell(new(WatchKind.Put, "t", Key.From("k")));
         Assert.StartsWith("-NOAUTH", await client.AskAsync("GET k"));
         Assert.Equal(RespClient.Closed, await subscriber.ReadAsync());
-        Assert.Equal(0, await node.App.Services.GetRequiredService<ChannelHub>().PublishAsync("news"u8.ToArray(), []));
+        var hub = node.App.Services.GetRequiredService<ChannelHub>();
+        Assert.Equal(0, await hub.PublishAsync(new("news", TopicKind.Channel), []));
         Assert.Equal(RespClient.Closed, await listener.ReadAsync());
     }
 

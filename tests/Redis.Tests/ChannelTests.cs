@@ -29,6 +29,19 @@ public sealed class ChannelTests : RespTest
     }
 
     [Fact]
+    public async Task Sharded_channels_cross_nodes_and_are_apart_from_the_others()
+    {
+        var (publisher, subscriber) = (await ConnectAsync(), await ConnectAsync());
+        Assert.Matches(
+            @"\* :1 \| .* c :1 \| .* d :2 \| .* d :1$",
+            await subscriber.AskAsync("PSUBSCRIBE c*", "SSUBSCRIBE c", "SSUBSCRIBE d", "SUNSUBSCRIBE d"));
+        Assert.Equal(
+            "*1 $1 c | *2 $1 c :1 | *2 $1 c :0 | :1 | :1", await publisher.AskAsync(
+                "PUBSUB SHARDCHANNELS", "PUBSUB SHARDNUMSUB c", "PUBSUB NUMSUB c", "SPUBLISH c 1", "PUBLISH c 2"));
+        Assert.Equal("*3 $8 smessage $1 c $1 1 | *4 $8 pmessage $2 c* $1 c $1 2", await subscriber.ReadAsync(2));
+    }
+
+    [Fact]
     public async Task A_message_of_a_transaction_is_sent_only_after_its_commit()
     {
         var store = new MemoryStore(TimeProvider.System) { BeforeTransaction = _ => new WriteResult.NotApplied("") };

@@ -141,9 +141,10 @@ public sealed class CommandTests : RespTest
         var node = await StartAsync();
         await (await ConnectAsync(node)).AskAsync(
             "XADD s * a 1", "xadd s * a 2", "JSON.GET k", "s3cr3t", "GET", "COMMAND DOCS", "MULTI", "KEYS *", "EXEC",
-            "EVAL \"pcall(redis.call, 'get', 'k')\" 0");
+            "EVAL \"pcall(redis.call, 'get', 'k')\" 0", "SETRANGE k 2000000 x", "SET \"\\xff\" v", "SET _/k v");
         Assert.Equal(
-            "(others) 1, EVAL with an undeclared key 1, JSON.GET 1, KEYS in MULTI 1, XADD 2",
+            "(others) 1, EVAL with an undeclared key 1, JSON.GET 1, KEYS in MULTI 1, XADD 2, "
+            + "a key beyond its limits 2, a value beyond its limits 1",
             string.Join(", ", node.Refused.Counts.Select(one => $"{one.Key} {one.Value}")));
         Assert.Single(Refusals.Errors, line => line.Contains("refused XADD from 127.0.0.1"));
     }

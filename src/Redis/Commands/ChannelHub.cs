@@ -11,6 +11,7 @@ namespace OrleansKv.Redis.Commands;
 internal sealed class ChannelHub
 {
     private const string Publish = "publish";
+    private const string ShardPublish = "spublish";
     private const string Topics = "topics";
 
     /// <summary>What a subscription takes in memory besides its name.</summary>
@@ -29,7 +30,8 @@ internal sealed class ChannelHub
     public ChannelHub(PeerPorts peers, StoreEngine engine)
     {
         (_peers, _admission) = (peers, engine.Admission);
-        peers.Answer(Publish, async said => [Text(await DeliverAsync(Bytes(said[0]), Bytes(said[1])))]);
+        foreach (var (question, kind) in new[] { (Publish, TopicKind.Channel), (ShardPublish, TopicKind.Shard) })
+            peers.Answer(question, async said => [Text(await DeliverAsync(new(said[0], kind), Bytes(said[1])))]);
         peers.Answer(Topics, asked => Task.Run(() => OwnTopics(asked[0], asked[1..])));
     }
 
@@ -73,15 +75,16 @@ internal sealed class ChannelHub
 
     /// <summary>Messages keep the order of the calls.</summary>
     /// <returns>The subscriptions at all nodes that it was handed to.</returns>
-    public async Task<long> PublishAsync(byte[] channel, byte[] message)
+    public async Task<long> PublishAsync(Topic channel, byte[] message)
     {
-        var others = _peers.AskAsync(Publish, Encoding.Latin1.GetString(channel), Encoding.Latin1.GetString(message));
+        var others = _peers.AskAsync(
+            channel.IsShard ? ShardPublish : Publish, channel.Name, Encoding.Latin1.GetString(message));
         return await DeliverAsync(channel, message) + (await others).Values.Sum(answer => Number(answer[0]));
     }
 
     /// <summary>To the subscribers of this node only.</summary>
     /// <param name="isForEveryone">Whatever the prefixes of their tokens.</param>
-    public Task<int> DeliverAsync(byte[] channel, byte[] message, bool isForEveryone = false)
+    public Task<int> DeliverAsync(Topic channel, byte[] message, bool isForEveryone = false)
     {
         if (!HasSubscribers) return Task.FromResult(0);
         _admission.Take(message.Length);
@@ -93,16 +96,17 @@ internal sealed class ChannelHub
         }
     }
 
-    public List<Subscription> SubscribersOf(byte[] channel)
+    public List<Subscription> SubscribersOf(Topic channel)
     {
+        var name = channel.Bytes;
         lock (_gate)
-            return [.. _byTopic.GetValueOrDefault(Topic.Of(channel, false)) ?? [], .. _patterns.Where(Matches)];
+            return [.. _byTopic.GetValueOrDefault(channel) ?? [], .. channel.IsShard ? [] : _patterns.Where(Matches)];
 
         bool Matches(Subscription subscription)
         {
             try
             {
-                return subscription.Pattern!.Matches(channel);
+                return subscription.Pattern!.Matches(name);
             }
             catch (CommandException)
             {
@@ -112,7 +116,7 @@ internal sealed class ChannelHub
         }
     }
 
-    /// <param name="kind">CHANNELS, NUMPAT, or NUMSUB.</param>
+    /// <param name="kind">A subcommand of PUBSUB.</param>
     /// <param name="filter">A pattern for CHANNELS, the channels for NUMSUB.</param>
     /// <returns>The subscribers at all nodes, by the name of the topic.</returns>
     public async Task<Dictionary<string, long>> TopicsAsync(string kind, string[] filter)
@@ -122,6 +126,13 @@ internal sealed class ChannelHub
             .SelectMany(answer => answer.Chunk(2))
             .AggregateBy(pair => pair[0], 0L, (sum, pair) => sum + Number(pair[1])).ToDictionary();
     }
+
+    private static TopicKind KindOf(string subcommand) => subcommand switch
+    {
+        "NUMPAT" => TopicKind.Pattern,
+        "SHARDCHANNELS" or "SHARDNUMSUB" => TopicKind.Shard,
+        _ => TopicKind.Channel,
+    };
 
     private static int SizeOf(Subscription subscription) => Overhead + (sizeof(char) * subscription.Topic.Name.Length);
 
@@ -136,27 +147,27 @@ internal sealed class ChannelHub
     {
         (Topic Topic, int Count)[] all;
         lock (_gate) all = [.. _byTopic.Select(one => (one.Key, one.Value.Count))];
-        var pattern = kind == "CHANNELS" ? new GlobPattern(Bytes(filter[0])) : null;
+        var pattern = kind is "CHANNELS" or "SHARDCHANNELS" ? new GlobPattern(Bytes(filter[0])) : null;
         var (named, bytes) = (filter.ToHashSet(), 0L);
-        return [.. all.Where(one => one.Topic.IsPattern == (kind == "NUMPAT"))
+        return [.. all.Where(one => one.Topic.Kind == KindOf(kind))
             .Where(one => pattern?.Matches(one.Topic.Bytes) ?? (one.Topic.IsPattern || named.Contains(one.Topic.Name)))
             .TakeWhile(one => (bytes += one.Topic.Name.Length + 32) < 2 * Limits.ValueBytes)
             .SelectMany(one => new[] { one.Topic.Name, Text(one.Count) })];
     }
 
-    private async Task<int> DeliverAfterAsync(Task earlier, byte[] channel, byte[] message, bool isForEveryone)
+    private async Task<int> DeliverAfterAsync(Task earlier, Topic channel, byte[] message, bool isForEveryone)
     {
         // Yields, so that no subscriber is served under the lock or on the thread of a peer's stream.
         await earlier.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.SuppressThrowing);
         _admission.Return(message.Length);
-        var (count, name) = (0, Encoding.UTF8.GetString(channel));
+        var (count, name, bytes) = (0, channel.Prefix, channel.Bytes);
         foreach (var subscription in SubscribersOf(channel))
         {
             var session = subscription.Session;
             try
             {
                 if (!Allows(await session.CallerAsync(), Role.Read, name) && !isForEveryone) continue;
-                var push = subscription.Topic.Push(channel, message);
+                var push = subscription.Topic.Push(bytes, message);
                 if (session.Pushes.TryPush(push, session.IsResp3, subscription.Ended)) count++;
                 else session.Connection.Abort(); // it does not read, and must learn that it has missed a message
             }

@@ -116,9 +116,10 @@ internal static class ConnectionCommands
                 break;
             case ("ORDER", _): throw new CommandException("ERR use CLIENT ORDER CONNECTION or CLIENT ORDER KEY");
             case ("ID" or "GETNAME" or "INFO" or "SETNAME" or "SETINFO", _): throw SubcommandArity(call);
-            case ("TRACKING" or "CACHING", _):
+            case ("TRACKING" or "TRACKINGINFO" or "CACHING" or "GETREDIR", _):
                 throw CommandException.NotSupported($"CLIENT {call.Word(1)}", "use keyspace notifications");
-            case ("HELP" or "LIST" or "KILL" or "PAUSE" or "UNPAUSE" or "REPLY" or "NO-EVICT" or "NO-TOUCH", _):
+            case ("HELP" or "LIST" or "KILL" or "PAUSE" or "UNPAUSE" or "UNBLOCK" or "REPLY", _):
+            case ("NO-EVICT" or "NO-TOUCH", _):
                 throw CommandException.NotSupported(
                     $"CLIENT {call.Word(1)}", "use CLIENT ID, INFO, GETNAME, SETNAME or SETINFO");
             default: throw NoSubcommand(call);

@@ -7,7 +7,7 @@ internal sealed class DraftScope(Dictionary<Key, KeyDraft> drafts, ScriptLimits 
 {
     public ScriptBudget Budget => field ??= new(limits, time);
 
-    public List<(byte[] Channel, byte[] Message)> Publications { get; } = [];
+    public List<(Topic Channel, byte[] Message)> Publications { get; } = [];
 
     /// <summary>As the keys are stored; empty unless they were read for a transaction.</summary>
     public IEnumerable<(Key Key, KeyVersion Version)> Versions { get; set; } = [];

@@ -90,9 +90,8 @@ internal sealed class OrderedCommands(
         lock (_gate)
         {
             if (!(_isRunning = _waiting.Count > 0 && !_isStopped)) return null;
-            var length = ReferenceEquals(_waiting[0].Command, ChannelCommands.Publish)
-                ? _waiting.Take(RedisLimits.Window)
-                    .TakeWhile(call => ReferenceEquals(call.Command, ChannelCommands.Publish)).Count()
+            var length = ChannelCommands.Publishes(_waiting[0])
+                ? _waiting.Take(RedisLimits.Window).TakeWhile(ChannelCommands.Publishes).Count()
                 : _waiting.Count >= ShortestRun && _oneByOne == 0 && LengthOfRun() is >= ShortestRun and var joined
                     ? joined
                     : 1;

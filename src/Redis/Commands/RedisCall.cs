@@ -207,8 +207,8 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
         if (!node.Admission.TryTake(part.Size)) throw CommandException.Overloaded;
         return Interlocked.Add(ref _held, part.Size) <= node.Limits.MaxBatchAnswerBytes
             ? part
-            : throw new CommandException(
-                $"ERR the reply would be larger than {node.Limits.MaxBatchAnswerBytes} bytes: {instead}");
+            : throw CommandException.BeyondLimits(
+                "a reply", $"the reply would be larger than {node.Limits.MaxBatchAnswerBytes} bytes: {instead}");
     }
 
     private RespReply ApplySteps(DraftScope scope)
@@ -220,7 +220,7 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
 
     private Key KeyOf(byte[] name, bool mustExist)
     {
-        if (!Utf8.IsValid(name)) throw new CommandException($"ERR {KeyError.NotUnicode.Message()}");
+        if (!Utf8.IsValid(name)) throw CommandException.BeyondLimits("a key", KeyError.NotUnicode.Message());
         var key = CommandException.Checked(node.Engine.KeyOf(Caller, Encoding.UTF8.GetString(name), mustExist));
         return Caller.Lacks(command.Role, key.Text) is { } refusal ? throw CommandException.Of(refusal) : key;
     }

@@ -145,7 +145,7 @@ internal sealed class Sentinel : BackgroundService
     }
 
     private Task<int> AnnounceAsync(string channel, string message) =>
-        _channels.DeliverAsync(Encoding.UTF8.GetBytes(channel), Encoding.UTF8.GetBytes(message), isForEveryone: true);
+        _channels.DeliverAsync(new(channel, TopicKind.Channel), Encoding.UTF8.GetBytes(message), isForEveryone: true);
 
     private sealed record Port(string Node, string Host, string Number, bool Serves)
     {

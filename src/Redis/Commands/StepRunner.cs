@@ -37,7 +37,7 @@ internal static class StepRunner
         if (tooLarge is not null)
             throw call.Queued is not null
                 ? TransactionState.TooLarge($"{tooLarge} With WATCH it must be atomic.")
-                : new($"ERR {tooLarge}") { Refused = $"{call.Command.Name.ToUpperInvariant()} beyond its limits" };
+                : BeyondLimits(call.Command.Name.ToUpperInvariant(), tooLarge);
         Checked(ended);
         return run.Postponed ?? run.Replies[0];
     }

@@ -4,22 +4,35 @@ using static OrleansKv.Redis.Wire.RespReply;
 
 namespace OrleansKv.Redis.Commands;
 
+internal enum TopicKind
+{
+    Channel,
+    Pattern,
+
+    /// <summary>A channel of SPUBLISH: a name space of its own, which no pattern matches.</summary>
+    Shard,
+}
+
 /// <summary>A channel or a pattern.</summary>
 /// <param name="Name">With a character for each byte.</param>
-internal readonly record struct Topic(string Name, bool IsPattern)
+internal readonly record struct Topic(string Name, TopicKind Kind)
 {
+    public bool IsPattern => Kind == TopicKind.Pattern;
+
+    public bool IsShard => Kind == TopicKind.Shard;
+
     public byte[] Bytes => Encoding.Latin1.GetBytes(Name);
 
     /// <summary>The text that its channels begin with, to which the prefixes of a token apply.</summary>
     public string Prefix => NewPattern()?.Prefix ?? Encoding.UTF8.GetString(Bytes);
 
-    public static Topic Of(byte[] name, bool isPattern) => new(Encoding.Latin1.GetString(name), isPattern);
+    public static Topic Of(byte[] name, TopicKind kind) => new(Encoding.Latin1.GetString(name), kind);
 
     public GlobPattern? NewPattern() => IsPattern ? new(Bytes) : null;
 
     public RespReply Push(byte[] channel, byte[] message) => IsPattern
         ? RespReply.Of(RespType.Push, Bulk("pmessage"), Bulk(Bytes), Bulk(channel), Bulk(message))
-        : RespReply.Of(RespType.Push, Bulk("message"), Bulk(channel), Bulk(message));
+        : RespReply.Of(RespType.Push, Bulk(IsShard ? "smessage" : "message"), Bulk(channel), Bulk(message));
 }
 
 /// <summary>What one connection receives for one topic: published messages, and perhaps notifications.</summary>
@@ -49,7 +62,7 @@ internal sealed class Subscription : IAsyncDisposable
         var subscription = new Subscription(call, topic);
         try
         {
-            if (KeyspaceWatch.For(subscription) is { } watch)
+            if (!topic.IsShard && KeyspaceWatch.For(subscription) is { } watch)
                 await watch.StartAsync(call, watching => subscription._watching = watching);
             else if (!Sentinel.IsForEveryone(topic.Name)) ChannelHub.Demand(call.Caller, Role.Read, topic.Prefix);
             subscription._hub.Add(subscription);

@@ -7,6 +7,7 @@ namespace OrleansKv.Redis.Commands;
 internal sealed class Subscriptions
 {
     private readonly Dictionary<Topic, Subscription> _active = [];
+    private int _shards;
 
     public int Count => _active.Count;
 
@@ -14,22 +15,24 @@ internal sealed class Subscriptions
     {
         foreach (var subscription in _active.Values) await subscription.DisposeAsync();
         _active.Clear();
+        _shards = 0;
     }
 
     /// <summary>Subscribes to all of the channels or, with an error, to none.</summary>
-    public async ValueTask<RespReply> AddAsync(RedisCall call, bool isPattern)
+    public async ValueTask<RespReply> AddAsync(RedisCall call, TopicKind kind)
     {
-        var (added, replies) = (new List<Topic>(), new List<RespReply>());
+        var (added, replies, count) = (new List<Topic>(), new List<RespReply>(), CountWith(kind));
         try
         {
-            foreach (var topic in TopicsOf(call, isPattern))
+            foreach (var topic in TopicsOf(call, kind))
             {
                 if (!_active.ContainsKey(topic))
                 {
                     _active.Add(topic, await Subscription.OpenAsync(call, topic));
                     added.Add(topic);
+                    if (topic.IsShard) _shards++;
                 }
-                replies.Add(Confirmation(call, Bulk(topic.Bytes), Count));
+                replies.Add(Confirmation(call, Bulk(topic.Bytes), count + added.Count));
             }
             return call.Afford(Of(RespType.Series, replies));
         }
@@ -40,25 +43,33 @@ internal sealed class Subscriptions
         }
     }
 
-    public async ValueTask<RespReply> RemoveAsync(RedisCall call, bool isPattern)
+    public async ValueTask<RespReply> RemoveAsync(RedisCall call, TopicKind kind)
     {
         var (ended, replies) = (new HashSet<Topic>(), new List<RespReply>());
-        var named = TopicsOf(call, isPattern);
-        foreach (var topic in named.Length > 0 ? named : [.. _active.Keys.Where(one => one.IsPattern == isPattern)])
+        var (named, count) = (TopicsOf(call, kind), CountWith(kind));
+        foreach (var topic in named.Length > 0 ? named : [.. _active.Keys.Where(one => one.Kind == kind)])
         {
             if (_active.ContainsKey(topic)) ended.Add(topic);
-            replies.Add(Confirmation(call, Bulk(topic.Bytes), Count - ended.Count));
+            replies.Add(Confirmation(call, Bulk(topic.Bytes), count - ended.Count));
         }
-        var reply = call.Afford(replies.Count > 0 ? Of(RespType.Series, replies) : Confirmation(call, Null, Count));
+        var reply = call.Afford(replies.Count > 0 ? Of(RespType.Series, replies) : Confirmation(call, Null, count));
         foreach (var topic in ended) await EndAsync(topic);
         return reply;
     }
 
-    private static Topic[] TopicsOf(RedisCall call, bool isPattern) =>
-        [.. call.From(1).Select(name => Topic.Of(name, isPattern))];
+    private static Topic[] TopicsOf(RedisCall call, TopicKind kind) =>
+        [.. call.From(1).Select(name => Topic.Of(name, kind))];
 
     private static RespReply Confirmation(RedisCall call, RespReply name, int count) =>
         Of(RespType.Push, Bulk(call.Command.Name), name, count);
 
-    private ValueTask EndAsync(Topic topic) => _active.Remove(topic, out var ended) ? ended.DisposeAsync() : default;
+    /// <summary>Confirmations count sharded channels apart from the others.</summary>
+    private int CountWith(TopicKind kind) => kind == TopicKind.Shard ? _shards : Count - _shards;
+
+    private ValueTask EndAsync(Topic topic)
+    {
+        if (!_active.Remove(topic, out var ended)) return default;
+        if (topic.IsShard) _shards--;
+        return ended.DisposeAsync();
+    }
 }

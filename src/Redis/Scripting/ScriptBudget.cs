@@ -32,10 +32,8 @@ internal sealed class ScriptBudget(ScriptLimits limits, TimeProvider time)
 
     public Exception Exceeded(string what) => End(limits == ScriptLimits.Quick
         ? new("TRYAGAIN The command was not carried out. Other long scripts are running.", ErrorKind.NeedsTime)
-        : new($"ERR the script {what}, so it was stopped and changed nothing: do less in one script")
-        {
-            Refused = "EVAL beyond its limits",
-        });
+        : CommandException.BeyondLimits(
+            "EVAL", $"the script {what}, so it was stopped and changed nothing: do less in one script"));
 }
 
 /// <param name="Steps">Instructions of the interpreter, and as much work in the libraries.</param>

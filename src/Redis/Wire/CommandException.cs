@@ -58,7 +58,12 @@ internal sealed class CommandException(string message, ErrorKind kind = ErrorKin
         new($"ERR wrong number of arguments for '{command}' command");
 
     public static CommandException TooLarge(int most) =>
-        new($"ERR string exceeds maximum allowed size ({most} bytes): split the value among several keys");
+        BeyondLimits(
+            "a value", $"string exceeds maximum allowed size ({most} bytes): split the value among several keys");
+
+    /// <param name="what">As for <see cref="NotSupported"/>.</param>
+    public static CommandException BeyondLimits(string what, string message) =>
+        new($"ERR {message}") { Refused = $"{what} beyond its limits" };
 
     public static CommandException Of(RespReply error) =>
         new(Encoding.UTF8.GetString(error.Bytes.Span), error.ErrorKind) { Refused = error.Refused };
@@ -68,6 +73,8 @@ internal sealed class CommandException(string message, ErrorKind kind = ErrorKin
         Refusal.Forbidden => new("NOPERM No permissions to access a key"),
         Refusal.WrongKind => new("WRONGTYPE Operation against a key holding the wrong kind of value"),
         Refusal.ValueTooLong(var limit) => TooLarge(limit),
+        Refusal.CollectionTooLong => BeyondLimits("a collection", refusal.Message),
+        Refusal.NotAKey or Refusal.KeyTooLong => BeyondLimits("a key", refusal.Message),
         Refusal.Overloaded => Overloaded,
         Refusal.Unavailable(var reason) => NotDone(reason),
         Refusal.TokensUnknown => NotDone("No majority of the nodes answers, so the token cannot be checked."),

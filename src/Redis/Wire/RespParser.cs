@@ -117,7 +117,8 @@ internal sealed class RespParser(int longestArgument, int longestRequest)
         if (_refusal is not null) return true;
         if (length > longestArgument) Refuse(CommandException.TooLarge(longestArgument));
         else if (_size + length + Overhead > longestRequest)
-            Refuse(new($"ERR the request is larger than {longestRequest} bytes: split it into several commands"));
+            Refuse(CommandException.BeyondLimits(
+                "a request", $"the request is larger than {longestRequest} bytes: split it into several commands"));
         return true;
     }
 

@@ -11,7 +11,7 @@ const { RedisStore: SessionStore } = require('connect-redis');
 const { RedisStore: LimitStore } = require('rate-limit-redis');
 const { Mutex, Semaphore } = require('redis-semaphore');
 const { Server } = require('socket.io');
-const { createAdapter } = require('@socket.io/redis-adapter');
+const { createAdapter, createShardedAdapter } = require('@socket.io/redis-adapter');
 
 const urls = process.argv.slice(2).map(address => `redis://${address}/1`);
 const [a, b] = urls.map(url => new Redis(url));
@@ -91,11 +91,14 @@ async function semaphore() {
 }
 
 async function socketIo() {
-  const subscribers = [a, b].map(client => client.duplicate());
-  const [near, far] = [a, b].map((client, i) => new Server({ adapter: createAdapter(client, subscribers[i]) }));
-  await Promise.all(subscribers.map(subscriber => subscriber.ping())); // follows their subscriptions
-  far.on('ask', answer => answer('far'));
-  assert.deepEqual(await near.serverSideEmitWithAck('ask'), ['far']);
+  for (const adapter of [createAdapter, createShardedAdapter]) {
+    const subscribers = await Promise.all(urls.map(url => createClient({ url }).connect()));
+    const publishers = await Promise.all(urls.map(url => createClient({ url }).connect()));
+    const [near, far] = [0, 1].map(i => new Server({ adapter: adapter(publishers[i], subscribers[i]) }));
+    await Promise.all(subscribers.map(subscriber => subscriber.ping())); // follows their subscriptions
+    far.on('ask', answer => answer('far'));
+    assert.deepEqual(await near.serverSideEmitWithAck('ask'), ['far']);
+  }
 }
 
 (async () => {
