@@ -32,6 +32,12 @@ public sealed record TransactionPlan(
     /// </summary>
     public bool GivesWay { get; init; }
 
+    /// <summary>
+    /// Guesses that the decision will write nothing, from the revisions that this node's replica has for the indexes of
+    /// the keys. Then the keys are read before they are locked. Not together with <see cref="MoreKeys"/>.
+    /// </summary>
+    public Func<Func<int, long>, bool>? IsOutdated { get; init; }
+
     /// <summary>The most bytes that the values of its keys may have together.</summary>
     public long MaxReadBytes { get; init; } = long.MaxValue;
 }

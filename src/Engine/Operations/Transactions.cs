@@ -74,8 +74,14 @@ public static class Transactions
             var written = operations.Where(step => step.Change is not null).Select(step => _indexes[step.Key]);
             var plan =
                 new TransactionPlan([.. _indexes.Keys], written.ToHashSet(), (found, now) => new(Decide(found, now)));
+            if (request.If.Count > 0 && request.Else.All(step => step.Change is null))
+                plan = plan with { IsOutdated = IsOutdated };
             return request.Idempotency is { } given ? plan with { Identity = given.IdentifyTransaction(Hash()) } : plan;
         }
+
+        private bool IsOutdated(Func<int, long> revisionOf) => request.If.Any(test =>
+            test.Condition is { Kind: ConditionKind.Revision, Revision: > 0 and var compared }
+            && revisionOf(_indexes[test.Key]) > compared);
 
         private TransactionDecision Decide(IReadOnlyList<KeyState> found, UnixTime now)
         {

@@ -29,12 +29,20 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
         if (cluster.NoVote is { } noVote) return noVote;
         if (await quorum.Operations.WaitForClocksAsync(deadline) is not { } now)
             return cluster.ReachesMajority ? KeyOperations.ClocksUnknown : cluster.NoMajority;
-        if (plan.MayWrite.Count == 0 && await _instant.TryAsync(plan, new(now), deadline) is { } read) return read;
-        if (plan.MayWrite.Count == 0 && plan.GivesWay) return Starved;
         var stamp = cluster.WithSentAfter(plan.Identity) with { LastSentBy = new(now) };
+        if (plan.MayWrite.Count > 0 && await LockAsync(plan, stamp, deadline) is { } locked) return locked;
+        if (await _instant.TryAsync(plan, stamp, deadline) is { } read) return read;
+        return plan.GivesWay ? Starved : await LockAsync(plan with { IsOutdated = null }, stamp, deadline) ?? Starved;
+    }
+
+    /// <returns>Null if it has turned out to be outdated: then it should not keep the keys from others.</returns>
+    private async Task<WriteResult?> LockAsync(TransactionPlan plan, Change stamp, long deadline)
+    {
+        if (IsOutdated(plan)) return null;
         using var turn = _turns.Enter(plan.Keys, plan.GivesWay ? 0 : deadline - cluster.Now);
-        while (await turn.Task && cluster.Now < deadline)
+        for (var hasWaited = !turn.Task.IsCompleted; await turn.Task && cluster.Now < deadline; hasWaited = true)
         {
+            if (hasWaited && IsOutdated(plan)) return null;
             if (await quorum.Operations.WaitForClocksAsync(deadline) is null) break;
             if (await Slots.TakeAsync(deadline) is not { } slot) break;
             var attempt = new LockingAttempt(cluster, owners, Slots, slot, plan, stamp);
@@ -43,4 +51,7 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
         }
         return cluster.NoVote ?? (cluster.ReachesMajority ? Starved : cluster.NoMajority);
     }
+
+    private bool IsOutdated(TransactionPlan plan) => plan.IsOutdated?.Invoke(index =>
+        replica.TryReadRow(plan.Keys[index], out var row) ? row?.Entry?.Revision ?? 0 : 0) is true;
 }

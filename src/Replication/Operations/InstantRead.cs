@@ -13,8 +13,9 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
     /// <summary>Comparisons before it gives up; the second get of one is the first of the next.</summary>
     private const int Tries = 2;
 
-    /// <returns>Null if the keys kept changing: then they have to be locked.</returns>
-    public async Task<WriteResult?> TryAsync(TransactionPlan plan, UnixTime now, long deadline)
+    /// <param name="stamp">Has the id and the times of the transaction.</param>
+    /// <returns>Null if the keys have to be locked: they kept changing, or the transaction writes.</returns>
+    public async Task<WriteResult?> TryAsync(TransactionPlan plan, Change stamp, long deadline)
     {
         var (began, before) = (cluster.Now, (KeyState[]?)null);
         var known = new (Ballot Accepted, ProvenEntry? Read)[plan.Keys.Count];
@@ -30,13 +31,24 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
             var elapsed = cluster.Now - began;
             if (states.Length == 1
                 || (before is not null && IsOneInstant(before, states, elapsed, cluster.Timing.Grace)))
-            {
-                await plan.Decide(states, now);
-                return TransactionRules.Done;
-            }
+                return await DecideAsync(plan, stamp, got!, states);
             before = states;
         }
         return null;
+    }
+
+    /// <summary>The entries of one instant show an earlier request with its id just as locked ones do.</summary>
+    private static async Task<WriteResult?> DecideAsync(
+        TransactionPlan plan, Change stamp, ProvenEntry[] read, KeyState[] states)
+    {
+        if (stamp.Fingerprint != 0 && plan.MayWrite.Count > 0)
+        {
+            // Only a lock finds out which ids a key without an entry may have lost.
+            if (plan.MayWrite.Any(index => read[index].Entry is null)) return null;
+            if (TransactionRules.Earlier(plan, stamp, Array.ConvertAll(read, key => key.Entry!)) is { } earlier)
+                return earlier;
+        }
+        return (await plan.Decide(states, stamp.LastSentBy)).Updates.Count == 0 ? TransactionRules.Done : null;
     }
 
     /// <summary>No entry, twice, proves nothing if a tombstone could have been erased in between.</summary>

@@ -17,6 +17,7 @@ internal static class TransactionScenarios
         OneAcceptReleasesAndServes, AGetSeesThroughALock, AGetReadsAgain, AGetReadsTheSlotAtAMajority,
         ALockedValueExpiresThroughConsensus, ALockedTombstoneIsAValue, ALockedRowCountsOneRevisionMore,
         ALockDoesNotStay, KeysAreReadTwice, EqualReadsProveAnInstant, ARepeatIsAppliedOnce, AWaiterIsHandedBack,
+        AnOutdatedTransactionOnlyReads,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -334,6 +335,23 @@ internal static class TransactionScenarios
         s.Put(s.X, 2);
         s.Commit(attempt, s.Y, write);
         Expect((TransactionRules.Done, "2 3"), (end(), seen), "the read");
+    }
+
+    /// <summary>The guess may be wrong; and a repeat seems outdated because of its own first request.</summary>
+    private static void AnOutdatedTransactionOnlyReads(TransactionScript s)
+    {
+        var identity = new Change(s.World.NewId(), null, default) { Fingerprint = 7 };
+        s.Put(s.X, 1);
+        s.Put(s.Y, 1);
+        Expect(TransactionRules.Done, Outdated([2, 2], identity), "a wrong guess");
+        Expect("2", s.Get(s.X), "what it wrote");
+        Expect(true, Outdated([], identity) is WriteResult.Committed { Value: not null }, "a repeat is recognized");
+        s.Pass(50);
+        var before = s.A.Disk.Content.Read(s.X)!.Accepted;
+        Expect(TransactionRules.Done, Outdated([], null), "a right guess");
+        Expect(before, s.A.Disk.Content.Read(s.X)!.Accepted, "the last accept");
+
+        WriteResult Outdated(int[] writes, Change? id) => s.Transact(s.A, _ => Task.FromResult(writes), 2, id, true)();
     }
 
     /// <summary>Between two gets that find no value, the key may have had one.</summary>

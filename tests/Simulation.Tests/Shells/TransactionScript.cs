@@ -107,7 +107,8 @@ internal sealed class TransactionScript
     /// <param name="decide">Gets their values, and returns those to write, X first.</param>
     /// <param name="mayWrite">How many of the keys, X first, it declares.</param>
     public Func<WriteResult> Transact(
-        ShellNode node, Func<string, Task<int[]>> decide, int mayWrite = 2, Change? identity = null) =>
+        ShellNode node, Func<string, Task<int[]>> decide, int mayWrite = 2, Change? identity = null,
+        bool isOutdated = false) =>
         Begin(node, host => host.Store.TransactAsync(
             new([X, Y], Enumerable.Range(0, mayWrite).ToHashSet(), async (states, _) =>
             {
@@ -116,6 +117,7 @@ internal sealed class TransactionScript
             })
             {
                 Identity = identity ?? new(World.NewId(), null, default),
+                IsOutdated = _ => isOutdated,
             },
             UnixTime.None, default).AsTask());
 
