@@ -18,6 +18,8 @@ internal sealed class FakeClock
         node.Environment["FAKETIME_CACHE_DURATION"] = "1"; // seconds between two looks at the file
         node.Environment["FAKETIME_DONT_FAKE_MONOTONIC"] = "1";
         node.Environment["DONT_FAKE_MONOTONIC"] = "1"; // its name in older versions
+        // With this workaround, every timed wait of a thread ends at once: the node would spin on all processors.
+        node.Environment["FAKETIME_FORCE_MONOTONIC_FIX"] = "0";
     }
 
     public static string? Missing { get; } =
