@@ -1,9 +1,8 @@
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using Orleans.Transactions;
-using OrleansKv.Providers.States;
 
-namespace OrleansKv.Providers;
+namespace OrleansKv.Providers.States;
 
 /// <summary>One key for each state of a grain. The ETag is the revision, and every change is conditional.</summary>
 /// <remarks>

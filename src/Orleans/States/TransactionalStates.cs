@@ -2,7 +2,7 @@ using Orleans.Storage;
 using Orleans.Transactions;
 using Orleans.Transactions.Abstractions;
 
-namespace OrleansKv.Providers;
+namespace OrleansKv.Providers.States;
 
 /// <summary>
 /// Transactional state in one key: the committed state, the prepared ones and the commit records. So each step of the

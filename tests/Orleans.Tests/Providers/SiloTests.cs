@@ -9,6 +9,7 @@ using Orleans.Storage;
 using Orleans.Transactions;
 using OrleansKv.Client;
 using OrleansKv.Providers.Membership;
+using OrleansKv.Providers.States;
 
 namespace OrleansKv.Providers.Tests;
 

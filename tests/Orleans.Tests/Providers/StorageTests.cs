@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using Orleans.Serialization;
 using Orleans.Storage;
+using OrleansKv.Providers.States;
 
 namespace OrleansKv.Providers.Tests;
 

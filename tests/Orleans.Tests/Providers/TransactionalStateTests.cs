@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Storage;
 using Orleans.Transactions;
 using Orleans.Transactions.Abstractions;
+using OrleansKv.Providers.States;
 
 namespace OrleansKv.Providers.Tests;
 

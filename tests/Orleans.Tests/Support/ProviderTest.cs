@@ -6,6 +6,7 @@ using Orleans.Configuration;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using OrleansKv.Client;
+using OrleansKv.Providers.States;
 
 namespace OrleansKv.Providers.Tests.Support;
 
