@@ -63,10 +63,12 @@ internal sealed class StreamRun(IHost[] silos, TimeSpan turn)
             var writes = await BusyAsync(p => GrainsOf(p).GetGrain<ICounter>($"Default/{p}").AddAsync())
                 / turn.TotalSeconds;
             Delays.Clear();
+            var (used, began) = (Environment.CpuUsage.TotalTime, Stopwatch.GetTimestamp());
             var events = await DeliveredAsync(Stopwatch.GetTimestamp(), await BusyAsync(SendAsync));
+            var cores = (Environment.CpuUsage.TotalTime - used) / Stopwatch.GetElapsedTime(began);
             if (round < 0) continue;
             ratios.Add(events / writes);
-            Console.WriteLine($"{writes,7:N0} writes/s; {events,7:N0} events/s, {Percentiles()}");
+            Console.WriteLine($"{writes,7:N0} writes/s; {events,7:N0} events/s, {Percentiles()}, {cores:0.0} cores");
         }
         ratios.Sort();
         Console.WriteLine($"median: {(ratios[rounds / 2] + ratios[(rounds - 1) / 2]) / 2:0.00} times as many events");

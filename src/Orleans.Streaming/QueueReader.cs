@@ -9,11 +9,16 @@ namespace OrleansKv.Streaming;
 
 /// <summary>
 /// Reads one queue for its pulling agent, and keeps its checkpoint. A read waits until a watch reports a new entry, or
-/// a subscriber needs old ones.
+/// a subscriber needs old ones. While entries keep coming it reads ahead of the watch.
 /// </summary>
 /// <remarks>The agent's calls stay on its scheduler, which is what protects the cache.</remarks>
 internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
 {
+    /// <summary>
+    /// Reads that find nothing before the reader waits for the watch again, which reports a busy key only every 15 ms.
+    /// </summary>
+    private const int Looks = 2;
+
     /// <summary>Between two checkpoints: about this much is delivered again after a crash.</summary>
     private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
 
@@ -41,6 +46,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
     /// <summary>The last position that the watch has reported.</summary>
     private long _watched;
     private long _head;
+    private int _looksLeft;
     private long _tickedAt;
     private long _heardAt;
     private long _loggedAt;
@@ -55,6 +61,8 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
     public QueueCache Cache { get; }
 
     public bool HasEnded => _ended.IsCancellationRequested;
+
+    private bool MayHaveNews => Cache.End <= _head || _looksLeft > 0;
 
     public Task Initialize(TimeSpan timeout)
     {
@@ -73,13 +81,12 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
         var (found, woken) = (new List<IBatchContainer>(), KeepUp());
         try
         {
-            if (woken.Count == 0 && (!Cache.HasStarted || (Cache.End > _head && Cache.Wanted() is null)))
+            if (woken.Count == 0 && (!Cache.HasStarted || (!MayHaveNews && Cache.Wanted() is null)))
                 await _signal.Reader.ReadAsync(cancellationToken);
             if (!await FindHeadAsync(cancellationToken)) return found;
             if (Cache.Wanted() is var (from, to))
-                woken.UnionWith(Cache.Restore(await _store.ReadAsync(from, to, cancellationToken)));
-            if (Cache.End <= _head)
-                found.AddRange(Cache.Offer(await _store.ReadAsync(Cache.End, _head + 1, cancellationToken)));
+                woken.UnionWith(Cache.Restore(await _store.ReadAsync(from, to, looksAhead: false, cancellationToken)));
+            if (MayHaveNews) found.AddRange(await ReadNewsAsync(cancellationToken));
         }
         catch (Exception e) when (e is KeyValueException or OrleansException)
         {
@@ -120,6 +127,16 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
     }
 
     private void Signal() => _signal.Writer.TryWrite(true);
+
+    private async Task<List<EventBatch>> ReadNewsAsync(CancellationToken cancellation)
+    {
+        _looksLeft = Math.Max(0, _looksLeft - 1);
+        var page = await _store.ReadAsync(Cache.End, Math.Max(Cache.End, _head + 1), looksAhead: true, cancellation);
+        if (page.To == page.From) return [];
+        (_head, _looksLeft) = (Math.Max(_head, page.To - 1), Looks);
+        Cache.Head = _head;
+        return Cache.Offer(page);
+    }
 
     /// <summary>Once a tick: saves the checkpoint in the background.</summary>
     /// <returns>

@@ -54,12 +54,14 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
             .Select(head => SequenceKeys.PositionIn(head.Value!) ?? 0);
 
     /// <param name="to">At most one above a position that the head has had, so that no entry is still to come.</param>
-    public async Task<Page> ReadAsync(long from, long to, CancellationToken cancellation)
+    /// <param name="looksAhead">Also takes the entries after that, as far as they have no gap.</param>
+    public async Task<Page> ReadAsync(long from, long to, bool looksAhead, CancellationToken cancellation)
     {
-        var range = new ListQuery(_prefix, null, (int)Math.Min(PageEntries, to - from))
+        var end = looksAhead ? to + PageEntries : to;
+        var range = new ListQuery(_prefix, null, (int)Math.Min(PageEntries, end - from))
         {
             From = SequenceKeys.KeyAt(_prefix, from),
-            To = SequenceKeys.KeyAt(_prefix, to),
+            To = SequenceKeys.KeyAt(_prefix, end),
         };
         EntryPage page;
         while ((page = await _store.Client.ListPageAsync(range, values: true, cancellation).ConfigureAwait(false)) is
@@ -69,11 +71,12 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
         foreach (var entry in page.Entries)
         {
             if (SequenceKeys.PositionOf(_prefix, entry.Key) is not { } position) continue;
+            if (position > Math.Max(next, to)) return new(from, Math.Max(next, to), batches);
             batches.AddRange(Decode(entry).Select((stored, index) =>
                 new EventBatch(serializer) { Stored = stored, Sequence = position * EventBatch.PerEntry + index }));
             next = position + 1;
         }
-        return new(from, page.Cursor is null ? to : Math.Max(next, from + 1), batches);
+        return new(from, Math.Max(next, page.Cursor is null ? to : Math.Min(to, from + 1)), batches);
     }
 
     public async Task LoadCheckpointAsync(CancellationToken cancellation)

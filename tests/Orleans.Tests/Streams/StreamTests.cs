@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Serialization;
 using Orleans.Streams;
 using OrleansKv.Streaming;
 
@@ -92,6 +93,25 @@ public sealed class StreamTests(StoreCluster cluster) : ProviderTest(cluster)
         await slow.Implicit(client).OnNextAsync("after");
         await slow.UntilAsync("after");
         Assert.Equal(["held", "evicted", "after"], slow.Events);
+    }
+
+    [Theory]
+    [InlineData(1, 1, 3, "1 2")]
+    [InlineData(3, 3, 3, "")]
+    [InlineData(1, 4, 6, "1 2 4 5")]
+    [InlineData(6, 6, 6, "")]
+    public async Task A_reader_skips_missing_entries_only_below_a_head_that_it_has_seen(
+        long from, long afterHead, long to, string positions)
+    {
+        var (store, serializer) = (Store(), Serializers.GetRequiredService<Serializer>());
+        var queues = new StoredQueues(Inbox.Provider, store, new());
+        var entry = serializer.SerializeToArray<StoredEvents[]>([StoredEvents.None(StreamId.Create("any", 1))]);
+        foreach (var position in new[] { 1, 2, 4, 5, 7 })
+            await store.SetAsync(
+                SequenceKeys.KeyAt(queues.EntriesOf(0), position), new(entry, Value.Binary), null, default);
+        var page = await new QueueStore(queues, 0, serializer, Log).ReadAsync(from, afterHead, true, default);
+        Assert.Equal(positions, string.Join(' ', page.Batches.Select(batch => batch.Sequence / EventBatch.PerEntry)));
+        Assert.Equal((from, to), (page.From, page.To));
     }
 
     [Fact]
