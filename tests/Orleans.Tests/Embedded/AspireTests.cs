@@ -5,6 +5,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using OrleansKv.Client;
+using OrleansKv.Providers.Tests.Streams;
 
 namespace OrleansKv.Providers.Tests.Embedded;
 
@@ -28,10 +29,13 @@ public sealed class AspireTests : IDisposable
             var grain = host.Services.GetRequiredService<IGrainFactory>().GetGrain<ISavingsGrain>("ada");
             Assert.Equal(run, await grain.AddAsync(1));
             await grain.RemindAsync();
+            var inbox = new Inbox();
+            await inbox.Implicit(host.Services.GetRequiredService<IClusterClient>()).OnNextAsync("event").Soon();
+            await inbox.UntilAsync("event");
             using var store = new HttpKeyValueClient(new() { Nodes = { $"127.0.0.1:{port}" }, Application = "shop" });
             var keys = await store.ListAsync().Select(entry => entry.Key).ToListAsync();
             await host.StopAsync().Soon();
-            foreach (var part in new[] { "state/", "reminders/", "/directory/savings", "/members" })
+            foreach (var part in new[] { "state/", "reminders/", "/directory/savings", "/members", "streams/" })
                 Assert.Contains(keys, key => key.Contains(part));
         }
         Assert.True(Directory.Exists(_folder["kv-data"]));
@@ -55,8 +59,9 @@ public sealed class AspireTests : IDisposable
 
     private static IResource AddSilo(
         IDistributedApplicationBuilder builder, IResourceBuilder<IResourceWithConnectionString> kv) =>
-        builder.AddExecutable("silo", "dotnet", ".")
-            .WithReference(builder.AddOrleans("default").WithOrleansKv(kv, serviceId: "shop")).Resource;
+        builder.AddExecutable("silo", "dotnet", ".").WithReference(
+            builder.AddOrleans("default").WithOrleansKv(kv, serviceId: "shop").WithStreaming(Inbox.Provider, kv))
+            .Resource;
 
     /// <summary>Without the ports, which the orchestrator assigns.</summary>
     private static async Task<Dictionary<string, string?>> EnvironmentAsync(

@@ -1,8 +1,12 @@
+using System.Diagnostics;
 using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Providers.Tests.Embedded;
 
-/// <summary>A new application outside the repository, from the packages, with nothing else running.</summary>
+/// <summary>
+/// A new application outside the repository, from the packages, with nothing else running. It takes the steps of
+/// docs/orleans-apps.md.
+/// </summary>
 public sealed class PackedApplicationTests
 {
     private const string Version = "0.0.1-packed";
@@ -20,32 +24,48 @@ public sealed class PackedApplicationTests
           <ItemGroup>
             <PackageReference Include="OrleansKv.Orleans.Embedded" Version="{Version}" />
             <PackageReference Include="OrleansKv.Orleans.Streaming" Version="{Version}" />
+            <PackageReference Include="OrleansKv.Orleans.TestingHost" Version="{Version}" />
           </ItemGroup>
         </Project>
         """;
 
     private const string Program = """
-        using System.Net;
         using Microsoft.Extensions.DependencyInjection;
         using Microsoft.Extensions.Hosting;
         using Orleans.Streams;
+        using Orleans.TestingHost;
+        using OrleansKv.Embedded;
 
-        var builder = Host.CreateEmptyApplicationBuilder(new());
-        builder.UseOrleans(silo => silo.ConfigureEndpoints(IPAddress.Loopback, int.Parse(args[0]), 0).UseOrleansKv(o =>
+        if (args is ["test"])
         {
-            o.Nodes.Add(args[1]);
-            o.DataFolder = args[2];
-        }).AddOrleansKvStreams("events"));
-        using var host = builder.Build();
+            await using var cluster = new InProcessTestClusterBuilder(2).UseOrleansKv()
+                .ConfigureSilo((_, silo) => silo.AddOrleansKvStreams("events"))
+                .ConfigureClient(client => client.AddOrleansKvStreams("events")).Build();
+            await cluster.DeployAsync();
+            Console.WriteLine(await VisitAsync(cluster.Client));
+            return;
+        }
+        var builder = Host.CreateEmptyApplicationBuilder(new() { Args = args });
+        using var host = builder.UseOrleans().Build();
         await host.StartAsync();
-        var client = host.Services.GetRequiredService<IClusterClient>();
-        var starts = new Log(await client.GetGrain<IStarts>(0).CountAsync());
-        var stream = client.GetStreamProvider("events").GetStream<int>("starts", 0);
-        await stream.OnNextAsync(starts.Count);
-        var subscription = await stream.SubscribeAsync(starts, StreamSubscriptionStartPosition.EarliestAvailable);
-        Console.WriteLine(await starts.Task);
-        await subscription.UnsubscribeAsync();
-        await host.StopAsync();
+        if (builder.Configuration["Backup"] is { } file)
+        {
+            var seen = await VisitAsync(host.Services.GetRequiredService<IClusterClient>());
+            await host.Services.GetRequiredService<IOrleansKvBackups>().WriteFileAsync(file);
+            Console.WriteLine(seen);
+        }
+        await host.WaitForShutdownAsync();
+
+        static async Task<string> VisitAsync(IClusterClient client)
+        {
+            var starts = new Log(await client.GetGrain<IStarts>(0).CountAsync());
+            var stream = client.GetStreamProvider("events").GetStream<int>("starts", 0);
+            await stream.OnNextAsync(starts.Count);
+            var subscription = await stream.SubscribeAsync(starts, StreamSubscriptionStartPosition.EarliestAvailable);
+            var seen = await starts.Task;
+            await subscription.UnsubscribeAsync();
+            return seen;
+        }
 
         public class Log(int count) : TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously),
             IAsyncObserver<int>
@@ -57,7 +77,7 @@ public sealed class PackedApplicationTests
             public async Task OnNextAsync(int item, StreamSequenceToken token)
             {
                 _seen.Add(item);
-                if (item == count) SetResult(string.Join(' ', _seen));
+                if (item == count) TrySetResult(string.Join(' ', _seen.Distinct()));
             }
 
             public async Task OnErrorAsync(Exception error) => SetException(error);
@@ -82,10 +102,12 @@ public sealed class PackedApplicationTests
     private static readonly string Configuration = new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name;
 
     [LongFact]
-    public async Task It_keeps_state_and_events_over_a_restart_and_cannot_compile_against_the_replica()
+    public async Task It_is_tested_grows_to_three_silos_is_restored_and_cannot_compile_against_the_replica()
     {
         using var folder = new TempFolder();
-        foreach (var project in new[] { "Core", "Client", "Orleans", "Orleans.Embedded", "Orleans.Streaming" })
+        string[] projects =
+            ["Core", "Client", "Orleans", "Orleans.Embedded", "Orleans.Streaming", "Orleans.TestingHost"];
+        foreach (var project in projects)
             await OkAsync(
                 "pack", Path.Combine(Repository.Root, "src", project), "--no-build", "-c", Configuration, "-o",
                 folder["packed"], $"-p:MinVerVersionOverride={Version}", $"-p:Version={Version}");
@@ -94,14 +116,50 @@ public sealed class PackedApplicationTests
         await File.WriteAllTextAsync(Path.Combine(source, "Program.cs"), Program);
         await File.WriteAllTextAsync(Path.Combine(source, "nuget.config"), Sources(folder["packed"]));
         await OkAsync("build", source, "-o", folder["out"]);
-        string[] start = [Path.Combine(folder["out"], "shop.dll"), $"{FreePorts.Next()}", FreePorts.NextAddress()];
-        Assert.Equal("1", await OkAsync([.. start, folder["data"]]));
-        Assert.Equal("1 2", await OkAsync([.. start, folder["data"]]));
+        var program = Path.Combine(folder["out"], "shop.dll");
+        Assert.EndsWith("1", await OkAsync(program, "test"));
+        string[] nodes = [FreePorts.NextAddress(), FreePorts.NextAddress(), FreePorts.NextAddress()];
+        Assert.Equal("1", await VisitAsync(1, "data"));
+        Assert.Equal("1 2", await VisitAsync(3, "data", $"--Orleans:Clustering:Joining={nodes[1]},{nodes[2]}"));
+        var backup = folder["data.backup"];
+        Assert.Equal("1 2 3", await VisitAsync(3, "empty", $"--Orleans:Clustering:RestoreFrom={backup}"));
 
         await File.WriteAllTextAsync(
             Path.Combine(source, "Inside.cs"), "record Inside(OrleansKv.Replication.ReplicaHost Host);");
         Assert.Contains("CS0234", (await RunAsync("build", source, "--no-restore", "-o", folder["out"])).Output);
+
+        // The first silo adds an event, reads all of them and writes a backup. Then all silos are killed.
+        async Task<string> VisitAsync(int count, string data, params string[] more)
+        {
+            var silos = nodes[..count].Select((self, number) => new NodeProcess(
+                new("dotnet", [
+                    program, .. Settings(nodes[..count], self, folder[$"{data}-{number}"]), .. more,
+                    .. number == 0 ? [$"--Backup={folder[$"{data}.backup"]}"] : Array.Empty<string>(),
+                ]),
+                start => Process.Start(start)!)).ToList();
+            try
+            {
+                await Poll.UntilAsync(
+                    "the first silo has its events", () => silos[0].Output.Count > 0 || silos.Any(s => s.HasExited),
+                    4 * Poll.Patience);
+                return string.Join('\n', silos[0].Output.Concat(silos.SelectMany(silo => silo.Errors)));
+            }
+            finally
+            {
+                await Task.WhenAll(silos.Select(silo => silo.KillAsync()));
+                silos.ForEach(silo => silo.Dispose());
+            }
+        }
     }
+
+    private static string[] Settings(string[] nodes, string self, string data) =>
+    [
+        "--Orleans:ServiceId=shop", "--Orleans:ClusterId=production",
+        "--Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1", $"--Orleans:Endpoints:SiloPort={FreePorts.Next()}",
+        "--Orleans:Endpoints:GatewayPort=0", "--Orleans:Streaming:events:ProviderType=OrleansKv",
+        "--Orleans:Clustering:ProviderType=OrleansKvEmbedded", $"--Orleans:Clustering:Nodes={string.Join(',', nodes)}",
+        $"--Orleans:Clustering:Self={self}", $"--Orleans:Clustering:DataFolder={data}",
+    ];
 
     /// <summary>What the packages depend on was restored for this build.</summary>
     private static string Sources(string packed)

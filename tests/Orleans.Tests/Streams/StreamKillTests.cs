@@ -23,25 +23,17 @@ public sealed class StreamKillTests(ITestOutputHelper output) : IAsyncLifetime
     private string Logs => string.Join('\n', _silos.Values.SelectMany(silo => silo.Errors.TakeLast(15)));
 
     [LongFact]
-    public async Task No_acknowledged_event_is_lost_or_overtaken_when_one_and_all_silos_are_killed()
+    public async Task No_acknowledged_event_is_lost_or_overtaken_when_silos_are_killed_and_a_node_is_replaced()
     {
         Start(0, 1, 2);
         await SendAsync(20_000);
-        foreach (var silos in new int[][] { [1], [0, 1, 2], [0], [0, 1, 2] })
+        foreach (var silos in new int[][] { [1], [0, 1, 2], [0] })
         {
             await Task.WhenAll(silos.Select(silo => _silos[silo].KillAsync()));
             if (silos.Length == 1) await SendAsync(5_000);
             Start(silos);
             await SendAsync(20_000);
         }
-        await CheckAsync();
-    }
-
-    [LongFact]
-    public async Task Nor_when_a_killed_node_is_replaced_by_a_new_one()
-    {
-        Start(0, 1, 2);
-        await SendAsync(2_000);
         await Task.WhenAll(_silos.Values.Select(silo => silo.KillAsync()));
         _options = ["--replace", "1"];
         Start(0, 2, 3);
@@ -49,10 +41,10 @@ public sealed class StreamKillTests(ITestOutputHelper output) : IAsyncLifetime
             "the change is complete",
             () => _silos.Values.Any(silo => silo.Errors.Any(line => line.Contains("is complete"))),
             Patience, () => Logs);
-        await SendAsync(2_000);
+        await SendAsync(5_000);
         // The new node is now needed for a majority.
         await _silos[0].KillAsync();
-        await SendAsync(2_000);
+        await SendAsync(5_000);
         await CheckAsync();
     }
 
