@@ -4,7 +4,8 @@ namespace OrleansKv.Faults.Machines;
 
 /// <summary>
 /// The commands in "Three machines" of docs/operations.md, which the tests execute as they are written there. The first
-/// line of a block says where they run: "# On kv1, kv2 and kv3, as root".
+/// line of a block says where they run: "# On kv1, kv2 and kv3, as root". The sentence "On kv4, run the commands of
+/// step 4" repeats the block that installs a node.
 /// </summary>
 internal static partial class OperatorsPage
 {
@@ -18,10 +19,14 @@ internal static partial class OperatorsPage
         var part = Section.Split("\n### ").Single(part => part.StartsWith(heading + "\n", StringComparison.Ordinal));
         return [.. BlockPattern().Matches(part).Select(found => new Block(
             found.Groups["where"].Value,
-            found.Groups["lines"].Value.Replace("\n" + found.Groups["indent"].Value, "\n").Trim()))];
+            found.Groups["lines"].Success
+                ? found.Groups["lines"].Value.Replace("\n" + found.Groups["indent"].Value, "\n").Trim()
+                : Of("From nothing to a running cluster")[3].Commands))];
     }
 
-    [GeneratedRegex(@"^(?<indent> {4,})# On (?<where>.*)(?<lines>(\n\k<indent>.*)+)", RegexOptions.Multiline)]
+    [GeneratedRegex(
+        @"^(?<indent> {4,})# On (?<where>.*)(?<lines>(\n\k<indent>.*)+)|^On (?<where>kv\d), run the commands of step 4",
+        RegexOptions.Multiline)]
     private static partial Regex BlockPattern();
 }
 
