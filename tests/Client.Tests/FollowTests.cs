@@ -79,7 +79,12 @@ public sealed class FollowTests : IAsyncLifetime
     [Fact]
     public async Task An_idle_client_finds_nodes_that_had_no_vote_yet_when_all_that_it_knew_are_gone()
     {
-        var client = await LearnedAsync(_nodes['A'].Address);
+        var client = await LearnedAsync(_nodes['A'].Address, o =>
+        {
+            // A node that is found ends the pause.
+            o.Retry.FirstPause = o.Retry.LongestPause = TimeSpan.FromHours(1);
+            o.Retry.Deadline = TimeSpan.FromDays(1);
+        });
         foreach (var name in "DEF") _nodes[name] = await StartAsync();
         Announce("ABC");
         await Poll.UntilAsync("the new nodes are listed", () => client.View.Status!.Nodes.Count == 6);
@@ -87,7 +92,7 @@ public sealed class FollowTests : IAsyncLifetime
         foreach (var name in "ABC") _nodes.Remove(name);
         Announce("DEF");
 
-        await SetAllAsync(client);
+        await SetAllAsync(client).Soon();
         Assert.InRange(_nodes.Values.Sum(Puts), Keys.Length, int.MaxValue);
         await Poll.UntilAsync("only the new nodes are known", () =>
             client.View.Known.Select(s => s.Name).ToHashSet().SetEquals(_nodes.Values.Select(n => n.Address)));

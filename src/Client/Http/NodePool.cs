@@ -23,6 +23,7 @@ internal sealed class NodePool : IDisposable
     private readonly NodeDirectory? _directory;
 
     private volatile Server[] _servers;
+    private volatile TaskCompletionSource _found = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public NodePool(OrleansKvHttpOptions options, ILogger logger, TimeProvider time, Random random)
     {
@@ -38,6 +39,7 @@ internal sealed class NodePool : IDisposable
                 Transport = Transport,
                 Answered = NoteAnswer,
                 Failed = NoteFailure,
+                Found = () => _found.Task,
             },
             new(time, options.CreateHandler?.Invoke(), access));
         if (!options.LearnNodes) return;
@@ -142,6 +144,8 @@ internal sealed class NodePool : IDisposable
             Server[] all = [.. before.Where(s => _given.Contains(s) || learned.Contains(s)), .. added];
             // Without a ready node, the given addresses are those of a balancer, or all nodes are down.
             _servers = view.Ready.Count == 0 ? all : [.. all.OrderBy(view.IsOutOfService)];
+            if (added.Length > 0)
+                Interlocked.Exchange(ref _found, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
         }
         if (!learned.ToHashSet().SetEquals(before.Except(_given)))
             Logger.NodesLearned(string.Join(", ", _given.Concat(learned)));

@@ -29,6 +29,9 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     /// <summary>Called with a node that answered that it cannot serve, and the reason.</summary>
     public Action<TTarget, string>? Refused { get; init; }
 
+    /// <summary>Returns a task that completes when another target is found, which ends a pause.</summary>
+    public Func<Task>? Found { get; init; }
+
     /// <param name="targets">In the order in which they are tried, those suspected last.</param>
     /// <param name="attempt">Makes one attempt, within the given time.</param>
     /// <param name="later">The targets of the rounds after the first; null: the same.</param>
@@ -86,7 +89,10 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
                     return unknown;
                 }
             }
-            if (await PauseAsync(run, round, cancellation).ConfigureAwait(false) is { } over) return over;
+            // What the targets of this round said does not hold for one that has been found since.
+            var found = Found?.Invoke();
+            if (found is not null && later?.Invoke().Except(targets).Any() == true) run.BeginRound();
+            else if (await PauseAsync(run, round, found, cancellation).ConfigureAwait(false) is { } over) return over;
             targets = later?.Invoke() ?? targets;
         }
     }
@@ -117,7 +123,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
 
     /// <returns>The end, if the pause would exceed the deadline or all nodes refused for too long.</returns>
     private async Task<RetryResult<TReply>?> PauseAsync<TReply>(
-        OperationState<TReply> run, int round, CancellationToken cancellation)
+        OperationState<TReply> run, int round, Task? found, CancellationToken cancellation)
     {
         var elapsed = time.GetElapsedTime(run.Start);
         if (run.OnlyRefused && elapsed >= policy.RefusedPatience) return run.GiveUp(outOfTime: false);
@@ -125,7 +131,9 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
         if (run.RetryAfter > pause) pause = run.RetryAfter;
         if (elapsed + pause >= run.Deadline) return run.GiveUp(outOfTime: true);
         run.BeginRound();
-        await Task.Delay(pause, time, cancellation).ConfigureAwait(false);
+        var delay = Task.Delay(pause, time, cancellation);
+        var first = found is null ? delay : await Task.WhenAny(delay, found).ConfigureAwait(false);
+        await first.ConfigureAwait(false);
         return null;
     }
 }

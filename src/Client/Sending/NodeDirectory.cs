@@ -303,7 +303,8 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
 
         public bool IsVoter { get; private set; }
 
-        public bool IsUp => IsVoter && _state is "self" or "up";
+        /// <summary>A new node counts before its change ends: by then, all others may be gone.</summary>
+        public bool IsUp => IsVoter && _state is "self" or "up" or "joining";
 
         public bool IsLost => _state is "suspected" or "unreachable";
 
