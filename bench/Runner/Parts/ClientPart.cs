@@ -44,19 +44,40 @@ internal static class ClientPart
         using Group owners = new(store, Clients, _ => { }), staying = new(store, Clients, o => o.PreferOwner = false);
         foreach (var group in new[] { staying, owners })
             await group.RunAsync(TimeSpan.FromSeconds(options.WarmSeconds / 8.0), PutAsync);
+        await CheckOwnerAsync(store, owners);
         var ratios = new List<double>();
         for (var round = 0; round < options.Rounds; round++)
         {
             var rates = new Dictionary<Group, double>();
             foreach (var group in round % 2 == 0 ? new[] { owners, staying } : [staying, owners])
-                rates[group] = (await group.RunAsync(turn, PutAsync)).Load.Rate;
-            Console.WriteLine($"  puts: {rates[owners]:N0}/s at the owner, {rates[staying]:N0}/s at any node");
+            {
+                var (nodes, own) = (NodeSeconds(), Environment.CpuUsage.TotalTime);
+                var load = (await group.RunAsync(turn, PutAsync)).Load;
+                var puts = (rates[group] = load.Rate) * load.Seconds;
+                Console.WriteLine(
+                    $"  puts at {(group == owners ? "the owner" : "any node")}: {load.Rate:N0}/s; CPU for each: "
+                    + $"{(NodeSeconds() - nodes) * 1e6 / puts:N0} us in the nodes, "
+                    + $"{(Environment.CpuUsage.TotalTime - own).TotalMicroseconds / puts:N0} us in the clients");
+            }
             ratios.Add(rates[owners] / rates[staying]);
         }
         Console.WriteLine($"  at the owner beside any node: {Comparison.Describe(ratios)}");
 
+        double NodeSeconds() => store.Servers.Sum(server => server.CpuSeconds);
+
         Task PutAsync(IKeyValueClient client) =>
             client.SetBytesAsync(Protocol.KeyName(Random.Shared.NextInt64(options.Keys)), Bytes.Bytes);
+    }
+
+    /// <summary>Otherwise the comparison would measure the same thing twice.</summary>
+    private static async Task CheckOwnerAsync(StoreCluster store, Group owners)
+    {
+        var key = Enumerable.Range(0, 100).Select(i => $"owned/{i}").First(key => store.IsServedBy(key, 0));
+        using var first = new HttpKeyValueClient(new OrleansKvHttpOptions { Nodes = { $"{store.Nodes[0]}" } });
+        var before = (await first.GetStatusAsync()).Process!.Requests;
+        var load = (await owners.RunAsync(TimeSpan.FromSeconds(0.5), client => client.SetAsync(key, 1))).Load;
+        var served = (await first.GetStatusAsync()).Process!.Requests - before;
+        Console.WriteLine($"  puts of one key that were sent to its owner: {served / (load.Rate * load.Seconds):P0}");
     }
 
     /// <summary>The last node fails after a second. Only the clients of the others are measured.</summary>
