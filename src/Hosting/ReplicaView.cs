@@ -2,7 +2,7 @@ using OrleansKv.Api;
 using OrleansKv.Consensus;
 using OrleansKv.Engine;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Hosting;
 

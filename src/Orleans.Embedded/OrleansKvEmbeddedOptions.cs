@@ -155,6 +155,7 @@ public sealed class OrleansKvEmbeddedOptions
         {
             Certificates = tls?.Open(self),
             Restore = RestoreFrom is { Length: > 0 } ? RestoreFrom : null,
+            Advice = new("name it in the option Joining", "start this silo once with the option ReplaceLostDisk"),
         };
     }
 

@@ -31,7 +31,8 @@ internal sealed class LocalNode(
 
     public Hello HelloTo(NodeId peer) => voters.HelloTo(peer);
 
-    public Task MeetAsync(Hello theirs, bool isAnswer) => voters.MeetAsync(theirs, isAnswer);
+    public Task MeetAsync(Hello theirs, bool isAnswer) =>
+        IsStranger(theirs.Node) ? Task.CompletedTask : voters.MeetAsync(theirs, isAnswer);
 
     public FrameIdentity? IdentityFor(NodeId peer) => voters.IdentityFor(peer);
 
@@ -54,6 +55,7 @@ internal sealed class LocalNode(
         else if (request is PeerRequest.Forward forward) Answer(forward, reply);
         else if (request is PeerRequest.Reconfigure) reply(UpgradeFirst);
         else if (request is PeerRequest.ChangeVoters change) _ = AnswerAsync(change, reply);
+        else if (request is PeerRequest.Drain drain) _ = AnswerAsync(drain, reply);
         else if (request is PeerRequest.ForwardStep step) _ = store.Owners.AnswerStepAsync(step, reply);
         else if (request is PeerRequest.Message message) _ = store.Messages.AnswerAsync(message, reply);
         else if (request is PeerRequest.Wound wound) reply(Wound(wound.Attempt));
@@ -62,6 +64,13 @@ internal sealed class LocalNode(
         else if (request is PeerRequest.Protocol) ReplicaRequestHandler.Answer(replica, request, reply);
         else Offload(request, reply);
     }
+
+    /// <summary>
+    /// Whether a node is answered but not believed, such as a removed one that is no longer listed. A node that is in
+    /// touch with other voters learns from them; any other may be behind, and know none of the current ones.
+    /// </summary>
+    private bool IsStranger(NodeId node) => !voters.Listed.Contains(node) && !voters.IsOfCluster(node)
+        && voters.Quorum.Members.Count > 1 && health.HasMajority;
 
     private PeerReply.Unreachable? RefusalOf(PeerRequest request) => request switch
     {
@@ -82,6 +91,12 @@ internal sealed class LocalNode(
 
     private async Task AnswerAsync(PeerRequest.ChangeVoters request, Action<PeerReply> reply) =>
         reply(new PeerReply.VotersChanged(await changes.RunAsync(request.Change, default, CancellationToken.None)));
+
+    private async Task AnswerAsync(PeerRequest.Drain request, Action<PeerReply> reply)
+    {
+        await store.Open.DrainAsync(request.ConfigurationEpoch);
+        reply(new PeerReply.Pong(health.OwnStatus));
+    }
 
     private async Task AnswerAsync(PeerRequest.Next request, Action<PeerReply> reply) =>
         reply(new PeerReply.Next(await store.Next.OfferAsync(request.Keys)));

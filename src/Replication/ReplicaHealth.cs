@@ -15,6 +15,11 @@ internal sealed class ReplicaHealth(
 {
     private volatile bool _isStopping;
 
+    /// <summary>
+    /// Whether the rest of the node is about to serve. Until then, the nodes that it takes over from are not removed.
+    /// </summary>
+    public Func<bool> IsStarting { get; set; } = () => false;
+
     public bool IsReady => !IsYielding && !IsFilling && HasMajority;
 
     /// <summary>Whether this node has a vote, and so do enough reachable peers for a majority.</summary>
@@ -40,7 +45,7 @@ internal sealed class ReplicaHealth(
         voters.HasVote, disk.LastChange, disk.Keys ?? disk.Count, background.DiskBytes, cluster.UnixNow,
         disk.State.Epoch, IsFull: disk.Room != DiskRoom.Ample, IsYielding)
     {
-        IsFilling = IsFilling,
+        IsFilling = IsFilling || IsAwaited,
     };
 
     /// <summary>For GET /_/cluster.</summary>
@@ -49,6 +54,9 @@ internal sealed class ReplicaHealth(
     private bool IsYielding => _isStopping || commits.HangsFor is not null;
 
     private bool IsFilling => background.CatchUp.IsFilling;
+
+    private bool IsAwaited => voters.Voting is { IsJoint: true } change && change.NewDisks.Contains(options.Node)
+        && !(change.Current - change.Target).IsEmpty && IsStarting();
 
     /// <inheritdoc cref="ReplicaHost.PrepareToStopAsync"/>
     public async Task AnnounceStopAsync(CancellationToken cancellation)

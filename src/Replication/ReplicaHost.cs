@@ -58,13 +58,16 @@ public sealed class ReplicaHost : IAsyncDisposable
         SystemKeys = new(Cluster, Store.Quorum);
         Watches = new(Replica, Store, Cluster, () => _background!.CatchUp.IsFilling ? null : _voters.Voting, log);
         _voters.VoteLost += Watches.Interrupt;
-        _voters.Switched += Reconnect;
+        _voters.Switched += OnSwitched;
         _background = new(options, Replica, _voters, _links, Cluster, Store, Watches, _commits, log, _stop.Token);
         _health = new(options, disk, _voters, _links, Cluster, _commits, _background, machine);
         _changes = new(Cluster, _voters, _links, _background.Driver.Succession);
         Local = new(_voters, Replica, Store, _health, _background, _changes, machine, new(options.Node, time, log));
         _server = machine.Server(Local, logs);
     }
+
+    /// <summary>This node has stored another configuration, and <see cref="Members"/> are those of it.</summary>
+    public event Action? Switched;
 
     public OperationIdAllocator Ids { get; }
 
@@ -109,6 +112,13 @@ public sealed class ReplicaHost : IAsyncDisposable
 
     /// <summary>Whether this disk was a voter and is none any more. It remembers that across restarts.</summary>
     public bool IsRemoved => _voters.Standing == Standing.Removed;
+
+    /// <inheritdoc cref="ReplicaHealth.IsStarting"/>
+    public Func<bool> IsStarting
+    {
+        get => _health.IsStarting;
+        set => _health.IsStarting = value;
+    }
 
     /// <summary>For tests.</summary>
     internal ChangeDriver Driver => _background.Driver;
@@ -204,9 +214,10 @@ public sealed class ReplicaHost : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private void Reconnect()
+    private void OnSwitched()
     {
-        foreach (var link in _links.All) link.Reconnect();
+        foreach (var link in _links.All) link.OnSwitched();
+        Switched?.Invoke();
     }
 
     private static Func<int> Seeds(int seed)

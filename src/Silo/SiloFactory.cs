@@ -45,7 +45,7 @@ internal static class SiloFactory
         {
             Configure(silo, options, address);
             SiloPortGuard.LimitConnections(silo);
-            if (options.Certificates is { } certificates) silo.UseCertificates(certificates, engine.Access);
+            if (options.Certificates is { } certificates) silo.UseCertificates(certificates, engine.Access, replica);
             SiloPortGuard.Guard(silo);
             if (membership == MembershipOptions.Quorum)
                 silo.Services.AddSingleton<IMembershipTable>(

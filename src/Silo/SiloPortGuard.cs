@@ -1,13 +1,10 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using System.Net.Security;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans;
 using Orleans.Configuration;
-using Orleans.Connections.Security;
 using Orleans.Hosting;
-using OrleansKv.Engine;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Storage;
 
@@ -107,46 +104,4 @@ internal static class SiloPortGuard
         begin.Slice(0, sizeof(int)).CopyTo(length);
         return BinaryPrimitives.ReadInt32LittleEndian(length);
     }
-}
-
-/// <summary>
-/// Mutual TLS for the ports of a silo: only voters connect to the silo port, voters and clients to the gateway.
-/// </summary>
-internal static class SiloTls
-{
-    /// <summary>Anything: what a certificate names is checked, not the address.</summary>
-    private const string AnyHost = "orleanskv";
-
-    public static void UseCertificates(
-        this ISiloBuilder silo, ClusterCertificates certificates, AccessControl access) =>
-        silo.Configure<SiloConnectionOptions>(options =>
-        {
-            var nodes = Options(certificates, owner => owner.Node is not null && access.Trusts(owner.Node));
-            var members = Options(certificates, owner => access.Trusts(owner.Node));
-            options.ConfigureSiloInboundConnection(connection => connection.UseServerTls(nodes));
-            options.ConfigureSiloOutboundConnection(connection => connection.UseClientTls(nodes));
-            options.ConfigureGatewayInboundConnection(connection => connection.UseServerTls(members));
-        });
-
-    private static TlsOptions Options(
-        ClusterCertificates certificates, Func<CertificateOwner, bool> isAccepted) => new()
-        {
-            HandshakeTimeout = NodeTls.HandshakeTimeout,
-            SslProtocols = NodeTls.Protocols,
-            LocalServerCertificateSelector = (_, _) => certificates.Current.Own,
-            LocalClientCertificateSelector = (_, _, _, _, _) => certificates.Current.Own,
-            RemoteCertificateMode = RemoteCertificateMode.RequireCertificate,
-            ClientCertificateMode = RemoteCertificateMode.AllowCertificate, // of the selector, for each connection
-            RemoteCertificateValidation = (remote, _, _) =>
-                certificates.OwnerOf(remote) is { } owner && isAccepted(owner),
-            OnAuthenticateAsClient = (_, client) =>
-            {
-                client.TargetHost = AnyHost;
-                ((SslClientAuthenticationOptions)client.SslClientAuthenticationOptions).CertificateChainPolicy =
-                    ClusterCertificates.Trust([]);
-            },
-            OnAuthenticateAsServer = (_, server) =>
-                ((SslServerAuthenticationOptions)server.SslServerAuthenticationOptions).CertificateChainPolicy =
-                    ClusterCertificates.Trust([]),
-        };
 }

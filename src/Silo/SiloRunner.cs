@@ -36,6 +36,9 @@ internal sealed class SiloRunner(
     /// <summary>After a refusal that lasts until someone changes the configuration or the table.</summary>
     private static readonly TimeSpan RefusedPause = TimeSpan.FromSeconds(20);
 
+    /// <summary>How long a change of nodes waits for the first silo of a new node, for Orleans clients.</summary>
+    private static readonly TimeSpan AwaitedStart = TimeSpan.FromSeconds(15);
+
     private readonly TimeSpan _startTimeout = startTimeout ?? TimeSpan.FromSeconds(30);
 
     private readonly ILogger _log = logs.CreateLogger<SiloRunner>();
@@ -91,7 +94,10 @@ internal sealed class SiloRunner(
     private async Task RunAsync(SiloSettings silo, StoreEngine engine, IClusterView view)
     {
         if (!await TryMembershipAsync(silo.Membership)) return;
+        host.IsStarting = () => true;
         while (!host.IsReady && !_stop.IsCancellationRequested) await WaitAsync(Pause);
+        var since = time.GetTimestamp();
+        host.IsStarting = () => _state == SiloState.Starting && time.GetElapsedTime(since) < AwaitedStart;
         while (!_stop.IsCancellationRequested && !host.IsRemoved)
         {
             try

@@ -6,8 +6,8 @@ namespace OrleansKv.TestKit;
 
 public static class TestCertificates
 {
-    /// <summary>Writes the files of a cluster whose only node, A, is on this machine.</summary>
-    public static void Create(string folder, string cluster)
+    /// <summary>Writes the files of a cluster whose nodes are on this machine.</summary>
+    public static void Create(string folder, string cluster, string nodes = "A")
     {
         var now = DateTimeOffset.UtcNow;
         using var authorityKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -15,15 +15,17 @@ public static class TestCertificates
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority());
         using var authority = request.CreateSelfSigned(now.AddDays(-1), now.AddDays(400));
 
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var names = new SubjectAlternativeNameBuilder();
-        names.AddDnsName($"A.{cluster}.orleanskv");
-        names.AddIpAddress(IPAddress.Loopback);
-        request = new("CN=A", key, HashAlgorithmName.SHA256) { CertificateExtensions = { names.Build() } };
-        using var node = request.Create(authority, now.AddDays(-1), now.AddDays(365), [1]);
-
         File.WriteAllText(Path.Combine(folder, "ca.crt"), authority.ExportCertificatePem());
-        File.WriteAllText(Path.Combine(folder, "A.crt"), node.ExportCertificatePem());
-        File.WriteAllText(Path.Combine(folder, "A.key"), key.ExportPkcs8PrivateKeyPem());
+        foreach (var name in nodes)
+        {
+            using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+            var names = new SubjectAlternativeNameBuilder();
+            names.AddDnsName($"{name}.{cluster}.orleanskv");
+            names.AddIpAddress(IPAddress.Loopback);
+            request = new($"CN={name}", key, HashAlgorithmName.SHA256) { CertificateExtensions = { names.Build() } };
+            using var node = request.Create(authority, now.AddDays(-1), now.AddDays(365), [(byte)name]);
+            File.WriteAllText(Path.Combine(folder, $"{name}.crt"), node.ExportCertificatePem());
+            File.WriteAllText(Path.Combine(folder, $"{name}.key"), key.ExportPkcs8PrivateKeyPem());
+        }
     }
 }

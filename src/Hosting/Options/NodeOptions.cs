@@ -18,6 +18,9 @@ public sealed record NodeOptions(
     /// <summary>The backup with which a new cluster begins; null: it begins empty.</summary>
     public string? Restore { get; init; }
 
+    /// <inheritdoc cref="ReplicaOptions.Advice"/>
+    public VoteAdvice? Advice { get; init; }
+
     public NodeAddress Self => Nodes[Node];
 
     /// <summary>The names of all nodes in order, such as "A,B,C".</summary>
@@ -30,6 +33,7 @@ public sealed record NodeOptions(
         ScrubBytes = (Disk ?? new()).ScrubBytes,
         VerifyBytes = (Disk ?? new()).VerifyBytes,
         CatchUpRecords = (Disk ?? new()).CatchUpRecordsPerSecond,
+        Advice = Advice,
     };
 
     /// <exception cref="StartException">This node is not among the nodes.</exception>

@@ -39,7 +39,7 @@ internal sealed class BackgroundWork
         var pace = new CatchUpPace(options.CatchUpRecords, cluster.Time, () => replica.Served);
         CatchUp = new(links, replica, store.Quorum, cluster, voters, pace);
         _sharePreparer = new(cluster, links, CatchUp);
-        Driver = new(cluster, voters, links, replica, store.Quorum, CatchUp, log);
+        Driver = new(cluster, voters, links, replica, store, CatchUp, log);
         _levels = new(links, replica, cluster, voters, log);
         _slots = store.Transactions.Slots;
         _expirer = new(replica, store, cluster, log);
@@ -127,6 +127,7 @@ internal sealed class BackgroundWork
             MeasureStore();
             await _cluster.PauseAsync(TickInterval, _stop);
             _commits.Report();
+            CatchUp.Tick();
             _replica.Snapshots.Tick();
             Clocks.Report();
             if (storing.IsCompleted) storing = StoreSeenAsync(); // on a disk that hangs it does not complete

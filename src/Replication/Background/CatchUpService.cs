@@ -15,10 +15,8 @@ internal sealed class CatchUpService(
 {
     private readonly PeerCatchUp?[] _peers = new PeerCatchUp?[NodeId.Last + 1];
     private readonly List<Task> _running = [];
+    private readonly FillRate _rate = new(cluster.Time);
     private volatile bool _isFilled;
-
-    /// <summary>When this process began to fill the disk, and with how many records.</summary>
-    private volatile Beginning? _began;
 
     /// <summary>
     /// Whether this replica has everything that the reachable peers had stored one interval ago. Nothing is known of an
@@ -54,12 +52,12 @@ internal sealed class CatchUpService(
         {
             if (!IsFilling) return null;
             var (records, left) = (replica.Store.Count, links.All.Where(link => link.IsVoting).Max(Remaining));
-            var seconds = _began is { } began && records > began.Records
-                ? left * cluster.Time.GetElapsedTime(began.At).TotalSeconds / (records - began.Records)
-                : null;
-            return new(records, pace.FetchedBytes, left, seconds);
+            return new(records, pace.FetchedBytes, left, _rate.SecondsFor(left, records));
         }
     }
+
+    /// <inheritdoc cref="FillRate.Note"/>
+    public void Tick() => _rate.Note(replica.Store.Count);
 
     /// <summary>The catch-up from this peer; null while it has not started.</summary>
     public PeerCatchUp? For(NodeId node) => Volatile.Read(ref _peers[node.Number]);
@@ -90,7 +88,6 @@ internal sealed class CatchUpService(
                 {
                     HasTurn = () => HasTurn(link.Node),
                 };
-                _began ??= new(cluster.Time.GetTimestamp(), replica.Store.Count);
                 Volatile.Write(ref _peers[link.Node.Number], peer);
                 await peer.RunAsync(
                     () => !link.IsClosed && voters.HasVote && voters.Configuration!.HasMember(link.Node, disk),
@@ -128,6 +125,4 @@ internal sealed class CatchUpService(
         var missing = Math.Max(0, known.Keys - (replica.Store.Keys ?? replica.Store.Count));
         return Math.Min(missing, For(link.Node)?.Lag ?? missing);
     }
-
-    private sealed record Beginning(long At, long Records);
 }

@@ -13,7 +13,7 @@ namespace OrleansKv.Replication.Background;
 /// the handover once the new disks are filled, and cancels a change whose new voters are gone (rule R76).
 /// </summary>
 internal sealed class ChangeDriver(
-    ClusterContext cluster, Voters voters, PeerLinks links, Replica replica, QuorumOperations store,
+    ClusterContext cluster, Voters voters, PeerLinks links, Replica replica, NodeStore store,
     CatchUpService catchUp, ILogger log)
 {
     private volatile Handover? _handover;
@@ -24,6 +24,7 @@ internal sealed class ChangeDriver(
     private long _hadMajorityAt;
     private long _wereReachedAt;
     private bool _wasProposed;
+    private bool _isDrained;
 
     public Succession Succession { get; } = new(cluster, voters, links, replica);
 
@@ -71,7 +72,7 @@ internal sealed class ChangeDriver(
 
     private void Restart(ClusterConfiguration? mine)
     {
-        (_configuration, _handover, _problem, _wasProposed) = (mine, null, null, false);
+        (_configuration, _handover, _problem, _wasProposed, _isDrained) = (mine, null, null, false, false);
         _hadMajorityAt = _wereReachedAt = cluster.Now;
     }
 
@@ -113,10 +114,19 @@ internal sealed class ChangeDriver(
     private async Task<bool> HandOverAsync(ClusterConfiguration mine)
     {
         if (catchUp.IsBehind) return false;
-        var handover = _handover ??= new(cluster, mine, store.RepairAsync) { PageRows = PageRows };
+        var handover = _handover ??= new(cluster, mine, store.Quorum.RepairAsync) { PageRows = PageRows };
         if (!handover.IsDone) return (_problem = await handover.StepAsync()) is null;
+        if (!_isDrained) await Task.WhenAll((mine.Current - mine.Target).ToArray().Select(DrainAsync));
+        _isDrained = true; // only once: while the decision fails, the old voters must serve
         await Succession.DecideAsync(mine, mine.Finish());
         return false;
+
+        Task DrainAsync(NodeId leaving)
+        {
+            if (leaving == cluster.Self) return store.Open.DrainAsync(mine.ConfigurationEpoch);
+            var request = new PeerRequest.Drain { ConfigurationEpoch = mine.ConfigurationEpoch };
+            return links.Find(leaving)?.AskAsync(request, cluster) ?? Task.CompletedTask;
+        }
     }
 
     private async Task CancelAsync(ClusterConfiguration mine, NodeSet absent)

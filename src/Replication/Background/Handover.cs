@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Cluster;
+namespace OrleansKv.Replication.Background;
 
 /// <summary>
 /// Proves every key on a majority of the old and of the new voters, in one joint configuration (rules R74 and R75).

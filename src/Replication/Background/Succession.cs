@@ -1,11 +1,12 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Consensus.Codec;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 
-namespace OrleansKv.Replication.Cluster;
+namespace OrleansKv.Replication.Background;
 
 /// <summary>
 /// Decides the next configuration: it is the value that a majority of the old voters chooses for one system key (rule

@@ -1,8 +1,9 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Cluster;
+namespace OrleansKv.Replication.Background;
 
 /// <summary>Begins and cancels changes of the voters for an operator. The voters end them by themselves.</summary>
 internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLinks links, Succession succession)

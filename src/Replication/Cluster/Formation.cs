@@ -50,6 +50,9 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
     /// <summary>The backup on this disk. It is a part of the cluster id, so all voters need the same (R86).</summary>
     public StoreOrigin? Origin { get; init; }
 
+    /// <inheritdoc cref="ReplicaOptions.Advice"/>
+    public VoteAdvice? Advice { get; init; }
+
     /// <summary>
     /// The id of the cluster that the empty disks met so far would form; empty while one is missing.
     /// </summary>
@@ -122,9 +125,10 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
 
     private FormationStep.NoVote WithoutVote(ClusterConfiguration other) => new(
         other.Find(self) is null
-            ? $"it has not been added to the cluster, whose voters are {other.Target}. To add it: kv node add {self}"
+            ? $"it has not been added to the cluster, whose voters are {other.Target}. To add it: "
+                + (Advice?.Add ?? $"kv node add {self}")
             : "the data folder was emptied or replaced: the cluster knows another disk under this name. To give this"
-                + $" one its vote: kv node replace {self}",
+                + $" one its vote: {Advice?.Replace ?? $"kv node replace {self}"}",
         other);
 
     private ClusterConfiguration? Candidate()

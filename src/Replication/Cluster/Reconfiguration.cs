@@ -13,7 +13,7 @@ internal sealed record Survey(
 
 /// <summary>
 /// Whether a change of the voters can begin now, and the configuration that follows. It refuses what could not finish.
-/// It has no I/O and no state; only rule R73, which <see cref="VoterChanges"/> checks, is needed for safety.
+/// It has no I/O and no state; only rule R73, which <see cref="Background.VoterChanges"/> checks, is needed for safety.
 /// </summary>
 internal static class Reconfiguration
 {

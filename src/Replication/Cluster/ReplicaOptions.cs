@@ -20,4 +20,12 @@ public sealed record ReplicaOptions(
     /// Records per second that catch-up fetches; 0: no bound; null: as many as clients leave room for.
     /// </summary>
     public int? CatchUpRecords { get; init; }
+
+    /// <summary>Null: the commands of kv.</summary>
+    public VoteAdvice? Advice { get; init; }
 }
+
+/// <summary>What an operator has to do for a node without a vote.</summary>
+/// <param name="Add">If it has not been added.</param>
+/// <param name="Replace">If it has a new disk.</param>
+public sealed record VoteAdvice(string Add, string Replace);

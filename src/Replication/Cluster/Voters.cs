@@ -45,7 +45,11 @@ internal sealed class Voters : ILocalIdentity
         (_options, _replica, _log, _fatal, _time) = (options, replica, log, fatal, time);
         (Seen, _refused, _nodes) = (new(replica), new(time), options.Nodes);
         var identity = replica.Store.Identity;
-        _formation = new(options.Node, identity.DiskId, options.Names) { Origin = replica.Store.Origin };
+        _formation = new(options.Node, identity.DiskId, options.Names)
+        {
+            Origin = replica.Store.Origin,
+            Advice = options.Advice,
+        };
         _check = new(options.Node, identity.DiskId, TimeSpan.FromMilliseconds(options.Timing.Suspicion), time);
         _known = _configuration = replica.Store.Configuration;
         if ((noVote ?? replica.Store.Loss) is { } reason) LoseVote(reason);

@@ -58,6 +58,7 @@ public sealed class NodeStore : INodeStore
         Snapshots = new(cluster, replica);
         Next = new(cluster, replica, Lister, key => ReadAsync(key, _cluster.Deadline));
         Messages = new(cluster);
+        Open = new(cluster);
     }
 
     /// <summary>Set while this node's silo is active; null otherwise.</summary>
@@ -84,7 +85,12 @@ public sealed class NodeStore : INodeStore
 
     internal NextKeys Next { get; }
 
+    internal OpenChanges Open { get; }
+
     internal SnapshotReader Snapshots { get; }
+
+    /// <summary>Why no change of any kind may begin at this moment; null if one may.</summary>
+    private WriteResult? NotNow => _cluster.Pauses.HasResumed ? Resumed : Open.Refusal;
 
     public ValueTask<ReadResult> GetAsync(Key key, Consistency consistency, CancellationToken cancellationToken) =>
         GetAsync(key, consistency == Consistency.Local ? _readLocal : _read, cancellationToken);
@@ -122,6 +128,7 @@ public sealed class NodeStore : INodeStore
     {
         var start = Metrics?.Start() ?? 0;
         WriteResult? result = null;
+        Open.Enter();
         try
         {
             return result = RefusalOf(key, change) ?? (_cluster.DeadlineBy(deadline.Milliseconds) is { } end
@@ -130,6 +137,7 @@ public sealed class NodeStore : INodeStore
         }
         finally
         {
+            Open.Leave();
             Metrics?.Changed(change, result, start);
         }
     }
@@ -143,6 +151,7 @@ public sealed class NodeStore : INodeStore
     {
         var start = Metrics?.Start() ?? 0;
         WriteResult? result = null;
+        Open.Enter();
         try
         {
             // A new cluster raises its level within moments; with an older program, waiting is of no use.
@@ -152,12 +161,13 @@ public sealed class NodeStore : INodeStore
                 await Task.Delay(TimeSpan.FromMilliseconds(LevelPause), _cluster.Time, cancellationToken);
             }
             return result = !HasTransactions ? NoTransactions
-                : _cluster.Pauses.HasResumed && plan.MayWrite.Count > 0 ? Resumed
+                : plan.MayWrite.Count > 0 && NotNow is { } refusal ? refusal
                 : _cluster.DeadlineBy(deadline.Milliseconds) is not { } end ? TooLate
                 : await Transactions.RunAsync(plan, end).WaitAsync(cancellationToken);
         }
         finally
         {
+            Open.Leave();
             Metrics?.Transacted(result, start);
         }
     }
@@ -193,14 +203,15 @@ public sealed class NodeStore : INodeStore
     {
         var start = Metrics?.Start() ?? 0;
         WriteResult? result = null;
+        Open.Enter();
         try
         {
-            return result = _cluster.Pauses.HasResumed
-                ? Resumed
-                : await Quorum.ClearAsync(revisionFloor, _cluster.Deadline, epoch).WaitAsync(cancellationToken);
+            return result = NotNow
+                ?? await Quorum.ClearAsync(revisionFloor, _cluster.Deadline, epoch).WaitAsync(cancellationToken);
         }
         finally
         {
+            Open.Leave();
             Metrics?.Cleared(result, start);
         }
     }
@@ -239,7 +250,7 @@ public sealed class NodeStore : INodeStore
         var level = _cluster.Level();
         if (key.IsOfApplication && level < FeatureLevel.Applications) return NoApplications;
         if (FeatureLevel.Hides(level, key)) return NoLegacyKeys;
-        return FeatureLevel.Refusal(level, change) ?? (_cluster.Pauses.HasResumed ? Resumed : null);
+        return FeatureLevel.Refusal(level, change) ?? NotNow;
     }
 
     /// <summary>A quorum read, without a disk write; what it cannot prove, the key's grain can by its term.</summary>

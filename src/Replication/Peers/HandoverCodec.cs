@@ -1,7 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Consensus.Codec;
-using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Replication.Peers;
 

@@ -35,6 +35,7 @@ internal static class PeerCodec
         Highest = 32,
         HandOver = 33,
         ChangeVoters = 34,
+        Drain = 35,
         Step = 50,
         Wound = 51,
         Message = 56,
@@ -73,6 +74,9 @@ internal static class PeerCodec
                 to.Byte((byte)Kind.Reconfigure);
                 to.Node(m.Node);
                 to.Guid(m.Disk);
+                break;
+            case PeerRequest.Drain:
+                to.Byte((byte)Kind.Drain);
                 break;
             case PeerRequest.ChangeVoters m:
                 to.Byte((byte)Kind.ChangeVoters);
@@ -213,6 +217,7 @@ internal static class PeerCodec
             },
             Kind.Highest => new PeerRequest.Highest { ConfigurationEpoch = configuration },
             Kind.HandOver => HandoverCodec.ReadHandOver(ref from) with { ConfigurationEpoch = configuration },
+            Kind.Drain => new PeerRequest.Drain { ConfigurationEpoch = configuration },
             Kind.ChangeVoters => HandoverCodec.ReadChange(ref from),
             Kind.Next => new PeerRequest.Next(ListingCodec.ReadSelection(ref from)),
             Kind.CopyPoint => PeerRequest.AskCopyPoint.Instance,

@@ -176,6 +176,12 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
         }
     }
 
+    /// <summary>This node has stored another configuration. A stream that was opened in it since is kept.</summary>
+    public void OnSwitched()
+    {
+        if (_sender is not { } open || open.Identity != _self.Identity) Reconnect();
+    }
+
     /// <summary>
     /// Connects again now. A new connection may work while this one waits for TCP to retransmit lost packets; and a
     /// new configuration reaches the peer by the hello.
@@ -230,8 +236,8 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
         PeerRequest.Rows or PeerRequest.Ballots or PeerRequest.Next => !TakesRanges,
         PeerRequest.Page or PeerRequest.Count or PeerRequest.Cut or PeerRequest.Release => !TakesPages,
         PeerRequest.Message => Level < FeatureLevel.Messages,
-        PeerRequest.Entries or PeerRequest.Highest or PeerRequest.HandOver or PeerRequest.ChangeVoters =>
-            !TakesHandovers,
+        PeerRequest.Entries or PeerRequest.Highest or PeerRequest.HandOver or PeerRequest.ChangeVoters
+            or PeerRequest.Drain => !TakesHandovers,
         PeerRequest.Recall or PeerRequest.Forward { Change.Fence: not null } => Level < FeatureLevel.Fences,
         _ => false,
     };
@@ -243,7 +249,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
         request is PeerRequest.Protocol or PeerRequest.Scan or PeerRequest.Changes or PeerRequest.Digest
             or PeerRequest.Copies or PeerRequest.Rows or PeerRequest.Ballots or PeerRequest.Page { Snapshot: 0 }
             or PeerRequest.Count or PeerRequest.Cut
-            or PeerRequest.Entries or PeerRequest.Highest or PeerRequest.HandOver
+            or PeerRequest.Entries or PeerRequest.Highest or PeerRequest.HandOver or PeerRequest.Drain
         && request.ConfigurationEpoch != sender.Identity.ConfigurationEpoch;
 
     private async Task ConnectLoopAsync()

@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Cluster;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;

@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Storage;
 
@@ -101,6 +100,9 @@ public abstract record PeerRequest
     /// <summary>Has the replica store a seal, and then asks for a page of all its rows (rule R75).</summary>
     /// <param name="After">Null: from the first key.</param>
     public sealed record HandOver(Request.Seal Seal, string? After, int Limit) : PeerRequest;
+
+    /// <summary>Asks a node that is about to be removed to end the changes of its clients.</summary>
+    public sealed record Drain : PeerRequest;
 
     /// <summary>Asks a voter to begin a change for a node whose disk has no vote.</summary>
     /// <param name="Change">Null: to cancel one.</param>

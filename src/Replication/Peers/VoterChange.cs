@@ -1,6 +1,6 @@
 using OrleansKv.Consensus;
 
-namespace OrleansKv.Replication.Cluster;
+namespace OrleansKv.Replication.Peers;
 
 /// <summary>What an operator asks for. It is harmless to add a voter, or to remove a node that is none.</summary>
 /// <param name="Replace">Voters that have lost their disks, and run with empty ones.</param>

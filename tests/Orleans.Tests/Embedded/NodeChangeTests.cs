@@ -20,6 +20,7 @@ public sealed class NodeChangeTests : IAsyncLifetime, ILoggerProvider
     private readonly Dictionary<char, Silo> _silos = [];
     private readonly NotedLog _log = new();
     private bool _hasHttp;
+    private bool _hasTls;
 
     [Fact]
     public async Task An_application_goes_from_one_silo_to_three_and_back_without_HTTP()
@@ -91,6 +92,29 @@ public sealed class NodeChangeTests : IAsyncLifetime, ILoggerProvider
     }
 
     [LongFact]
+    public async Task With_TLS_an_application_grows_and_moves_without_HTTP()
+    {
+        UseTls();
+        await DeployAsync("A", "A");
+        await AddAsync('A', 1);
+        await DeployAsync("ABC", "ABC +BC");
+        await CompleteAsync("ABC");
+        await StopAsync("ABC");
+        Start("A", "ABCD +D -A");
+        await DeployAsync("BCD", "ABCD +D -A");
+        await CompleteAsync("BCD");
+        await AddAsync('D', 2);
+        Assert.DoesNotContain("kv node", Logs());
+    }
+
+    [LongFact]
+    public Task With_TLS_all_hosts_are_exchanged_as_well()
+    {
+        UseTls();
+        return All_hosts_are_exchanged_by_a_rolling_update_while_grains_write();
+    }
+
+    [LongFact]
     public async Task All_hosts_are_exchanged_by_a_rolling_update_while_grains_write()
     {
         const string Moving = "ABCDEF +DEF -ABC";
@@ -147,6 +171,12 @@ public sealed class NodeChangeTests : IAsyncLifetime, ILoggerProvider
     void IDisposable.Dispose() => GC.SuppressFinalize(this);
 
     ILogger ILoggerProvider.CreateLogger(string categoryName) => _log;
+
+    private void UseTls()
+    {
+        _hasTls = true;
+        TestCertificates.Create(_folder.Path, "shop", "ABCDEF");
+    }
 
     private string Entry(char silo) => silo == '_' ? "" : $"127.0.0.1:{_ports + silo - 'A'}";
 
@@ -213,6 +243,8 @@ public sealed class NodeChangeTests : IAsyncLifetime, ILoggerProvider
         }
         (o.Self, o.DataFolder) = (Entry(self), _folder[$"{self}"]);
         if (_hasHttp) o.HttpPort = _ports + Letters + deployment.TrimStart('_')[0] - 'A';
+        if (_hasTls) (o.CertificateFolder, o.CertificateCluster) = (_folder.Path, "shop");
+        if (_hasTls && _hasHttp) o.Token = new('t', 32);
     }
 
     private sealed record Silo(IHost Host, Task Starting, CancellationTokenSource Stop);

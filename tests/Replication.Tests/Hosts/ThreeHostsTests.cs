@@ -198,7 +198,7 @@ public sealed class ThreeHostsTests
             await Task.WhenAll(part.Select(i => cluster.SetAsync("A", $"k{i}", "0123456789")));
         await cluster.StopAsync("C");
         cluster.Disks["C"] = new(NodeId.Parse("C"), Guid.NewGuid());
-        cluster.Disk = new(CatchUpRecordsPerSecond: 100);
+        cluster.Disk = new(CatchUpRecordsPerSecond: 20);
         await cluster.StartAsync("C");
         Assert.Null(cluster["C"].Status.Fill);
         await Poll.UntilAsync("it starts", async () => await cluster["A"].ReplaceAsync(NodeId.Parse("C")) is null);
@@ -206,6 +206,9 @@ public sealed class ThreeHostsTests
         var fill = cluster["C"].Status.Fill!;
         Assert.InRange(fill.Records + fill.RecordsLeft!.Value, Keys - 50, Keys + 50); // they are not of one moment
         Assert.InRange(fill.Bytes, 10, 20 * Keys); // at first both voters send the same records
+        await cluster.StopAsync("C");
+        cluster.Disk = new();
+        await cluster.StartAsync("C");
         await cluster.ReadyAsync("A", "B", "C");
         Assert.Null(cluster["C"].Status.Fill);
     }

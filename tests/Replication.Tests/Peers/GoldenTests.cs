@@ -62,6 +62,7 @@ public sealed class GoldenTests
         { new PeerRequest.Entries([Name, Z]), "1F" + "02" + KeyHex + "017A" },
         { new PeerRequest.Highest(), "20" },
         { new PeerRequest.HandOver(new(3, Second, 7), "z", 300), "21" + "03" + BallotHex + "07" + "017A" + "AC02" },
+        { new PeerRequest.Drain(), "23" },
         { new PeerRequest.ChangeVoters(null), "22" + "00" },
         { new PeerRequest.ChangeVoters(new(new(2), new(4), new(8))), "2201" + "02000000" + "04000000" + "08000000" },
         { new PeerRequest.Digest(null, "z"), "14" + "00" + "017A" },

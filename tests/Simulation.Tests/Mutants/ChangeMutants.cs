@@ -68,7 +68,9 @@ internal static class ChangeMutants
         In("without-catch-up", "the old voters alone prove a key", new(
             typeof(Handover), "IsProven", "_quorum.IsMet(holders)", "_quorum.Old.HasMajority(holders)")),
         In("without-catch-up", "a handover resumes where an earlier one has stopped", new(
-            typeof(ChangeDriver), "Restart", "= (mine, null, null, false)", "= (mine, _handover, null, false)")),
+            typeof(ChangeDriver), "Restart", "= (mine, null, null,", "= (mine, _handover, null,")),
+        In("busy-nodes-leave", "nodes are removed while changes of their clients are open", new(
+            typeof(ChangeDriver), "HandOverAsync", "if (!_isDrained)", "if (_isDrained)")),
         In("erase-then-cancel", "tombstones are erased while the voters are changed", new(
             typeof(TombstoneEraser), "EraseAsync", "quorum.IsJoint ||", "")),
     ];

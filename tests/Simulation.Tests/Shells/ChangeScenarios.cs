@@ -1,5 +1,8 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication;
+using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Simulation.Shells;
 
@@ -25,6 +28,7 @@ internal static class ChangeScenarios
             ["one-of-two"] = (2, OneOfTwo),
             ["dead-before-level-3"] = (3, DeadBeforeLevel3),
             ["begun-by-release"] = (3, BegunByRelease),
+            ["busy-nodes-leave"] = (3, BusyNodesLeave),
         };
 
     private enum Rivalry
@@ -61,6 +65,30 @@ internal static class ChangeScenarios
         finally
         {
             foreach (var node in world.Nodes) node.Process?.Kill();
+        }
+    }
+
+    /// <summary>A removed node could not find out what became of a change, so none is open at its removal.</summary>
+    private static void BusyNodesLeave(Stage stage)
+    {
+        var ends = new List<(Key Key, WriteResult Result)>();
+        stage.Pass(1000);
+        foreach (var name in "AABBCC") stage[name].Process!.Run(() => _ = WriteAsync(stage[name].Host!));
+        stage.ChangeTo('A', "DEF");
+        stage.Until("all clients are sent elsewhere", () => ends.Count == 6);
+        if (ends.Find(end => end.Result is not WriteResult.NotApplied) is (var doubtful, { } result))
+            throw new Violation(doubtful, $"a write ends as {result}");
+
+        async Task WriteAsync(ReplicaHost host)
+        {
+            for (var value = 1; ; value++)
+            {
+                var (key, id) = (Key.From($"{host.Cluster.Self}{value}"), stage.World.NewId());
+                var written = await host.Store.ChangeAsync(key, Change.Set(id, Attempt.ValueOf(value)), default);
+                if (written is WriteResult.Committed) continue;
+                ends.Add((key, written));
+                return;
+            }
         }
     }
 

@@ -1,5 +1,7 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Simulation.Shells;
 

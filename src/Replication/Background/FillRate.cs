@@ -1,0 +1,32 @@
+namespace OrleansKv.Replication.Background;
+
+/// <summary>
+/// How fast a new disk is filled. Only the last seconds count: the wait for the first page and the first, slow pages
+/// say nothing about the rest.
+/// </summary>
+internal sealed class FillRate(TimeProvider time)
+{
+    private const int Samples = 4;
+
+    private readonly Queue<(long At, long Records)> _samples = new();
+
+    /// <summary>Called about once a second.</summary>
+    public void Note(long records)
+    {
+        if (records == 0) return;
+        lock (_samples)
+        {
+            _samples.Enqueue((time.GetTimestamp(), records));
+            if (_samples.Count > Samples) _samples.Dequeue();
+        }
+    }
+
+    /// <returns>Null until records have arrived for a second, and while none arrive.</returns>
+    public double? SecondsFor(long? left, long records)
+    {
+        lock (_samples)
+            return _samples.Count > 1 && _samples.Peek() is var (at, before) && records > before
+                ? left * time.GetElapsedTime(at).TotalSeconds / (records - before)
+                : null;
+    }
+}
