@@ -30,9 +30,10 @@ internal static class SiloFactory
     private static readonly TimeSpan LoadPause = TimeSpan.FromMinutes(1);
 
     /// <param name="address">Where other silos reach this one.</param>
+    /// <param name="closing">Closes the ports of the silo.</param>
     public static async Task<IHost> BuildAsync(
         SiloSettings options, IPEndPoint address, ReplicaHost replica, StoreEngine engine, IStoreSilos store,
-        IClusterView view, ILoggerFactory logs, IFatalErrorHandler death)
+        IClusterView view, ILoggerFactory logs, IFatalErrorHandler death, CancellationToken closing = default)
     {
         var membership = options.Membership;
         await MembershipSchema.EnsureAsync(membership);
@@ -44,7 +45,7 @@ internal static class SiloFactory
         builder.UseOrleans(silo =>
         {
             Configure(silo, options, address);
-            SiloPortGuard.LimitConnections(silo);
+            SiloPortGuard.LimitConnections(silo, closing);
             if (options.Certificates is { } certificates) silo.UseCertificates(certificates, engine.Access, replica);
             SiloPortGuard.Guard(silo);
             if (membership == MembershipOptions.Quorum)

@@ -46,7 +46,13 @@ internal sealed class SiloHost(
     }
 
     /// <summary>Does not wait long: the stop continues in the background.</summary>
-    public Task StopAsync() => StopAsync(orleans.StopAsync);
+    /// <param name="waits">False: not at all.</param>
+    public Task StopAsync(bool waits = true)
+    {
+        if (waits) return StopAsync(orleans.StopAsync);
+        _stopping = orleans.StopAsync(new CancellationToken(canceled: true));
+        return Task.CompletedTask;
+    }
 
     /// <summary>Does not wait long: the host is disposed in the background.</summary>
     public async ValueTask DisposeAsync()
@@ -58,7 +64,8 @@ internal sealed class SiloHost(
         });
         try
         {
-            await disposal.WaitAsync(ending.IsCancellationRequested ? EndTimeout : StopTimeout, time);
+            await disposal.WaitAsync(StopTimeout, time, ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await disposal.WaitAsync(ending.IsCancellationRequested ? EndTimeout : TimeSpan.Zero, time);
         }
         catch (TimeoutException)
         {

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans;
@@ -28,7 +29,8 @@ internal static class SiloPortGuard
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
 
     /// <summary>Must be configured before TLS, to count connections that never finish the handshake.</summary>
-    public static void LimitConnections(ISiloBuilder silo)
+    /// <param name="closing">Closes both ports and their connections, although the silo has not stopped.</param>
+    public static void LimitConnections(ISiloBuilder silo, CancellationToken closing)
     {
         // Orleans registers the listeners of the silo port and of the gateway under keys that are not public.
         foreach (var port in silo.Services.Where(s => s.ServiceType == typeof(IConnectionListenerFactory)).ToArray())
@@ -36,14 +38,21 @@ internal static class SiloPortGuard
             silo.Services.Remove(port);
             silo.Services.AddKeyedSingleton<IConnectionListenerFactory>(port.ServiceKey, (provider, key) =>
                 new LimitedListeners(
-                    (IConnectionListenerFactory)port.KeyedImplementationFactory!(provider, key),
+                    new Closable((IConnectionListenerFactory)port.KeyedImplementationFactory!(provider, key), closing),
                     ConnectionLimit.Within(MaxOpen, MaxOpen)));
         }
         silo.Configure<SiloConnectionOptions>(options =>
         {
-            options.ConfigureSiloInboundConnection(connections => connections.Use(ConnectionLimit.Release));
-            options.ConfigureGatewayInboundConnection(connections => connections.Use(ConnectionLimit.Release));
+            options.ConfigureSiloInboundConnection(Use);
+            options.ConfigureGatewayInboundConnection(Use);
         });
+
+        void Use(IConnectionBuilder connections) => connections.Use(ConnectionLimit.Release).Use(
+            next => async connection =>
+            {
+                await using var closed = closing.Register(connection.Abort);
+                await next(connection);
+            });
     }
 
     /// <summary>Must be configured after TLS, to see what is inside it.</summary>
@@ -103,5 +112,16 @@ internal static class SiloPortGuard
         Span<byte> length = stackalloc byte[sizeof(int)];
         begin.Slice(0, sizeof(int)).CopyTo(length);
         return BinaryPrimitives.ReadInt32LittleEndian(length);
+    }
+
+    private sealed class Closable(IConnectionListenerFactory listeners, CancellationToken closing)
+        : IConnectionListenerFactory
+    {
+        public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken)
+        {
+            var listener = await listeners.BindAsync(endpoint, cancellationToken);
+            closing.Register(() => _ = listener.UnbindAsync(CancellationToken.None).AsTask());
+            return listener;
+        }
     }
 }

@@ -158,9 +158,10 @@ internal sealed class SiloRunner(
     {
         var dead = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         var address = await silo.ResolveAsync(_stop.Token);
+        using var closing = new CancellationTokenSource();
         await using var orleans = new SiloHost(
             await SiloFactory.BuildAsync(
-                silo, address, host, engine, _silos, view, logs, new SiloFatalErrorHandler(dead)),
+                silo, address, host, engine, _silos, view, logs, new SiloFatalErrorHandler(dead), closing.Token),
             node.Node, () => IsAlone, _log, time, _stop.Token);
         Log.SiloStarting(_log, node.Node);
         var table = orleans.Services.GetRequiredService<IMembershipTable>();
@@ -181,7 +182,9 @@ internal sealed class SiloRunner(
         }
         finally
         {
-            await orleans.StopAsync();
+            // The silo of a removed node cannot leave its table, and tries for minutes: its clients must not wait.
+            if (host.IsRemoved) await closing.CancelAsync();
+            await orleans.StopAsync(waits: !host.IsRemoved);
         }
     }
 

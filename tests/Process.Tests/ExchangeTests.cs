@@ -64,7 +64,10 @@ public sealed class ExchangeTests(ITestOutputHelper output) : IAsyncLifetime
         await using Follower first = await Follower.StartAsync(http, "http"),
             second = await Follower.StartAsync(orleans, "orleans");
 
-        output.WriteLine(await _cluster.OkAsync("node add D E F --instead-of A B C"));
+        // The removed nodes keep running, as they do on other machines.
+        await _cluster.OkAsync("node add D E F --instead-of A B C --detach");
+        await Poll.UntilAsync("A was removed", () => File.ReadAllText(Path.Combine(_cluster.Home, "A.log"))
+            .Contains("it was removed", StringComparison.Ordinal), TimeSpan.FromMinutes(2));
         foreach (var follower in new[] { first, second }) output.WriteLine(await follower.CheckAsync());
     }
 
