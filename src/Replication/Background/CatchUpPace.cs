@@ -40,6 +40,9 @@ internal sealed class CatchUpPace(int? recordsPerSecond, TimeProvider time, Func
     /// <summary>Called before a page is asked for.</summary>
     public Step Begin() => new(time.GetTimestamp(), served());
 
+    /// <summary>Whether pages are taken one at a time: there is a rate, or clients have used the replica.</summary>
+    public bool IsSparing(Step step) => recordsPerSecond is null ? served() != step.Served : recordsPerSecond > 0;
+
     /// <returns>Milliseconds to wait before the next page; 0: none.</returns>
     public int After(Step step)
     {

@@ -24,6 +24,9 @@ internal sealed class PeerCatchUp(
     /// <summary>Repairs of one key in a row, before the page is pulled again after a pause.</summary>
     private const int MaxRepairs = 3;
 
+    private const ConfigureAwaitOptions Quietly =
+        ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
+
     private long? _progress;
 
     /// <summary>Values between the progress and the position were refused: the disk here is full.</summary>
@@ -133,18 +136,38 @@ internal sealed class PeerCatchUp(
     private async Task<bool> PullAsync(long until, CancellationToken cancellation)
     {
         if (replica.Store.Room < DiskRoom.Full) _isSkipping = false;
-        while (Position < until)
+        // While one page is stored here, the peer reads the next one.
+        var (earlier, latest) = (Task.FromResult(true), Task.FromResult(true));
+        try
         {
-            var step = pace.Begin();
-            var asked = await AskAsync(new PeerRequest.Changes(Position, Page)).WaitAsync(cancellation);
-            if (asked is not PeerReply.Changes page) return false;
-            var due = page.Keys.TakeWhile(changed => changed.Change <= until).ToList();
-            if (!await FetchAsync(due, cancellation)) return false;
-            // Keys whose newest change is beyond are examined next time; all others up to it are done.
-            await AdvanceAsync(due.Count == page.Keys.Count && due.Count > 0 ? due[^1].Change : until);
-            if (Position < until) await WaitAsync(pace.After(step), cancellation);
+            for (var since = Position; since < until;)
+            {
+                var step = pace.Begin();
+                var asked = await AskAsync(new PeerRequest.Changes(since, Page)).WaitAsync(cancellation);
+                if (asked is not PeerReply.Changes page) return false;
+                if (!await earlier) return false;
+                var due = page.Keys.TakeWhile(changed => changed.Change <= until).ToList();
+                // Keys whose newest change is beyond are examined next time; all others up to it are done.
+                since = due.Count == page.Keys.Count && due.Count > 0 ? due[^1].Change : until;
+                (earlier, latest) = (latest, TakeAsync(due, since, latest, cancellation));
+                if (since >= until || !pace.IsSparing(step)) continue;
+                if (!await latest) return false;
+                await WaitAsync(pace.After(step), cancellation);
+            }
+            return await latest && !_isSkipping;
         }
-        return !_isSkipping;
+        finally
+        {
+            await ((Task)latest).ConfigureAwait(Quietly);
+        }
+    }
+
+    /// <summary>Fetches a page, and advances to its end once the pages before it are done.</summary>
+    private async Task<bool> TakeAsync(List<ChangedKey> due, long end, Task<bool> before, CancellationToken stop)
+    {
+        if ((await Task.WhenAll(before, FetchAsync(due, stop))).Contains(false)) return false;
+        await AdvanceAsync(end);
+        return true;
     }
 
     /// <summary>

@@ -15,6 +15,9 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
 {
     private const int ReconnectPause = 200;
 
+    /// <summary>Just after a new configuration: late hellos of the old one may end a stream.</summary>
+    private const int SwitchPause = 20;
+
     /// <summary>How long a request waits for its reply by default.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
@@ -35,6 +38,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     private CancellationTokenSource? _stream;
     private long _nextId;
     private long _lastHeard;
+    private long _switchedAt;
 
     /// <summary>When the oldest request was sent since the last reply; 0: no reply is outstanding.</summary>
     private long _askedAt;
@@ -179,6 +183,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     /// <summary>This node has stored another configuration. A stream that was opened in it since is kept.</summary>
     public void OnSwitched()
     {
+        Volatile.Write(ref _switchedAt, _time.GetTimestamp());
         if (_sender is not { } open || open.Identity != _self.Identity) Reconnect();
     }
 
@@ -277,7 +282,9 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         lock (_gate) _stream = ended;
-        if (_self.Identity == identity) await PauseAsync(ReconnectPause, ended.Token);
+        var isSwitching = Volatile.Read(ref _switchedAt) is not 0 and var at
+            && _time.GetElapsedTime(at).TotalMilliseconds < ReconnectPause;
+        if (_self.Identity == identity) await PauseAsync(isSwitching ? SwitchPause : ReconnectPause, ended.Token);
     }
 
     /// <summary>Exchanges hellos.</summary>
