@@ -77,8 +77,8 @@ internal sealed class Handshakes(ClusterCertificates certificates)
             await next(connection).ConfigureAwait(false);
             Volatile.Write(ref _closed, 0);
         }
-        catch (InvalidOperationException e) when (
-            e.Message == ClosedEarly && HasHandshake(connection) && Interlocked.Increment(ref _closed) >= MaxClosed)
+        catch (Exception e) when (
+            IsClosed(e) && HasHandshake(connection) && Interlocked.Increment(ref _closed) >= MaxClosed)
         {
             throw new AuthenticationException(
                 "The nodes close each connection after the handshake. They may refuse the certificate of this client "
@@ -90,6 +90,9 @@ internal sealed class Handshakes(ClusterCertificates certificates)
                 $"The node's certificate ({refused}) is not one of this cluster: use the files that 'kv certs create "
                 + "--client' of the cluster has created, and their ca.crt.");
     };
+
+    /// <summary>If the first bytes of the client arrive before the node closes, the connection is reset.</summary>
+    private static bool IsClosed(Exception e) => e is IOException or InvalidOperationException { Message: ClosedEarly };
 
     private static bool HasHandshake(ConnectionContext connection) =>
         connection.Features.Get<ITlsConnectionFeature>()?.RemoteCertificate is not null;

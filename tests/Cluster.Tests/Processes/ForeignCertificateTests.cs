@@ -17,9 +17,11 @@ public sealed class ForeignCertificateTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Theory]
-    [InlineData(false, "The node's certificate (CN=A.test.orleanskv, issued by CN=their CA")]
-    [InlineData(true, "the certificate of this client (CN=web.client.test.orleanskv, issued by CN=my CA")]
-    public async Task A_client_with_a_certificate_of_another_authority_does_not_start(bool isNodeTrusted, string reason)
+    [InlineData(false, false, "The node's certificate (CN=A.test.orleanskv, issued by CN=their CA")]
+    [InlineData(true, false, "the certificate of this client (CN=web.client.test.orleanskv, issued by CN=my CA")]
+    [InlineData(true, true, "the certificate of this client (CN=web.client.test.orleanskv, issued by CN=my CA")]
+    public async Task A_client_with_a_certificate_of_another_authority_does_not_start(
+        bool isNodeTrusted, bool resets, string reason)
     {
         using var mine = Issue("my CA", null);
         using var theirs = Issue("their CA", null);
@@ -31,7 +33,7 @@ public sealed class ForeignCertificateTests : IDisposable
 
         using var gateway = new TcpListener(IPAddress.Loopback, 0);
         gateway.Start();
-        var serving = RefuseAsync(gateway, node);
+        var serving = RefuseAsync(gateway, node, resets);
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Services.AddOrleansKv(orleans => orleans
             .UseGateways($"{gateway.LocalEndpoint}")
@@ -44,24 +46,42 @@ public sealed class ForeignCertificateTests : IDisposable
     }
 
     /// <summary>As a node does: the handshake is complete before it looks at the certificate of the client.</summary>
-    private static async Task RefuseAsync(TcpListener gateway, X509Certificate2 certificate)
+    /// <param name="resets">As when the first bytes of the client arrive before the node closes.</param>
+    private static async Task RefuseAsync(TcpListener gateway, X509Certificate2 certificate, bool resets)
     {
-        while (true)
+        while (await AcceptAsync(gateway) is { } accepted)
         {
+            using var connection = accepted;
             try
             {
-                using var connection = await gateway.AcceptTcpClientAsync();
                 await using var tls = new SslStream(connection.GetStream());
                 await tls.AuthenticateAsServerAsync(certificate);
+                await tls.ReadExactlyAsync(new byte[1]);
+                if (resets) connection.Client.Close(timeout: 0);
+                else
+                {
+                    connection.Client.Shutdown(SocketShutdown.Send);
+                    await tls.CopyToAsync(Stream.Null);
+                }
             }
-            catch (Exception e) when (e is IOException or AuthenticationException)
+            catch (Exception e) when (
+                e is IOException or SocketException or AuthenticationException or InvalidOperationException)
             {
                 // A probe, or a client that refused the certificate.
             }
-            catch (Exception e) when (e is SocketException or ObjectDisposedException)
-            {
-                return;
-            }
+        }
+    }
+
+    /// <returns>Null once the listener is stopped.</returns>
+    private static async Task<TcpClient?> AcceptAsync(TcpListener gateway)
+    {
+        try
+        {
+            return await gateway.AcceptTcpClientAsync();
+        }
+        catch (Exception e) when (e is SocketException or InvalidOperationException)
+        {
+            return null;
         }
     }
 
