@@ -36,6 +36,7 @@ public sealed class ListTests : ApiTest
         while (cursor is not null);
         Assert.Equal(keys, seen);
         Assert.Equal(3, pages);
+        Assert.Equal([keys[^1]], Keys((await GetAsync("/_/keys?prefix=p%2F&limit=1&reverse=true&cursor=")).Json));
     }
 
     [Fact]

@@ -28,11 +28,11 @@ public sealed class MovingBackupTests(ITestOutputHelper output) : IAsyncLifetime
             var change = _cluster.OkAsync($"node {words}");
             var done = await Task.WhenAll(
                 RepeatAsync(change, () => BackUpAsync(writers, "--force")),
-                RepeatAsync(change, () => ReadAsync("count=true", DependentWriters.Padding)),
-                RepeatAsync(change, () => ReadAsync("values=true&reverse=true&limit=50", 50)),
+                RepeatAsync(change, () => ReadAsync("count=true")),
+                RepeatAsync(change, () => ReadAsync("values=true&reverse=true&limit=400")),
                 RepeatAsync(change, async () =>
                     (await _cluster['B'].Client.GetAsync("/_/keys?prefix=a/&values=true")).MustBe(200)));
-            output.WriteLine($"{words}: {done[0]} backups, {done.Skip(1).Sum()} pages");
+            output.WriteLine($"{words}: {done[0]} backups, {done.Skip(1).Sum()} listings");
         }
     }
 
@@ -66,9 +66,15 @@ public sealed class MovingBackupTests(ITestOutputHelper output) : IAsyncLifetime
         DependentWriters.AssertOneInstant(values, before);
     }
 
-    private async Task ReadAsync(string query, int expected)
+    private async Task ReadAsync(string query)
     {
-        var page = (await _cluster['B'].Client.GetAsync($"/_/keys?prefix=m/&{query}")).MustBe(200).Json();
-        Assert.Equal(expected, page.GetProperty("count").GetInt32());
+        var count = 0;
+        for (var cursor = ""; cursor is not null;)
+        {
+            var answer = await _cluster['B'].Client.GetAsync($"/_/keys?prefix=m/&{query}&cursor={cursor}");
+            var page = answer.MustBe(200).Json();
+            (count, cursor) = (count + page.GetProperty("count").GetInt32(), page.GetProperty("cursor").GetString());
+        }
+        Assert.Equal(DependentWriters.Padding, count);
     }
 }

@@ -58,7 +58,8 @@ internal sealed record ListRequest(ListQuery Query, bool WithValues)
 
     private static Parsed<string?> AfterOf(Parsed<string?> cursor)
     {
-        if (cursor.Problem is not null || string.IsNullOrEmpty(cursor.Value)) return cursor;
+        if (cursor.Problem is not null || cursor.Value is null) return cursor;
+        if (cursor.Value == "") return (string?)null; // the first page, also in reverse order
         return Cursor.TryParse(cursor.Value, out var after)
             ? after
             : Problems.BadRequest("The cursor is not valid: send the one from the answer to the previous page.");
