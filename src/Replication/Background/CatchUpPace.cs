@@ -18,13 +18,14 @@ internal sealed class CatchUpPace(int? recordsPerSecond, TimeProvider time, Func
     private const double Burst = 1;
 
     /// <summary>
-    /// From so many requests per second on, it rests for as long as it works. Its steps take longer on a busy machine,
-    /// and so do its rests.
+    /// From so many requests per second on, it rests for a quarter of the time that a step takes. Most of a step is
+    /// already spent waiting in the same queues as the clients, so on a busy machine both take longer.
     /// </summary>
     private const double BusyRate = 2000;
+    private const double RestShare = 0.25;
 
     /// <summary>In milliseconds. A step that took longer has waited for something, and not worked.</summary>
-    private const int LongestRest = 250;
+    private const int LongestStep = 250;
 
     private readonly Lock _gate = new();
     private double _debt; // seconds
@@ -48,7 +49,7 @@ internal sealed class CatchUpPace(int? recordsPerSecond, TimeProvider time, Func
     {
         if (recordsPerSecond is not null) return 0;
         var worked = time.GetElapsedTime(step.At).TotalMilliseconds;
-        return (int)Math.Min(Math.Min(worked, LongestRest), (served() - step.Served) * 1000 / BusyRate);
+        return (int)(RestShare * Math.Min(Math.Min(worked, LongestStep), (served() - step.Served) * 1000 / BusyRate));
     }
 
     /// <summary>Counts what was done.</summary>
