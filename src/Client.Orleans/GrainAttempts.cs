@@ -1,3 +1,5 @@
+using Orleans.Runtime;
+using Orleans.Runtime.Messaging;
 using OrleansKv.Client.Retrying;
 using OrleansKv.Grains;
 
@@ -151,9 +153,11 @@ internal sealed class GrainAttempts(IGrainFactory grains, TimeProvider time)
         catch (Exception e) when (e is not (OutOfMemoryException or RequestRefusedException))
         {
             if (cancellation.IsCancellationRequested) throw Attempts.Canceled(e, cancellation);
-            return new Attempt<TResult>.Lost(timeout.IsCancellationRequested
-                ? $"no answer within {maxWait.TotalSeconds:0.#} s"
-                : e.Message);
+            var reason = timeout.IsCancellationRequested ? $"no answer within {maxWait.TotalSeconds:0.#} s" : e.Message;
+            return new Attempt<TResult>.Lost(reason)
+            {
+                IsOfGateway = e is OrleansMessageRejectionException or ConnectionFailedException,
+            };
         }
     }
 

@@ -58,11 +58,9 @@ public sealed class ExchangeTests(ITestOutputHelper output) : IAsyncLifetime
             CaFile = Path.Combine(Certificates, "ca.crt"),
             Token = (await File.ReadAllTextAsync(token)).Trim(),
         });
-        // As docs/operations.md advises: every gateway that closes may cost a change one of its retries.
         var orleans = await ConnectAsync(
             client => client.UseGateways(_cluster['A'].Gateway),
-            ClusterCertificates.OfClient(Certificates, Name, "web"),
-            o => (o.Retry.LostAnswerRetries, o.Retry.Deadline) = (20, TimeSpan.FromSeconds(30)));
+            ClusterCertificates.OfClient(Certificates, Name, "web"));
         await using Follower first = await Follower.StartAsync(http, "http"),
             second = await Follower.StartAsync(orleans, "orleans");
 
@@ -85,11 +83,10 @@ public sealed class ExchangeTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.Equal("1", await _cluster.OkAsync("get k"));
     }
 
-    private async Task<IKeyValueClient> ConnectAsync(
-        Action<IClientBuilder> gateways, ClusterCertificates certificates, Action<OrleansKvOptions>? configure = null)
+    private async Task<IKeyValueClient> ConnectAsync(Action<IClientBuilder> gateways, ClusterCertificates certificates)
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
-        builder.Services.AddOrleansKv(client => gateways(client.UseOrleansKvTls(certificates)), configure);
+        builder.Services.AddOrleansKv(client => gateways(client.UseOrleansKvTls(certificates)));
         _hosts.Add(builder.Build());
         await _hosts[^1].StartAsync().Soon();
         return _hosts[^1].Services.GetRequiredService<IKeyValueClient>();

@@ -30,6 +30,12 @@ internal abstract record Attempt<TReply>
         /// <summary>When the node received it, for the repeats; null if it did not say.</summary>
         public string? Received { get; init; }
 
+        /// <summary>
+        /// Orleans found no way to a node. It does not say whether it sent anything, and fails like this once for each
+        /// gateway that has closed: together these count as one lost answer.
+        /// </summary>
+        public bool IsOfGateway { get; init; }
+
         /// <inheritdoc cref="Refused.IsForeign"/>
         public bool IsForeign { get; init; }
     }

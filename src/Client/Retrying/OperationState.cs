@@ -6,6 +6,7 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
     private readonly Dictionary<string, string> _reasons = [];
     private string? _lost;
     private int _losses;
+    private bool _hasLostGateway;
     private bool _metForeignServer;
 
     public long Start { get; } = start;
@@ -48,7 +49,7 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
                 OnlyRefused &= lost.IsForeign;
                 _metForeignServer |= lost.IsForeign;
                 WaitFor(lost.RetryAfter);
-                return NoteLoss(target, lost.Reason, isCut);
+                return NoteLoss(target, lost, isCut);
             default:
                 throw new InvalidOperationException($"Attempt {attempt} is unknown.");
         }
@@ -76,12 +77,13 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
         (answered.Succeeded ? null : AfterLoss($"{answered.Reply}"))
         ?? (RetryResult<TReply>)new RetryResult<TReply>.Answered(answered.Reply, _lost);
 
-    private RetryResult<TReply>.Unknown? NoteLoss(string target, string reason, bool isCut)
+    private RetryResult<TReply>.Unknown? NoteLoss(string target, Attempt<TReply>.Lost lost, bool isCut)
     {
-        if (!isCut || !_reasons.ContainsKey(target)) _reasons[target] = reason;
+        if (!isCut || !_reasons.ContainsKey(target)) _reasons[target] = lost.Reason;
         if (!operation.IsChange) return null;
-        _lost = NodeMessage.WithName(target, reason);
-        _losses++;
+        _lost = NodeMessage.WithName(target, lost.Reason);
+        if (!lost.IsOfGateway || !_hasLostGateway) _losses++;
+        _hasLostGateway |= lost.IsOfGateway;
         return MayRepeat() ? null : new(_lost);
     }
 
