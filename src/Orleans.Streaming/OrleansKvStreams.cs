@@ -41,8 +41,10 @@ public static class OrleansKvStreams
             AddPubSubStore(silo, name);
         silo.Services.TryAddKeyedSingleton(name, (s, _) => new StoredQueues(name, store(s), OptionsOf(s, name)));
         return silo.AddPersistentStreams(
-            name, (s, _) => new StreamAdapter(name, s.GetRequiredKeyedService<StoredQueues>(name), s),
-            stream => configureStream?.Invoke(stream));
+            name, (s, _) => new StreamAdapter(name, Queues(s), s), stream => configureStream?.Invoke(stream));
+
+        GatheredQueues Queues(IServiceProvider s) =>
+            new(name, s.GetRequiredKeyedService<StoredQueues>(name), s.GetRequiredService<IGrainFactory>());
     }
 
     /// <summary>Adds the provider to an Orleans client, which can then produce and consume.</summary>

@@ -81,7 +81,7 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
     private QueueReader ReaderOf(QueueId queue) => _readers.TryGetValue(queue, out var reader) && !reader.HasEnded
         ? reader
         : _readers[queue] = new(
-            (StoredQueues)queues, (int)queue.GetNumericId(),
+            services.GetRequiredKeyedService<StoredQueues>(name), (int)queue.GetNumericId(),
             services.GetOptionsByName<StreamPullingAgentOptions>(name), _serializer, _log);
 
     /// <summary>All but the first kind are reported in a turn of the agent that owns the cache.</summary>

@@ -41,6 +41,27 @@ public sealed class StreamTests(StoreCluster cluster) : ProviderTest(cluster)
         Assert.NotEmpty(await KeysAsync("state/pubsubrendezvous/"));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_event_is_stored_once_if_the_grain_that_gathers_entries_fails(bool hasStoredIt)
+    {
+        var calls = 0;
+        var client = ClientOf(await StartSiloAsync(silo => silo.AddOrleansKvStreams(Inbox.Provider)
+            .AddIncomingGrainCallFilter(async call =>
+            {
+                if (call.Grain is not QueueGatherer || hasStoredIt) await call.Invoke();
+                if (call.Grain is not QueueGatherer) return;
+                Interlocked.Increment(ref calls);
+                throw new InvalidOperationException("The answer is lost.");
+            })));
+        var inbox = new Inbox();
+        foreach (var number in Inbox.Numbers(1, 3)) await inbox.Implicit(client).OnNextAsync(number);
+        await inbox.UntilAsync("3");
+        await Poll.UntilAsync("the grain was called", () => Volatile.Read(ref calls) > 0);
+        Assert.Equal(Inbox.Numbers(1, 3), inbox.Events);
+    }
+
     [Fact]
     public async Task After_a_restart_consumers_resume_from_their_tokens_also_within_a_batch()
     {
