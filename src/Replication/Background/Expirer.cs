@@ -60,7 +60,7 @@ internal sealed class Expirer(
     public bool HasBacklog => cluster.Now < Volatile.Read(ref _busyUntil);
 
     /// <summary>
-    /// Names the oldest lock that this node has failed to end, for the operator; null if there is none.
+    /// A message for the operator about the oldest lock that this node could not release, or null.
     /// </summary>
     public string? StuckLock =>
         _stuck.ToArray().OrderBy(pair => pair.Value.Rank).FirstOrDefault() is (var key, { } held)

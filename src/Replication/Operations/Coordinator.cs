@@ -4,8 +4,8 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// Sees the transactions through that this node receives (docs/internals/protocol.md, Transactions): one attempt after
-/// the other, until one is not aborted.
+/// Runs the transactions that this node receives (docs/internals/protocol.md, Transactions), and retries each one until
+/// an attempt is not aborted.
 /// </summary>
 internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOwners owners, QuorumOperations quorum)
 {

@@ -58,7 +58,7 @@ internal static class QuorumPage
         return null;
     }
 
-    /// <returns>The answers of a majority with the same keys; null if there is none.</returns>
+    /// <returns>The answers of a majority that agrees on the keys, or null if no majority does.</returns>
     private static PeerReply.Count[]? Agreeing((NodeId From, PeerReply.Count Count)[] answers, Quorum quorum) => answers
         .GroupBy(answer => (answer.Count.Others.Epoch, answer.Count.Others.End, answer.Count.Hash))
         .FirstOrDefault(same => quorum.IsMet(NodeSet.Of(same.Select(answer => answer.From))))
