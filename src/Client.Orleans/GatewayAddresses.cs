@@ -18,6 +18,7 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     private volatile Learned? _learned;
+    private IPEndPoint[] _lastVoters = [];
 
     /// <summary>Names are resolved and gateways are probed this often, and whenever no gateway is left.</summary>
     public static TimeSpan RefreshPeriod => TimeSpan.FromSeconds(10);
@@ -25,6 +26,9 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
     public TimeSpan MaxStaleness => RefreshPeriod;
 
     public bool IsUpdatable => true;
+
+    /// <summary>Asks a node for its status, and learns from it. Null while the Orleans client does not run.</summary>
+    public Func<Task>? Update { get; set; }
 
     /// <exception cref="ArgumentException">An address is not host:port, or there is none.</exception>
     public static GatewayAddresses Parse(IReadOnlyList<string> addresses)
@@ -42,8 +46,9 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
     public async Task LearnAsync(ClusterStatus status)
     {
         var known = _learned?.Status is { } last && last.ClusterId == status.ClusterId ? last : null;
-        if (!status.Ready || status.ConfigurationEpoch < known?.ConfigurationEpoch) return;
-        var (all, voters) = (GatewaysOf(status.Nodes), GatewaysOf(status.Nodes.Where(node => node.Voter)));
+        if (!(status.Ready || status.Removed) || status.ConfigurationEpoch < known?.ConfigurationEpoch) return;
+        var voting = status.Nodes.Where(node => status.Voters?.Contains(node.Node) ?? node.Voter);
+        var (all, voters) = (GatewaysOf(status.Nodes), GatewaysOf(voting));
         var isDirect = known is not null || (await ResolveAsync(addresses)).Intersect(await ResolveAsync(all)).Any();
         _learned = isDirect ? new(status, voters, all) : null;
     }
@@ -55,8 +60,12 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
     /// <exception cref="SocketException">No name can be resolved.</exception>
     public async Task<IList<Uri>> GetGateways()
     {
+        // Orleans also asks when all its gateways have been removed. Only they can name their successors.
+        if (Update is { } update) await update();
         var learned = _learned;
-        var gateways = await AnsweringAsync(await ResolveAsync(learned?.Voters ?? []));
+        var voters = await ResolveAsync(learned?.Voters ?? []);
+        // Former voters are listed once more: Orleans closes the others' connections, with the calls in them.
+        var gateways = await AnsweringAsync([.. voters.Union(Interlocked.Exchange(ref _lastVoters, voters))]);
         if (gateways.Length == 0)
         {
             var all = await ResolveAsync([.. addresses, .. learned?.All ?? []]);

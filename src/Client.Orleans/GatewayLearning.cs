@@ -12,6 +12,8 @@ internal sealed class GatewayLearning(IServiceProvider services) : ILifecyclePar
     private static readonly TimeProvider Time = TimeProvider.System;
 #pragma warning restore RS0030
 
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
+
     private readonly PeriodicTimer _timer = new(NodeDirectory.Period, Time);
 
     public void Participate(IClusterClientLifecycle lifecycle) => lifecycle.Subscribe(
@@ -32,12 +34,16 @@ internal sealed class GatewayLearning(IServiceProvider services) : ILifecyclePar
 
     private async Task RunAsync(GatewayAddresses gateways, GrainAttempts store)
     {
-        do
+        gateways.Update = LearnAsync;
+        do await LearnAsync().ConfigureAwait(false);
+        while (await _timer.WaitForNextTickAsync().ConfigureAwait(false));
+        gateways.Update = null;
+
+        async Task LearnAsync()
         {
-            var asked = await store.StatusAsync(NodeDirectory.Period, CancellationToken.None).ConfigureAwait(false);
+            var asked = await store.StatusAsync(MaxWait, CancellationToken.None).ConfigureAwait(false);
             if (asked is Attempt<ClusterStatus>.Answered(var status, _))
                 await gateways.LearnAsync(status).ConfigureAwait(false);
         }
-        while (await _timer.WaitForNextTickAsync().ConfigureAwait(false));
     }
 }

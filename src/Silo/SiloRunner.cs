@@ -179,6 +179,7 @@ internal sealed class SiloRunner(
         {
             if (claim is not null) await claim.ConfirmAsync(_stop.Token);
             await ServeAsync(orleans, dead.Task);
+            if (host.IsRemoved) await GatewayFarewell.RunAsync(orleans.Services, time);
         }
         finally
         {
@@ -197,7 +198,7 @@ internal sealed class SiloRunner(
         Log.SiloUp(_log, node.Node);
         using var serving = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         var table = orleans.Services.GetRequiredService<IMembershipTable>();
-        var voters = new VoterWatch(node.Node, table, () => host.Members);
+        var voters = new VoterWatch(node.Node, table, () => host.Cluster.Quorum);
         var first = await Task.WhenAny(
             dead, WatchTable(orleans, serving.Token) ?? dead, voters.UntilRemovedAsync(time, serving.Token));
         if (host.IsRemoved) Log.SiloRemoved(_log, node.Node);

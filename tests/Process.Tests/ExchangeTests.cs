@@ -164,24 +164,9 @@ public sealed class ExchangeTests(ITestOutputHelper output) : IAsyncLifetime
             while (!_isDone && await breath.WaitForNextTickAsync())
             {
                 var since = Stopwatch.GetTimestamp();
-                Interlocked.Exchange(ref _written, await IncrementAsync($"counter/{_name}"));
+                Assert.Equal(_written + 1, await _client.IncrementAsync($"counter/{_name}"));
+                Interlocked.Increment(ref _written);
                 if (Stopwatch.GetElapsedTime(since) is var took && took > _longest) _longest = took;
-            }
-        }
-
-        /// <summary>Orleans does not say whether a call has left for a closing gateway, and the key is busy.</summary>
-        private async Task<long> IncrementAsync(string key)
-        {
-            try
-            {
-                Assert.Equal(_written + 1, await _client.IncrementAsync(key));
-                return _written + 1;
-            }
-            catch (OutcomeUnknownException) when (_client is not HttpKeyValueClient)
-            {
-                var found = await _client.GetAsync<long>(key);
-                Assert.InRange(found, _written, _written + 1);
-                return found;
             }
         }
 

@@ -5,21 +5,23 @@ using OrleansKv.Replication.Clocks;
 namespace OrleansKv.Silo.Membership;
 
 /// <summary>Makes the membership of the silos follow the voters: the silo of a removed node is marked dead.</summary>
-/// <param name="members">The nodes that vote, or will after the change in progress.</param>
-internal sealed class VoterWatch(NodeId self, IMembershipTable table, Func<NodeSet> members)
+internal sealed class VoterWatch(NodeId self, IMembershipTable table, Func<Quorum> quorum)
 {
     private const int Pause = 500; // milliseconds
+
+    /// <summary>During a change: Orleans clients use the gateway of a removed node until its silo knows.</summary>
+    private const int ChangePause = 50;
 
     /// <returns>When this node has been removed.</returns>
     public async Task UntilRemovedAsync(TimeProvider time, CancellationToken cancellation)
     {
         // Only nodes that were seen to leave: another name may be that of a new node, which this one has yet to learn.
-        var seen = members();
-        while (members() is var now && now.Contains(self))
+        var seen = quorum().Members;
+        while (quorum() is { Members: var now, IsJoint: var isChanging } && now.Contains(self))
         {
             seen |= now;
             if (seen != now && await TryMarkAsync(seen - now, cancellation)) seen = now;
-            await Task.Delay(SharedTick.Align(Pause, time), time, cancellation);
+            await Task.Delay(SharedTick.Align(isChanging ? ChangePause : Pause, time), time, cancellation);
         }
     }
 
