@@ -168,6 +168,23 @@ public sealed class FollowTests : IAsyncLifetime
         Assert.Equal(1, Puts(_nodes['B']));
     }
 
+    [Theory]
+    [InlineData(0.1, false)]
+    [InlineData(3.0, true)]
+    [InlineData(null, true)]
+    public async Task A_node_that_the_others_are_just_reconnecting_to_is_not_given_up(double? silent, bool isLost)
+    {
+        var client = await LearnedAsync(_nodes['A'].Address);
+        foreach (var view in _nodes.Values.Select(node => node.View))
+            view.Status = view.Status with
+            {
+                Nodes = [.. view.Status.Nodes.Select(
+                    row => row.Node == "B" ? row with { State = "unreachable", SilentSeconds = silent } : row)],
+            };
+        await Poll.UntilAsync("the client knows", () => client.View.Status!.Nodes[1].State == "unreachable");
+        Assert.Equal(isLost ? 1 : 0, client.View.Lost.Count(address => address.EndsWith(_nodes['B'].Address)));
+    }
+
     private static int Puts(KvNode node) => node.Requests.Count(request => request.Method == "PUT");
 
     private static async Task SetAllAsync(HttpKeyValueClient client)

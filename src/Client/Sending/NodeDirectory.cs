@@ -306,7 +306,8 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
         /// <summary>A new node counts before its change ends: by then, all others may be gone.</summary>
         public bool IsUp => IsVoter && _state is "self" or "up" or "joining";
 
-        public bool IsLost => _state is "suspected" or "unreachable";
+        /// <summary>Attempts at it are given up. After a change of nodes, all are briefly unreachable.</summary>
+        public bool IsLost { get; private set; }
 
         /// <summary>What the cluster says about it.</summary>
         public void Note(NodeStatus row)
@@ -314,7 +315,9 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
             var wasUp = IsUp;
             (_state, IsVoter) = (row.State, row.Voter);
             if (IsUp != wasUp) _pause = TimeSpan.Zero;
-            IsReady &= !IsLost;
+            var isAway = _state is "suspected" or "unreachable";
+            IsLost = isAway && !(_state == "unreachable" && row.SilentSeconds < MaxWait.TotalSeconds);
+            IsReady &= !isAway;
         }
 
         /// <param name="answer">At its address; null if there was none.</param>
