@@ -22,20 +22,26 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
     [Fact]
     public async Task One_trace_leads_from_the_client_over_the_owner_of_the_key_to_the_commits_of_all_replicas()
     {
-        var (spans, key) = (new Spans(), Cluster.NewKey(Cluster.Nodes[1].Id));
+        var (spans, key) = (new Spans(), "");
         using var traces = Sdk.CreateTracerProviderBuilder().AddNode().SetSampler(new AlwaysOnSampler())
             .AddSource(OrleansKvDiagnostics.ActivitySourceName, HttpClientSource).AddInMemoryExporter(spans).Build();
         await using var api = await StartApiAsync(Cluster.Nodes[0]);
         await using var services = new ServiceCollection()
             .AddOrleansKvHttp(o => o.Nodes.Add(new Uri(api.Urls.First()).Authority)).BuildServiceProvider();
-        await services.GetRequiredService<IKeyValueClient>().SetAsync(key, 1);
 
-        Activity[] Commits() =>
-            [.. spans.All.Where(span => span is { DisplayName: "accept", Kind: ActivityKind.Server })];
-        await Poll.UntilAsync("three replicas have committed", () => Commits().Length == 3);
-        await Poll.UntilAsync("the spans around them have ended", () => IsWhole(spans.All));
-        var all = spans.All;
-        Assert.Single(all.Select(span => span.TraceId).Distinct());
+        // A write may need a second round, or miss a replica. So write until one has gone the usual way.
+        Activity[] all = [];
+        Activity[] Commits() => [.. all.Where(span => span is { DisplayName: "accept", Kind: ActivityKind.Server })];
+        await Poll.UntilAsync("three replicas have committed a write in one round", async () =>
+        {
+            var put = spans.All.LastOrDefault(span => span.DisplayName == "set");
+            all = [.. spans.All.Where(span => span.TraceId == put?.TraceId)];
+            if (Commits().Length == 3 && IsWhole(all)) return true;
+            await services.GetRequiredService<IKeyValueClient>().SetAsync(key = Cluster.NewKey(Cluster.Nodes[1].Id), 1);
+            return false;
+        }, state: () => string.Join(", ", all.Select(span => $"{span.DisplayName} {NodeOf(span)}")));
+        var roots = spans.All.Where(span => span.ParentSpanId == default && span.Source.Name != HttpClientSource);
+        Assert.All(roots, span => Assert.Equal("set", span.DisplayName));
         Assert.Equal(["A", "B", "C"], Commits().Select(NodeOf).Order());
         string[] way = ["accept A", "accept B", "grain B", "owner B", "forward B", "PUT ", "PUT ", "set "];
         var commit = Commits().Single(span => NodeOf(span) == "A");
