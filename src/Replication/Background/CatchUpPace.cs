@@ -38,11 +38,11 @@ internal sealed class CatchUpPace(int? recordsPerSecond, TimeProvider time, Func
     /// <summary>The most records to fetch in one step: a tenth of a second's, if there is a rate.</summary>
     public int StepRecords => recordsPerSecond is > 0 and var rate ? rate / 10 : int.MaxValue;
 
+    /// <summary>Whether the operator has set a rate. Then pages are taken one at a time.</summary>
+    public bool HasRate => recordsPerSecond > 0;
+
     /// <summary>Called before a page is asked for.</summary>
     public Step Begin() => new(time.GetTimestamp(), served());
-
-    /// <summary>Whether pages are taken one at a time: there is a rate, or clients have used the replica.</summary>
-    public bool IsSparing(Step step) => recordsPerSecond is null ? served() != step.Served : recordsPerSecond > 0;
 
     /// <returns>Milliseconds to wait before the next page; 0: none.</returns>
     public int After(Step step)

@@ -16,7 +16,7 @@ internal sealed class PeerCatchUp(
     IReplicaLink link, Guid peerDisk, Func<PeerStatus?> status, Replica replica, Func<Key, Task<bool>> repair,
     ClusterContext cluster, CatchUpPace pace)
 {
-    private const int Page = 500;
+    private const int Page = Limits.PageKeys;
 
     /// <summary>Entries fetched in parallel: bounds the memory here and the queue of the peer.</summary>
     private const int Parallel = 16;
@@ -150,8 +150,8 @@ internal sealed class PeerCatchUp(
                 // Keys whose newest change is beyond are examined next time; all others up to it are done.
                 since = due.Count == page.Keys.Count && due.Count > 0 ? due[^1].Change : until;
                 (earlier, latest) = (latest, TakeAsync(due, since, latest, cancellation));
-                if (since >= until || !pace.IsSparing(step)) continue;
-                if (!await latest) return false;
+                if (since >= until) continue;
+                if (pace.HasRate && !await latest) return false;
                 await WaitAsync(pace.After(step), cancellation);
             }
             return await latest && !_isSkipping;
