@@ -196,9 +196,10 @@ run() {
 
 rm -f "$logs"/*.count
 # Three lanes of about the same length, ordered so that the projects with most nodes do not run side by side.
-first=(Process.Tests Storage.Tests Client.Tests Hosting.Tests Load.Tests)
-second=(Cluster.Tests Orleans.Tests Bank.Tests)
-third=(Api.Tests Redis.Tests Replication.Tests Engine.Tests Cli.Tests Faults.Tests)
+first=(Process.Tests Storage.Tests)
+second=(Cluster.Tests Orleans.Tests)
+third=(Api.Tests Redis.Tests Replication.Tests Engine.Tests Cli.Tests Faults.Tests Client.Tests Hosting.Tests Load.Tests
+  Bank.Tests)
 # These do not depend on real time: they get the processor while the tests of the lanes wait.
 patient=(Style.Tests Core.Tests Consensus.Tests Simulation.Tests)
 lane() {

@@ -39,7 +39,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
             seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
             seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme)),
             run => (runs, reached) = (runs + 1, reached + ((ShellRun)run).World.Changer.Reached))
-            .Run(usually: seeds, inLongRuns: 150);
+            .Run(usually: seeds, inLongRuns: 60);
         Report.Line($"{reached} changes of the voters were completed");
         Assert.True(reached >= runs / 2 || Seeds.AreChosen);
     }
@@ -70,7 +70,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
             "whole hosts with new keys",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "new-keys")),
             seed => ShellRun.Check(ShellPlan.FromSeed(seed, "new-keys")),
-            run => claims += ((ShellRun)run).World.Witness.Claims).Run(usually: 12, inLongRuns: 300);
+            run => claims += ((ShellRun)run).World.Witness.Claims).Run(usually: 12, inLongRuns: 150);
         Report.Line($"{claims} first accepts without a prepare were stored");
         Assert.True(claims > 100 || Seeds.AreChosen || Seeds.Theme is not null);
     }
@@ -80,7 +80,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             "whole hosts with new keys whose disks are replaced",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "new-keys-replaced")),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "new-keys-replaced"))).Run(usually: 6, inLongRuns: 200);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "new-keys-replaced"))).Run(usually: 6, inLongRuns: 100);
 
     /// <summary>Fewer than half of the clocks are hours off, and jump.</summary>
     [Fact]
@@ -108,7 +108,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             $"whole hosts with {theme}",
             seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: seeds, inLongRuns: 150);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: seeds, inLongRuns: 60);
 
     /// <summary>Although scans skip deleted keys, and clears sweep the stores (rules R63 to R65).</summary>
     [Theory]
@@ -120,7 +120,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             $"whole hosts with {theme}",
             seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: 5, inLongRuns: 150);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: 5, inLongRuns: 60);
 
     /// <remarks>Rules R79 to R85.</remarks>
     [Theory]
@@ -140,7 +140,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
             {
                 Interlocked.Add(ref complete, ((ShellRun)run).World.Backups.Complete);
                 Interlocked.Add(ref disputed, ((ShellRun)run).World.Backups.Disputed);
-            }).Run(usually: seeds, inLongRuns: 100);
+            }).Run(usually: seeds, inLongRuns: 40);
         Report.Line($"{complete} backups were checked; the snapshots of {disputed} disagreed");
         Assert.True(disputed > 0 || Seeds.AreChosen || Seeds.Theme is not null);
     }

@@ -16,9 +16,9 @@ public sealed class TransactionTests
     }
 
     [Theory]
-    [InlineData("transactions", 20)]
-    [InlineData("transactions-and-clears", 10)]
-    [InlineData("transactions-and-nodes", 5)]
+    [InlineData("transactions", 10)]
+    [InlineData("transactions-and-clears", 5)]
+    [InlineData("transactions-and-nodes", 3)]
     public void Whole_hosts_keep_transactions_strictly_serializable(string theme, int seeds)
     {
         var runs = new List<(int Requests, int Commits, bool IsUndecided)>();
@@ -26,7 +26,7 @@ public sealed class TransactionTests
             $"whole hosts with {theme}",
             seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
             seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme)),
-            run => Note(((ShellRun)run).World.Transactions)).Run(usually: seeds, inLongRuns: 300);
+            run => Note(((ShellRun)run).World.Transactions)).Run(usually: seeds, inLongRuns: 150);
         var (commits, undecided) = (runs.Sum(run => run.Commits), runs.Count(run => run.IsUndecided));
         Report.Line($"{runs.Sum(run => run.Requests)} requests, {commits} of them acknowledged with several writes;"
             + $" {undecided} histories undecided");

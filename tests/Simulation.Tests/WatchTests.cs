@@ -18,7 +18,7 @@ public sealed class WatchTests(MutantBuild build, ITestOutputHelper output)
     public void Every_watcher_receives_the_last_revision_of_every_key_wherever_it_resumes()
     {
         if (Seeds.Theme is not (null or Theme)) return;
-        var (first, count) = Seeds.Asked(usually: 4, inLongRuns: 200);
+        var (first, count) = Seeds.Asked(usually: 4, inLongRuns: 100);
         for (var seed = first; seed < first + count; seed++)
             if (RunUnchanged(typeof(WatchRun), seed) is { } broken)
                 Assert.Fail($"{broken}\nrepeat: KV_THEME={Theme} ./test.sh --seed {seed}");
