@@ -96,6 +96,18 @@ public class Diagnoses
         };
     }
 
+    [Theory]
+    [InlineData("Send a token: Authorization: Bearer <token>. 'kv token create' creates one.")]
+    [InlineData("The token does not exist, or was revoked; the request was not carried out.")]
+    public void A_node_that_refuses_the_caller_is_not_called_silent(string answer)
+    {
+        var examination = new Examination([new NodeReport("A", "https://a", null, null, null, answer)], NoLogs, Now);
+        var finding = Assert.Single(examination.Findings);
+        Assert.Equal($"A runs, but refuses this caller: {answer}", finding.Problem);
+        Assert.Contains("KV_TOKEN_FILE", finding.Advice, StringComparison.Ordinal);
+        Assert.Equal("No node shows its state to this caller.", examination.Summary);
+    }
+
     [Fact]
     public void A_node_that_does_not_answer_is_named_with_the_reason()
     {

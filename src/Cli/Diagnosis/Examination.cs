@@ -48,6 +48,7 @@ internal sealed partial class Examination(
         get
         {
             var serving = _answers.Count(answer => answer.Ready);
+            if (_answers.Length == 0 && nodes.Any(RefusesCaller)) return "No node shows its state to this caller.";
             if (serving == 0) return "No node serves: nothing can be read or written.";
             var voters = Newest!.Voters?.Count ?? _answers.Max(answer => answer.Nodes.Count(node => node.Voter));
             var members = nodes.Count(node => !IsOutside(node));
@@ -105,6 +106,10 @@ internal sealed partial class Examination(
             return new(
                 $"{answer}.",
                 "Stop the program that has its address, or correct the address in the cluster file.", true);
+        if (RefusesCaller(node))
+            return new(
+                $"{node.Node} runs, but refuses this caller: {node.NoAnswer!.TrimEnd('.')}.",
+                "Set KV_TOKEN_FILE to a valid token. Certificates of a new CA are accepted within 10 s.", true);
         if (node.NoAnswer != FailoverNotices.Down)
             return new(
                 $"{node.Node} does not answer at {node.Url}: {node.NoAnswer?.TrimEnd('.')}.",
@@ -115,6 +120,11 @@ internal sealed partial class Examination(
             : new(down, "Start it on its machine, for example with 'systemctl start orleanskv'; its log says why it"
                 + " ended.", true);
     }
+
+    /// <summary>By the texts of the two answers with status 401.</summary>
+    private static bool RefusesCaller(NodeReport node) =>
+        node.NoAnswer is { } answer && (answer.Contains("Send a token", StringComparison.Ordinal)
+            || answer.StartsWith("The token does not exist", StringComparison.Ordinal));
 
     private static string AdviceForSilence(string reason)
     {

@@ -116,13 +116,17 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
 
     private void Example(Server first, string? redis)
     {
+        var (kv, isOpen) = (new Installation(terminal.Environment).Command, home.CertificateFolder is null);
         terminal.Out.WriteLine("Try:");
-        terminal.Out.WriteLine($"  curl -X PUT {first.Address}/hello -H 'Content-Type: application/json' \\");
-        terminal.Out.WriteLine("       -d '{\"value\": \"world\"}'");
-        terminal.Out.WriteLine($"  curl {first.Address}/hello");
-        terminal.Out.WriteLine($"  {new Installation(terminal.Environment).Command} get hello");
-        if (redis is not null && home.CertificateFolder is null)
-            terminal.Out.WriteLine($"  redis-cli -u redis://{redis} get hello");
+        if (isOpen) // with TLS, other clients need the CA and a token
+        {
+            terminal.Out.WriteLine($"  curl -X PUT {first.Address}/hello -H 'Content-Type: application/json' \\");
+            terminal.Out.WriteLine("       -d '{\"value\": \"world\"}'");
+            terminal.Out.WriteLine($"  curl {first.Address}/hello");
+        }
+        else terminal.Out.WriteLine($"  {kv} set hello world");
+        terminal.Out.WriteLine($"  {kv} get hello");
+        if (redis is not null && isOpen) terminal.Out.WriteLine($"  redis-cli -u redis://{redis} get hello");
         terminal.Out.WriteLine($"or the console, in a browser: {first.Address}/_/ui");
     }
 }
