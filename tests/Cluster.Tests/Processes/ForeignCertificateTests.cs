@@ -18,7 +18,7 @@ public sealed class ForeignCertificateTests : IDisposable
 
     [Theory]
     [InlineData(false, false, "The node's certificate (CN=A.test.orleanskv, issued by CN=their CA")]
-    [InlineData(true, false, "the certificate of this client (CN=web.client.test.orleanskv, issued by CN=my CA")]
+    [LongData(true, false, "the certificate of this client (CN=web.client.test.orleanskv, issued by CN=my CA")]
     [InlineData(true, true, "the certificate of this client (CN=web.client.test.orleanskv, issued by CN=my CA")]
     public async Task A_client_with_a_certificate_of_another_authority_does_not_start(
         bool isNodeTrusted, bool resets, string reason)
