@@ -65,7 +65,8 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
 
     /// <summary>
     /// Bytes that a compaction may use on the disk for a while. It leaves the reserve free or, on a nearly full disk,
-    /// an eighth of it for commits.
+    /// an eighth of it for commits. There it takes no more than the ballast can make up for: the program that has
+    /// filled the disk may go on.
     /// </summary>
     public long Spare
     {
@@ -118,7 +119,8 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
                 : DiskRoom.Ample);
             Volatile.Write(ref _left, left);
             var kept = _room == (int)DiskRoom.Ample ? _reserve : _reserve / 8;
-            Volatile.Write(ref _spare, Math.Max(0, Math.Min(free, Math.Max(left, _reserve)) - kept));
+            var spare = Math.Max(0, Math.Min(free, Math.Max(left, _reserve)) - kept);
+            Volatile.Write(ref _spare, IsBelow(free, 8, DiskRoom.Low) ? Math.Min(spare, _reserve / 2) : spare);
 
             // What was refused is accepted again only with an eighth more, or it would change at every commit.
             bool IsBelow(long bytes, int eighths, DiskRoom room) =>

@@ -72,10 +72,11 @@ public class DiskReserveTests
     [Theory]
     [InlineData(1000, 744)]
     [InlineData(256, 0)]
-    [InlineData(255, 223)]
+    [InlineData(255, 128)]
+    [InlineData(100, 68)]
     [InlineData(32, 0)]
     [InlineData(0, 0)]
-    public void A_compaction_leaves_the_reserve_or_an_eighth_of_it_when_the_disk_is_nearly_full(long free, long spare)
+    public void A_compaction_leaves_the_reserve_or_on_a_full_disk_takes_at_most_half_of_it(long free, long spare)
     {
         _use = _use with { FreeBytes = free * MiB };
         Assert.Equal(spare * MiB, Reserve().Spare);
