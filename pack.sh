@@ -19,6 +19,8 @@ fi
 options=(-c Release -v quiet --nologo -clp:NoSummary)
 pack=("${options[@]}" -o "$folder" ${2:+-p:MinVerVersionOverride=$2 -p:Version=$2})
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
+# The analyzers would check the same code for each platform. "dotnet build" and .ci/run have them.
+export RunAnalyzers=${RunAnalyzers:-false}
 
 if [[ -n $built ]]; then
   dotnet pack "$root/OrleansKv.sln" --no-build "${pack[@]}"
