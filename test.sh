@@ -39,7 +39,7 @@ while (($#)); do
       if [[ ${2:-} =~ ^[0-9]+$ ]]; then KV_SOAK=$2; shift; fi
       filter=Simulation.Tests limit=$((KV_SOAK * 60 + 600)) ;;
     --in-turn) in_turn=yes ;;
-    --long) export KV_LONG=1; limit=7200 ;;
+    --long) export KV_LONG=1; limit=14400 ;;
     --faults)
       export KV_FAULTS=30
       if [[ ${2:-} =~ ^[0-9]+$ ]]; then KV_FAULTS=$2; shift; fi
@@ -217,6 +217,11 @@ if [[ -n $coverage ]]; then
     -reporttypes:'Html;MarkdownSummaryGithub' -verbosity:Error && show_coverage
 elif [[ -z $filter && -n $in_turn ]]; then
   lane "${patient[@]}" "${third[@]}" "${second[@]}" "${first[@]}"
+elif [[ -z $filter && -n ${KV_LONG:-} ]]; then
+  # One long test fills two cores: side by side, they miss their time limits.
+  lane "${patient[@]}" & lanes=($!)
+  lane "${third[@]}" "${second[@]}" "${first[@]}"
+  wait "${lanes[@]}"
 elif [[ -z $filter ]]; then
   lane "${patient[@]}" & lanes=($!)
   lane "${third[@]}" & lanes+=($!)
