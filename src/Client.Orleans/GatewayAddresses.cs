@@ -64,7 +64,7 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
         if (Update is { } update) await update();
         var learned = _learned;
         var voters = await ResolveAsync(learned?.Voters ?? []);
-        // Former voters are listed once more: Orleans closes the others' connections, with the calls in them.
+        // Former voters stay for one more refresh: Orleans closes unlisted gateways, even with calls in flight.
         var gateways = await AnsweringAsync([.. voters.Union(Interlocked.Exchange(ref _lastVoters, voters))]);
         if (gateways.Length == 0)
         {

@@ -65,8 +65,8 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
 
     /// <summary>
     /// Bytes that a compaction may use on the disk for a while. It leaves the reserve free or, on a nearly full disk,
-    /// an eighth of it for commits. There it takes no more than the ballast can make up for: the program that has
-    /// filled the disk may go on.
+    /// an eighth of it for commits. On such a disk it is also limited to the size of the ballast, because another
+    /// program may keep filling the disk while the compaction runs.
     /// </summary>
     public long Spare
     {

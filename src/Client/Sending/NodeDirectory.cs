@@ -285,6 +285,9 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
     /// <summary>A listed node. Guarded by the lock of the directory.</summary>
     private sealed class Node(NodeId id, Server server)
     {
+        /// <summary>After a change of nodes, they are unreachable for each other until they have reconnected.</summary>
+        private const double ReconnectSeconds = 1;
+
         private string? _state;
         private TimeSpan _pause;
         private long _refused;
@@ -306,7 +309,7 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
         /// <summary>A new node counts before its change ends: by then, all others may be gone.</summary>
         public bool IsUp => IsVoter && _state is "self" or "up" or "joining";
 
-        /// <summary>Attempts at it are given up. After a change of nodes, all are briefly unreachable.</summary>
+        /// <summary>Whether attempts that wait for it are given up.</summary>
         public bool IsLost { get; private set; }
 
         /// <summary>What the cluster says about it.</summary>
@@ -316,7 +319,7 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
             (_state, IsVoter) = (row.State, row.Voter);
             if (IsUp != wasUp) _pause = TimeSpan.Zero;
             var isAway = _state is "suspected" or "unreachable";
-            IsLost = isAway && !(_state == "unreachable" && row.SilentSeconds < MaxWait.TotalSeconds);
+            IsLost = isAway && !(_state == "unreachable" && row.SilentSeconds < ReconnectSeconds);
             IsReady &= !isAway;
         }
 
