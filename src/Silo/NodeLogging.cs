@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Console;
+using OrleansKv.Engine;
 using OrleansKv.Hosting.Options;
 
 namespace OrleansKv.Silo;
@@ -40,6 +41,8 @@ internal static class NodeLogging
             console => console.QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite);
         logging.SetMinimumLevel(level);
         logging.AddFilter("OrleansKv", level);
+        // Who wants a quieter log does not mean to lose its audit lines.
+        logging.AddFilter(AuditLog.Category, LogLevel.Information);
         logging.AddFilter("Microsoft", Libraries(level, LogLevel.Warning));
         // A host that fails or is stopped during its start logs a stack trace; the caller logs one line instead.
         logging.AddFilter("Microsoft.Extensions.Hosting", Libraries(level, LogLevel.Critical));

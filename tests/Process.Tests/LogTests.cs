@@ -46,6 +46,17 @@ public sealed partial class LogTests(ITestOutputHelper output) : ClusterTest(out
     }
 
     [Fact]
+    public async Task A_clear_is_logged_at_every_level()
+    {
+        var (a, config) = LoneNode(hasSilo: false);
+        using var process = new NodeProcess(Arguments(a, config, "--log-level", "error"));
+        await Poll.UntilAsync("A is ready", () => a.Client.IsReadyAsync());
+        (await a.Client.ClearAsync()).MustSucceed();
+        await LoggedAsync(process, "POST /clear");
+        Assert.Contains("OrleansKv.Audit[200]", Assert.Single(process.Output));
+    }
+
+    [Fact]
     public async Task A_node_whose_log_cannot_be_written_serves_and_ends_in_order()
     {
         var (a, config) = LoneNode(hasSilo: false);

@@ -15,7 +15,7 @@ internal sealed class Gate(StoreEngine engine, ILoggerFactory logs)
     private static readonly TimeSpan RunPause = TimeSpan.FromMinutes(1);
     private static readonly Grant Public = new("anyone", Role.None, []);
 
-    private readonly ILogger _log = logs.CreateLogger("OrleansKv.Audit");
+    private readonly ILogger _log = logs.CreateLogger(AuditLog.Category);
     private long _runAudited;
 
     /// <param name="application">The one whose path precedes <paramref name="path"/>; null: none.</param>

@@ -61,7 +61,7 @@ internal sealed class RedisNode(
 
     public ILogger Log { get; } = logs.CreateLogger("OrleansKv.Redis");
 
-    public ILogger Audit { get; } = logs.CreateLogger("OrleansKv.Audit");
+    public ILogger Audit { get; } = logs.CreateLogger(AuditLog.Category);
 
     public Random NewRandom() => new(engine.Ids.Next().GetHashCode());
 

@@ -151,6 +151,18 @@ public sealed class ClientTests(SiloCluster cluster) : SiloTest(cluster), IAsync
     }
 
     [Fact]
+    public async Task A_clear_is_a_line_of_the_audit_log()
+    {
+        Func<Task>[] clears = [() => Client.ClearAsync(), () => Cluster.Client.GetStore().ClearAsync()];
+        foreach (var clear in clears)
+        {
+            Cluster.Log.Audit.Clear();
+            await clear();
+            Assert.Contains("Requested by an Orleans client: clear", Cluster.Log.Audit);
+        }
+    }
+
+    [Fact]
     public async Task A_canceled_call_ends_with_the_token_of_its_caller()
     {
         using var cancel = new CancellationTokenSource();

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Hosting;
 using Orleans.Runtime;
@@ -11,6 +12,7 @@ using OrleansKv.Grains.Placement;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Membership;
+using OrleansKv.TestKit.Memory;
 
 namespace OrleansKv.Cluster.Tests.Support;
 
@@ -39,6 +41,9 @@ public sealed class SiloCluster : IAsyncLifetime
     public IReadOnlyList<SiloNode> Running => [.. Nodes.Where(n => n.Silo is not null)];
 
     public IClusterClient Client => _silos!.Client;
+
+    /// <summary>Of all silos.</summary>
+    public NodeLog Log { get; } = new();
 
     private NodeId[] Ids => [.. Nodes.Select(n => n.Id)];
 
@@ -135,10 +140,11 @@ public sealed class SiloCluster : IAsyncLifetime
             node.Id.ToString(), configuration, host => host.UseOrleans((_, silo) => Configure(silo, node)));
     }
 
-    private static void Configure(ISiloBuilder silo, SiloNode node)
+    private void Configure(ISiloBuilder silo, SiloNode node)
     {
         silo.Services.PostConfigure<SiloOptions>(o => o.SiloName = node.Id.ToString());
         silo.Configure<ClusterMembershipOptions>(SiloFactory.DetectFailures);
+        silo.ConfigureLogging(logging => logging.AddProvider(Log));
         silo.Services.AddSingleton<TimeProvider>(node.Clock);
         silo.AddOrleansKvGrains(node.Host, node.Engine, node, EverySilo.Instance);
         silo.Services.AddSingleton(new ActiveKeys(MostActive, Limits.IdleProposerBytes));
