@@ -106,13 +106,15 @@ internal sealed class Browser : IAsyncDisposable
     public async Task ReplaceAsync(string selector, string text)
     {
         await ClickAsync(selector);
-        await CallAsync("Runtime.evaluate", new { expression = "document.activeElement.select()" });
+        await RunAsync("document.activeElement.select()");
         await TypeAsync(text);
     }
 
+    /// <summary>Runs a script in the page.</summary>
+    public Task RunAsync(string script) => CallAsync("Runtime.evaluate", new { expression = script });
+
     /// <summary>Changes the end of the address.</summary>
-    public Task GoToAsync(string fragment) =>
-        CallAsync("Runtime.evaluate", new { expression = $"location.hash = {JsonSerializer.Serialize(fragment)}" });
+    public Task GoToAsync(string fragment) => RunAsync($"location.hash = {JsonSerializer.Serialize(fragment)}");
 
     /// <summary>Chooses a file in the first field that the selector finds.</summary>
     public async Task ChooseAsync(string selector, string file)
@@ -129,18 +131,15 @@ internal sealed class Browser : IAsyncDisposable
         CallAsync("Runtime.evaluate", new { expression = "void open(location.href)", userGesture = true });
 
     /// <summary>The page does not receive the answer to its next PUT, which is carried out.</summary>
-    public Task LoseNextAnswerAsync() => CallAsync("Runtime.evaluate", new
-    {
-        expression = """
-            { const send = window.fetch;
-              window.fetch = async (path, options) => {
-                const answer = await send(path, options);
-                if (options.method !== 'PUT') return answer;
-                window.fetch = send;
-                throw new TypeError('The answer is lost.');
-              }; }
-            """,
-    });
+    public Task LoseNextAnswerAsync() => RunAsync("""
+        { const send = window.fetch;
+          window.fetch = async (path, options) => {
+            const answer = await send(path, options);
+            if (options.method !== 'PUT') return answer;
+            window.fetch = send;
+            throw new TypeError('The answer is lost.');
+          }; }
+        """);
 
     public async ValueTask DisposeAsync()
     {
