@@ -5,7 +5,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 
 usage() {
   cat <<'TEXT'
-./bench.sh [parts] [options]           all parts take an hour and a half; see docs/performance.md
+./bench.sh [parts] [options]           default: put to start, in an hour and a half; see docs/performance.md
   put get                              1 and 64 clients, and a fixed rate
   one-key inserts ycsb                 64 clients: one key; new keys; YCSB A, B, C, F
   kill                                 a node is killed under load; with etcd, the leader
