@@ -141,6 +141,11 @@ show_failures() {
        left > 0 && !/^  Error Message:/ { print substr($0, 1, 300); tracing = --left == 0 }' "$1" 2>/dev/null
 }
 
+# timeout gives each project a process group of its own, which Ctrl+C does not reach.
+# shellcheck disable=SC2046 # words
+interrupt() { kill $(jobs -p) 2>/dev/null; wait; exit 130; }
+trap interrupt INT TERM HUP
+
 run() {
   local project=$1 log=$logs/$1.log code start=$SECONDS watcher=
   local assembly
@@ -169,7 +174,8 @@ run() {
   fi
   # shellcheck disable=SC2046,SC2086 # words
   env "${runtime[@]}" $gently timeout --kill-after=10 "$limit" dotnet test "${target[@]}" --nologo \
-    --logger "trx;LogFileName=$logs/$project.trx" $(selection "$project") </dev/null >"$log" 2>&1
+    --logger "trx;LogFileName=$logs/$project.trx" $(selection "$project") </dev/null >"$log" 2>&1 &
+  wait $!
   code=$?
   if [[ -n $watching ]]; then
     sleep 1
@@ -204,6 +210,7 @@ third=(Api.Tests Redis.Tests Replication.Tests Engine.Tests Cli.Tests Faults.Tes
 patient=(Style.Tests Core.Tests Consensus.Tests Simulation.Tests)
 lane() {
   local project
+  trap interrupt TERM
   for project in "$@"; do
     kill -0 $$ 2>/dev/null || return # the run was ended
     run "$project"
