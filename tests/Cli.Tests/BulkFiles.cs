@@ -100,14 +100,7 @@ public class BulkFiles
         var file = cluster.PathOf("in");
         var entries = Enumerable.Range(0, Count).Select(i => $"{{\"key\":\"k{i}\",\"value\":{i}}}");
         await File.WriteAllTextAsync(file, $"[{string.Join(',', entries)}]");
-        var terminal = cluster.Terminal();
-        cluster.A.Fault = context =>
-        {
-            if (cluster.Store.Entries.Count >= Count / 2) terminal.Interrupts.Raise();
-            return Task.FromResult(false);
-        };
-        Assert.Equal(130, await terminal.RunAsync("import", file));
-        cluster.A.Fault = _ => Task.FromResult(false);
+        await cluster.InterruptImportAsync(file, $"k{Count - 1}");
         var again = await cluster.RunAsync("import", file);
         Assert.Matches("Continuing after entry [0-9,]+\\.", $"{again.Error}");
         Assert.Equal(Count, cluster.Store.Entries.Count);

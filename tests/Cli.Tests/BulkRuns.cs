@@ -225,7 +225,7 @@ public class BulkRuns
         Assert.Equal(ExitCode.Unknown, await terminal.RunAsync("import", file, "--timeout", "0.5").Soon());
         Assert.Contains(
             "sent a response that is not from an OrleansKv node", $"{terminal.Error}", StringComparison.Ordinal);
-        Assert.InRange(Saved(file), 0, 100);
+        Assert.InRange(FakeCluster.Imported(file), 0, 100);
     }
 
     [Fact]
@@ -235,17 +235,10 @@ public class BulkRuns
         var file = cluster.PathOf("in");
         await File.WriteAllLinesAsync(
             file, Enumerable.Range(0, 4_000).Select(i => $"{{\"key\":\"k{i}\",\"value\":{i}}}"));
-        var terminal = cluster.Terminal();
-        cluster.A.Fault = context =>
-        {
-            if (cluster.Store.Entries.Count >= 2_000) terminal.Interrupts.Raise();
-            return Task.FromResult(false);
-        };
-        Assert.Equal(130, await terminal.RunAsync("import", file));
-        var lines = Saved(file);
+        await cluster.InterruptImportAsync(file, "k3999");
+        var lines = FakeCluster.Imported(file);
         Assert.InRange(lines, 1, 3_999);
 
-        cluster.A.Fault = _ => Task.FromResult(false);
         var again = await cluster.RunAsync("import", file);
         Assert.Contains($"Continuing after line {lines:N0}", again.Error.ToString(), StringComparison.Ordinal);
         Assert.Equal(4_000, cluster.Store.Entries.Count);
@@ -261,7 +254,7 @@ public class BulkRuns
         (Checkpoint.Start(file, new("c", 1)) with { Done = new(1, 1, 0) }).Save(file);
         await cluster.A.GoDownAsync();
         Assert.Equal(4, await cluster.Terminal().RunAsync("import", file, "--timeout", "1.5"));
-        Assert.Equal(1, Saved(file));
+        Assert.Equal(1, FakeCluster.Imported(file));
     }
 
     [Fact]
@@ -273,7 +266,7 @@ public class BulkRuns
         cluster.A.FailFirst(int.MaxValue, Retries.Busy);
         Assert.Equal(4, await cluster.Terminal().RunAsync("import", file, "--timeout", "1.5"));
         Assert.False(File.Exists(file + ".kv-failed"));
-        Assert.Equal(0, Saved(file));
+        Assert.Equal(0, FakeCluster.Imported(file));
     }
 
     [Fact]
@@ -292,7 +285,7 @@ public class BulkRuns
         Assert.Equal(4, await terminal.RunAsync("import", file));
         Assert.Contains("The disks are full.", $"{terminal.Error}", StringComparison.Ordinal);
         Assert.False(File.Exists(file + ".kv-failed"));
-        Assert.Equal(0, Saved(file));
+        Assert.Equal(0, FakeCluster.Imported(file));
     }
 
     [Fact]
@@ -332,8 +325,4 @@ public class BulkRuns
         ended.Complete(3, LineEnd.Refused);
         Assert.Equal(new(4, 1, 1), ended.Done);
     }
-
-    private static long Saved(string file) =>
-        JsonDocument.Parse(
-            File.ReadAllText(file + ".kv-progress")).RootElement.GetProperty("done").GetProperty("lines").GetInt64();
 }

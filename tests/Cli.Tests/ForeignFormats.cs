@@ -128,22 +128,15 @@ public class ForeignFormats
     [Fact]
     public async Task An_interrupted_import_of_a_table_resumes_and_keeps_its_rejected_rows()
     {
-        const int Count = 2_000;
+        const int Count = 3_000;
         await using var cluster = await FakeCluster.StartAsync();
         var file = cluster.PathOf("in");
         await File.WriteAllLinesAsync(
             file, ["key,value", "a,\"1\n2\"", "bad", .. Enumerable.Range(1, Count - 1).Select(i => $"k{i},\"{i}\n\"")]);
-        var terminal = cluster.Terminal();
-        cluster.A.Fault = context =>
-        {
-            if (cluster.Store.Entries.Count >= Count / 2) terminal.Interrupts.Raise();
-            return Task.FromResult(false);
-        };
-        Assert.Equal(130, await terminal.RunAsync("import", file));
-        cluster.A.Fault = _ => Task.FromResult(false);
+        await cluster.InterruptImportAsync(file, $"k{Count - 1}");
         var again = cluster.Terminal();
         Assert.Equal(1, await again.RunAsync("import", file));
-        Assert.Matches("Continuing after entry [0-9,]+\\.\n(.*\n)*Imported 2,000 of 2,001", $"{again.Error}");
+        Assert.Matches("Continuing after entry [0-9,]+\\.\n(.*\n)*Imported 3,000 of 3,001", $"{again.Error}");
         Assert.Equal(Count, cluster.Store.Entries.Count);
         Assert.StartsWith("{\"line\":4,\"key\":\"bad\"", Assert.Single(File.ReadAllLines(file + ".kv-failed")));
     }

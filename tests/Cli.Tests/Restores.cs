@@ -196,7 +196,8 @@ public class Restores
     [Fact]
     public async Task An_interrupted_restore_resumes_and_creates_each_key_once()
     {
-        const int Count = 6000;
+        // Fifteen requests, six at a time: the last is not sent before nine are answered.
+        const int Count = 7500;
         await using var cluster = await StoreCluster.StartAsync(2);
         for (var i = 0; i < Count; i++) await cluster.SetAsync($"k{i:0000}", new("1"u8.ToArray(), Value.Json));
         var file = cluster.PathOf("backup");
@@ -204,12 +205,15 @@ public class Restores
         await cluster.RunAsync("clear", "--yes");
         var terminal = cluster.Terminal();
         var parts = 0;
-        cluster.Fault = context =>
+        cluster.Fault = async context =>
         {
-            if (IsPart(context) && Interlocked.Increment(ref parts) == 8) terminal.Interrupts.Raise();
-            return Task.FromResult(false);
+            var number = IsPart(context) ? Interlocked.Increment(ref parts) : 0;
+            if (number == 8) terminal.Interrupts.Raise();
+            if (number > 8) await Retries.Busy(context);
+            return number > 8;
         };
         Assert.Equal(130, await terminal.RunAsync("restore", file));
+        cluster.Fault = _ => Task.FromResult(false);
         Assert.Contains("again to resume", terminal.Error.ToString(), StringComparison.Ordinal);
         var done = RestoreProgress.Load(file)!.Done.Entries;
         Assert.InRange(done, 1, Count - 1);

@@ -1,3 +1,6 @@
+using System.Text.Json;
+using Microsoft.AspNetCore.Http;
+using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Clusters;
 
 namespace OrleansKv.Cli.Tests.Support;
@@ -47,6 +50,37 @@ internal sealed class FakeCluster : IAsyncDisposable
         Assert.True(code == 0, $"exit {code}: {terminal.Error}{terminal.Out}");
         return terminal;
     }
+
+    /// <summary>
+    /// Interrupts an import into A that has saved some progress, and cannot end. What the store holds says nothing
+    /// about that progress: the request with the first line may be the slowest.
+    /// </summary>
+    /// <param name="lastKey">The last of some thousand: no request has both it and one of the first.</param>
+    public async Task InterruptImportAsync(string file, string lastKey)
+    {
+        A.Fault = async context =>
+        {
+            context.Request.EnableBuffering();
+            using var body = new StreamReader(context.Request.Body, leaveOpen: true);
+            var isLast = (context.Request.Path + " " + await body.ReadToEndAsync())
+                .Contains(lastKey, StringComparison.Ordinal);
+            context.Request.Body.Position = 0;
+            if (isLast) await Retries.Busy(context);
+            return isLast;
+        };
+        var terminal = Terminal();
+        var import = terminal.RunAsync("import", file, "--timeout", "60");
+        await Poll.UntilAsync(
+            "the first ten lines are saved as done",
+            () => import.IsCompleted || (File.Exists(Checkpoint.PathFor(file)) && Imported(file) >= 10));
+        terminal.Interrupts.Raise();
+        Assert.True(await import == 130, $"{terminal.Error}");
+        A.Fault = _ => Task.FromResult(false);
+    }
+
+    /// <summary>How many lines of a file its saved progress counts.</summary>
+    public static long Imported(string file) => JsonDocument.Parse(File.ReadAllText(Checkpoint.PathFor(file)))
+        .RootElement.GetProperty("done").GetProperty("lines").GetInt64();
 
     public async ValueTask DisposeAsync()
     {
