@@ -17,7 +17,7 @@ public sealed class FailoverTests(ITestOutputHelper output) : ClusterTest(output
     private int _acknowledged;
 
     [Fact]
-    public Task Every_increment_at_the_other_nodes_is_answered_and_counted_once() => RunAsync(2, KillAsync);
+    public Task Every_increment_at_the_other_nodes_is_answered_and_counted_once() => RunAsync(1, KillAsync);
 
     [LongFact]
     public Task The_same_holds_for_a_hundred_kills() => RunAsync(100, KillAsync);

@@ -98,9 +98,9 @@ public sealed partial class LogTests(ITestOutputHelper output) : ClusterTest(out
 
     [Theory]
     [InlineData("A starts: ", Signals.Terminate)]
-    [InlineData("A belongs to cluster", Signals.Terminate)]
+    [LongData("A belongs to cluster", Signals.Terminate)]
     [InlineData("The silo of A starts", Signals.Interrupt)]
-    [InlineData("The silo of A is up", Signals.Terminate)]
+    [LongData("The silo of A is up", Signals.Terminate)]
     public async Task A_signal_at_any_moment_of_the_start_and_another_one_after_it_end_the_node_in_order(
         string moment, int signal)
     {

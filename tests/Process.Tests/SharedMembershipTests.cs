@@ -24,7 +24,7 @@ public sealed class SharedMembershipTests(ITestOutputHelper output) : ClusterTes
     }
 
     /// <summary>The copy has the ids of the original's cluster and disks, and its table of silos.</summary>
-    [Fact]
+    [LongFact]
     public async Task A_copy_with_other_ports_runs_beside_the_original_and_shares_nothing_with_it()
     {
         var original = NewCluster(membership: "quorum");
