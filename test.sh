@@ -210,7 +210,7 @@ third=(Api.Tests Redis.Tests Replication.Tests Engine.Tests Cli.Tests Faults.Tes
 patient=(Style.Tests Core.Tests Consensus.Tests Simulation.Tests)
 lane() {
   local project
-  trap interrupt TERM
+  trap interrupt INT TERM HUP # a lane in the background inherits no trap
   for project in "$@"; do
     kill -0 $$ 2>/dev/null || return # the run was ended
     run "$project"
