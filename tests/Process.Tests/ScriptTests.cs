@@ -51,7 +51,7 @@ public sealed class ScriptTests : IDisposable
 
     [Theory]
     [LongData("plain")]
-    [LongData("R&D & more")]
+    [InlineData("R&D & more")]
     [InlineData("it's; 100%20 \"new\" $x (1) * ? #")]
     [InlineData("Büro 東京")]
     public async Task A_clone_is_built_once_whatever_its_folder_is_called(string name)

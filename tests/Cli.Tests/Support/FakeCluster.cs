@@ -72,14 +72,13 @@ internal sealed class FakeCluster : IAsyncDisposable
         var import = terminal.RunAsync("import", file, "--timeout", "60");
         await Poll.UntilAsync(
             "the first ten lines are saved as done",
-            () => import.IsCompleted || (File.Exists(Checkpoint.PathFor(file)) && Imported(file) >= 10));
+            () => import.IsCompleted || (File.Exists(Checkpoint.PathFor(file)) && SavedLines(file) >= 10));
         terminal.Interrupts.Raise();
         Assert.True(await import == 130, $"{terminal.Error}");
         A.Fault = _ => Task.FromResult(false);
     }
 
-    /// <summary>How many lines of a file its saved progress counts.</summary>
-    public static long Imported(string file) => JsonDocument.Parse(File.ReadAllText(Checkpoint.PathFor(file)))
+    public static long SavedLines(string file) => JsonDocument.Parse(File.ReadAllText(Checkpoint.PathFor(file)))
         .RootElement.GetProperty("done").GetProperty("lines").GetInt64();
 
     public async ValueTask DisposeAsync()
