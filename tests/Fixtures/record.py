@@ -85,6 +85,10 @@ try:
     send("POST", "counter?op=increment&by=-65")
     send("PUT", "deleted", b"before the delete")
     send("DELETE", "deleted")
+    if json.loads(send("GET", "_/cluster")).get("featureLevel", 1) >= 3:
+        for job in b"first", b"second":
+            send("POST", "_/push?prefix=jobs/", job)
+        send("POST", "_/take?prefix=jobs/")
     send("GET", "_/keys")
     if command:
         subprocess.run([members if word == "{}" else word for word in command], check=True)

@@ -65,6 +65,10 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     public Task A_rolling_restart_upgrades_from_0_3_without_an_error_and_old_clients_keep_working() =>
         RollAsync(ReleasedProgram.Level2);
 
+    [LongFact]
+    public Task A_rolling_restart_upgrades_from_0_4_without_an_error_and_old_clients_keep_working() =>
+        RollAsync(ReleasedProgram.Level3);
+
     private async Task RollAsync(string commit)
     {
         var released = await ReleasedProgram.BuildAsync(commit);
@@ -77,7 +81,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             await released.KvAsync(home, $"backup {home}/old.backup");
             using var clients = new SteadyClients(cluster.Nodes);
             var rolling = Today.KvAsync(home, "restart --rolling");
-            await TransactThroughAsync(cluster, rolling);
+            await TransactThroughAsync(cluster, rolling, areNew: commit != ReleasedProgram.Level3);
             output.WriteLine(await rolling);
             await RaisedAsync(cluster);
             await clients.StopAsync();
@@ -88,6 +92,9 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             await Today.KvAsync(home, "clear --yes");
             await Today.KvAsync(home, $"restore {home}/old.backup");
             Assert.Equal("over-orleans", await Today.KvAsync(home, "get used"));
+            await released.KvAsync(home, "clear --yes");
+            await released.KvAsync(home, $"restore {home}/old.backup");
+            Assert.Equal("over-orleans", await released.KvAsync(home, "get used"));
         }
         finally
         {
@@ -138,7 +145,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     }
 
     /// <summary>Transactions are refused, with a reason, until all nodes know them; none is applied in part.</summary>
-    private async Task TransactThroughAsync(LocalCluster cluster, Task upgrade)
+    private async Task TransactThroughAsync(LocalCluster cluster, Task upgrade, bool areNew)
     {
         var options = new OrleansKvHttpOptions { Retry = { Deadline = TimeSpan.FromSeconds(3) } };
         foreach (var node in cluster.Nodes) options.Nodes.Add(node.Http);
@@ -165,7 +172,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         }, 4 * Poll.Patience);
         await upgrade;
         output.WriteLine($"{committed} committed, {unknown} unknown; refused with:\n{string.Join('\n', refusals)}");
-        Assert.NotEmpty(refusals);
+        if (areNew) Assert.NotEmpty(refusals);
         var counts = (await store.GetManyAsync<int>(keys)).Select(entry => entry?.Value ?? 0).Distinct();
         Assert.InRange(Assert.Single(counts), committed, committed + unknown);
     }

@@ -14,6 +14,7 @@ public sealed class FixtureTests
     [InlineData("sqlite-2", 1)]
     [InlineData("level-1", 1)]
     [InlineData("level-2", 2)]
+    [InlineData("level-3", 3)]
     public void The_data_folder_of_a_killed_node_opens_whole(string format, int level)
     {
         using var folder = CopyOf(format);
@@ -31,11 +32,14 @@ public sealed class FixtureTests
         Assert.Equal(level > 1, Live("counter")!.HasTimes);
         Assert.Equal((null, null), (Live("cleared"), Live("deleted")));
         if (format == "sqlite-2") Assert.Equal("kept", Text("_/mine"));
+        if (level >= 3) Assert.Equal((null, "second", "2"), (
+            Live(SequenceKeys.KeyAt("jobs/", 1)), Text(SequenceKeys.KeyAt("jobs/", 2)), Text("_sequences/jobs/")));
     }
 
     [Theory]
     [InlineData("level-1")]
     [InlineData("level-2")]
+    [InlineData("level-3")]
     public async Task Messages_are_read_and_written_as_they_were_sent(string format)
     {
         var bytes = Read(format, "hello.bin");
