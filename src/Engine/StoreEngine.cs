@@ -4,7 +4,7 @@ namespace OrleansKv.Engine;
 
 /// <summary>
 /// The store of one node as every door calls it. It decides who may, which keys a caller can name, and whether the node
-/// has room; a door only parses and prints. Calls on many keys are built on these, in Operations and Drafts.
+/// has room, for all doors alike. Calls on many keys are built on these, in Operations and Drafts.
 /// </summary>
 /// <remarks>A canceled change may have taken effect.</remarks>
 /// <param name="time">The time of day is that of the store (rule R46).</param>
