@@ -3,15 +3,12 @@ using OrleansKv.Cli.Commands;
 using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Tests.Support;
 using OrleansKv.Client;
-using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Cli.Tests;
 
 /// <summary>What the help and docs/cli.md show is what happens.</summary>
 public partial class Documentation
 {
-    private static readonly string Page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "cli.md"));
-
     [Fact]
     public async Task The_help_gives_the_default_timeout_of_each_command()
     {
@@ -36,7 +33,7 @@ public partial class Documentation
         await pane.ShowsAsync("[A]:");
         pane.Press("Enter");
         await pane.EndsWithAsync("A>");
-        var transcript = Transcript().Match(Section("## The prompt")).Value;
+        var transcript = ManualPage.Read("docs/cli.md").Section("## The prompt").Code("text")[0];
         foreach (var step in Step().Matches(transcript).Select(m => m.Groups[1].Value.TrimEnd()))
         {
             var lines = step.Split('\n').Select(l => l.Trim()).ToArray();
@@ -55,18 +52,7 @@ public partial class Documentation
             && rows.Zip(lines).All(p => Time().Replace(p.First, "(t)") == Time().Replace(p.Second, "(t)"));
     }
 
-    private static string Section(string title)
-    {
-        var begin = Page.IndexOf(title, StringComparison.Ordinal);
-        Assert.True(begin >= 0, $"docs/cli.md has no section '{title}'.");
-        var end = Page.IndexOf("\n## ", begin + title.Length, StringComparison.Ordinal);
-        return end < 0 ? Page[begin..] : Page[begin..end];
-    }
-
-    [GeneratedRegex(@"(?:^    .*\n)+", RegexOptions.Multiline)]
-    private static partial Regex Transcript();
-
-    [GeneratedRegex(@"^    ([AB]> .*(?:\n    (?![AB]> ).*)*)", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^([AB]> .*(?:\n(?![AB]> ).*)*)", RegexOptions.Multiline)]
     private static partial Regex Step();
 
     [GeneratedRegex(@"\(\d+\.\d ms\)")]

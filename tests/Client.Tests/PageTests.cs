@@ -8,26 +8,17 @@ using OpenTelemetry;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Trace;
 using OrleansKv.Client.Tests.Support;
-using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Client.Tests;
 
 /// <summary>The samples in docs/client.md: each is in this file, word for word, and runs.</summary>
 public sealed class PageTests
 {
-    private static readonly string[][] Samples = [.. Read("docs/client.md")];
+    private static readonly ManualPage Page = ManualPage.Read("docs/client.md");
 
     [Fact]
-    public void Every_sample_is_in_this_file()
-    {
-        var lines = File.ReadLines(Path.Combine(Repository.Root, "tests/Client.Tests/PageTests.cs"));
-        var here = string.Join('\n', lines.Select(line => line.Trim()));
-        var code = Samples
-            .Where(sample => sample[0] != "{" && !sample[0].StartsWith("dotnet ", StringComparison.Ordinal))
-            .ToList();
-        Assert.True(code.Count >= 10);
-        Assert.All(code, sample => Assert.Contains(string.Join('\n', sample), here));
-    }
+    public void Every_sample_is_in_this_file() =>
+        Assert.Empty(ManualPage.MissingFrom("tests/Client.Tests/PageTests.cs", Page.Code("csharp")));
 
     [Fact]
     public void Clients_over_HTTP_and_over_Orleans_are_registered()
@@ -70,7 +61,7 @@ public sealed class PageTests
     [Fact]
     public void Two_clusters_have_nested_sections()
     {
-        var json = string.Join('\n', Samples.Single(sample => sample[0] == "{"));
+        var json = Page.Code("json").Single();
         var configuration = new ConfigurationBuilder()
             .AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(json))).Build();
         Start(services =>
@@ -167,22 +158,6 @@ public sealed class PageTests
         using var host = builder.Build();
         host.Services.GetRequiredService<IStartupValidator>().Validate();
         check?.Invoke(host.Services);
-    }
-
-    /// <summary>The indented blocks of a page, each as its lines.</summary>
-    private static IEnumerable<string[]> Read(string page)
-    {
-        var block = new List<string>();
-        foreach (var line in File.ReadLines(Path.Combine(Repository.Root, page)).Append(""))
-            if (line.StartsWith("    ", StringComparison.Ordinal))
-            {
-                block.Add(line.Trim());
-            }
-            else if (block.Count > 0)
-            {
-                yield return [.. block];
-                block.Clear();
-            }
     }
 
     public sealed record Cart(string[] Items);

@@ -1,5 +1,4 @@
 using OrleansKv.Client.Tests.Support;
-using OrleansKv.TestKit.Processes;
 using static OrleansKv.Client.BatchOperation;
 
 namespace OrleansKv.Client.Tests;
@@ -45,13 +44,8 @@ public sealed class TransactionTests : IAsyncLifetime
             .Else(new BatchOperation.Get("emails/ada")));
 
         Assert.Equal((true, 70, 30, true), (paid, both[0]!.Value, both[1]!.Value, result.Succeeded));
-        var here = Trimmed(File.ReadAllText(Path.Combine(Repository.Root, "tests/Client.Tests/TransactionTests.cs")));
-        var samples = File.ReadAllText(Path.Combine(Repository.Root, "docs/transactions.md")).Split("\n\n")
-            .Where(block => block.StartsWith("    var ", StringComparison.Ordinal)).ToList();
-        Assert.NotEmpty(samples);
-        Assert.All(samples, sample => Assert.Contains(Trimmed(sample), here));
-
-        static string Trimmed(string text) => string.Join('\n', text.Split('\n', StringSplitOptions.TrimEntries));
+        var samples = ManualPage.Read("docs/transactions.md").Code("csharp");
+        Assert.Empty(ManualPage.MissingFrom("tests/Client.Tests/TransactionTests.cs", samples));
     }
 
     [Fact]

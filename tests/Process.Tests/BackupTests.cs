@@ -9,8 +9,7 @@ public sealed class BackupTests(CommandLine kv) : IClassFixture<CommandLine>
 {
     private const int Visits = 5;
 
-    private static readonly string Page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "operations.md"))
-        .Split("\n## ").Single(part => part.StartsWith("Backups\n", StringComparison.Ordinal));
+    private static readonly ManualPage Page = ManualPage.Read("docs/operations.md").Section("## Backups");
 
     [Fact]
     public async Task The_commands_of_the_page_restore_a_running_cluster_into_another_one()
@@ -65,7 +64,7 @@ public sealed class BackupTests(CommandLine kv) : IClassFixture<CommandLine>
         var old = folder["kv-2026-01-01.backup"];
         await File.WriteAllTextAsync(old, "");
         File.SetLastWriteTimeUtc(old, DateTime.UtcNow.AddDays(-20));
-        var line = Page.Split('\n').Single(text => text.Contains("find ", StringComparison.Ordinal));
+        var line = Page.Lines("crontab").Single();
         var shell = Regex.Replace(line.Trim(), @"^(\S+ ){5}\s*", "").Replace("\\%", "%", StringComparison.Ordinal)
             .Replace("/etc/orleanskv", kv.Home, StringComparison.Ordinal)
             .Replace("/opt/orleanskv/kv", $"dotnet {Repository.Command}", StringComparison.Ordinal)
@@ -78,11 +77,7 @@ public sealed class BackupTests(CommandLine kv) : IClassFixture<CommandLine>
     }
 
     private static string[] Commands() =>
-    [
-        .. Page.Split('\n').Where(line => line.StartsWith("    ./kv ", StringComparison.Ordinal)
-            || line.StartsWith("    export ", StringComparison.Ordinal))
-            .Select(line => line.Trim().Replace("./kv ", "", StringComparison.Ordinal)),
-    ];
+        [.. Page.Lines("sh").Select(line => line.Replace("./kv ", "", StringComparison.Ordinal))];
 
     private static async Task RestoredAsync(string home)
     {

@@ -13,8 +13,7 @@ public sealed class BrowserWatchTests(ITestOutputHelper output) : ClusterTest(ou
         watch('/_/watch?prefix=users/&snapshot=true', (type, data) => show(`${type} ${data.key ?? ''}`));
         """;
 
-    private static string Recipe =>
-        File.ReadAllText(Path.Combine(Repository.Root, "docs", "watch.md")).Split("```js")[1].Split("```")[0];
+    private static string Recipe => ManualPage.Read("docs/watch.md").Code("js").Single();
 
     [ChromiumFact]
     public async Task A_page_continues_after_a_lost_majority_and_starts_over_with_another_cluster()

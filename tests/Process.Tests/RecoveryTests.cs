@@ -8,8 +8,8 @@ public sealed class RecoveryTests(CommandLine kv) : IClassFixture<CommandLine>
     private const string Accepted = "--i-accept-data-loss";
     private const int Keys = 250;
 
-    private static readonly string Page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "operations.md"))
-        .Split("\n## ").Single(part => part.StartsWith("Losing a majority of the disks\n", StringComparison.Ordinal));
+    private static readonly ManualPage Page =
+        ManualPage.Read("docs/operations.md").Section("## Losing a majority of the disks");
 
     [Fact]
     public async Task A_new_cluster_is_made_of_the_one_folder_that_is_left()
@@ -32,9 +32,9 @@ public sealed class RecoveryTests(CommandLine kv) : IClassFixture<CommandLine>
         await kv.OkAsync("server kill B");
 
         foreach (var node in new[] { "B", "C" }) Directory.Delete(Path.Combine(kv.Home, node), recursive: true);
-        var onPage = Commands(Page.Replace("./kv ", "kv ", StringComparison.Ordinal)
+        var onPage = Page.Lines("sh").Select(line => line.Replace("./kv ", "kv ", StringComparison.Ordinal)
             .Replace(".kv/", $"{kv.Home}/", StringComparison.Ordinal)
-            .Replace("kv.recovered", file, StringComparison.Ordinal));
+            .Replace("kv.recovered", file, StringComparison.Ordinal)).ToArray();
         await RunAsync(onPage[0]);
         var printed = await kv.OkAsync(onPage[1]["kv ".Length..]);
         Assert.StartsWith($"Recovered {Keys + 3} keys from {survivor}", printed, StringComparison.Ordinal);

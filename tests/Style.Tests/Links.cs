@@ -106,7 +106,7 @@ public partial class Links
         RegexOptions.Multiline)]
     private static partial Regex Link();
 
-    [GeneratedRegex("^ {4}[^\n]*|^```.*?^```", RegexOptions.Multiline | RegexOptions.Singleline)]
+    [GeneratedRegex("^ {4}[^\n]*|^ *```.*?^ *```", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex Code();
 
     [GeneratedRegex("^#+ (.+)$", RegexOptions.Multiline)]

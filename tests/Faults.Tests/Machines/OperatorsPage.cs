@@ -9,25 +9,23 @@ namespace OrleansKv.Faults.Machines;
 /// </summary>
 internal static partial class OperatorsPage
 {
-    private static readonly string Section = File
-        .ReadAllText(Path.Combine(Repository.Root, "docs", "operations.md"))
-        .Split("\n## ").Single(section => section.StartsWith("Three machines\n", StringComparison.Ordinal));
+    private static readonly ManualPage Section = ManualPage.Read("docs/operations.md").Section("## Three machines");
 
     /// <param name="heading">Of a part of the section; all of its blocks are returned.</param>
     public static IReadOnlyList<Block> Of(string heading)
     {
-        var part = Section.Split("\n### ").Single(part => part.StartsWith(heading + "\n", StringComparison.Ordinal));
-        return [.. BlockPattern().Matches(part).Select(found => new Block(
-            found.Groups["where"].Value,
-            found.Groups["lines"].Success
-                ? found.Groups["lines"].Value.Replace("\n" + found.Groups["indent"].Value, "\n").Trim()
-                : Of("From nothing to a running cluster")[3].Commands))];
+        var part = Section.Section($"### {heading}");
+        var written = from block in part.Blocks
+                      let lines = block.Code.Split('\n', 2)
+                      select (block.Position, Block: new Block(lines[0]["# On ".Length..], lines[1]));
+        var repeated = from Match found in Repetition().Matches(part.Text)
+                       let install = Of("From nothing to a running cluster")[3]
+                       select (Position: found.Index, Block: new Block(found.Groups[1].Value, install.Commands));
+        return [.. written.Concat(repeated).OrderBy(step => step.Position).Select(step => step.Block)];
     }
 
-    [GeneratedRegex(
-        @"^(?<indent> {4,})# On (?<where>.*)(?<lines>(\n\k<indent>.*)+)|^On (?<where>kv\d), run the commands of step 4",
-        RegexOptions.Multiline)]
-    private static partial Regex BlockPattern();
+    [GeneratedRegex(@"^On (kv\d), run the commands of step 4", RegexOptions.Multiline)]
+    private static partial Regex Repetition();
 }
 
 /// <param name="Where">The machines as the page names them.</param>

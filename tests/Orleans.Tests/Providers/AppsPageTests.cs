@@ -3,7 +3,6 @@ using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 using Orleans.Runtime.Hosting;
 using Orleans.Storage;
-using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Providers.Tests;
 
@@ -17,15 +16,9 @@ public sealed class AppsPageTests(StoreCluster cluster) : ProviderTest(cluster)
     [InlineData("silo.AddOrleansKvGrainStorage(")]
     public void The_sample_is_in_this_file(string start)
     {
-        var sample = Lines("docs/orleans-apps.md")
-            .SkipWhile(line => !line.StartsWith($"    {start}", StringComparison.Ordinal))
-            .TakeWhile(line => line.Length > 0).ToList();
-        Assert.NotEmpty(sample);
-        Assert.Contains(Code(sample), Code(Lines("tests/Orleans.Tests/Providers/AppsPageTests.cs")));
-
-        static IEnumerable<string> Lines(string file) => File.ReadLines(Path.Combine(Repository.Root, file));
-
-        static string Code(IEnumerable<string> lines) => string.Concat(lines.Select(line => line.Trim()));
+        var sample = ManualPage.Read("docs/orleans-apps.md").Code("csharp")
+            .First(code => code.StartsWith(start, StringComparison.Ordinal));
+        Assert.Empty(ManualPage.MissingFrom("tests/Orleans.Tests/Providers/AppsPageTests.cs", [sample]));
     }
 
     [Fact]
