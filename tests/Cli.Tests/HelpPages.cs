@@ -54,6 +54,27 @@ public class HelpPages
     }
 
     [Fact]
+    public async Task The_main_page_has_valid_examples_then_each_command_in_one_group_and_the_exit_codes_last()
+    {
+        var root = Commands[0];
+        var sections = (await HelpAsync(root)).ReplaceLineEndings("\n").Split("\n\n")
+            .Select(section => section.Split('\n')).ToArray();
+        Assert.Equal(("Examples:", "Options:", "Exit codes:"), (sections[2][0], sections[^2][0], sections[^1][0]));
+        Assert.All(sections[2][1..], example => Assert.Empty(root.Parse(example[4..].Split("  ")[0]).Errors));
+        Assert.Equal(
+            root.Subcommands.Select(command => command.Name).Order(),
+            sections[3..^2].SelectMany(group => group[1..]).Select(row => row.Split(' ')[2]).Order());
+    }
+
+    [Fact]
+    public void A_command_that_a_narrow_terminal_has_wrapped_stays_together()
+    {
+        const string row = "  elect <name> [--  Wait to become\n  command]          the\n                    leader.\n";
+        var page = MainHelp.Arrange($"Description:\n\nUsage:\n\nOptions:\n\nCommands:\n{row}  up  Start.");
+        Assert.Contains($"Queues and locks:\n{row}\n", page, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Every_command_argument_and_option_is_described() => Assert.All(
         Commands.SelectMany(c => c.Arguments.Concat<Symbol>(c.Options).Append(c)),
         symbol => Assert.False(string.IsNullOrEmpty(symbol.Description), symbol.Name));

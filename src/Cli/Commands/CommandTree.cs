@@ -8,12 +8,12 @@ namespace OrleansKv.Cli.Commands;
 internal static class CommandTree
 {
     private const string About =
-        "OrleansKv, a replicated key-value store. Without a command, kv asks for a server and opens a prompt.\n\n";
+        "OrleansKv, a replicated key-value store. Without a command, kv asks for a server and opens a prompt.";
 
     public static RootCommand Build(Terminal terminal)
     {
         var client = new ClientOptions();
-        var root = new RootCommand(About + ExitCode.Help);
+        var root = new RootCommand(About);
         client.AddTo(root);
         root.Options.Add(ClientOptions.NewApplication());
         root.SetAction(async (parsed, cancellation) =>

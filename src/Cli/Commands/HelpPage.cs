@@ -29,8 +29,10 @@ internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLin
         settings.Output = page;
         var code = inner.Invoke(parseResult);
         settings.Output = output;
-        foreach (var line in page.ToString().TrimEnd().Split('\n'))
-            output.WriteLine(Reformat(line.TrimEnd('\r'), parseResult.CommandResult.Command));
+        var command = parseResult.CommandResult.Command;
+        var lines = page.ToString().TrimEnd().Split('\n').Select(line => Reformat(line.TrimEnd('\r'), command));
+        var text = string.Join('\n', lines);
+        output.WriteLine((command is RootCommand ? MainHelp.Arrange(text) : text).ReplaceLineEndings(output.NewLine));
         return code;
     }
 
