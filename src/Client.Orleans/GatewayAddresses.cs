@@ -30,6 +30,11 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
     /// <summary>Asks a node for its status, and learns from it. Null while the Orleans client does not run.</summary>
     public Func<Task>? Update { get; set; }
 
+    /// <summary>Called when the Orleans client begins to connect.</summary>
+    public Action? Connecting { get; set; }
+
+    public IReadOnlyList<(string Host, int Port)> Given => addresses;
+
     /// <exception cref="ArgumentException">An address is not host:port, or there is none.</exception>
     public static GatewayAddresses Parse(IReadOnlyList<string> addresses)
     {
@@ -37,7 +42,13 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
         return new([.. addresses.Select(Parse)]);
     }
 
-    public Task InitializeGatewayListProvider() => Task.CompletedTask;
+    public Task InitializeGatewayListProvider()
+    {
+        Connecting?.Invoke();
+        return Task.CompletedTask;
+    }
+
+    public override string ToString() => string.Join(", ", addresses.Select(given => $"{given.Host}:{given.Port}"));
 
     /// <summary>
     /// Orleans cannot tell one store from another. So the addresses in a status are used only if one of them was given:

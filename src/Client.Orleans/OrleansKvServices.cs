@@ -1,5 +1,3 @@
-using System.Runtime.ExceptionServices;
-using System.Security.Authentication;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
@@ -15,8 +13,6 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Registers the client over Orleans.</summary>
 public static class OrleansKvServices
 {
-    private static readonly TimeSpan ConnectionPause = TimeSpan.FromSeconds(1);
-
     /// <summary>
     /// Connects an Orleans client to the nodes and adds the store as <see cref="IKeyValueClient"/>. Invalid options
     /// fail the start of the host. While no node answers, the start waits, at most for the host's StartupTimeout.
@@ -54,7 +50,10 @@ public static class OrleansKvServices
             // Until then, a client that finds the nodes in a database calls evicted ones; by default, for a minute.
             client.Configure<GatewayOptions>(o => o.GatewayListRefreshPeriod = GatewayAddresses.RefreshPeriod);
             // Without it, a host that starts while no node answers fails.
-            client.UseConnectionRetryFilter(WaitToReconnectAsync);
+            client.Services.AddSingleton<ConnectionWait>()
+                .AddSingleton<IClientConnectionRetryFilter>(s => s.GetRequiredService<ConnectionWait>())
+                .AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>>(
+                    s => s.GetRequiredService<ConnectionWait>());
             cluster(client);
         }
     }
@@ -139,19 +138,6 @@ public static class OrleansKvServices
             s.GetService<TimeProvider>() ?? TimeProvider.System));
 #pragma warning restore RS0030
         return services;
-    }
-
-    private static async Task<bool> WaitToReconnectAsync(Exception failure, CancellationToken cancellation)
-    {
-        // Mistakes in the configuration: no later attempt would succeed.
-        if (failure is ArgumentException or InvalidOperationException) return false;
-        for (var cause = failure; cause is not null; cause = cause.InnerException)
-            if (cause is AuthenticationException)
-                ExceptionDispatchInfo.Throw(cause);
-#pragma warning disable RS0030 // a real connection
-        await Task.Delay(ConnectionPause, TimeProvider.System, cancellation).ConfigureAwait(false);
-#pragma warning restore RS0030
-        return true;
     }
 }
 

@@ -28,6 +28,8 @@ public sealed class LocalNodes : IAsyncLifetime
     {
         var up = await RunAsync(0, "up", "--detach", "--ports", Text(_port));
         Assert.Contains($"http://127.0.0.1:{_port + 2}", up.Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            $"Orleans gateways: 127.0.0.1:{_port + 300}, 127.0.0.1:{_port + 301}, 127.0.0.1:{_port + 302}", Lines(up));
         Assert.Contains("curl", up.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains(
             "B is already running", (await RunAsync(0, "up", "--detach")).Out.ToString(), StringComparison.Ordinal);
@@ -45,7 +47,8 @@ public sealed class LocalNodes : IAsyncLifetime
     public async Task Standalone_nodes_stay_so_until_the_next_up_of_a_stopped_cluster()
     {
         string Membership() => File.ReadAllText(Path.Combine(_folder["B"], FakeNode.Membership));
-        await RunAsync(0, "up", "--detach", "--standalone", "--ports", Text(_port));
+        var up = await RunAsync(0, "up", "--detach", "--standalone", "--ports", Text(_port));
+        Assert.DoesNotContain("gateways", up.Out.ToString(), StringComparison.Ordinal);
         Assert.Equal("none", Membership());
         await RunAsync(0, "server", "kill", "B");
         await RunAsync(0, "up", "--detach");

@@ -34,7 +34,7 @@ public sealed class PageTests
         });
         Start(services =>
         {
-            services.AddOrleansKv(cluster => cluster.UseGateways("a.example:3300", "b.example:3300", "c.example:3300"));
+            services.AddOrleansKv(cluster => cluster.UseGateways("127.0.0.1:3300", "127.0.0.1:3301", "127.0.0.1:3302"));
         });
         Start(services =>
         {

@@ -45,6 +45,11 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
     /// <returns>Null if the node has no Redis port.</returns>
     public string? Redis(string node) => _file.Nodes[node].Redis ?? _file.Redis;
 
+    /// <summary>Where Orleans clients connect; empty if the nodes run without silos.</summary>
+    public IReadOnlyList<string> Gateways => Home.IsStandalone || $"{_file.Membership}" == MembershipOptions.None
+        ? []
+        : [.. _file.Nodes.Values.Select(node => node.Gateway).OfType<string>()];
+
     public CatchingUp CatchingUp =>
         new(time, async (node, cancellation) => (await ReportAsync(node, cancellation)).Status)
         {

@@ -21,6 +21,8 @@ internal static class Screens
                 Shorter(cluster.Home.DataFolder(node)));
         }
         terminal.Draw().Write(table);
+        if (cluster.Gateways is { Count: > 0 } gateways)
+            terminal.Out.WriteLine($"Orleans gateways: {string.Join(", ", gateways)}");
     }
 
     public static void Status(Terminal terminal, IReadOnlyList<NodeReport> reports, bool json)

@@ -1,0 +1,51 @@
+using System.Net.Sockets;
+using System.Text;
+
+namespace OrleansKv.Client;
+
+/// <summary>
+/// Recognizes the ports that are mistaken for a gateway, by their answer to the line "PING". An HTTP server and a Redis
+/// port both answer it, while a gateway closes the connection.
+/// </summary>
+internal static class WrongPorts
+{
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
+
+    /// <returns>What the addresses are, or null if any of them may be a gateway.</returns>
+    public static async Task<string?> DescribeAsync(
+        IEnumerable<(string Host, int Port)> addresses, TimeProvider time, CancellationToken cancellation)
+    {
+        List<string> found = [];
+        foreach (var (host, port) in addresses)
+        {
+            using var timeout = new CancellationTokenSource(MaxWait, time);
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+            if (await ProtocolAsync(host, port, limit.Token).ConfigureAwait(false) is not { } protocol) return null;
+            found.Add($"{host}:{port} speaks {protocol}");
+        }
+        return string.Join(", ", found);
+    }
+
+    private static async Task<string?> ProtocolAsync(string host, int port, CancellationToken cancellation)
+    {
+        using var client = new TcpClient();
+        var start = new byte["HTTP/".Length];
+        try
+        {
+            await client.ConnectAsync(host, port, cancellation).ConfigureAwait(false);
+            var stream = client.GetStream();
+            await stream.WriteAsync("PING\r\n"u8.ToArray(), cancellation).ConfigureAwait(false);
+            await stream.ReadExactlyAsync(start, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is SocketException or IOException or OperationCanceledException)
+        {
+            return null;
+        }
+        return Encoding.ASCII.GetString(start) switch
+        {
+            "HTTP/" => "HTTP",
+            "+PONG" => "the Redis protocol",
+            _ => null,
+        };
+    }
+}
