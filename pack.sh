@@ -1,14 +1,21 @@
 #!/usr/bin/env bash
 # Packs everything that is published: the client packages, and kv with the server as a .NET tool.
-#   ./pack.sh [--built] [FOLDER] [VERSION]
+#   ./pack.sh [--clients | --built] [FOLDER] [VERSION]
 # FOLDER: default obj/packages. VERSION: default the git tag v1.2.3 of this commit, or the next version as a
 # pre-release with the number of commits since: 0.4.0-dev.57.
+# --clients: only the clients over HTTP and Orleans, in about a minute instead of ten.
 # --built: packs what the last Release build made, and the tool only for this machine; the tests use it.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 platforms=(linux-x64 linux-musl-x64 linux-arm64 osx-arm64 osx-x64 win-x64)
-built=''
-if [[ ${1:-} == --built ]]; then built=1; shift; fi
+mode=''
+case ${1:-} in
+  --clients | --built) mode=$1; shift ;;
+esac
+if [[ $# -gt 2 || ${1:-} == -* || ${2:-} == -* ]]; then
+  echo 'Usage: ./pack.sh [--clients | --built] [FOLDER] [VERSION]' >&2
+  exit 1
+fi
 folder=${1:-$root/obj/packages}
 mkdir -p "$folder"
 folder=$(cd "$folder" && pwd -P)
@@ -22,16 +29,22 @@ export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
 # The analyzers would check the same code for each platform. "dotnet build" and .ci/run have them.
 export RunAnalyzers=${RunAnalyzers:-false}
 
-if [[ -n $built ]]; then
+if [[ $mode == --built ]]; then
   dotnet pack "$root/OrleansKv.sln" --no-build "${pack[@]}"
   exit
 fi
 
-for project in Core Client Grains.Abstractions Client.Orleans Orleans Orleans.Embedded Orleans.Streaming AspNetCore \
-  DistributedLock; do
+# The first builds the other three, which it depends on.
+dotnet pack "$root/src/Client.Orleans" "${pack[@]}"
+for project in Core Client Grains.Abstractions; do dotnet pack "$root/src/$project" --no-build "${pack[@]}"; done
+if [[ $mode == --clients ]]; then
+  ls -1 "$folder"
+  exit
+fi
+
+for project in Orleans Orleans.{Embedded,Streaming,TestingHost} AspNetCore DistributedLock Aspire.Hosting; do
   dotnet pack "$root/src/$project" "${pack[@]}"
 done
-for project in Orleans.TestingHost Aspire.Hosting; do dotnet pack "$root/src/$project" "${pack[@]}"; done
 # Names of the first release, which now only depend on OrleansKv.Client.
 for project in Client.Http Client.Abstractions; do dotnet pack "$root/src/$project" "${pack[@]}"; done
 

@@ -10,19 +10,18 @@ public static class Transcript
 {
     private const string Written = "127.0.0.1:3000";
 
-    public static IReadOnlyList<(string Command, List<string> Output)> In(string page)
-    {
-        var steps = new List<(string, List<string>)>();
-        var isInside = false;
-        foreach (var line in File.ReadLines(page))
-        {
-            var isFence = line.StartsWith("```", StringComparison.Ordinal);
-            if (isFence) isInside = !isInside && line == "```console";
-            else if (isInside && line.StartsWith("$ ", StringComparison.Ordinal)) steps.Add((line[2..], []));
-            else if (isInside) steps[^1].Item2.Add(line);
-        }
-        return steps;
-    }
+    public static IReadOnlyList<(string Command, List<string> Output)> In(string page) =>
+        [.. new ManualPage(File.ReadAllText(page)).Code("console").SelectMany(block => Steps(block, "$ "))];
+
+    public static IEnumerable<(string Command, List<string> Output)> Steps(string block, string prompt) =>
+        from step in $"\n{block}".Split($"\n{prompt}").Skip(1)
+        let lines = step.Split('\n')
+        select (lines[0], lines.Skip(1).ToList());
+
+    /// <summary>Whether a command printed what its step expects, ignoring empty lines.</summary>
+    public static bool Shows(List<string> expected, string output) => Matches(
+        [.. expected.Where(line => line.Length > 0)],
+        [.. output.Replace("\r", "").Split('\n', StringSplitOptions.RemoveEmptyEntries)]);
 
     /// <returns>What differed; empty when every command printed what the page says.</returns>
     public static async Task<IReadOnlyList<string>> DifferencesAsync(string page, string address)
@@ -31,9 +30,7 @@ public static class Transcript
         foreach (var (command, expected) in In(page))
         {
             var output = await RunAsync(command.Replace(Written, address).Replace("curl ", "curl -sS "));
-            var lines = output.Replace("\r", "").TrimEnd('\n').Split('\n').Where(l => l.Length > 0).ToList();
-            if (!Matches(expected.Where(l => l.Length > 0).ToList(), lines))
-                differences.Add($"$ {command}\n{string.Join('\n', lines)}");
+            if (!Shows(expected, output)) differences.Add($"$ {command}\n{output}");
         }
         return differences;
     }

@@ -1,0 +1,115 @@
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+using OrleansKv.TestKit.HttpContract;
+
+namespace OrleansKv.Processes;
+
+/// <summary>Follows the first pages as a newcomer does, on other ports.</summary>
+/// <remarks>
+/// It works in a copy of the sources, because packing rebuilds what other tests run. There, ./kv starts the programs of
+/// this build; CloneTests has the script that builds them.
+/// </remarks>
+[Tier(2)]
+public sealed class TutorialTests : IAsyncLifetime
+{
+    private readonly string _clone = Path.Combine(Reaper.Folder, Guid.NewGuid().ToString("N"), "clone");
+    private readonly int _port = FreePorts.NextRange(400);
+
+    public async Task InitializeAsync()
+    {
+        Directory.CreateDirectory(_clone);
+        await File.WriteAllTextAsync(Path.Combine(_clone, "kv"), $"""
+            #!/usr/bin/env bash
+            [[ $1 != up ]] || set -- "$@" --ports {_port}
+            KV_HOME=$PWD/.kv KV_CONTEXT=local KV_NODE_DLL=$BUILT_NODE exec dotnet "$BUILT_KV" "$@"
+            """);
+        await OkAsync("""
+            (cd "$SOURCES" && tar -cf - --exclude bin --exclude obj src docs assets LICENSE pack.sh *.props *.json) |
+              tar -xf -
+            chmod +x kv
+            git init --quiet
+            """);
+    }
+
+    public async Task DisposeAsync()
+    {
+        await RunAsync("./kv server kill all");
+        Directory.Delete(Path.GetDirectoryName(_clone)!, recursive: true);
+    }
+
+    [Fact]
+    public async Task Every_step_of_the_tutorial_prints_what_the_page_shows()
+    {
+        var page = Read("docs/tutorial.md");
+        Assert.NotEmpty(page.Blocks);
+        foreach (var block in page.Blocks)
+            await (block.Language switch
+            {
+                "sh" => OkAsync(block.Code),
+                "console" => ShellAsync(block.Code),
+                "text" => PromptAsync(block.Code),
+                _ => File.WriteAllTextAsync(Path.Combine(_clone, FileNamedBefore(block)), block.Code),
+            });
+
+        string FileNamedBefore(CodeBlock block) =>
+            Regex.Matches(page.Text[..block.Position], @"`(\.\./\S+)`")[^1].Groups[1].Value;
+    }
+
+    [Fact]
+    public async Task The_key_of_the_README_survives_a_crash()
+    {
+        await OkAsync("./kv up --detach");
+        await ShellAsync(Read("README.md").Code("console").Single());
+    }
+
+    private ManualPage Read(string path) => new(Regex.Replace(
+        ManualPage.Read(path).Text, @"(?<=127\.0\.0\.1:)3(\d{3})",
+        port => $"{_port + int.Parse(port.Groups[1].Value)}"));
+
+    private async Task ShellAsync(string transcript)
+    {
+        foreach (var (command, expected) in Transcript.Steps(transcript, "$ "))
+            Check(command, expected, await RunAsync(command.Replace("curl ", "curl -sS ")));
+    }
+
+    private async Task PromptAsync(string transcript)
+    {
+        foreach (var (command, expected) in Transcript.Steps(transcript, "A> "))
+            Check(command, expected, await RunAsync("./kv --server A", $"{command}\n"));
+    }
+
+    private static void Check(string command, List<string> expected, ProgramRun run) =>
+        Assert.True(Transcript.Shows(expected, run.Output), $"{command} ended with {run}");
+
+    private async Task OkAsync(string commands)
+    {
+        var run = await RunAsync(commands);
+        Assert.True(run.Code == 0, $"{commands} ended with {run}");
+    }
+
+    private async Task<ProgramRun> RunAsync(string commands, string input = "")
+    {
+        var start = new ProcessStartInfo("bash", ["-ec", $"exec 2>&1\n{commands}"])
+        {
+            WorkingDirectory = _clone,
+            Environment =
+            {
+                ["SOURCES"] = Repository.Root,
+                ["BUILT_KV"] = Repository.Command,
+                ["BUILT_NODE"] = Repository.Node,
+                // In the user's cache, the packages of this run would hide those of the next.
+                ["NUGET_PACKAGES"] = Path.Combine(_clone, "obj", "cache"),
+                ["NUGET_FALLBACK_PACKAGES"] = Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? Path.Combine(
+                    Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages"),
+                // Build servers would outlive the run and keep its output open.
+                ["MSBUILDDISABLENODEREUSE"] = "1",
+                ["UseSharedCompilation"] = "false",
+            },
+        };
+        foreach (var name in start.Environment.Keys.ToArray())
+            if (name.StartsWith("KV_", StringComparison.Ordinal)) start.Environment.Remove(name);
+        var run = await ProgramRun.EndAsync(start, input, TimeSpan.FromMinutes(20));
+        if (Path.Combine(_clone, ".kv") is var home && Directory.Exists(home)) CommandLine.Watch(home);
+        return run;
+    }
+}
