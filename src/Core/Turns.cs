@@ -9,6 +9,15 @@ internal sealed class Turns<T>(int width, TimeProvider time)
 {
     private readonly Dictionary<T, List<Turn>> _queues = [];
 
+    /// <summary>The callers that are admitted or wait.</summary>
+    public int Count
+    {
+        get
+        {
+            lock (_queues) return _queues.Values.SelectMany(queue => queue).Distinct().Count();
+        }
+    }
+
     /// <summary>Whether any caller has named one of these keys, and has not left.</summary>
     public bool IsAnyNamed(IEnumerable<T> keys)
     {

@@ -224,7 +224,9 @@ internal sealed class EmbeddedNode(
 
         void Measure()
         {
-            if (meters is not null) Host.AddMetrics(meters, view);
+            if (meters is null) return;
+            Host.AddMetrics(meters, view);
+            Engine.Admission.Measure(meters.Create(NodeMetrics.MeterName));
         }
     }
 

@@ -17,7 +17,8 @@ public static class NodeMetrics
 
     /// <summary>Adds what is counted anyway and read only when it is collected.</summary>
     internal static void Observe(
-        Meter meter, ClusterContext cluster, Replica replica, WatchHub watches, PeerLinks links)
+        Meter meter, ClusterContext cluster, Replica replica, WatchHub watches, PeerLinks links,
+        Coordinator transactions)
     {
         meter.CreateObservableCounter(
             "orleanskv.rounds", cluster.Rounds.Read, "{round}", "Round trips of this node to the replicas.");
@@ -33,6 +34,8 @@ public static class NodeMetrics
             [
                 new(replica.Waiting, new KeyValuePair<string, object?>(Queue, "commits")),
                 new(cluster.Waiting.Count, new KeyValuePair<string, object?>(Queue, "operations")),
+                new(transactions.Queued, new KeyValuePair<string, object?>(Queue, "transactions")),
+                new(transactions.Slots.Users, new KeyValuePair<string, object?>(Queue, "slots")),
             ],
             "{request}", "What waits in the queues of this node.");
         meter.CreateObservableUpDownCounter(
@@ -42,6 +45,8 @@ public static class NodeMetrics
             "{request}", "Requests that the peer has not answered yet.");
         meter.CreateObservableUpDownCounter(
             "orleanskv.watchers", () => watches.Count, "{watcher}", "Open watches.");
+        meter.CreateObservableUpDownCounter(
+            "orleanskv.snapshots", () => replica.Snapshots.Count, "{snapshot}", "Snapshots that are kept for backups.");
     }
 
     /// <param name="tombstones">Null: not counted yet.</param>

@@ -138,7 +138,7 @@ public sealed class ReplicaHost : IAsyncDisposable
         var meter = meters.Create(NodeMetrics.MeterName);
         var commits = new CommitMetrics(meter);
         (Store.Metrics, _commits.Metrics) = (new(meter, Cluster.Time), commits);
-        NodeMetrics.Observe(meter, Cluster, Replica, Watches, _links);
+        NodeMetrics.Observe(meter, Cluster, Replica, Watches, _links, Store.Transactions);
         if (Replica.Store is RocksStore store)
         {
             store.Synced = commits.Synced;

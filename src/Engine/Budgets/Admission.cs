@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using System.Net;
 using System.Threading.RateLimiting;
 
@@ -34,6 +35,20 @@ public sealed class Admission : IDisposable
 
     /// <summary>The requests of clients so far, admitted or not, without those that only monitor the node.</summary>
     public long Served => Interlocked.Read(ref _served);
+
+    /// <summary>All of these are zero on an idle node.</summary>
+    public void Measure(Meter meter)
+    {
+        meter.CreateObservableUpDownCounter<long>(
+            "orleanskv.budget.size", () => [Of("memory", Bytes), Of("changes", _changes.Admitted)], "By",
+            "Bytes that requests in progress hold.");
+        meter.CreateObservableUpDownCounter<long>(
+            "orleanskv.budget.slots", () => [Of("requests", _requests), Of("listings", _lists), Of("bulks", _bulks)],
+            "{request}", "Requests in progress.");
+
+        static Measurement<long> Of(string budget, long used) =>
+            new(used, new KeyValuePair<string, object?>("orleanskv.budget", budget));
+    }
 
     public void CountServed() => Interlocked.Increment(ref _served);
 

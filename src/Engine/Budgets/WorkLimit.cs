@@ -56,6 +56,14 @@ public sealed class WorkLimit(TimeProvider clock)
         }
     }
 
+    internal long Admitted
+    {
+        get
+        {
+            lock (_gate) return _admitted;
+        }
+    }
+
     /// <summary>Takes a place, usually before the body is read.</summary>
     /// <returns>Null if there is no room; otherwise it must be disposed.</returns>
     public Place? TryEnter(long bodyBytes, bool hasArrived = false)
@@ -120,6 +128,8 @@ public sealed class WorkLimit(TimeProvider clock)
     /// <summary>The place of one request; its fields are guarded by the lock.</summary>
     public sealed class Place(WorkLimit limit, long bytes, long since) : IDisposable
     {
+        private bool _isDisposed;
+
         internal long Bytes { get; private set; } = bytes;
 
         internal long Since => since;
@@ -134,6 +144,7 @@ public sealed class WorkLimit(TimeProvider clock)
         {
             lock (limit._gate)
             {
+                if (_isDisposed) return false;
                 HasArrived = true;
                 var needed = OfChange + bodyBytes;
                 if (IsTaken && needed <= Bytes) return true;
@@ -148,7 +159,7 @@ public sealed class WorkLimit(TimeProvider clock)
         {
             lock (limit._gate)
             {
-                HasArrived = true;
+                HasArrived = _isDisposed = true;
                 limit.GiveUp(this);
             }
         }

@@ -23,6 +23,9 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
 
     public SlotPool Slots { get; } = new(cluster, owners, quorum.Proposers);
 
+    /// <summary>The transactions that have their turn or wait for it.</summary>
+    public int Queued => _turns.Count;
+
     /// <param name="deadline">On <see cref="ClusterContext.Now"/>. One more round may be spent on the outcome.</param>
     public async Task<WriteResult> RunAsync(TransactionPlan plan, long deadline)
     {

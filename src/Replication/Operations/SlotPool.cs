@@ -22,6 +22,9 @@ internal sealed class SlotPool(ClusterContext cluster, KeyOwners owners, IPropos
     private readonly List<SlotAttempt> _free =
         [.. Enumerable.Range(0, SlotAttempt.Slots).Reverse().Select(slot => new SlotAttempt(cluster.Self, slot, 0))];
 
+    /// <summary>The attempts that have a slot or wait for one.</summary>
+    public int Users => _turns.Count;
+
     /// <returns>Null if no slot could be opened in time; otherwise it must be given back.</returns>
     public async ValueTask<SlotLease?> TakeAsync(long deadline)
     {

@@ -43,9 +43,12 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         var merge = new SnapshotMerge(cluster, cursor.Cut, new(cursor.Nodes));
         var page = await merge.ReadAsync(SelectionOf(prefix, cursor), limit, installs: isFirst);
         var next = page is null ? null : Next(prefix, cursor, page.Rest);
-        if (next is null) Release(cursor.Cut, new(cursor.Nodes));
+        if (next is not null && page!.IsBusy) await YieldAsync(cluster.Time.GetElapsedTime(began));
+        // A later page may be requested again, but only this answer could tell the client of a new cut.
+        var isAbandoned = isFirst && cancellation.IsCancellationRequested;
+        if (next is null || isAbandoned) Release(cursor.Cut, new(cursor.Nodes));
+        if (isAbandoned) throw new OperationCanceledException(cancellation);
         if (page is null) return new SnapshotPage.Failed(merge.Problem!);
-        if (next is not null && page.IsBusy) await YieldAsync(cluster.Time.GetElapsedTime(began), cancellation);
         return new SnapshotPage.Read(page.Entries, new(next?.ToString(), page.HighestRevision, page.Disputed));
     }
 
@@ -67,9 +70,8 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         : null;
 
     /// <summary>While there are clients, a backup works at most half of the time.</summary>
-    private Task YieldAsync(TimeSpan worked, CancellationToken cancellation) => Task.Delay(
-        TimeSpan.FromMilliseconds(Math.Min(Math.Ceiling(worked.TotalMilliseconds), LongestYield)), cluster.Time,
-        cancellation);
+    private Task YieldAsync(TimeSpan worked) => Task.Delay(
+        TimeSpan.FromMilliseconds(Math.Min(Math.Ceiling(worked.TotalMilliseconds), LongestYield)), cluster.Time);
 
     /// <returns>The cut, or why there is none; neither if this node reaches no majority.</returns>
     private async Task<(SnapshotCursor? Start, string? Problem)> CutAsync(CancellationToken cancellation)

@@ -8,6 +8,7 @@ using OpenTelemetry;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
+using OrleansKv.Engine;
 using OrleansKv.Api;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Replication;
@@ -95,6 +96,7 @@ internal sealed class NodeTelemetry : IMetricsText, IDisposable
     {
         var meters = services.GetRequiredService<IMeterFactory>();
         host.AddMetrics(meters, view);
+        services.GetRequiredService<StoreEngine>().Admission.Measure(meters.Create(NodeMetrics.MeterName));
         refused?.Measure(meters.Create(NodeMetrics.MeterName));
     }
 
