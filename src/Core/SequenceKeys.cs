@@ -35,6 +35,17 @@ public static class SequenceKeys
 
     internal static string HeadOf(string prefix) => Heads + prefix;
 
+    /// <returns>Null if the key is not the head of a sequence.</returns>
+    internal static string? PrefixOfHead(string key) =>
+        key.StartsWith(Heads, StringComparison.Ordinal) ? key[Heads.Length..] : null;
+
+    /// <returns>Null if the key does not end with a position.</returns>
+    internal static string? PrefixOfEntry(string key) =>
+        key.Length > Digits && key[..^Digits] is var prefix && PositionOf(prefix, key) is not null ? prefix : null;
+
+    /// <summary>Whether a saved head may replace the current one: a sequence never goes backward.</summary>
+    internal static bool Advances(Value saved, Value current) => PositionIn(saved) > (PositionIn(current) ?? -1);
+
     /// <returns>Null if the value is not that of a head.</returns>
     internal static long? PositionIn(Value head) =>
         long.TryParse(head.Bytes.Span, NumberStyles.None, CultureInfo.InvariantCulture, out var last) ? last : null;

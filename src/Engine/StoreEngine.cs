@@ -124,6 +124,9 @@ public sealed class StoreEngine(
         try
         {
             var page = await PageAsync(query);
+            if (query.Mode == ListMode.Next)
+                return await new NestedSequences(query, PageAsync, name => IsSequenceAsync(caller, name, cancellation))
+                    .SkipAsync(page);
             return SequencePages.MayHaveGap(query, page) && await IsSequenceAsync(caller, query.Prefix, cancellation)
                 ? await SequencePages.SettleAsync(query, page, PageAsync)
                 : page;

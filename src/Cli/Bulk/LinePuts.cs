@@ -9,6 +9,10 @@ internal sealed record ImportLine(long Number, long Line, BulkEntry Entry)
 {
     public string Key => Entry.Key;
 
+    /// <summary>Whether it holds the last position of a sequence.</summary>
+    public bool IsHead =>
+        SequenceKeys.PrefixOfHead(Key) is not null && SequenceKeys.PositionIn(Entry.Value) is not null;
+
     public int ValueBytes => Entry.Value.Bytes.Length;
 }
 
@@ -29,9 +33,9 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
         var puts = new List<Put>(lines.Count);
         foreach (var line in lines)
         {
-            if (OptionsFor(line) is { } options)
-                puts.Add(new(line, new BatchOperation.Set(line.Key, line.Entry.Value, options).Prepare()));
-            else ended.Complete(line.Number, LineEnd.Expired);
+            if (OptionsFor(line) is not { } options) ended.Complete(line.Number, LineEnd.Expired);
+            else if (line.IsHead) ended.Complete(line.Number, await AdvanceAsync(line, options, servers, cancellation));
+            else puts.Add(new(line, new BatchOperation.Set(line.Key, line.Entry.Value, options).Prepare()));
         }
         // Only a batch can say when a key expires: a time to live would count from when it arrives.
         var isBatch = puts.Count > 1 || puts is [{ Operation.Change.ExpiresAt: not 0 }];
@@ -78,10 +82,35 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
         var reply = await client.SendAsync(servers, KeyRequests.Change(put.Operation), cancellation);
         // With the time to live it is another request under the same id: the batch has stored the line.
         var isStored = reply.Status == IdempotencyMismatch && put.Operation.Change!.ExpiresAt != 0;
-        if (reply.Succeeded || isStored) return LineEnd.Imported;
+        return isStored ? LineEnd.Imported : EndOf(put.Line, reply);
+    }
+
+    /// <summary>Stores the head of a sequence, unless the sequence is past that position.</summary>
+    private async Task<LineEnd> AdvanceAsync(
+        ImportLine head, WriteOptions options, ServerChoice servers, CancellationToken cancellation)
+    {
+        var (get, saved) = (KeyRequests.Get(Key.From(head.Key), raw: true), head.Entry.Value);
+        var create = new BatchOperation.Set(head.Key, saved, options with { Condition = Condition.Absent });
+        var reply = await SendAsync(create);
+        if (reply.Status != 412) return EndOf(head, reply);
+        reply = await client.SendAsync(servers, get, cancellation);
+        var current = new Value(reply.Body, Value.Json);
+        if (!reply.Succeeded || !SequenceKeys.Advances(saved, current)) return EndOf(head, reply);
+        // A compare-and-set could lose to busy pushes forever. With them, an increment only skips a few positions.
+        return EndOf(head, await SendAsync(SequenceKeys.PositionIn(current) is { } position
+            ? new BatchOperation.Increment(head.Key, SequenceKeys.PositionIn(saved)!.Value - position)
+            : new BatchOperation.Set(head.Key, saved, WriteOptions.IfRevision(reply.Revision!.Value))));
+
+        Task<KvReply> SendAsync(BatchOperation change) =>
+            client.SendAsync(servers, KeyRequests.Change(change.Prepare()), cancellation);
+    }
+
+    private LineEnd EndOf(ImportLine line, KvReply reply)
+    {
+        if (reply.Succeeded) return LineEnd.Imported;
         // A full disk, a revoked token: the line is not at fault, and the next one would fail too.
         if (reply.Status is 401 or >= 500) throw StoreClient.FailureOf(reply);
-        failed.Add(FailedLine.Of(put.Line.Number, put.Line.Line, put.Line.Key, ProblemText.Describe(reply)));
+        failed.Add(FailedLine.Of(line.Number, line.Line, line.Key, ProblemText.Describe(reply)));
         return LineEnd.Refused;
     }
 }

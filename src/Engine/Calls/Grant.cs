@@ -18,8 +18,10 @@ public sealed record Grant(string Holder, Role Role, IReadOnlyList<string> Prefi
 {
     public static Grant Everything(string holder) => new(holder, Role.Admin, []);
 
-    public bool Allows(Need need) =>
-        Role >= need.Role && (need.Keys is not { } keys || Prefixes.Count == 0 || Covers(need.Application, keys));
+    /// <summary>The head of a sequence counts as one of its keys.</summary>
+    public bool Allows(Need need) => Role >= need.Role
+        && (need.Keys is not { } keys || Prefixes.Count == 0 || Covers(need.Application, keys)
+            || (SequenceKeys.PrefixOfHead(keys) is { } sequence && Covers(need.Application, sequence)));
 
     /// <summary>The prefix "_" is one of ordinary keys, although those of applications begin with it as well.</summary>
     private bool Covers(string? application, string keys) => Prefixes.Any(prefix =>

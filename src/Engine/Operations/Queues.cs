@@ -29,6 +29,11 @@ public static class Queues
             Grant = Grant.Everything(caller.Grant.Holder),
             Rules = caller.Rules with { HasNodeLimits = false },
         };
+        // A repeat must not be offered an entry: the next takes would pass over it.
+        if (idempotency is { } id && await MayBeRepeatAsync(engine, taker, range, id, cancellation)
+            && await DeleteOnceAsync(engine, taker, range, null, id, onlyIfRepeat: true, cancellation) is var earlier
+            && earlier.Value?.Outcome is not WriteResult.ConditionFailed)
+            return earlier;
         for (var round = 0; round < TakeRounds; round++)
         {
             var listed = await engine.ListValuesAsync(caller, next, bytesOf, cancellation);
@@ -36,12 +41,25 @@ public static class Queues
             if (listed.Value.Error is { } error) return new Taken(new WriteResult.NotApplied(error), null);
             var first = listed.Value.Keys is [var found, ..] ? found : null;
             var taken = idempotency is { } given
-                ? await DeleteOnceAsync(engine, taker, range, first, given, cancellation)
+                ? await DeleteOnceAsync(engine, taker, range, first, given, onlyIfRepeat: false, cancellation)
                 : first is { } entry ? await DeleteAsync(engine, taker, entry, cancellation)
                 : (Taken?)null;
             if (taken.Value?.Outcome is not WriteResult.ConditionFailed) return taken;
         }
         return new Refusal.Overloaded();
+    }
+
+    private static async ValueTask<bool> MayBeRepeatAsync(
+        StoreEngine engine, Caller caller, ListQuery range, Idempotency idempotency, CancellationToken cancellation) =>
+        idempotency.Age > TimeSpan.Zero
+        || await engine.ReadTogetherAsync(caller, [Key.From(Receipts + HashOf(range, idempotency))], cancellation)
+            is { Refusal: null, Value: [{ Version.Revision: > 0 }] };
+
+    private static string HashOf(ListQuery range, Idempotency idempotency)
+    {
+        var scope = $"{range.Prefix.Length} {range.From?.Length} {range.To?.Length} {range.Descending} "
+            + $"{range.Prefix}{range.From}{range.To}{idempotency.Text}";
+        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(scope)), 0, 16);
     }
 
     /// <summary>An unknown outcome is settled by a repeat with the same id, if that is recognized or applied.</summary>
@@ -62,18 +80,17 @@ public static class Queues
     /// One transaction deletes the entry and leaves a receipt at a key that every attempt locks. An empty range gets a
     /// receipt too: otherwise a delayed first attempt could take an entry after its repeat was answered without one.
     /// </summary>
+    /// <param name="onlyIfRepeat">If no earlier attempt has committed, it fails as if the entry were gone.</param>
     private static async ValueTask<Result<Taken?>> DeleteOnceAsync(
         StoreEngine engine, Caller caller, ListQuery range, ListedKey? listed, Idempotency idempotency,
-        CancellationToken cancellation)
+        bool onlyIfRepeat, CancellationToken cancellation)
     {
-        var scope = $"{range.Prefix.Length} {range.From?.Length} {range.To?.Length} {range.Descending} "
-            + $"{range.Prefix}{range.From}{range.To}{idempotency.Text}";
-        var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(scope)), 0, 16);
+        var hash = HashOf(range, idempotency);
         Key[] keys = listed is { } entry ? [Key.From(Receipts + hash), entry.Key] : [Key.From(Receipts + hash)];
         var isGone = false;
         var plan = new TransactionPlan(keys, Enumerable.Range(0, keys.Length).ToHashSet(), (states, _) =>
         {
-            isGone = listed is { } wanted && states[1].Found?.Revision != wanted.Entry.Revision;
+            isGone = listed is { } wanted ? states[1].Found?.Revision != wanted.Entry.Revision : onlyIfRepeat;
             return new(isGone
                 ? TransactionDecision.None
                 : new([.. keys.Select((_, i) => new KeyUpdate(i, null))], ReceiptOf(listed)));

@@ -27,9 +27,12 @@ internal sealed class NextKeys(
     /// <summary>The callers that wait for the next scan of each range for which one is in progress.</summary>
     private readonly Dictionary<KeySelection, Queue<TaskCompletionSource<Key?>>> _waiting = [];
 
-    /// <summary>The keys handed out within the lease: bounded by the rate of requests.</summary>
-    private readonly Dictionary<Key, Offer> _offers = [];
-    private readonly Queue<(Key Key, long Until)> _ending = new();
+    /// <summary>
+    /// The keys handed out within the lease: bounded by the rate of requests. An offer counts only for ranges with the
+    /// same start, because the workers of a wider range may leave the key alone.
+    /// </summary>
+    private readonly Dictionary<(string From, Key Key), Offer> _offers = [];
+    private readonly Queue<((string From, Key Key) Key, long Until)> _ending = new();
 
     public async ValueTask<ListResult> RunAsync(ListQuery query, CancellationToken cancellation)
     {
@@ -81,7 +84,7 @@ internal sealed class NextKeys(
                     var values = Math.Min((callers.Count + InProgress) << tries, Limits.PageKeys);
                     var page = await lister.Scan.NextAsync(range, values);
                     foreach (var candidate in page?.Keys ?? [])
-                        if (callers.Count > 0 && candidate.IsHeld && TryOffer(candidate.Key))
+                        if (callers.Count > 0 && candidate.IsHeld && TryOffer(keys.Span.From, candidate.Key))
                             callers.Dequeue().SetResult(candidate.Key);
                     rest = page?.Rest;
                 }
@@ -108,16 +111,16 @@ internal sealed class NextKeys(
     }
 
     /// <summary>A key that was written again since it was handed out is a new entry of the queue.</summary>
-    private bool TryOffer(Key key)
+    private bool TryOffer(string from, Key key)
     {
         var revision = replica.TryReadRow(key, out var row) && row?.Entry is { IsTombstone: false } entry
             ? entry.Revision
             : 0;
         lock (_gate)
         {
-            if (_offers.TryGetValue(key, out var offer) && revision <= offer.Revision) return false;
-            offer = _offers[key] = new(revision, cluster.Now + Lease);
-            _ending.Enqueue((key, offer.Until));
+            if (_offers.TryGetValue((from, key), out var offer) && revision <= offer.Revision) return false;
+            offer = _offers[(from, key)] = new(revision, cluster.Now + Lease);
+            _ending.Enqueue(((from, key), offer.Until));
             return true;
         }
     }

@@ -41,6 +41,50 @@ public sealed class SequenceDoorTests(DoorNode node) : IClassFixture<DoorNode>
         Assert.Equal(Door.Forbidden, await node.Open(name, DoorNode.Reader).PushAsync("mine/", Text));
     }
 
+    [Fact]
+    public async Task A_token_can_read_and_delete_the_heads_of_its_own_sequences_only()
+    {
+        var client = ((ClientDoor)node.Open("HTTP", DoorNode.Limited)).Client;
+        await client.PushAsync("mine/dropped/", Text);
+        Assert.Equal(1, await client.GetAsync<int>("_sequences/mine/dropped/"));
+        Assert.IsType<WriteResult.Committed>(await client.TryDeleteAsync("_sequences/mine/dropped/"));
+        var grant = new Grant("the test", Role.Write, ["mine/"]);
+        foreach (var other in new[] { "_sequences/", "_sequences/mine", "_sequences/_sequences/mine/" })
+            Assert.False(grant.Allows(new(Role.Read, other)));
+        Assert.False(grant.Allows(new(Role.Read, "_sequences/mine/", "shop")));
+    }
+
+    [Theory, InlineData("HTTP", false), InlineData("Orleans", true), InlineData("embedded", false)]
+    public async Task A_take_from_a_sequence_leaves_those_with_longer_prefixes_alone(string name, bool descending)
+    {
+        var (client, q) = (((ClientDoor)node.Open(name)).Client, $"nested/{name}/q");
+        string[] others = [$"{q}10", $"{q}11", $"{q}1-dead/"];
+        await Task.WhenAll(Enumerable.Range(0, 60).Select(i => client.PushAsync(others[i % 3], Text)));
+        List<string> own = [await client.PushAsync($"{q}1", Text), await client.PushAsync($"{q}1", Text), $"{q}1x"];
+        await client.SetAsync(own[^1], 1);
+        if (descending) own.Reverse();
+        var range = new KeyRange { Prefix = $"{q}1", Descending = descending };
+        foreach (var key in own.Append(null)) Assert.Equal(key, (await client.TakeAsync(range))?.Key);
+        foreach (var other in others)
+            Assert.Equal(SequenceKeys.KeyAt(other, 1), (await client.TakeAsync(new() { Prefix = other }))?.Key);
+        Assert.NotNull(await client.TakeAsync(new() { Prefix = q })); // a range that is no sequence has them all
+    }
+
+    [Theory, InlineData(0), InlineData(1)]
+    public async Task A_repeated_take_does_not_change_the_order_for_a_lone_worker(int age)
+    {
+        var (prefix, positions) = ($"lone/{age}/", new List<long?>());
+        for (var i = 0; i < 4; i++) await node.Open("HTTP").PushAsync(prefix, Text);
+        foreach (var id in new[] { "t1", "t1", "t2", "t3", "t4" })
+        {
+            var taken = await node.Engine.TakeAsync(
+                new(Grant.Everything("the test"), DoorRules.Default), new(prefix, null, 1),
+                new(id, TimeSpan.FromMilliseconds(age)), _ => 0, default);
+            positions.Add(SequenceKeys.PositionOf(prefix, taken.OrThrow()!.Entry!.Key.Text));
+        }
+        Assert.Equal([1, 1, 2, 3, 4], positions);
+    }
+
     [Theory, InlineData("HTTP"), InlineData("Orleans"), InlineData("embedded")]
     public async Task A_repeat_gets_the_first_key_unless_it_is_another_request(string name)
     {

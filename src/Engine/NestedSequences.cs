@@ -1,0 +1,48 @@
+namespace OrleansKv.Engine;
+
+/// <summary>
+/// Keeps the workers of a sequence from getting the entries of another one whose prefix begins the same way. Those of
+/// "q10" even sort among those of "q1".
+/// </summary>
+/// <param name="isSequence">Whether a prefix has a head.</param>
+internal sealed class NestedSequences(
+    ListQuery query, Func<ListQuery, ValueTask<ListResult>> list, Func<string, ValueTask<bool>> isSequence)
+{
+    /// <summary>Pages begin small, because the wanted key is usually near.</summary>
+    private const int FirstPage = 16;
+
+    private (string? Prefix, bool IsSequence) _last;
+
+    /// <param name="offered">What the store has chosen for <see cref="ListMode.Next"/>.</param>
+    /// <returns>The same, or instead of an entry of another sequence the first key that is none.</returns>
+    public async ValueTask<ListResult> SkipAsync(ListResult offered)
+    {
+        if (query.Prefix == "" || offered.Keys is not [var first] || await OtherOfAsync(first) is null
+            || !await isSequence(query.Prefix))
+            return offered;
+        for (var rest = query with { Mode = ListMode.Keys, Limit = FirstPage }; ;)
+        {
+            var (page, other) = (await list(rest), (string?)null);
+            foreach (var listed in page.Keys)
+                if ((other = await OtherOfAsync(listed)) is null)
+                    return new([listed], listed.Key.Text);
+            if (page is not { Error: null, Cursor: { } cursor }) return new([], null, page.Error);
+            rest = rest with { After = cursor };
+            // The first digit of a position is always 0, so any other sequence can be passed in one step.
+            rest = other is not null && other[query.Prefix.Length] != '0'
+                && SequenceKeys.KeyAt(other, query.Descending ? 0 : long.MaxValue) is var end
+                && (rest with { From = null, To = null }).Includes(end)
+                    ? rest with { After = end }
+                    : rest with { Limit = Math.Min(4 * rest.Limit, Limits.PageKeys) };
+        }
+    }
+
+    /// <returns>The prefix of the other sequence that has this entry; null if there is none.</returns>
+    private async ValueTask<string?> OtherOfAsync(ListedKey listed)
+    {
+        if (SequenceKeys.PrefixOfEntry(listed.Key.Text) is not { } prefix || prefix.Length <= query.Prefix.Length)
+            return null;
+        if (_last.Prefix != prefix) _last = (prefix, await isSequence(prefix));
+        return _last.IsSequence ? prefix : null;
+    }
+}
