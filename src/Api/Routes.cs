@@ -41,6 +41,7 @@ internal sealed class Routes
             new(Post, "_/take", Role.Write, takes.AnswerAsync, KeysIn.PrefixParameter),
             new(Get, "_/watch", Role.Read, watch.AnswerAsync, KeysIn.PrefixParameter) { IsAlwaysAdmitted = true },
             new(Get, "_/backup", Role.Read, backups.PageAsync, KeysIn.PrefixParameter),
+            new(Post, "_/floor", Role.Admin, writes.RaiseFloorAsync) { ComesInRuns = true },
             new(Post, "_/restore", Role.Admin, backups.RestoreAsync) { ComesInRuns = true },
         ];
         Route[] ofNode =

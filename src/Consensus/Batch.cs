@@ -79,6 +79,7 @@ public sealed class Batch
         var (result, after) = proposal switch
         {
             { WaitsFor: { } held } when held == Entry.Lock => (Waits, null),
+            { Change.LiftsTo: > 0 and var floor } => Lift(floor),
             { Change: { } change } => Decide(proposal, change),
             { Step: LockStep.Take take } => Take(take),
             { Step: LockStep.Release release } => Release(release),
@@ -99,6 +100,12 @@ public sealed class Batch
             OldestWaiter = wanted;
         return false;
     }
+
+    /// <summary>The tombstone keeps its ids, so retries are still recognized (rule R116).</summary>
+    private (WriteResult Result, Entry? After) Lift(long floor) =>
+        !Entry.IsTombstone || Entry.Revision >= floor ? (Unaltered, null)
+        : Entry.Lock is not null ? (Waits, null)
+        : (Unaltered, Entry with { Revision = floor });
 
     /// <summary>A key without an entry takes the next revision, as it does for the identity (rule R89).</summary>
     private (WriteResult Result, Entry? After) Take(LockStep.Take take)

@@ -19,6 +19,9 @@ internal static class Applications
     /// <summary>What the keys of reminders begin with. A restore creates them last.</summary>
     public const string Reminders = "reminders/";
 
+    /// <summary>The prefix of the keys of streams.</summary>
+    public const string Streams = "streams/";
+
     /// <summary>What the keys begin with that own the chunks of a large state. They sort after the states.</summary>
     public const string Generations = "~generations/";
 

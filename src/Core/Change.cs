@@ -70,6 +70,11 @@ public sealed partial record Change
     /// </summary>
     internal bool IsBulk { get; init; }
 
+    /// <summary>
+    /// If not 0, it only raises the revision of a tombstone to this number (rule R116). It is never forwarded.
+    /// </summary>
+    internal long LiftsTo { get; init; }
+
     /// <summary>A <see cref="FirstSentAfter"/> that says no more than that it was long ago.</summary>
     internal static UnixTime SentLongAgo => new(1);
 

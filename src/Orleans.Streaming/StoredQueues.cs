@@ -15,7 +15,7 @@ internal sealed class StoredQueues(string name, ProviderStore store, OrleansKvSt
     /// <summary>Fewer queues put more events into one write; more of them spread the delivery over silos.</summary>
     private const int DefaultCount = 1;
 
-    private readonly string _prefix = $"streams/{ProviderKeys.Part(name)}/";
+    private readonly string _prefix = $"{Applications.Streams}{ProviderKeys.Part(name)}/";
 
     public ProviderStore Store => store;
 

@@ -26,6 +26,7 @@ public sealed class OpenApiTests : ApiTest
         await ProvokeTokensAsync();
         await ProvokePushesAsync();
         await ProvokeTakesAsync();
+        await ProvokeFloorsAsync();
         await ProvokeTransactionsAsync();
         await using var scripted = await Node.StartAsync(_script, View, Clock, metrics: new FixedMetrics());
         await scripted.SendAsync("GET", "/_/metrics");
@@ -260,6 +261,20 @@ public sealed class OpenApiTests : ApiTest
         await node.SendAsync("POST", Take);
         store.Failure = new InvalidOperationException();
         while ((await node.SendAsync("POST", Take)).Status != 429) store.Pages.Clear();
+    }
+
+    private async Task ProvokeFloorsAsync()
+    {
+        const string Floor = "/_/floor?revision=1";
+        (await PostAsync(Floor)).Is(200);
+        foreach (var wrong in new[] { "/_/floor", $"{Floor}x", $"/_/apps/shop{Floor}&cursor=other" })
+            (await PostAsync(wrong)).Is(400);
+        await PostAsync($"{Floor}&cursor={new string('x', 3000)}");
+        await PostAsync(Floor, ("Origin", "null"));
+        var store = new ScriptedStore();
+        store.Pages.Enqueue(new([], null, "x"));
+        await using var node = await Node.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 2);
+        while ((await node.SendAsync("POST", Floor)).Status != 429) store.Pages.Clear();
     }
 
     private async Task ProvokeTransactionsAsync()

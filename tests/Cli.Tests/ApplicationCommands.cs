@@ -36,7 +36,7 @@ public class ApplicationCommands
         await cluster.RunAsync("del", "c", "--application", "bank");
         said = await FailAsync(cluster.Terminal(), ExitCode.ConditionFailed, "restore", file, "--application", "shop");
         Assert.Contains("1 key of applications already existed", said, StringComparison.Ordinal);
-        Assert.Contains("floor was not raised (the cluster has ordinary keys)", said, StringComparison.Ordinal);
+        Assert.DoesNotContain("floor was not raised", said, StringComparison.Ordinal);
         Assert.Equal(["a", "b", Member], await KeysAsync(cluster, "--application", "shop"));
         Assert.Empty(await KeysAsync(cluster, "--application", "bank"));
         Assert.Equal(["plain"], await KeysAsync(cluster));
@@ -131,7 +131,7 @@ public class ApplicationCommands
         await using var to = await StoreCluster.StartAsync();
         to.Fault = async context =>
         {
-            if (context.Request.Path != "/_/keys") return false;
+            if (context.Request.Path != "/_/apps/bank/_/floor") return false;
             await FakeApi.ProblemAsync(context, 403, "The token is limited.");
             return true;
         };

@@ -56,24 +56,43 @@ internal sealed class WriteEndpoint(StoreEngine engine)
         if (Preconditions.AreForOneKey(context.Request.Headers))
             return Problems.BadRequest("POST /clear takes neither a condition nor an Idempotency-Key.");
         if (!query.HasOnly(Floor)) return Problems.BadRequest(Whole);
-        var floor = FloorOf(query);
+        var floor = FloorOf(query, Floor);
         if (floor.Problem is { } noFloor) return noFloor;
         if (await RequestBody.UnwantedAsync(context, Whole) is { } unwanted) return unwanted;
         var cleared = await engine.ClearAsync(request.Caller, floor.Value, request.Aborted);
         return ResultMap.Answer(context, cleared, StatusCodes.Status204NoContent);
     }
 
-    /// <returns>0 if the parameter is absent: the revisions continue as they are.</returns>
-    private static Parsed<long> FloorOf(QueryText query)
+    /// <summary>POST /_/floor: one step of raising the revision floor without a clear.</summary>
+    public async ValueTask<Problem?> RaiseFloorAsync(ApiRequest request)
     {
-        var given = query.Find(Floor);
+        const string Usage = "POST /_/floor takes ?revision=N, the 'cursor' of the previous answer, and no body.";
+        var (floor, cursor) = (FloorOf(request.Query, "revision"), request.Query.Find("cursor"));
+        if ((floor.Problem ?? cursor.Problem) is { } problem) return problem;
+        if (floor.Value == 0) return Problems.BadRequest(Usage);
+        if (await RequestBody.UnwantedAsync(request.Context, Usage) is { } unwanted) return unwanted;
+        var next = await engine.RaiseFloorAsync(
+            request.Caller, floor.Value, cursor.Value is "" ? null : cursor.Value, request.Aborted);
+        if (next.Refusal is { } refusal) return Problems.Of(refusal);
+        var answer = JsonBody.Rent();
+        answer.Writer.WriteStartObject();
+        answer.Writer.WriteString("cursor"u8, next.Value);
+        answer.Writer.WriteEndObject();
+        await answer.SendAsync(request.Context);
+        return null;
+    }
+
+    /// <returns>0 if the parameter is absent: the revisions continue as they are.</returns>
+    private static Parsed<long> FloorOf(QueryText query, string name)
+    {
+        var given = query.Find(name);
         if (given.Problem is { } problem) return problem;
         if (given.Value is not { } text) return 0;
         return long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var floor)
             && floor is >= 1 and <= Limits.RevisionFloor
             ? floor
             : Problems.BadRequest(
-                $"The query parameter '{Floor}' must be a revision from 1 to {Limits.RevisionFloor}.");
+                $"The query parameter '{name}' must be a revision from 1 to {Limits.RevisionFloor}.");
     }
 
     private static ValueTask SendAsync(

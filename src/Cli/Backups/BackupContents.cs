@@ -9,23 +9,26 @@ namespace OrleansKv.Cli.Backups;
 /// <param name="Names">The applications that have keys in the file.</param>
 internal sealed record BackupContents(BackupHeader Header, long Expired, long Selected, IReadOnlyList<string> Names)
 {
+    public bool HasSequences { get; private init; }
+
     /// <param name="application">The only one to restore; null: everything.</param>
     /// <exception cref="CliException">The file is damaged, or has no keys of the application.</exception>
     public static BackupContents Verify(
         BackupReader reader, string? application, DateTimeOffset now, CancellationToken cancellation)
     {
         var (expired, selected, limit) = (0L, 0L, now.ToUnixTimeMilliseconds());
-        var names = new SortedSet<string>(StringComparer.Ordinal);
+        var (names, hasSequences) = (new SortedSet<string>(StringComparer.Ordinal), false);
         foreach (var entry in reader.Entries())
         {
             cancellation.ThrowIfCancellationRequested();
             var owner = Applications.NameOf(entry.Key);
             if (owner is not null) names.Add(owner);
+            hasSequences |= SequenceKeys.PrefixOfHead(Applications.Plain(entry.Key).Text) is not null;
             if (entry.ExpiresAt != 0 && entry.ExpiresAt <= limit) expired++;
             else if ((application ?? owner) == owner && !entry.IsTransient) selected++;
         }
         if (application is null || names.Contains(application))
-            return new(reader.Header, expired, selected, [.. names]);
+            return new(reader.Header, expired, selected, [.. names]) { HasSequences = hasSequences };
         throw CliException.Usage(
             $"'{reader.Name}' has no keys of the application {application}. "
             + (names.Count == 0 ? "It has no applications." : $"It has: {string.Join(", ", names)}."));

@@ -39,8 +39,22 @@ internal sealed class Restore(
     private readonly RestoreTarget _target = new(terminal, client, servers);
     private readonly string _file = reader.Name;
 
+    /// <summary>Each is complete before the next one begins.</summary>
+    private enum Stage
+    {
+        /// <summary>Of sequences: from then on, a push cannot take the position of a saved entry.</summary>
+        Heads,
+        Values,
+
+        /// <summary>
+        /// Keys that running silos act on as soon as they exist. A reminder or the head of a stream queue could
+        /// activate a grain whose state is missing, and a generation of chunks without its state would be removed.
+        /// </summary>
+        Triggers,
+    }
+
     /// <param name="Entries">How many entries of the file it settles, with those that are left out.</param>
-    private sealed record Chunk(long Entries, string? Application, bool HasTriggers, ReadOnlyMemory<byte> Records);
+    private sealed record Chunk(long Entries, string? Application, Stage Stage, ReadOnlyMemory<byte> Records);
 
     /// <summary>The only application to restore, by its name in the cluster; null: everything.</summary>
     private string? Named => client.Access.Application;
@@ -60,7 +74,7 @@ internal sealed class Restore(
         }
         if (!reader.IsPipe) ProgressFile.Delete(RestoreProgress.PathFor(_file));
         Report(_progress.Done);
-        var isWhole = _leftAlone.Count == 0 && _progress.Done.ExistingInApplications == 0;
+        var isWhole = _leftAlone.Count == 0 && _progress.Done is { ExistingInApplications: 0, ExistingHeads: 0 };
         return isWhole ? ExitCode.Ok : ExitCode.ConditionFailed;
     }
 
@@ -80,14 +94,18 @@ internal sealed class Restore(
             : $"A restore would leave out the applications that the cluster has: {string.Join(", ", present)}.";
     }
 
-    /// <summary>
-    /// Running silos act on it as soon as it exists: a reminder, the head of a stream queue, or a generation of chunks,
-    /// which they would remove if its state were missing.
-    /// </summary>
-    private static bool IsTrigger(BackupItem.Entry entry) => Applications.TrySplit(entry.Key.Text, out _, out var key)
-        && (key.StartsWith(Applications.Reminders, StringComparison.Ordinal)
-            || key.StartsWith(Applications.Generations, StringComparison.Ordinal)
-            || key.StartsWith(SequenceKeys.Heads, StringComparison.Ordinal));
+    private Stage StageOf(BackupItem.Entry entry)
+    {
+        var isOfApplication = Applications.TrySplit(entry.Key.Text, out _, out var key);
+        var isHead = Has(SequenceKeys.Heads);
+        if (isHead && _progress!.HasHeadsFirst && !(isOfApplication && Has(SequenceKeys.Heads + Applications.Streams)))
+            return Stage.Heads;
+        return isOfApplication && (isHead || Has(Applications.Reminders) || Has(Applications.Generations))
+            ? Stage.Triggers
+            : Stage.Values;
+
+        bool Has(string prefix) => key.StartsWith(prefix, StringComparison.Ordinal);
+    }
 
     /// <summary>Resumes an earlier run of the same file into the same cluster, or prepares an empty cluster.</summary>
     private async Task<RestoreProgress> BeginAsync(CancellationToken cancellation)
@@ -99,21 +117,39 @@ internal sealed class Restore(
             return saved;
         }
         IReadOnlyList<string>? present = null;
-        var (floor, epoch) = (reader.Header.Totals.HighestRevision, cluster.ClearEpoch);
         if (Named is null)
         {
             await _target.RefuseKeysAsync(cancellation);
             present = await PresentAsync(cancellation);
-            if (floor > 0) epoch = await _target.RaiseFloorAsync(floor, epoch, cancellation);
         }
-        else if (floor > 0)
+        await RaiseFloorAsync(cluster, present ?? [], cancellation);
+        var epoch = (await _target.IdentifyAsync(cancellation)).ClearEpoch; // it may have missed a recent clear before
+        var begun = new RestoreProgress(Source, cluster.Id, epoch, default)
         {
-            epoch = await _target.TryRaiseFloorAsync(floor, epoch, cancellation);
-        }
-        var run = RandomNumberGenerator.GetHexString(16);
-        var begun = new RestoreProgress(Source, cluster.Id, epoch, default) { Present = present, Run = run };
+            Present = present,
+            Run = RandomNumberGenerator.GetHexString(16),
+            HasHeadsFirst = true,
+        };
         Save(begun);
         return begun;
+    }
+
+    private async Task RaiseFloorAsync(
+        ClusterIdentity cluster, IReadOnlyList<string> present, CancellationToken cancellation)
+    {
+        var (floor, why) = (reader.Header.Totals.HighestRevision, (string?)null);
+        if (floor == 0) return;
+        string?[] restored = Named is null ? [null, .. options.Contents.Names.Except(present)] : [Named];
+        foreach (var application in restored) why ??= await _target.RaiseFloorAsync(floor, application, cancellation);
+        // Within one cluster, the revisions of a key never repeat.
+        if (why is null || (cluster.Id == $"{reader.Header.ClusterId:N}" && options.Application == Named)) return;
+        if (Named is null)
+            throw CliException.Usage(
+                $"Nothing was restored, because the revision floor cannot be raised: {why}. Upgrade the nodes, or stop "
+                + "all clients and restore with the kv of the nodes' release.");
+        terminal.Error.WriteLine(
+            $"The revision floor was not raised ({why}): revisions, ETags and fencing tokens from before the backup "
+            + "may be issued again.");
     }
 
     private RestoreProgress? Saved(ClusterIdentity cluster) =>
@@ -130,20 +166,19 @@ internal sealed class Restore(
 
     /// <summary>
     /// Several requests are on their way; they are awaited in the order of sending, so that everything before the
-    /// oldest one is settled. Triggers wait for all other keys: in a running silo, one could activate a grain whose
-    /// state is still missing, and what that grain writes would take the place of the saved state.
+    /// oldest one is settled.
     /// </summary>
     private async Task SendAllAsync(CancellationToken cancellation)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var sent = new Queue<Task<RestoreCounts>>();
-        var (number, isAtTriggers) = (0, false);
+        var (number, stage) = (0, Stage.Heads);
         try
         {
             foreach (var part in Chunks(_progress!.Done.Entries))
             {
-                while (part.HasTriggers && !isAtTriggers && sent.Count > 0) await SettleAsync(sent);
-                isAtTriggers |= part.HasTriggers;
+                while (part.Stage != stage && sent.Count > 0) await SettleAsync(sent);
+                stage = part.Stage;
                 sent.Enqueue(SendAsync(part, number++, stop.Token));
                 if (sent.Count == Requests) await SettleAsync(sent);
             }
@@ -173,24 +208,27 @@ internal sealed class Restore(
         if (terminal.Time.GetElapsedTime(_saved) > SaveEvery) Save(_progress);
     }
 
-    /// <summary>The entries in the order of the file, but the triggers last.</summary>
-    private IEnumerable<BackupItem.Entry> Entries() => options.Contents.Names.Count == 0
-        ? reader.Entries()
-        : reader.Entries().Where(entry => !IsTrigger(entry)).Concat(reader.Entries().Where(IsTrigger));
+    /// <summary>The file is read once for each stage that it may have keys of.</summary>
+    private IEnumerable<BackupItem.Entry> Entries() =>
+        (options.Contents.HasSequences ? EntriesOf(Stage.Heads) : []).Concat(EntriesOf(Stage.Values))
+        .Concat(options.Contents.Names.Count > 0 ? EntriesOf(Stage.Triggers) : []);
+
+    private IEnumerable<BackupItem.Entry> EntriesOf(Stage stage) =>
+        reader.Entries().Where(entry => StageOf(entry) == stage);
 
     private IEnumerable<Chunk> Chunks(long skip)
     {
         var (records, totals, entries) = (new ArrayBufferWriter<byte>(), new BackupTotals(), 0L);
-        (string? Application, bool IsTrigger) kind = default;
+        (string? Application, Stage Stage) kind = default;
         foreach (var entry in Entries())
         {
             var owner = Applications.NameOf(entry.Key);
             var isWanted = IsWanted(entry, owner);
             if (skip-- > 0) continue;
-            if (isWanted && (owner, IsTrigger(entry)) != kind && totals.Keys > 0) yield return End();
+            if (isWanted && (owner, StageOf(entry)) != kind && totals.Keys > 0) yield return End();
             entries++;
             if (!isWanted) continue;
-            kind = (owner, IsTrigger(entry));
+            kind = (owner, StageOf(entry));
             BackupCodec.Write(records, entry with { Key = Applications.Plain(entry.Key) });
             totals = totals.With(entry);
             if (totals.Keys < PartKeys && records.WrittenCount < PartBytes) continue;
@@ -201,7 +239,7 @@ internal sealed class Restore(
         Chunk End()
         {
             BackupCodec.Write(records, new BackupItem.End(totals, 0));
-            var part = new Chunk(entries, kind.Application, kind.IsTrigger, records.WrittenMemory);
+            var part = new Chunk(entries, kind.Application, kind.Stage, records.WrittenMemory);
             (records, totals, entries) = (new(), new(), 0);
             return part;
         }
@@ -228,14 +266,18 @@ internal sealed class Restore(
         {
             Body = part.Records,
             ContentType = Value.Binary,
-            IdempotencyKey = part.Application is null ? _id : _id + _progress!.Run,
+            IdempotencyKey = part.Application is null && !_progress!.HasHeadsFirst ? _id : _id + _progress!.Run,
             Application = Named ?? part.Application,
         };
         var order = servers.StartingAt(servers.Servers[number % servers.Servers.Count]);
         var reply = await client.SendAndCheckAsync(order, request, cancellation);
         var counts = JsonSerializer.Deserialize(reply.Body.Span, RestoreJson.Default.RestoreCounts);
-        var inApplications = part.Application is null ? 0 : counts.Existing;
-        return counts with { Entries = part.Entries, ExistingInApplications = inApplications };
+        return counts with
+        {
+            Entries = part.Entries,
+            ExistingInApplications = part.Application is null ? 0 : counts.Existing,
+            ExistingHeads = part is { Application: null, Stage: Stage.Heads } ? counts.Existing : 0,
+        };
     }
 
     /// <summary>A restore works without it: only an interrupted one cannot be resumed.</summary>
@@ -285,6 +327,11 @@ internal sealed class Restore(
                 $"{Print.Count(done.ExistingInApplications, "key")} of applications already existed. To get "
                 + "the saved values, restore into a new cluster, or after 'kv clear --application "
                 + $"{Named ?? "NAME"}', while no client uses the application.");
+        if (done.ExistingHeads > 0)
+            terminal.Error.WriteLine(
+                $"Clients pushed onto {Print.Count(done.ExistingHeads, "sequence")} before the restore could reserve "
+                + "the saved positions, so saved entries may have been left out. To get them, restore the file into a "
+                + "new cluster.");
         if (options.Json)
         {
             Print.Json(terminal.Out, writer =>

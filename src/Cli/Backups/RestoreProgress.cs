@@ -8,12 +8,13 @@ namespace OrleansKv.Cli.Backups;
 /// <param name="Entries">All entries up to this one are settled, counted from 1.</param>
 /// <param name="Existing">Left alone, because another client had written the key by then.</param>
 /// <param name="ExistingInApplications">Those of the existing keys that belong to applications.</param>
+/// <param name="ExistingHeads">Those of the other existing keys that are heads of sequences.</param>
 internal readonly record struct RestoreCounts(
-    long Entries, long Restored, long Existing, long Expired, long ExistingInApplications = 0)
+    long Entries, long Restored, long Existing, long Expired, long ExistingInApplications = 0, long ExistingHeads = 0)
 {
     public static RestoreCounts operator +(RestoreCounts a, RestoreCounts b) => new(
         a.Entries + b.Entries, a.Restored + b.Restored, a.Existing + b.Existing, a.Expired + b.Expired,
-        a.ExistingInApplications + b.ExistingInApplications);
+        a.ExistingInApplications + b.ExistingInApplications, a.ExistingHeads + b.ExistingHeads);
 }
 
 /// <summary>How far a restore has come, of which file, and into which cluster: FILE.kv-restore.</summary>
@@ -25,10 +26,13 @@ internal sealed record RestoreProgress(string Digest, string ClusterId, long Cle
     public IReadOnlyList<string>? Present { get; init; }
 
     /// <summary>
-    /// Part of the Idempotency-Key for the keys of applications. Their tombstones remember an earlier restore of the
-    /// same file, so without it a key that was deleted since would count as restored and stay deleted.
+    /// Part of the Idempotency-Key. Tombstones remember an earlier restore of the same file, so without it a key that
+    /// was deleted since would count as restored and stay deleted.
     /// </summary>
     public string? Run { get; init; }
+
+    /// <summary>False if a kv before 0.5 began the restore: it is resumed in that order, and with those ids.</summary>
+    public bool HasHeadsFirst { get; init; }
 
     public static string PathFor(string file) => file + ".kv-restore";
 

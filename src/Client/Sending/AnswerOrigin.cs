@@ -113,6 +113,7 @@ internal static class AnswerOrigin
             "/_/apps" => Has(body, ("applications", JsonTokenType.StartArray)),
             "/_/tokens" => Has(body, ("tokens", JsonTokenType.StartArray)),
             "/_/health/ready" => Has(body, ("status", text)) && body.IndexOf("\"ready\""u8) > 0,
+            "/_/floor" => Has(body, ("cursor", JsonTokenType.None)),
             "/_/restore" => Has(body, ("restored", JsonTokenType.Number), ("existing", JsonTokenType.Number)),
             _ => Has(body, ("key", text), ("revision", JsonTokenType.Number)),
         };

@@ -57,6 +57,22 @@ public static class Listings
         return names;
     }
 
+    /// <inheritdoc cref="INodeStore.RaiseFloorAsync" path="/summary"/>
+    /// <remarks>All keys share the floors of the replicas, so the caller needs the right to all of them.</remarks>
+    /// <returns>The cursor for the next step; null after the last.</returns>
+    public static async ValueTask<Result<string?>> RaiseFloorAsync(
+        this StoreEngine engine, Caller caller, long floor, string? cursor, CancellationToken cancellation)
+    {
+        if ((caller with { Application = null }).Lacks(Role.Admin, "") is { } refusal) return refusal;
+        var prefix = caller.Application is { } name ? Applications.PrefixOf(name) : "";
+        if (cursor is not null
+            && !(cursor.StartsWith(prefix, StringComparison.Ordinal) && Key.TryCreateAny(cursor, out _, out _)))
+            return new Refusal.Invalid("The cursor is not valid: send the one from the previous answer.");
+        if (caller.Reservation?.TryList() == false) return new Refusal.Overloaded();
+        var page = await engine.Store.RaiseFloorAsync(floor, prefix, cursor, cancellation);
+        return page.Error is { } error ? new Refusal.Unavailable(error) : page.Cursor;
+    }
+
     /// <inheritdoc cref="INodeStore.HighestRevisionAsync" path="/summary"/>
     public static async ValueTask<Result<long>> HighestRevisionAsync(
         this StoreEngine engine, Caller caller, CancellationToken cancellation)

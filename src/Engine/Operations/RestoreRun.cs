@@ -36,15 +36,35 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
             return Fate.Expired;
         var create = idempotency.Identify(
             entry.Key, Change.Set(default, entry.Value, Condition.Absent, entry.ExpiresAt) with { IsBulk = true });
-        return await engine.Store.ChangeAsync(StoreEngine.Stored(caller, entry.Key), create, cancellation) switch
-        {
-            WriteResult.Committed => Fate.Created,
-            WriteResult.ConditionFailed or WriteResult.IdempotencyMismatch => Fate.Existing,
-            // For the part as a whole it is no more than unknown: other entries may have been created.
-            WriteResult.NotApplied(var reason) => Fail(new WriteResult.Unknown(reason)),
-            var other => Fail(other),
-        };
+        var key = StoreEngine.Stored(caller, entry.Key);
+        var fate = FateOf(await engine.Store.ChangeAsync(key, create, cancellation));
+        return fate == Fate.Existing && SequenceKeys.PrefixOfHead(entry.Key.Text) is not null
+            ? await AdvanceAsync(entry, cancellation)
+            : fate;
     }
+
+    /// <summary>
+    /// Moves the head of a sequence up to its saved position. A compare-and-set could lose to busy pushes forever.
+    /// </summary>
+    private async ValueTask<Fate> AdvanceAsync(BackupItem.Entry head, CancellationToken cancellation)
+    {
+        var plan = new TransactionPlan([head.Key], new HashSet<int> { 0 }, (states, _) => new(
+            states[0].Value is { } current && SequenceKeys.Advances(head.Value, current)
+                ? new([new(0, head.Value, states[0].Expiry)])
+                : TransactionDecision.None));
+        var ended = await engine.TransactAsync(caller with { Rules = DoorRules.Default }, plan, cancellation);
+        if (ended.Refusal is { } refusal) return Fail(new WriteResult.Unknown(refusal.Message));
+        return ended.Value is WriteResult.Committed ? Fate.Existing : FateOf(ended.Value);
+    }
+
+    private Fate FateOf(WriteResult result) => result switch
+    {
+        WriteResult.Committed => Fate.Created,
+        WriteResult.ConditionFailed or WriteResult.IdempotencyMismatch => Fate.Existing,
+        // For the part as a whole it is no more than unknown: other entries may have been created.
+        WriteResult.NotApplied(var reason) => Fail(new WriteResult.Unknown(reason)),
+        _ => Fail(result),
+    };
 
     private Fate Fail(WriteResult result)
     {

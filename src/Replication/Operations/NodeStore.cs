@@ -235,6 +235,10 @@ public sealed class NodeStore : INodeStore
     public ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken) =>
         new(new RevisionSurvey(_cluster, _replica).RunAsync(cancellationToken));
 
+    public ValueTask<ListResult> RaiseFloorAsync(
+        long floor, string prefix, string? cursor, CancellationToken cancellationToken) =>
+        new(new FloorRaise(_cluster, Quorum, floor, prefix).RunAsync(cursor, cancellationToken));
+
     public ValueTask<SnapshotPage> ReadSnapshotAsync(
         string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken) =>
         new(Snapshots.ReadAsync(prefix, cursor, limit, cancellationToken));

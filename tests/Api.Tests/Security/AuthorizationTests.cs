@@ -29,6 +29,7 @@ public sealed class AuthorizationTests : SecuredTest
         ["POST /_/take"] = (2, "/_/take?prefix=none"),
         ["GET /_/apps"] = (1, "/_/apps"),
         ["GET /_/backup"] = (1, "/_/backup"),
+        ["POST /_/floor"] = (3, "/_/floor"),
         ["POST /_/restore"] = (3, "/_/restore"),
         ["GET /_/watch"] = (1, "/_/watch?values=maybe"),
         ["GET /_/cluster"] = (1, "/_/cluster"),

@@ -52,6 +52,10 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
     public ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
         inner.ClearEpochAsync(epoch, cancellationToken);
 
+    public ValueTask<ListResult> RaiseFloorAsync(
+        long floor, string prefix, string? cursor, CancellationToken cancellationToken) =>
+        inner.RaiseFloorAsync(floor, prefix, cursor, cancellationToken);
+
     public ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken) =>
         inner.HighestRevisionAsync(cancellationToken);
 }

@@ -18,7 +18,7 @@ internal static class TransactionScenarios
         ALockedValueExpiresThroughConsensus, ALockedTombstoneIsAValue, ALockedRowCountsOneRevisionMore,
         ALockDoesNotStay, KeysAreReadTwice, EqualReadsProveAnInstant, ARepeatIsAppliedOnce, AWaiterIsHandedBack,
         AnOutdatedTransactionOnlyReads,
-    }.ToDictionary(scenario => scenario.Method.Name);
+    }.Concat(FloorScenarios.All).ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
     public static string? CheckTheme(int seed, string name)

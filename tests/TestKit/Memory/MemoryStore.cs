@@ -91,6 +91,19 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
         }
     }
 
+    public ListResult RaiseFloor(long floor, string prefix)
+    {
+        lock (_lock)
+        {
+            _floor = Math.Max(_floor, floor);
+            foreach (var key in _entries.Keys.ToArray())
+                if (key.Text.StartsWith(prefix, StringComparison.Ordinal) && IsSystem(key.Text) == IsSystem(prefix)
+                    && Current(key) is { IsTombstone: true } entry && entry.Revision < floor)
+                    _entries[key] = entry with { Revision = floor };
+            return new([], null);
+        }
+    }
+
     public ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken)
     {
         lock (_lock)

@@ -43,6 +43,12 @@ public static class TestEngine
         public ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken) =>
             store.ListAsync(query, cancellationToken);
 
+        public ValueTask<ListResult> RaiseFloorAsync(
+            long floor, string prefix, string? cursor, CancellationToken cancellationToken) =>
+            store is MemoryStore memory
+                ? new(memory.RaiseFloor(floor, prefix))
+                : store.ListAsync(new(prefix, cursor, 1), cancellationToken);
+
         public ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken) =>
             new((store as MemoryStore)?.HighestRevision);
 

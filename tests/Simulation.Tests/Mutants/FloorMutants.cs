@@ -1,0 +1,28 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Simulation.Shells;
+
+namespace OrleansKv.Simulation.Mutants;
+
+/// <summary>Wrong ways to raise the revision floor without a clear (rules R115 and R116).</summary>
+internal static class FloorMutants
+{
+    public static IEnumerable<Mutant> All =>
+    [
+        Wrong("a raised floor has no seal", "ARaisedFloorEndsTheShareTermOfAnAbsentNode",
+            new(typeof(FloorRaise), "TryAsync", "seal, floor)", "Ballot.None, floor)")),
+        Wrong("a raised floor is not sent to a node that returns", "ARaisedFloorFollowsANode",
+            new(typeof(FloorRaise), "DeliverAsync", "+ cluster.Timing.Grace", "")),
+        Wrong("a raised floor leaves tombstones below it", "ARaisedFloorLiftsTombstonesAndKeepsValues",
+            new(typeof(FloorRaise), "LiftAsync", "entry.Revision >= floor", "entry.Revision >= 0")),
+        Wrong("a raised floor lifts a locked tombstone", "ARaisedFloorWaitsForALock",
+            new(typeof(Batch), "Lift", "Entry.Lock is not null", "floor < 0")),
+        Wrong("a raised floor lifts a value", "ARaisedFloorWaitsForALock",
+            new(typeof(Batch), "Lift", "!Entry.IsTombstone ||", "")),
+        Wrong("a raised floor drops the ids of a tombstone", "ARaisedFloorKeepsIds",
+            new(typeof(Batch), "Lift", "{ Revision = floor }", "{ Revision = floor, Applied = [] }")),
+    ];
+
+    private static Mutant Wrong(string name, string scenario, Edit edit) =>
+        new(name, 1, edit) { Check = typeof(TransactionScenarios).FullName!, Theme = scenario };
+}

@@ -1,0 +1,102 @@
+using OrleansKv.Replication.Operations;
+using static OrleansKv.Simulation.Shells.TransactionScript;
+
+namespace OrleansKv.Simulation.Shells;
+
+/// <summary>A revision floor that is raised without a clear (rules R115 and R116).</summary>
+internal static class FloorScenarios
+{
+    private const long Floor = 5000;
+
+    public static IEnumerable<Action<TransactionScript>> All =>
+    [
+        ARaisedFloorEndsTheShareTermOfAnAbsentNode, ARaisedFloorLiftsTombstonesAndKeepsValues,
+        ARaisedFloorWaitsForALock, ARaisedFloorKeepsIds, ARaisedFloorReachesEveryPage, ARaisedFloorFollowsANode,
+    ];
+
+    private static void Raise(TransactionScript s, string prefix = "")
+    {
+        string? cursor = null;
+        do
+        {
+            var page = s.Do(s.B, host => host.Store.RaiseFloorAsync(Floor, prefix, cursor, default).AsTask());
+            Expect(null, page.Error, "a step of raising the floor");
+            cursor = page.Cursor;
+        }
+        while (cursor is not null);
+    }
+
+    private static void ExpectAbove(TransactionScript s, Key key) =>
+        Expect(true, s.Put(key, 9) > Floor, $"{key} begins above the floor");
+
+    /// <returns>New keys of A's share.</returns>
+    private static Key[] RaiseWithoutA(TransactionScript s, Func<bool> isBack)
+    {
+        s.Until("A has a share term", () => s.A.Host!.Cluster.Share is not null);
+        var all = s.B.Host!.Cluster;
+        var withoutA = all with { Listed = () => all.Links.RemoveAll(link => link.Node == s.A.Id && !isBack()) };
+        var page = s.Do(s.B, host => new FloorRaise(withoutA, host.Store.Quorum, Floor, "").RunAsync(null, default));
+        Expect((null, 0L), (page.Error, s.A.Disk.Content.State.Floor.Revision), "a raise that A has missed");
+        return [.. Enumerable.Range(0, 99).Select(i => Key.From($"new{i}")).Where(key => s.World.OwnerOf(key) == s.A)];
+    }
+
+    private static void ARaisedFloorEndsTheShareTermOfAnAbsentNode(TransactionScript s)
+    {
+        var keys = RaiseWithoutA(s, () => false);
+        s.Put(keys[0], 1); // the seal refuses it, but A may adopt it from its own replica
+        ExpectAbove(s, keys[1]);
+    }
+
+    private static void ARaisedFloorFollowsANode(TransactionScript s)
+    {
+        var isBack = false;
+        var keys = RaiseWithoutA(s, () => isBack);
+        isBack = true;
+        s.Pass(100);
+        ExpectAbove(s, keys[0]);
+    }
+
+    private static void ARaisedFloorLiftsTombstonesAndKeepsValues(TransactionScript s)
+    {
+        s.Put(s.X, 1);
+        s.Put(s.X, null);
+        var kept = s.Put(s.Y, 2);
+        Raise(s);
+        Expect((null, kept), (s.Get(s.X), (s.Read(s.Y) as ReadResult.Found)?.Revision), "the keys after the raise");
+        ExpectAbove(s, s.X);
+    }
+
+    private static void ARaisedFloorWaitsForALock(TransactionScript s)
+    {
+        var (_, _, write) = s.Committed(s.X, 1);
+        s.Lock(s.Open(slot: 62), s.Y);
+        Raise(s);
+        Expect(write.Change.Revision, (s.Read(s.X) as ReadResult.Found)?.Revision, "the committed write");
+        ExpectAbove(s, s.Y);
+    }
+
+    private static void ARaisedFloorKeepsIds(TransactionScript s)
+    {
+        var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1));
+        WriteResult Send() => s.Do(s.A, host => host.Store.ChangeAsync(s.X, put, default).AsTask());
+        var first = Send();
+        s.Put(s.X, null);
+        Raise(s);
+        Expect(first, Send(), "a retry after the raise");
+    }
+
+    private static void ARaisedFloorReachesEveryPage(TransactionScript s)
+    {
+        Key[] own = [.. Enumerable.Range(1000, FloorRaise.PageRows + 9).Select(i => Of("shop", $"{i}"))];
+        Key[] ordinary = [Key.From("A"), Key.From("z")];
+        var other = Of("shop2", "k");
+        foreach (var end in own.Concat(ordinary).Append(other).Select(key => s.BeginPut(key, null)).ToArray()) end();
+        Raise(s);
+        foreach (var key in ordinary) ExpectAbove(s, key);
+        Raise(s, Applications.PrefixOf("shop"));
+        s.Until("all are lifted", () => own.All(key => s.B.Disk.Content.Read(key)?.Entry?.Revision == Floor));
+        Expect(true, s.Chosen(other).Revision < Floor, "another application is left alone");
+
+        static Key Of(string application, string key) => Applications.Stored(application, Key.From(key));
+    }
+}
