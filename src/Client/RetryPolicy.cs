@@ -38,9 +38,8 @@ public sealed class RetryPolicy
     public TimeSpan RefusedPatience { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Retries of a change without a revision in its condition whose answer was lost. Default 3. The store recognizes
-    /// a retry while fewer than 16 later changes have been made to the key. After more, the outcome is unknown: read
-    /// the key.
+    /// Retries of a change without a revision in its condition whose answer was lost. Default 3. The store applies
+    /// the change at most once. If it can no longer tell whether it has, the outcome is unknown: read the key.
     /// </summary>
     [OptionRange(0, int.MaxValue, "retries")]
     public int LostAnswerRetries { get; set; } = 3;

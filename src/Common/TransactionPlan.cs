@@ -22,6 +22,24 @@ public sealed record TransactionPlan(
     public Change Identity { get; init; } = new(default, null, default);
 
     /// <summary>
+    /// The identities of requests that share the transaction, and whose repeats the decision recognizes by itself, from
+    /// <see cref="KeyState.Receipt"/> and <see cref="KeyState.MayHaveLost"/>.
+    /// </summary>
+    public IReadOnlyList<Change> Requests { get; init; } = [];
+
+    /// <summary>Whether a client may send it again, and expects it to be applied once.</summary>
+    public bool MayBeRepeated => MayWrite.Count > 0 && (Identity.Fingerprint != 0 || Requests.Count > 0);
+
+    /// <summary>
+    /// Whether no earlier attempt has committed, given the indexes of the keys that definitely were not written by one.
+    /// Null: only if that holds for all keys.
+    /// </summary>
+    public Func<Func<int, bool>, bool>? IsRuledOut { get; init; }
+
+    /// <summary>Makes one receipt of those that the keys still have, at least one; null if a part is missing.</summary>
+    public Func<IReadOnlyList<Value>, Value?> JoinReceipts { get; init; } = receipts => receipts[0];
+
+    /// <summary>
     /// Names further keys from the states of the first, which stay locked. They may be written, and their states follow
     /// the others in the decision. It may be called again. Only for a plan that may write.
     /// </summary>
@@ -51,6 +69,9 @@ public sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, KeyV
     /// Of a key without a value: what its last change has left for a repeat, until the key is erased.
     /// </summary>
     public Value? Receipt { get; init; }
+
+    /// <summary>The <see cref="TransactionPlan.Requests"/> whose receipt may have been cleared or erased.</summary>
+    public IReadOnlyList<OperationId> MayHaveLost { get; init; } = [];
 
     /// <summary>As a get shows it; null if it has no value.</summary>
     public ReadResult.Found? Found => Value is null

@@ -16,23 +16,17 @@ public sealed class AdoptedEntry
     /// </summary>
     public long HighestRevision { get; private set; }
 
-    /// <summary>The replicas that promised with the entry: a quorum proves it chosen (rule R20).</summary>
-    public NodeSet Holders { get; private set; }
-
     public void Clear()
     {
-        Holders = default;
         _accepted = Ballot.None;
         Entry = null;
         HighestRevision = 0;
     }
 
-    public void Add(NodeId from, Reply.Promise promise)
+    public void Add(Reply.Promise promise)
     {
         HighestRevision = Math.Max(HighestRevision, promise.Revision);
-        if (promise.Accepted == _accepted) Holders = Holders.With(from);
         if (promise.Accepted <= _accepted) return;
-        Holders = NodeSet.Of(from);
         _accepted = promise.Accepted;
         Entry = promise.Entry;
     }

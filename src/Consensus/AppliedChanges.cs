@@ -61,9 +61,11 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
             Math.Max(LatestTime, change.SentBy));
     }
 
-    public AppliedChange? Find(OperationId id)
+    public AppliedChange? Find(OperationId id) => Find(_bytes.Span, id);
+
+    internal static AppliedChange? Find(ReadOnlySpan<byte> encoded, OperationId id)
     {
-        var from = new ByteReader(_bytes.Span);
+        var from = new ByteReader(encoded);
         while (from.Remaining > 0)
         {
             var start = from;
@@ -72,8 +74,18 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
         return null;
     }
 
-    /// <summary>Reads them one by one, oldest first, without the values that they returned.</summary>
-    internal Reader WithoutValues() => new(_bytes.Span);
+    /// <summary>Writes the changes up to a revision. One of more than so many bytes loses its value.</summary>
+    internal void WriteUpTo(ByteWriter to, long revision, int longest)
+    {
+        for (var from = new ByteReader(_bytes.Span); from.Remaining > 0;)
+        {
+            var start = from;
+            var change = ReadOne(ref from, withValue: false);
+            if (change.Revision > revision) return;
+            if (start.Remaining - from.Remaining is var length && length > longest) WriteOne(to, change);
+            else to.Raw(start.Take(length));
+        }
+    }
 
     /// <summary>Trims the changes to the given size: the oldest lose the values that they returned.</summary>
     public AppliedChanges Within(int bytes)
@@ -177,17 +189,5 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
             ReturnedValue = (flags & ReturnedValue) != 0,
             Value = (flags & HasValue) != 0 && withValue ? from.Value() : null,
         };
-    }
-
-    internal ref struct Reader(ReadOnlySpan<byte> bytes)
-    {
-        private ByteReader _rest = new(bytes);
-
-        public bool TryNext(out AppliedChange change)
-        {
-            var hasNext = _rest.Remaining > 0;
-            change = hasNext ? ReadOne(ref _rest, withValue: false) : default;
-            return hasNext;
-        }
     }
 }

@@ -12,6 +12,12 @@ public sealed class Batch
     /// </summary>
     private const int EntryBytes = Limits.ValueBytes + 2048;
 
+    /// <summary>The change must be looked up in a newer repeat log (rule R105). It never leaves the node.</summary>
+    internal static readonly WriteResult LogIsBehind = new WriteResult.NotApplied("The repeat log has changed.");
+
+    /// <summary>The change must go to the owner of the key (rule R110). It never leaves the node.</summary>
+    internal static readonly WriteResult AskOwner = new WriteResult.NotApplied("Another node uses the key.");
+
     private static readonly WriteResult Forgotten = OutcomeTable.Forgotten;
 
     /// <summary>No result: the change stays in the queue.</summary>
@@ -19,18 +25,25 @@ public sealed class Batch
 
     private readonly List<(Proposal Proposal, WriteResult Result, long Revision)> _items;
 
+    private readonly Entry _start;
     private readonly int _remembered;
 
     /// <inheritdoc cref="Apply"/>
     /// <param name="size">About how many operations will be added.</param>
     internal Batch(Entry start, int remembered, int size)
     {
-        (Entry, _remembered) = (start, remembered);
+        (Entry, _start, _remembered) = (start, start, remembered);
         _items = new(size);
     }
 
     /// <summary>The counter of the term under which the batch is proposed: a fence may exclude it (rule R68).</summary>
     internal long Counter { get; init; }
+
+    /// <summary>The ids that this node has seen the key drop (rule R108); null: none.</summary>
+    internal DroppedIds? DroppedIds { get; init; }
+
+    /// <summary>Only needed with <see cref="DroppedIds"/>.</summary>
+    internal Key Key { get; init; }
 
     /// <summary>The entry after the batch; the starting entry if nothing was altered.</summary>
     public Entry Entry { get; private set; }
@@ -121,7 +134,7 @@ public sealed class Batch
     {
         if (Entry.Lock?.Attempt != release.Attempt) return (Unaltered, null);
         return release.Write is { } write && write.Base == Entry.Revision
-            ? (Unaltered, Next(write.Change, write.Value, write.ExpiresAt))
+            ? (Unaltered, Next(write.Change, write.Value, write.ExpiresAt, write.LogRevision))
             : (Unaltered, Entry with { Lock = null });
     }
 
@@ -136,13 +149,29 @@ public sealed class Batch
         if (change.Fence?.Admits(Counter, Entry.Epoch) is false)
             return (new FenceReport(Counter, Entry.Epoch, Entry.Horizon).ToResult(), null);
         if (found is not null) return (new WriteResult.IdempotencyMismatch(), null);
-        if (Entry.Lock is not null) return (Waits, null);
-        if (change.MayBeDroppedBy(Entry)) return (Forgotten, null);
+        if (Entry.Lock is not null) return (change.IsGuest ? AskOwner : Waits, null);
+        if (change.Log?.IsBehind(Entry) is true) return (LogIsBehind, null);
+        if (change.MayBeDroppedBy(Entry) && !IsRuledOut(change)) return (Forgotten, null);
         if (!change.Condition.Holds(Entry)) return (new WriteResult.ConditionFailed(Entry.RevisionOfValue), null);
         if (change.BuildsOnOverdueValue(Entry))
             return (new WriteResult.ConditionFailed(Entry.Revision) { IsOverdue = true }, null);
         var update = ChangeRules.Apply(change, Entry);
         return update.Refusal is { } refusal ? (refusal, null) : Write(change, update);
+    }
+
+    /// <summary>
+    /// Whether no other attempt was applied, although the ids of the entry do not reach back far enough (rule R108).
+    /// A busy key moves on while the replicas are asked, so the revisions since then are looked up here.
+    /// </summary>
+    private bool IsRuledOut(Change change)
+    {
+        if (change.Condition.Kind == ConditionKind.Revision && change.Condition.Holds(Entry)) return true;
+        if (change.AbsentUpTo == 0 || change.MayBeCleared(Entry)) return false;
+        if (Entry.Since > _start.Revision || _start.Find(change.Id) is not null) return false;
+        if (_start.Since <= change.AbsentUpTo) return true;
+        var query = new IdQuery(Key, change.Id, change.Fingerprint, change.FirstSentAfter, _start.Horizon);
+        return DroppedIds?.Recall(query, change.AbsentUpTo) is (null, var horizon)
+            && horizon.Revision <= change.AbsentUpTo;
     }
 
     private (WriteResult Result, Entry? After) Write(Change change, Update update)
@@ -154,17 +183,18 @@ public sealed class Batch
             ReturnedValue = update.Returned is not null,
             Value = update.Returned,
         };
-        return (applied.Result!, Next(applied, update.Value, update.Expiry.Milliseconds));
+        return (applied.Result!, Next(applied, update.Value, update.Expiry.Milliseconds, change.NotedBy()));
     }
 
     /// <summary>The entry after a change, without a lock.</summary>
-    private Entry Next(AppliedChange applied, Value? value, long expiresAt)
+    private Entry Next(AppliedChange applied, Value? value, long expiresAt, long logRevision)
     {
         var (kept, horizon) = Remember(Entry, applied);
         kept = kept.Within(EntryBytes - (value?.Bytes.Length ?? 0));
         return new(Entry.Epoch, applied.Revision, value, expiresAt, horizon.Revision, kept)
         {
             SinceTime = horizon.Time.Milliseconds,
+            LogRevision = Math.Max(Entry.LogRevision, logRevision),
         };
     }
 

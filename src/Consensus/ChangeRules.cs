@@ -6,18 +6,6 @@ public static class ChangeRules
     /// <summary>Whether the condition holds for the current entry.</summary>
     public static bool Holds(this Condition condition, Entry entry) => condition.HoldsFor(entry.Value, entry.Revision);
 
-    /// <summary>Whether the applied change is this request, and not a different one with the same id.</summary>
-    public static bool IsRequestOf(this Change change, AppliedChange applied) =>
-        applied.IsOf(change.Id, change.Fingerprint);
-
-    /// <summary>
-    /// Whether the first attempt of a repeat may have been applied although its id is missing (rule R60). An erased
-    /// entry leaves no time, but only one that is older than any repeat whose time is known.
-    /// </summary>
-    public static bool MayBeDroppedBy(this Change change, Entry entry) =>
-        change.FirstSentAfter is { IsNone: false } first
-        && (!entry.Horizon.Covers(first) || (first == Change.SentLongAgo && entry.Since > 0));
-
     /// <summary>Whether the change builds on an overdue value, which must expire first (rule R19).</summary>
     public static bool BuildsOnOverdueValue(this Change change, Entry entry) =>
         change.BuildsOnValue && !change.ProposedAt.IsNone && entry.IsOverdue(change.ProposedAt.Milliseconds);

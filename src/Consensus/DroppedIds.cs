@@ -1,3 +1,7 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using OrleansKv.Consensus.Binary;
+
 namespace OrleansKv.Consensus;
 
 /// <summary>
@@ -6,14 +10,32 @@ namespace OrleansKv.Consensus;
 /// </summary>
 /// <remarks>
 /// Thread-safe. In memory only, and evicted first in, first out. What is missing makes an outcome unknown, never wrong.
+/// Every accept of a busy key adds to it, so it consists of a few blocks of bytes and gives the collector no work. A
+/// block is read from its end: each record has the key, the encoded changes, and then a <see cref="Trailer"/>.
 /// </remarks>
-/// <param name="capacity">The most ids that are kept; each takes about 100 bytes, and holds its key.</param>
-public sealed class DroppedIds(int capacity = 32_768)
+public sealed class DroppedIds
 {
-    /// <summary>Milliseconds for which a change may be looked for: twice the default timeout of an operation.</summary>
-    private const long Recent = 5000;
+    /// <summary>
+    /// Milliseconds for which a change may be looked for: the .NET client retries for 10 s, and a node adds 6 s to the
+    /// age of a repeat.
+    /// </summary>
+    private const long Recent = 20_000;
 
-    private readonly Queue<Dropped> _dropped = new();
+    private const int BlockBytes = 128 * 1024;
+
+    /// <summary>4 MiB are kept however old they are.</summary>
+    private const int MinBlocks = 32;
+
+    /// <summary>32 MiB: about 800,000 ids of one key, or half as many of different keys.</summary>
+    private const int MaxBlocks = 256;
+
+    /// <summary>Has room for the receipt of an ordinary transaction.</summary>
+    private const int LongestChange = 512;
+
+    private const int LongestRecord = Limits.KeyBytes + (Limits.AppliedChanges * LongestChange) + 64;
+
+    /// <summary>Oldest first, each with the time of the change that opened it. Also the lock.</summary>
+    private readonly List<(ByteWriter Records, long OpenedAt)> _blocks = [];
 
     /// <summary>Whether the entry has dropped an id so soon that its sender may still be waiting.</summary>
     public static bool IsBusy(Entry entry) =>
@@ -34,38 +56,77 @@ public sealed class DroppedIds(int capacity = 32_768)
     public void Add(Key key, Entry chosen, Entry later)
     {
         if (later.Since <= chosen.Since || !IsBusy(later)) return;
-        var before = chosen.SinceTime;
-        lock (_dropped)
-            for (var changes = chosen.Applied.WithoutValues(); changes.TryNext(out var change);)
-            {
-                if (change.Revision > later.Since) return;
-                if (_dropped.Count == capacity) _dropped.Dequeue();
-                _dropped.Enqueue(new(key, change, before));
-                before = Math.Max(before, change.SentBy);
-            }
+        var last = Math.Min(later.Since, chosen.Revision);
+        lock (_blocks)
+        {
+            var to = BlockWithRoom(later.Applied.LatestTime);
+            var start = to.Length;
+            to.Text(key.Text);
+            chosen.Applied.WriteUpTo(to, last, LongestChange);
+            var trailer = new Trailer(chosen.Since, chosen.SinceTime, last, start);
+            to.Raw(MemoryMarshal.AsBytes(new ReadOnlySpan<Trailer>(in trailer)));
+        }
     }
 
-    /// <summary>Looks for a change below a horizon, revision by revision, until one is missing.</summary>
-    internal Recollection Recall(IdQuery query)
+    /// <summary>Looks for a change below a horizon, downward, until a revision is missing.</summary>
+    /// <param name="known">It is not at a revision up to this one.</param>
+    internal Recollection Recall(IdQuery query, long known = 0)
     {
-        var known = new Dictionary<long, Dropped>();
-        lock (_dropped)
-            foreach (var dropped in _dropped)
-                if (Math.Max(dropped.TimeBefore, dropped.Change.SentBy) >= query.Mark.Milliseconds
-                    && dropped.Key == query.Key)
-                    known[dropped.Change.Revision] = dropped;
-        var horizon = query.Horizon;
-        while (!horizon.Covers(query.Mark) && known.TryGetValue(horizon.Revision, out var next))
+        var (key, id, horizon) = (new ByteWriter(), new ByteWriter(), query.Horizon);
+        key.Text(query.Key.Text);
+        id.Number(query.Id.High);
+        id.Number(query.Id.Low);
+        // The proposer and the replica both add records, so one pass may meet them out of order.
+        for (var before = long.MaxValue; horizon.Revision < before;)
         {
-            if (next.Change.IsOf(query.Id, query.Fingerprint))
-                return new(next.Change.Result ?? (WriteResult)OutcomeTable.Forgotten, horizon);
-            horizon = new(horizon.Revision - 1, new(next.TimeBefore));
+            before = horizon.Revision;
+            // The writer of the replica waits for the lock, so it is released after each block. If one is evicted
+            // meanwhile, another is searched twice.
+            for (var block = MaxBlocks - 1; block >= 0 && !IsDone(); block--)
+                lock (_blocks)
+                    if (block < _blocks.Count && Search(_blocks[block].Records.Written) is { } found)
+                        return new(found.Result ?? (WriteResult)OutcomeTable.Forgotten, horizon);
         }
         return new(null, horizon);
+
+        bool IsDone() => horizon.Covers(query.Mark) || horizon.Revision <= known;
+
+        AppliedChange? Search(ReadOnlySpan<byte> rest)
+        {
+            while (!rest.IsEmpty && !IsDone())
+            {
+                var trailer = MemoryMarshal.Read<Trailer>(rest[^Unsafe.SizeOf<Trailer>()..]);
+                var record = rest[trailer.Start..^Unsafe.SizeOf<Trailer>()];
+                rest = rest[..trailer.Start];
+                if (trailer.Since >= horizon.Revision || trailer.Last < horizon.Revision) continue;
+                if (!record.StartsWith(key.Written)) continue;
+                if (record.IndexOf(id.Written) >= 0 && AppliedChanges.Find(record[key.Length..], query.Id) is { } change
+                    && change.IsOf(query.Id, query.Fingerprint))
+                    return change;
+                horizon = new(trailer.Since, new(trailer.SinceTime));
+            }
+            return null;
+        }
     }
 
-    /// <param name="TimeBefore">The latest time of the changes before it.</param>
-    private readonly record struct Dropped(Key Key, AppliedChange Change, long TimeBefore);
+    private ByteWriter BlockWithRoom(long now)
+    {
+        if (_blocks is [.., var (newest, _)] && newest.Length + LongestRecord <= BlockBytes) return newest;
+        ByteWriter? block = null;
+        while (_blocks.Count >= MaxBlocks || (_blocks.Count >= MinBlocks && now - _blocks[1].OpenedAt > Recent))
+        {
+            (block = _blocks[0].Records).Clear();
+            _blocks.RemoveAt(0);
+        }
+        _blocks.Add((block ??= new(BlockBytes), now));
+        return block;
+    }
+
+    /// <summary>The record has all changes above <paramref name="Since"/>, up to <paramref name="Last"/>.</summary>
+    /// <param name="SinceTime">The latest time of the changes before them.</param>
+    /// <param name="Start">Where the record begins in its block.</param>
+    [StructLayout(LayoutKind.Sequential, Pack = 4)]
+    private readonly record struct Trailer(long Since, long SinceTime, long Last, int Start);
 }
 
 /// <summary>Asks whether a change is among the dropped ids of its key.</summary>

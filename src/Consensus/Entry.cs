@@ -30,6 +30,12 @@ public sealed record Entry(
     /// </summary>
     public long SinceTime { get; init; }
 
+    /// <summary>
+    /// A revision of the repeat log by which every repeat that was applied to this entry had been noted (rule R105).
+    /// 0: there was none.
+    /// </summary>
+    public long LogRevision { get; init; }
+
     /// <summary>While there is one, only its transaction changes the key (rules R89 to R103).</summary>
     public KeyLock? Lock { get; init; }
 
@@ -70,8 +76,11 @@ public sealed record Entry(
 
     public AppliedChange? Find(OperationId id) => Applied.Find(id);
 
-    /// <summary>Whether it contains what programs without <see cref="FeatureLevel.Times"/> cannot read.</summary>
-    public bool HasTimes => SinceTime != 0 || Applied.LatestTime != 0;
+    /// <summary>The lowest feature level whose programs can read it.</summary>
+    public int Level => LogRevision != 0 ? FeatureLevel.RepeatLog
+        : Lock is not null ? FeatureLevel.Transactions
+        : SinceTime != 0 || Applied.LatestTime != 0 ? FeatureLevel.Times
+        : FeatureLevel.First;
 }
 
 /// <summary>A change whose id an entry keeps, with its result.</summary>

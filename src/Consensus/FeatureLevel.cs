@@ -50,8 +50,14 @@ public static class FeatureLevel
     /// <summary>Joint configurations, seals and handovers (rules R71 to R78); catch-up fetches many entries.</summary>
     public const int Handovers = 3;
 
+    /// <summary>The repeat log, and its revisions in entries (rules R104 to R107).</summary>
+    public const int RepeatLog = 4;
+
+    /// <summary>A value that a transaction returns is kept by its own key alone (rule R102).</summary>
+    public const int SplitReceipts = 4;
+
     /// <summary>The highest level that this program knows.</summary>
-    public const int Latest = 3;
+    public const int Latest = 4;
 
     /// <summary>Whether the key is out of reach at this level, although it is no system key.</summary>
     public static bool Hides(int level, Key key) => level < LegacyKeys && key.IsLegacy;

@@ -27,6 +27,9 @@ public abstract record LockStep
 /// <param name="Change">As the entry keeps it, with the revision that the key gets (rule R102).</param>
 public sealed record LockedWrite(Value? Value, long ExpiresAt, AppliedChange Change)
 {
+    /// <summary>For <see cref="Entry.LogRevision"/>; 0: the transaction was no repeat.</summary>
+    public long LogRevision { get; init; }
+
     /// <summary>The revision at which the key was locked.</summary>
     public long Base => Change.Revision - 1;
 }

@@ -56,6 +56,9 @@ public sealed class Proposer(
 
     /// <summary>The entry chosen last under the held term.</summary>
     private Entry? _chosen;
+    /// <summary>Until then a repeat may need the dropped ids, sooner than a slow replica keeps them (R108).</summary>
+    private long _keepsIdsUntil;
+
     private Entry? _accepting;
     private Batch? _batch;
 
@@ -68,7 +71,7 @@ public sealed class Proposer(
         BackingOff,
     }
 
-    /// <summary>Keeps the ids that the first accept of a term drops (rule R70); null: they are not kept.</summary>
+    /// <summary>Those of this node's replica (rules R70 and R108); null: they are not kept.</summary>
     public DroppedIds? DroppedIds { get; init; }
 
     public bool HasEffects => _effects.Count > 0;
@@ -110,6 +113,7 @@ public sealed class Proposer(
             return;
         }
         if (proposal.Change?.Fence is { IsClosing: true } fence) Observe(new(fence.Counter + 1, default, 0, 0));
+        if (proposal.Change is { IsRepeat: true }) _keepsIdsUntil = Math.Max(_keepsIdsUntil, proposal.Deadline);
         _queue.AddLast(proposal);
         _earliestDeadline = Math.Min(_earliestDeadline, proposal.Deadline);
         if (_phase == Phase.Idle) Begin(now);
@@ -157,7 +161,7 @@ public sealed class Proposer(
         if (round != _round || _phase is Phase.Idle or Phase.BackingOff) return;
         var yes = IsYes(reply);
         if (!_tally.Add(from, yes)) return;
-        if (yes && reply is Reply.Promise promise) _adopted.Add(from, promise);
+        if (yes && reply is Reply.Promise promise) _adopted.Add(promise);
         if (IsRefusal(reply)) _refusals++;
         _isCleared |= reply is Reply.StaleEpoch;
         if (_tally.IsWon) Won(now);
@@ -259,6 +263,7 @@ public sealed class Proposer(
             "under a term, a revision grows unless only a lock changes (R7, R89)");
         _refused = null;
         _batch!.MarkSent();
+        if (_chosen is not null && now < _keepsIdsUntil) DroppedIds?.Add(key, _chosen, entry);
         _chosen = null; // until this accept is resolved, nothing is known to be chosen under the term
         _accepting = entry;
         _ballot = _ballot.Next();
@@ -307,15 +312,10 @@ public sealed class Proposer(
 
     /// <summary>
     /// A replica keeps the ids that an accept drops only within a term, where it knows that they are chosen. So the
-    /// proposer keeps those of the adopted entry, or, if that may not be chosen, writes the identity first (rule R70).
+    /// first accept for a busy key is the identity (rule R70).
     /// </summary>
-    private Batch KeepingIds(Entry adopted, Batch batch)
-    {
-        if (DroppedIds is null || batch.Entry.Since == adopted.Since || !DroppedIds.IsBusy(batch.Entry)) return batch;
-        if (!_tally.Quorum.IsMet(_adopted.Holders)) return Batch.Apply(adopted, []);
-        DroppedIds.Add(key, adopted, batch.Entry);
-        return batch;
-    }
+    private static Batch KeepingIds(Entry adopted, Batch batch) =>
+        batch.Entry.Since != adopted.Since && DroppedIds.IsBusy(batch.Entry) ? Batch.Apply(adopted, []) : batch;
 
     /// <summary>
     /// After a timeout, a reject or a refused epoch. An unresolved accept ends the term (rule R9); the waiting
@@ -327,6 +327,7 @@ public sealed class Proposer(
         // accept. After a clear, a message that was delivered twice could be refused although it was stored.
         if (_phase == Phase.Accepting && _refusals == _tally.Answers && !_isCleared)
             (_refused, _tally) = (new(_round, _batch!, _tally), new(_tally.Quorum));
+        if (_isContested) EndGuests();
         DropTerm();
         _batch = null;
         _accepting = null;
@@ -349,7 +350,7 @@ public sealed class Proposer(
     private Batch NextBatch(Entry start, long now)
     {
         var size = Math.Min(_queue.Count, Limits.BatchChanges);
-        var next = new Batch(start, remembered, size) { Counter = _ballot.Counter };
+        var next = new Batch(start, remembered, size) { Counter = _ballot.Counter, DroppedIds = DroppedIds, Key = key };
         if (_steps > 0) AddReleases(next);
         var changes = next.Entry.Revision == start.Revision ? 0 : 1;
         foreach (var proposal in _queue)
@@ -390,12 +391,20 @@ public sealed class Proposer(
         (taker, wanted) => taker.WaitsFor is { } before && before != held && wanted != held,
         _ => new WriteResult.ConditionFailed(null));
 
-    private void EndTakers(Func<Proposal, KeyLock, bool> ends, Func<Proposal, WriteResult> result)
+    private void EndTakers(Func<Proposal, KeyLock, bool> ends, Func<Proposal, WriteResult> result) =>
+        End(one => one.Step is LockStep.Take take && ends(one, take.Lock), result);
+
+    /// <summary>A busy owner would take the key back every time, before a guest has finished (rule R110).</summary>
+    private void EndGuests() => End(
+        one => one.Change is { IsGuest: true },
+        guest => guest.WasSent ? new WriteResult.Unknown("Another node took the key over.") : Batch.AskOwner);
+
+    private void End(Func<Proposal, bool> ends, Func<Proposal, WriteResult> result)
     {
-        while (_queue.FirstOrDefault(one => one.Step is LockStep.Take take && ends(one, take.Lock)) is { } taker)
+        while (_queue.FirstOrDefault(ends) is { } ended)
         {
-            _queue.Remove(taker);
-            Complete(taker, result(taker), null);
+            _queue.Remove(ended);
+            Complete(ended, result(ended), null);
         }
     }
 

@@ -64,6 +64,18 @@ public sealed partial record Change
     /// <summary>Where this attempt may be applied (rule R68); null: anywhere.</summary>
     internal Fence? Fence { get; init; }
 
+    /// <summary>The version of the repeat log in which it was looked up (rule R105); null: it was not.</summary>
+    internal LogVersion? Log { get; init; }
+
+    /// <summary>No attempt of this repeat was applied at a revision up to this one (rule R108); 0: not known.</summary>
+    internal long AbsentUpTo { get; init; }
+
+    /// <summary>Its node does not own the key, and leaves the change to the owner if it meets another (R110).</summary>
+    internal bool IsGuest { get; init; }
+
+    /// <summary>Whether another attempt of it may have been applied, as its client or the repeat log says.</summary>
+    internal bool IsRepeat => !FirstSentAfter.IsNone;
+
     /// <summary>
     /// It is one of many, as in an import, and its key is unlikely to change again soon. A hint: if the key is new, its
     /// owner does not keep a proposer for it.
@@ -93,6 +105,10 @@ public sealed partial record Change
     /// <summary>The <see cref="Fingerprint"/> that it has if its id is from a client.</summary>
     internal uint HashOfRequest() =>
         IdempotencyKeys.Fingerprint(Condition, Value, Expiry.Add(TimeToLive).Milliseconds, Kind, By);
+
+    /// <summary>The same change after it has waited in this node: a repeat is that much older.</summary>
+    internal Change After(TimeSpan wait) =>
+        RepeatAge == TimeSpan.Zero ? this : this with { RepeatAge = RepeatAge + wait };
 
     /// <summary>The same change with an absolute expiry.</summary>
     /// <param name="start">The time from which the time to live counts.</param>

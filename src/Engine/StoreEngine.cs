@@ -223,10 +223,11 @@ public sealed class StoreEngine(
     private async ValueTask<Result<WriteResult>> ApplyAsync(
         Caller caller, Key key, Change change, CancellationToken cancellation)
     {
-        var bytes = change.Value?.Bytes.Length ?? 0;
+        var (bytes, arrived) = (change.Value?.Bytes.Length ?? 0, time.GetTimestamp());
         using var place = caller.Rules.WaitsForRoom ? await Admission.PlaceAsync(bytes) : null;
         if (caller.Rules.WaitsForRoom && place is null) return Overloaded;
         var started = time.GetTimestamp();
+        if (place is not null) change = change.After(time.GetElapsedTime(arrived, started));
         try
         {
             return await store.ChangeAsync(Stored(caller, key), change, caller.Deadline, cancellation);

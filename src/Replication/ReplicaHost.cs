@@ -39,7 +39,7 @@ public sealed class ReplicaHost : IAsyncDisposable
         var log = logs.CreateLogger<ReplicaHost>();
         Ids = new(options.Node, disk.Identity.Starts.Current.Id);
         _commits = new(options.Node, time, TimeSpan.FromMilliseconds(options.Timing.Suspicion), log);
-        Replica = new(disk, fatal, machine.Thread, _commits);
+        Replica = new(disk, fatal, machine.Thread, _commits) { IsNeeded = () => Cluster!.NoRoom is not null };
         _voters = new(options, Replica, log, fatal, time, noVote);
         _links = new(
             machine.Local(new LocalLink(options.Node, Replica, () => _voters.HasVote)),
@@ -53,6 +53,7 @@ public sealed class ReplicaHost : IAsyncDisposable
             Level = () => disk.Level,
             IsOutside = () => _voters.IsOutside,
             IsSwitching = () => _voters.IsSwitching,
+            Yielding = () => Yielding,
         };
         Store = new(Cluster, Replica, _links);
         SystemKeys = new(Cluster, Store.Quorum);

@@ -60,8 +60,8 @@ public sealed class RepeatTests
     public void An_entry_without_times_has_the_bytes_that_older_programs_read()
     {
         var entry = Apply(Entry.Unwritten(1, 0), [.. Enumerable.Range(0, Kept + 1).Select(i => Change($"c{i}"))]);
-        Assert.False(entry.HasTimes);
-        Assert.True(Busy.HasTimes);
+        Assert.Equal(FeatureLevel.First, entry.Level);
+        Assert.Equal(FeatureLevel.Times, Busy.Level);
         Assert.Equal([entry, Busy], new[] { entry, Busy }.Select(Copy));
     }
 

@@ -62,9 +62,7 @@ internal enum Repetition
     /// <summary>Harmless: its condition can be true at most once.</summary>
     AtRevision,
 
-    /// <summary>
-    /// Harmless while the store recognizes its idempotency key: fewer than 16 later changes of the key.
-    /// </summary>
+    /// <summary>Harmless with its age: the store recognizes its idempotency key, or refuses it.</summary>
     InWindow,
 
     /// <summary>Harmful: it is never sent again once it may have been applied.</summary>

@@ -8,6 +8,7 @@ public static class EntryCodec
     private const byte HasValue = 1;
     private const byte HasSinceTime = 2;
     private const byte HasLock = 4;
+    private const byte HasLogRevision = 8;
 
     public static void Write(ByteWriter to, Key key) => to.Text(key.Text);
 
@@ -63,9 +64,11 @@ public static class EntryCodec
         to.Number(entry.Since);
         to.Byte((byte)((entry.Value is null ? 0 : HasValue)
             | (entry.SinceTime == 0 ? 0 : HasSinceTime)
-            | (entry.Lock is null ? 0 : HasLock)));
+            | (entry.Lock is null ? 0 : HasLock)
+            | (entry.LogRevision == 0 ? 0 : HasLogRevision)));
         if (entry.SinceTime != 0) to.Number(entry.SinceTime);
         if (entry.Lock is { } held) LockCodec.Write(to, held);
+        if (entry.LogRevision != 0) to.Number(entry.LogRevision);
         if (entry.Value is { } value) to.Value(value);
         entry.Applied.Write(to);
     }
@@ -74,14 +77,16 @@ public static class EntryCodec
     {
         var (epoch, revision, expires, since) = (from.Number(), from.Number(), from.Number(), from.Number());
         var flags = from.Byte();
-        if (flags > (HasValue | HasSinceTime | HasLock)) throw new CodecException("An entry has unknown flags.");
+        if (flags >= 2 * HasLogRevision) throw new CodecException("An entry has unknown flags.");
         var sinceTime = (flags & HasSinceTime) != 0 ? from.Number() : 0;
         var held = (flags & HasLock) != 0 ? LockCodec.ReadLock(ref from) : null;
+        var logRevision = (flags & HasLogRevision) != 0 ? from.Number() : 0;
         var value = (flags & HasValue) != 0 ? from.Value() : null;
         return new(epoch, revision, value, expires, since, AppliedChanges.Read(ref from))
         {
             SinceTime = sinceTime,
             Lock = held,
+            LogRevision = logRevision,
         };
     }
 }

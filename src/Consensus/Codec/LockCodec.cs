@@ -5,6 +5,9 @@ namespace OrleansKv.Consensus.Codec;
 /// <summary>The locks, steps and records of transactions as bytes.</summary>
 public static class LockCodec
 {
+    private const byte HasValue = 1;
+    private const byte HasLogRevision = 2;
+
     private enum Kind : byte
     {
         Read = 0,
@@ -75,12 +78,22 @@ public static class LockCodec
 
     private static void Write(ByteWriter to, LockedWrite write)
     {
-        to.Flag(write.Value is not null);
+        to.Byte((byte)((write.Value is null ? 0 : HasValue) | (write.LogRevision == 0 ? 0 : HasLogRevision)));
+        if (write.LogRevision != 0) to.Number(write.LogRevision);
         if (write.Value is { } value) to.Value(value);
         to.Number(write.ExpiresAt);
         AppliedChanges.WriteOne(to, write.Change);
     }
 
-    private static LockedWrite ReadWrite(ref ByteReader from) =>
-        new(from.Flag() ? from.Value() : null, from.Number(), AppliedChanges.ReadOne(ref from, withValue: true));
+    private static LockedWrite ReadWrite(ref ByteReader from)
+    {
+        var flags = from.Byte();
+        if (flags >= 2 * HasLogRevision) throw new CodecException("The write of a transaction has unknown flags.");
+        var logRevision = (flags & HasLogRevision) != 0 ? from.Number() : 0;
+        var value = (flags & HasValue) != 0 ? from.Value() : null;
+        return new(value, from.Number(), AppliedChanges.ReadOne(ref from, withValue: true))
+        {
+            LogRevision = logRevision,
+        };
+    }
 }

@@ -8,6 +8,7 @@ namespace OrleansKv.Engine;
 public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long> bytesOf)
 {
     private readonly int _maxAnswerBytes = engine.Options.MaxBatchAnswerBytes;
+    private readonly long _arrived = engine.Time.GetTimestamp();
     private long _answerBytes;
 
     private bool IsFull => Interlocked.Read(ref _answerBytes) >= _maxAnswerBytes;
@@ -22,10 +23,12 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
         Task<OperationResult[]> ScheduleAsync(int concurrent) => BatchSchedule.RunAsync(
             operations, operation => operation.Key, EngineLimits.BatchTime, engine.Time,
             (operation, _, stop) => Forbidden(operation) is { } refusal ? new(new OperationResult(refusal))
-                : operation.Change is { } change ? ChangeAsync(operation.Key, change with { IsBulk = isBulk }, stop)
+                : operation.Change is { } change ? ChangeAsync(operation.Key, Prepared(change), stop)
                 : ReadAsync(operation.Key, stop),
             operation => new OperationResult(Forbidden(operation) ?? new Refusal.NotBegun()), cancellation,
             concurrent);
+
+        Change Prepared(Change change) => change.After(engine.Time.GetElapsedTime(_arrived)) with { IsBulk = isBulk };
     }
 
     /// <summary>It comes before the refusals of a batch, which advise sending the operation again.</summary>

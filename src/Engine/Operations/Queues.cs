@@ -97,6 +97,7 @@ public static class Queues
         })
         {
             Identity = (idempotency with { Text = Receipts + hash }).IdentifyTransaction(1),
+            IsRuledOut = isUntouched => isUntouched(0),
         };
         var ended = await engine.TransactAsync(caller, plan, cancellation);
         if (ended.Refusal is { } refusal) return refusal;

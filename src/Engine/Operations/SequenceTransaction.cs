@@ -35,6 +35,9 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     private readonly Key _head = Key.From(SequenceKeys.HeadOf(prefix.Text));
     private readonly Result<WriteResult>[] _results = new Result<WriteResult>[pushes.Count];
 
+    /// <summary>What receipts have shown. It holds even if the other pushes fail, as on a full disk.</summary>
+    private readonly WriteResult?[] _earlier = new WriteResult?[pushes.Count];
+
     /// <summary>Head and receipts are outside the prefix, which is all that a grant has to cover.</summary>
     private readonly Caller _caller = new(Checked, DoorRules.Default)
     {
@@ -60,6 +63,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
         var plan = new TransactionPlan([_head], OnlyHead, (states, now) => new(Decide(states, now)))
         {
             MoreKeys = states => LastOf(states[0]) is { } last ? KeysAfter(last) : [],
+            Requests = [.. pushes.Where(push => push.HasId).Select(push => push.Aged)],
         };
         for (var tries = 0; tries < MaxTries; tries++)
         {
@@ -73,7 +77,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
 
     private Result<WriteResult>[] ForAll(Result<WriteResult> result)
     {
-        Array.Fill(_results, result);
+        for (var i = 0; i < _results.Length; i++) _results[i] = _earlier[i] is { } earlier ? earlier : result;
         return _results;
     }
 
@@ -114,7 +118,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
         {
             if (push.HasId && Earlier(push, states[++receipt]) is { } earlier)
             {
-                _results[i] = earlier;
+                _results[i] = _earlier[i] = earlier;
                 continue;
             }
             updates.Add(new(++added, push.Put.Value, push.Put.ExpiringFrom(now).Expiry));
@@ -129,7 +133,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     private WriteResult? Earlier(Push push, KeyState key)
     {
         if (key.Receipt is not { Bytes: { Length: sizeof(long) + sizeof(uint) } receipt })
-            return push.Put.RepeatAge > TimeSpan.Zero && push.Put.RepeatAge >= engine.Grace - push.Waited
+            return push.Aged.RepeatAge >= engine.Grace || key.MayHaveLost.Contains(push.Put.Id)
                 ? OutcomeTable.Forgotten
                 : null;
         var fingerprint = BinaryPrimitives.ReadUInt32BigEndian(receipt.Span[sizeof(long)..]);

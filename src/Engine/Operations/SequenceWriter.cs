@@ -89,5 +89,8 @@ internal sealed class Push(Caller caller, Change put, TimeProvider time)
 
     public bool HasId => put.Id != default;
 
+    /// <summary>The put, with the age that a repeat has by now.</summary>
+    public Change Aged => put.After(Waited);
+
     public TimeSpan Waited => time.GetElapsedTime(_since);
 }

@@ -14,12 +14,17 @@ internal static class TransactionReceipt
     private const byte Created = 4;
     private const byte HasNumber = 8;
     private const byte HasValue = 16;
+    private const byte ValueIsElsewhere = 32;
 
-    public static ReadOnlyMemory<byte> Write(TransactionOutcome outcome)
+    /// <summary>Stands for a value that is in the receipt of another key.</summary>
+    private static readonly Value Elsewhere = new(ReadOnlyMemory<byte>.Empty, Value.Binary);
+
+    /// <param name="keepsValue">Whether it has the value that the operation with this index returned.</param>
+    public static ReadOnlyMemory<byte> Write(TransactionOutcome outcome, Func<int, bool> keepsValue)
     {
         var to = new ByteWriter(32);
         to.Flag(outcome.Succeeded);
-        foreach (var result in outcome.Results)
+        foreach (var (i, result) in outcome.Results.Index())
         {
             if (result.Written is not WriteResult.Committed change)
             {
@@ -27,12 +32,32 @@ internal static class TransactionReceipt
                 continue;
             }
             to.Byte((byte)(Changed | (change.Created ? Created : 0) | (change.Number is null ? 0 : HasNumber)
-                | (change.Value is null ? 0 : HasValue)));
+                | (change.Value is null ? 0 : keepsValue(i) ? HasValue : ValueIsElsewhere)));
             to.Number(change.Revision);
             if (change.Number is { } number) to.Signed(number);
-            if (change.Value is { } value) to.Value(value);
+            if (change.Value is { } value && keepsValue(i)) to.Value(value);
         }
         return to.WrittenMemory;
+    }
+
+    /// <returns>The receipt with all values; null if a key has lost one.</returns>
+    public static Value? Join(IReadOnlyList<Value> receipts)
+    {
+        var outcome = Read(receipts[0].Bytes.Span);
+        var results = outcome.Results.ToArray();
+        foreach (var receipt in receipts.Skip(1).TakeWhile(_ => results.Any(IsElsewhere)))
+        {
+            // An id that was applied twice, by a retry without its age, may have receipts of both lists.
+            if (Read(receipt.Bytes.Span) is var other && other.Succeeded != outcome.Succeeded) return null;
+            results = [.. results.Zip(other.Results, (known, more) => IsElsewhere(known) ? more : known)];
+        }
+        return !results.Any(IsElsewhere)
+            && Write(outcome with { Results = results }, _ => true) is { Length: <= Limits.ValueBytes } whole
+                ? new(whole, Value.Binary)
+                : null;
+
+        static bool IsElsewhere(OperationResult result) =>
+            ReferenceEquals((result.Written as WriteResult.Committed)?.Value, Elsewhere);
     }
 
     public static TransactionOutcome Read(ReadOnlySpan<byte> receipt)
@@ -47,7 +72,7 @@ internal static class TransactionReceipt
                 var flags => new WriteResult.Committed(
                     from.Number(), (flags & Created) != 0, (flags & HasNumber) != 0 ? from.Signed() : null)
                 {
-                    Value = (flags & HasValue) != 0 ? from.Value() : null,
+                    Value = (flags & HasValue) != 0 ? from.Value() : (flags & ValueIsElsewhere) != 0 ? Elsewhere : null,
                 },
             }));
         return new(new WriteResult.Committed(0, false), succeeded, results) { IsRepeat = true };

@@ -76,7 +76,21 @@ public static class Transactions
                 new TransactionPlan([.. _indexes.Keys], written.ToHashSet(), (found, now) => new(Decide(found, now)));
             if (request.If.Count > 0 && request.Else.All(step => step.Change is null))
                 plan = plan with { IsOutdated = IsOutdated };
-            return request.Idempotency is { } given ? plan with { Identity = given.IdentifyTransaction(Hash()) } : plan;
+            return request.Idempotency is not { } given ? plan : plan with
+            {
+                Identity = given.IdentifyTransaction(Hash()),
+                IsRuledOut = isUntouched =>
+                    HasNotRun(request.Then, isUntouched) && HasNotRun(request.Else, isUntouched),
+                JoinReceipts = TransactionReceipt.Join,
+            };
+        }
+
+        /// <summary>One key that the list always writes is proof enough, however busy its other keys are.</summary>
+        private bool HasNotRun(IReadOnlyList<KeyOperation> list, Func<int, bool> isUntouched)
+        {
+            var changes = list.Where(step => step.Change is not null).ToList();
+            return changes.TrueForAll(step => isUntouched(_indexes[step.Key]))
+                || changes.Exists(step => !MayFindNothing(step.Change!) && isUntouched(_indexes[step.Key]));
         }
 
         private bool IsOutdated(Func<int, long> revisionOf) => request.If.Any(test =>
@@ -100,9 +114,23 @@ public static class Transactions
                 results.Add(result);
             }
             (Outcome, Refusal) = (new(new WriteResult.Committed(0, false), succeeded, results), NoRoom(results));
-            return Refusal is not null
-                ? TransactionDecision.None
-                : new(keys.Updates, request.Idempotency is null ? default : TransactionReceipt.Write(Outcome));
+            return Refusal is not null ? TransactionDecision.None
+                : request.Idempotency is null ? new(keys.Updates)
+                : WithReceipts(keys.Updates, Outcome);
+        }
+
+        /// <summary>A returned value stays only with its own key, so that it is erased with that key.</summary>
+        private TransactionDecision WithReceipts(List<KeyUpdate> updates, TransactionOutcome outcome)
+        {
+            if (!engine.Store.JoinsReceipts) return new(updates, TransactionReceipt.Write(outcome, _ => true));
+            var returning = (outcome.Succeeded ? request.Then : request.Else).Index()
+                .Where(step => outcome.Results[step.Index].Written is WriteResult.Committed { Value: not null })
+                .ToLookup(step => _indexes[step.Item.Key], step => step.Index);
+            for (var i = 0; i < updates.Count; i++)
+                if (returning[updates[i].Index] is var own && own.Any()
+                    && TransactionReceipt.Write(outcome, own.Contains) is { Length: <= Limits.ValueBytes } receipt)
+                    updates[i] = updates[i] with { Receipt = new(receipt, Value.Binary) };
+            return new(updates, TransactionReceipt.Write(outcome, _ => false));
         }
 
         private OperationResult Carry(KeyStates keys, int index, Change? change)
@@ -115,8 +143,10 @@ public static class Transactions
         }
 
         private static bool IsNothingToDelete(Change change, WriteResult failure) =>
-            change is { IsDelete: true, Condition.Kind: ConditionKind.Always }
-                && failure is WriteResult.ConditionFailed;
+            MayFindNothing(change) && failure is WriteResult.ConditionFailed;
+
+        private static bool MayFindNothing(Change change) =>
+            change is { IsDelete: true, Condition.Kind: ConditionKind.Always };
 
         /// <summary>Before the commit: a value that a change returns may exist nowhere else afterwards.</summary>
         private Refusal? NoRoom(List<OperationResult> results)

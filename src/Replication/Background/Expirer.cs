@@ -197,7 +197,9 @@ internal sealed class Expirer(
     /// <summary>The key is looked at again in any case: this replica may not have stored the release.</summary>
     private async Task EndLockAsync(Key key, KeyLock held)
     {
-        if (await store.EndLockAsync(key, held)) _stuck.TryRemove(key, out _);
+        // An exhausted disk would refuse the release, and each try would take more of what is left.
+        if (replica.Store.Room < DiskRoom.Exhausted && await store.EndLockAsync(key, held))
+            _stuck.TryRemove(key, out _);
         else if (_stuck.Count < Parallel) _stuck[key] = held;
         Requeue(key, Now + RetryAfter);
     }

@@ -301,7 +301,7 @@ internal sealed class PeerCatchUp(
             Reply.Acceptance or Reply.StaleEpoch => true,
             Reply.Rejected => Held(key) >= accepted ? true : null,
             // A delete must not be skipped: it may be what makes room.
-            _ when ReferenceEquals(reply, Replica.DiskFull) && !entry.IsTombstone => _isSkipping = true,
+            _ when ReferenceEquals(reply, Replica.DiskFull) && !entry.IsVacant => _isSkipping = true,
             _ => false,
         };
     }

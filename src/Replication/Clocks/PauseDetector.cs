@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Clocks;
 public sealed class PauseDetector(TimeProvider time)
 {
     /// <summary>
-    /// Shorter than the clients of this project wait for an answer, and longer than a busy machine delays a tick.
+    /// The delay that the age of a repeat allows for (rule R60). It is longer than a busy machine delays a tick.
     /// </summary>
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(5);
 

@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Operations;
 
@@ -67,7 +66,7 @@ internal sealed class ChangeAttempts(ClusterContext cluster, KeyOwners owners, Q
     /// applied and has lost the value that it returned (rule R66).
     /// </summary>
     private static bool CanSettle(Change change, WriteResult.Unknown unknown) => !unknown.IsForgotten
-        || (change is { Fence: not null, FirstSentAfter.IsNone: true }
+        || (change is { Fence: not null, IsRepeat: false }
             && (change.Fingerprint == 0 || change.Operation.Returns != Returns.Value));
 
     /// <summary>Ends an attempt whose outcome is unknown, and finds out what became of it (rule R69).</summary>
@@ -78,6 +77,7 @@ internal sealed class ChangeAttempts(ClusterContext cluster, KeyOwners owners, Q
     {
         if (doubt.Change.Fence is not { } fence)
             return (await quorum.TryFindAsync(doubt.Key, doubt.Change) ?? (WriteResult)doubt.Unknown, failed);
+        if (doubt.Unknown.IsForgotten && await IsRepeatedAsync(doubt.Change, deadline)) return (doubt.Unknown, failed);
         // A proposer that says "forgotten" has ended the attempt itself: any term will do.
         var closing = fence with { IsClosing = true, Counter = doubt.Unknown.IsForgotten ? 0 : fence.Counter };
         var lookup = Change.Delete(doubt.Change.Id, revision: 0) with
@@ -120,30 +120,13 @@ internal sealed class ChangeAttempts(ClusterContext cluster, KeyOwners owners, Q
         if (report.Epoch != fence.Epoch) return OutcomeTable.Forgotten;
         if (cluster.Now - doubt.SentAt >= cluster.Timing.Grace) return doubt.Unknown;
         var query = new IdQuery(doubt.Key, doubt.Change.Id, doubt.Change.Fingerprint, fence.Mark, report.Horizon);
-        var (result, horizon) = await RecallAsync(query, deadline);
+        var (result, horizon) = await EarlierAttempts.RecallAsync(cluster, query, deadline);
         return result ?? (horizon.Covers(fence.Mark) ? report.ToResult() : OutcomeTable.Forgotten);
     }
 
-    /// <summary>
-    /// Asks the replicas in turn for the ids that the key has dropped, until none adds any: each may lack some that
-    /// another one has (rule R70).
-    /// </summary>
-    private async Task<Recollection> RecallAsync(IdQuery query, long deadline)
-    {
-        var links = cluster.Links;
-        for (var (turn, useless) = (0, 0); useless < links.Length && !query.Horizon.Covers(query.Mark); turn++)
-        {
-            useless++;
-            var link = links[turn % links.Length];
-            if (cluster.Now >= deadline && link.Node != cluster.Self) continue;
-            if (await link.AskAsync(new PeerRequest.Recall(query), cluster) is not PeerReply.Recalled(var answer))
-                continue;
-            if (answer.Result is not null) return answer;
-            if (answer.Horizon.Revision < query.Horizon.Revision)
-                (query, useless) = (query with { Horizon = answer.Horizon }, 1);
-        }
-        return new(null, query.Horizon);
-    }
+    /// <summary>Whether the owner has judged the change as a repeat, which this node could not know (R105).</summary>
+    private async Task<bool> IsRepeatedAsync(Change change, long deadline) => cluster.RepeatLog.IsInUse
+        && await cluster.RepeatLog.ReadAsync(deadline) is { } log && !log.FirstSentAfter(change).IsNone;
 
     private static WriteResult.Unknown GrainFailed(Exception e) =>
         new($"The key's grain did not answer ({e.GetType().Name}).");

@@ -39,6 +39,7 @@ public sealed record ClusterContext(
     private volatile ShareTerm? _share;
     private volatile VoterLinks? _voters;
     private StoreTime? _storeTime;
+    private RepeatLogCopy? _repeatLog;
 
     /// <summary>The operations that wait at the proposers of this process.</summary>
     public WaitingOperations Waiting { get; } = new();
@@ -58,6 +59,9 @@ public sealed record ClusterContext(
     public RoundCounts Rounds { get; } = new();
 
     internal OpenAttempts Transactions { get; } = new();
+
+    internal RepeatLogCopy RepeatLog =>
+        _repeatLog ?? Interlocked.CompareExchange(ref _repeatLog, new(this), null) ?? _repeatLog;
 
     /// <summary>That of the current configuration. A round must read it once only.</summary>
     public Quorum Quorum => Terms.Quorum;
@@ -103,7 +107,14 @@ public sealed record ClusterContext(
     /// </summary>
     public Func<bool> IsSwitching { get; init; } = () => false;
 
+    /// <summary>The nodes that must own no keys at present.</summary>
+    public Func<NodeSet> Yielding { get; init; } = () => default;
+
     public WriteResult.NotApplied NoMajority => new($"{Self} reaches no majority of the replicas.");
+
+    /// <summary>The result of a change that was not proposed, because a read before it has failed.</summary>
+    internal WriteResult.NotApplied Unanswered =>
+        NoVote ?? (ReachesMajority ? new(KeyOperations.NoMajority) : NoMajority);
 
     /// <summary>Why a value cannot be stored on a majority; null when it can, as far as this node knows.</summary>
     public WriteResult.InsufficientStorage? NoRoom
@@ -151,9 +162,9 @@ public sealed record ClusterContext(
         if (Level() < FeatureLevel.Times) return change with { FirstSentAfter = UnixTime.None };
         var age = change.RepeatAge.WholeMilliseconds() + AgeSlack;
         // The ids of an entry are lost with its tombstone, which is erased when it is that old.
-        var sentAfter = age < Timing.Grace
-            ? Math.Max(Clock.Earliest - age, change.FirstSentAfter.Milliseconds - ClockSlack)
-            : 0;
+        var now = Clock.Earliest;
+        var received = Math.Min(change.FirstSentAfter.Milliseconds, now);
+        var sentAfter = age < Timing.Grace ? Math.Max(now - age, received - ClockSlack) : 0;
         return change with { FirstSentAfter = sentAfter > 0 ? new(sentAfter) : Change.SentLongAgo };
     }
 

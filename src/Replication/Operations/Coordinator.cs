@@ -30,11 +30,34 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
     public async Task<WriteResult> RunAsync(TransactionPlan plan, long deadline)
     {
         if (cluster.NoVote is { } noVote) return noVote;
+        var arrived = cluster.Now;
         if (await quorum.Operations.WaitForClocksAsync(deadline) is not { } now)
             return cluster.ReachesMajority ? KeyOperations.ClocksUnknown : cluster.NoMajority;
-        var stamp = cluster.WithSentAfter(plan.Identity) with { LastSentBy = new(now) };
+        var stamp = Dated(plan.Identity) with { LastSentBy = new(now) };
+        if (plan.Requests.Count > 0) plan = plan with { Requests = [.. plan.Requests.Select(Dated)] };
+        if (!plan.MayBeRepeated) return await CarryOutAsync(plan, stamp, deadline);
+        var result = await NoteAsync([stamp, .. plan.Requests], deadline) ?? await CarryOutAsync(plan, stamp, deadline);
+        // It cannot be applied now, but an earlier attempt may have been (rule R109).
+        return result is WriteResult.InsufficientStorage || ReferenceEquals(result, RepeatLogCopy.Full)
+            ? await _instant.TryAsync(plan, stamp, deadline) ?? result
+            : result;
+
+        Change Dated(Change request) =>
+            cluster.WithSentAfter(request.After(TimeSpan.FromMilliseconds(cluster.Now - arrived)));
+    }
+
+    /// <returns>Null once the repeats among them are in the repeat log (rule R104).</returns>
+    private async ValueTask<WriteResult?> NoteAsync(Change[] requests, long deadline) =>
+        !cluster.RepeatLog.IsInUse ? null
+        : await cluster.RepeatLog.GetAsync(requests, [], deadline) is not { } log ? cluster.Unanswered
+        : requests.Any(log.Lacks) ? RepeatLogCopy.Full
+        : null;
+
+    private async Task<WriteResult> CarryOutAsync(TransactionPlan plan, Change stamp, long deadline)
+    {
         if (plan.MayWrite.Count > 0 && await LockAsync(plan, stamp, deadline) is { } locked) return locked;
-        if (await _instant.TryAsync(plan, stamp, deadline) is { } read) return read;
+        // A lock may know more: it finds out whether a key without an entry can have lost ids.
+        if (await _instant.TryAsync(plan, stamp, deadline) is { } read and not WriteResult.Unknown) return read;
         return plan.GivesWay ? Starved : await LockAsync(plan with { IsOutdated = null }, stamp, deadline) ?? Starved;
     }
 

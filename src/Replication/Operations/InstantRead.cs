@@ -14,8 +14,10 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
     private const int Tries = 2;
 
     /// <param name="stamp">Has the id and the times of the transaction.</param>
+    /// <param name="first">The states from which the further keys of the plan were named.</param>
     /// <returns>Null if the keys have to be locked: they kept changing, or the transaction writes.</returns>
-    public async Task<WriteResult?> TryAsync(TransactionPlan plan, Change stamp, long deadline)
+    public async Task<WriteResult?> TryAsync(
+        TransactionPlan plan, Change stamp, long deadline, KeyState[]? first = null)
     {
         var (began, before) = (cluster.Now, (KeyState[]?)null);
         var known = new (Ballot Accepted, ProvenEntry? Read)[plan.Keys.Count];
@@ -28,28 +30,36 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
             var states = Array.ConvertAll(got, read => TransactionRules.StateOf(read!.Entry, read.Epoch));
             if (states.Sum(state => (long)(state.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
                 return TransactionRules.TooMuchRead(plan);
+            if (first?.Zip(states).Any(pair => pair.First.Version != pair.Second.Version) is true) return null;
             var elapsed = cluster.Now - began;
             if (states.Length == 1
                 || (before is not null && IsOneInstant(before, states, elapsed, cluster.Timing.Grace)))
-                return await DecideAsync(plan, stamp, got!, states);
+                return await DecideAsync(plan, stamp, got!, states, deadline);
             before = states;
+            // A receipt needs no single instant.
+            if (gets == Tries && plan.MayBeRepeated)
+                return (await EarlierAttempts.FindAsync(
+                    cluster, plan, stamp, EntriesOf(got!), states, deadline)).Earlier;
         }
         return null;
     }
 
     /// <summary>The entries of one instant show an earlier request with its id just as locked ones do.</summary>
-    private static async Task<WriteResult?> DecideAsync(
-        TransactionPlan plan, Change stamp, ProvenEntry[] read, KeyState[] states)
+    private async Task<WriteResult?> DecideAsync(
+        TransactionPlan plan, Change stamp, ProvenEntry[] read, KeyState[] states, long deadline)
     {
-        if (stamp.Fingerprint != 0 && plan.MayWrite.Count > 0)
+        if (plan.MayWrite.Count > 0)
         {
-            // Only a lock finds out which ids a key without an entry may have lost.
-            if (plan.MayWrite.Any(index => read[index].Entry is null)) return null;
-            if (TransactionRules.Earlier(plan, stamp, Array.ConvertAll(read, key => key.Entry!)) is { } earlier)
+            var entries = EntriesOf(read);
+            if (plan.MoreKeys is not null)
+                return await TryAsync(TransactionRules.Extended(plan, entries), stamp, deadline, states);
+            if (await EarlierAttempts.FindAsync(cluster, plan, stamp, entries, states, deadline) is ({ } earlier, _))
                 return earlier;
         }
         return (await plan.Decide(states, stamp.LastSentBy)).Updates.Count == 0 ? TransactionRules.Done : null;
     }
+
+    private static Entry[] EntriesOf(ProvenEntry[] read) => Array.ConvertAll(read, EarlierAttempts.EntryOf);
 
     /// <summary>No entry, twice, proves nothing if a tombstone could have been erased in between.</summary>
     /// <param name="elapsed">Milliseconds since the first get began.</param>

@@ -26,14 +26,39 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
                 return cluster.NoVote ?? (cluster.ReachesMajority ? ClocksUnknown : cluster.NoMajority);
             change = Stamped(change, now).ExpiringFrom(new(now));
         }
-        while (true)
+        var usesLog = UsesLog(key, change);
+        for (Entry[] seen = []; ;)
         {
+            if (usesLog && (change.Log is null || (seen is [var entry] && change.Log.IsBehind(entry))))
+            {
+                if (await cluster.RepeatLog.GetAsync([change], seen, deadline) is not { } log)
+                    return cluster.Unanswered;
+                change = cluster.RepeatLog.LookUp(log, change);
+                if (log.Lacks(change)) return await FindAsync(key, change, deadline) ?? RepeatLogCopy.Full;
+            }
             if (change.BuildsOnValue) change = change with { ProposedAt = new(cluster.Clock.Earliest) };
             var proposed = await proposer.ProposeAsync(key, change, deadline).OffScheduler();
-            if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
-            else if (!proposed.Result.MetOverdue()) return proposed.Result;
+            var (result, chosen) = proposed;
+            if (ReferenceEquals(result, Batch.LogIsBehind)) seen = [chosen!];
+            else if (result is WriteResult.Unknown { IsForgotten: true } && usesLog && change.IsRepeat)
+            {
+                // The log does not know of this clear, which may have taken the change's own accept.
+                if (change.Log!.Epoch < chosen!.Epoch) return result;
+                if (await EarlierAttempts.FindAsync(cluster, key, change, chosen, deadline) is { } earlier)
+                    return earlier;
+                change = change with { AbsentUpTo = chosen.Revision };
+            }
+            else if (result is WriteResult.InsufficientStorage && (change.IsRepeat || change.Fingerprint != 0))
+                return await FindAsync(key, change, deadline) ?? result;
+            else if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
+            else if (!result.MetOverdue()) return result;
         }
     }
+
+    /// <summary>The chosen entry, whatever its lock and its expiry; without a write if the replicas agree.</summary>
+    /// <returns>Null if no majority answered in time.</returns>
+    internal async Task<ProvenEntry?> ChosenAsync(Key key, long deadline) =>
+        await QuorumRead.RunAsync(cluster, key, deadline) ?? (await proposer.ProposeAsync(key, null, deadline)).Proven;
 
     /// <summary>A step of a transaction. An overdue value expires before it is locked (rule R89).</summary>
     /// <param name="step">Null: reads the chosen entry, whatever its lock and its expiry.</param>
@@ -94,6 +119,16 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             : DateTimeOffset.FromUnixTimeMilliseconds(entry.ExpiresAt);
         return new ReadResult.Found(value, entry.Revision, expires, confirmed);
     }
+
+    /// <summary>A change that names a revision cannot be applied twice, and no client changes a vital key.</summary>
+    private bool UsesLog(Key key, Change change) => cluster.RepeatLog.IsInUse && !key.IsVital
+        && (change.IsRepeat || change.Condition.Kind != ConditionKind.Revision);
+
+    /// <summary>A change that cannot be applied now still gets the result of an earlier attempt (rule R109).</summary>
+    private async Task<WriteResult?> FindAsync(Key key, Change change, long deadline) =>
+        await ChosenAsync(key, deadline) is { } read
+            ? await EarlierAttempts.FindAsync(cluster, key, change, EarlierAttempts.EntryOf(read), deadline)
+            : cluster.Unanswered;
 
     /// <summary>Whether its id is recorded with a time.</summary>
     private bool IsTimed(Change change) => change.Fence is not null || cluster.Level() >= FeatureLevel.Times;

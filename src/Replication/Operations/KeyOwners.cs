@@ -6,11 +6,10 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// Takes an operation to a proposer of its key (rule R17): to the key's grain, here or on the node that owns the key.
-/// If no silo is up yet, this node proposes by itself, in one more round trip. Deadlines are on
-/// <see cref="ClusterContext.Now"/>.
+/// Takes an operation to the owner of its key (rules R17 and R110), and there to the key's grain. An owner without a
+/// silo proposes by itself. Deadlines are on <see cref="ClusterContext.Now"/>.
 /// </summary>
-internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum, PeerLinks links)
+internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum, PeerLinks links, SoleWriters writers)
 {
     /// <summary>
     /// Milliseconds that this node waits for an owner beyond the deadline, because an answer is better than a timeout.
@@ -35,15 +34,28 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
     /// <inheritdoc cref="NodeStore.Detach"/>
     public void Detach(IKeyGrains grains) => Interlocked.CompareExchange(ref _grains, null, grains);
 
+    /// <summary>
+    /// The owner of a key, for changes and locks alike: at two nodes, the busier one would starve the
+    /// other. It is chosen among the voters that answer, because the nodes see different silos for seconds after a
+    /// start or a failure. Once the silos agree, it is the node of the key's grain.
+    /// </summary>
     /// <param name="failed">Nodes that are not asked again.</param>
-    /// <returns>The node that is to propose a change; null: this one, without a grain.</returns>
+    /// <returns>Null: this node, without a grain.</returns>
     public NodeId? ProposerOf(Key key, NodeSet failed)
     {
-        if (_grains?.OwnerOf(key) is not { } owner) return null;
-        if (!failed.Contains(owner) && (owner == cluster.Self || links.Find(owner) is { IsVoting: true }))
-            return owner;
         // Without a fence, one more node on the way would be one more cause of unknown outcomes.
-        return cluster.Level() >= FeatureLevel.Fences ? DeputyOf(key, failed) : null;
+        if (cluster.Level() < FeatureLevel.Fences)
+            return _grains?.OwnerOf(key) is { } silo && (silo == cluster.Self || links.Find(silo) is { IsVoting: true })
+                ? silo
+                : null;
+        Span<NodeId> able = stackalloc NodeId[NodeId.Last];
+        var (count, yielding) = (0, cluster.Yielding());
+        if (cluster.MayPropose() && !yielding.Contains(cluster.Self)) able[count++] = cluster.Self;
+        foreach (var link in links.All)
+            if (link.IsVoting && !(yielding | failed).Contains(link.Node))
+                able[count++] = link.Node;
+        var owner = Rendezvous.Owner(key.Text, able[..count]);
+        return owner == cluster.Self && failed.Contains(cluster.Self) ? null : owner;
     }
 
     /// <param name="proposer">From <see cref="ProposerOf"/>.</param>
@@ -52,34 +64,30 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
     {
         if (proposer == cluster.Self) return ChangeHereAsync(key, change, deadline);
         if (proposer is not { } peer) return quorum.ChangeAsync(key, change, deadline);
-        var sent = new ForwardedChange(peer);
-        return TryForward(peer, key, change, deadline, sent.Take)
-            ? sent.Task
-            : quorum.ChangeAsync(key, change, deadline);
+        return _grains is null && change.Fence is { IsClosing: false } && writers.IsAlone(key, change.Id)
+            ? ChangeAsGuestAsync(peer, key, change, deadline)
+            : ForwardAsync(peer, key, change, deadline);
     }
 
-    /// <summary>Reads what a quorum could not prove: the key's grain can, by its term.</summary>
+    /// <summary>Reads what a quorum could not prove: the key's owner can, by its term.</summary>
     public async Task<ReadResult> ReadAsync(Key key, long deadline)
     {
-        if (_grains?.OwnerOf(key) is not { } owner || owner == cluster.Self) return await ReadHereAsync(key, deadline);
+        if (ProposerOf(key, default) is not { } owner || owner == cluster.Self)
+            return await ReadHereAsync(key, deadline);
         var done = new TaskCompletionSource<PeerReply>(TaskCreationOptions.RunContinuationsAsynchronously);
         return TryForward(owner, key, null, deadline, done.SetResult) && await done.Task is PeerReply.Shown shown
             ? shown.Result
             : await quorum.ReadByProposingAsync(key, deadline);
     }
 
-    /// <summary>
-    /// Repeats a step of a transaction until it has a result, without the nodes that fail. All nodes send the steps
-    /// of a key to one node, where they wait in order. So the choice does not depend on the silos, which the nodes see
-    /// differently for seconds after a start.
-    /// </summary>
+    /// <summary>Repeats a step of a transaction until it has a result, without the nodes that fail.</summary>
     /// <param name="step">Null: reads the chosen entry.</param>
     /// <param name="isWanted">Null: always.</param>
     public async Task<Proposed> StepAsync(Key key, LockStep? step, long deadline, Func<bool>? isWanted = null)
     {
         for (var failed = default(NodeSet); ;)
         {
-            var proposer = DeputyOf(key, failed) ?? ProposerOf(key, failed);
+            var proposer = ProposerOf(key, failed);
             var proposed = await TryStepAsync(proposer, key, step, deadline);
             if (proposed.Result is WriteResult.Committed or WriteResult.InsufficientStorage) return proposed;
             if (cluster.Now >= deadline || isWanted?.Invoke() is false) return proposed;
@@ -149,18 +157,18 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
         reply(answer);
     }
 
-    /// <summary>
-    /// The node that owns the key once its owner is evicted. All others choose the same one, so that they do not take
-    /// a busy key from each other meanwhile.
-    /// </summary>
-    /// <returns>Null if it is this node.</returns>
-    private NodeId? DeputyOf(Key key, NodeSet failed)
+    private async Task<WriteResult> ChangeAsGuestAsync(NodeId owner, Key key, Change change, long deadline) =>
+        await quorum.ChangeAsync(key, change with { IsGuest = true }, deadline) is var result
+        && ReferenceEquals(result, Batch.AskOwner)
+            ? await ForwardAsync(owner, key, change, deadline)
+            : result;
+
+    private Task<WriteResult> ForwardAsync(NodeId peer, Key key, Change change, long deadline)
     {
-        var able = default(NodeSet).With(cluster.Self);
-        foreach (var link in links.All)
-            if (link is { IsVoting: true, IsYielding: false } && !failed.Contains(link.Node))
-                able = able.With(link.Node);
-        return Rendezvous.Owner(key.Text, able.ToArray()) is var deputy && deputy != cluster.Self ? deputy : null;
+        var sent = new ForwardedChange(peer);
+        return TryForward(peer, key, change, deadline, sent.Take)
+            ? sent.Task
+            : quorum.ChangeAsync(key, change, deadline);
     }
 
     /// <summary>

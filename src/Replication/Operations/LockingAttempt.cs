@@ -41,10 +41,12 @@ internal sealed class LockingAttempt(
                 return setback.Result;
             }
             if (_entries.Any(entry => entry.Epoch != _entries[0].Epoch)) return null; // rule R90
-            if (TransactionRules.Earlier(plan, stamp, _entries) is { } earlier) return earlier;
+            var states = TransactionRules.States(_entries);
+            (var earlier, stamp) = await EarlierAttempts.FindAsync(cluster, plan, stamp, _entries, states, deadline);
+            if (earlier is not null) return earlier;
             // The clocks are measured again after a pause: another attempt waits for that.
             if (cluster.Clock is not { IsKnown: true, Latest: var now }) return null;
-            var decision = await plan.Decide(TransactionRules.States(_entries), new(now));
+            var decision = await plan.Decide(states, new(now));
             var writes = TransactionRules.Writes(plan, stamp, _entries, decision);
             if (LockCodec.WriteRecord(writes) is not { } record) return TransactionRules.TooMuchWritten;
             isDecided = true;

@@ -50,7 +50,7 @@ public sealed class NodeStore : INodeStore
     {
         (_cluster, _replica) = (cluster, replica);
         Quorum = new(cluster, replica);
-        Owners = new(cluster, Quorum, links);
+        Owners = new(cluster, Quorum, links, new(replica));
         _attempts = new ChangeAttempts(cluster, Owners, Quorum).RunAsync;
         (_read, _readLocal, _readAtOwner) = (ReadAsync, (key, _) => Task.FromResult(ReadLocal(key)), Owners.ReadAsync);
         Transactions = new(cluster, replica, Owners, Quorum);
@@ -143,6 +143,8 @@ public sealed class NodeStore : INodeStore
     }
 
     public bool HasTransactions => _cluster.Level() >= FeatureLevel.Transactions;
+
+    public bool JoinsReceipts => _cluster.Level() >= FeatureLevel.SplitReceipts;
 
     public TimeSpan Grace => TimeSpan.FromMilliseconds(_cluster.Timing.Grace);
 

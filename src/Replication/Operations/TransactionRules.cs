@@ -41,16 +41,37 @@ public static class TransactionRules
     }
 
     /// <summary>Looks for an earlier request with the same id, under the locks (rule R102).</summary>
+    /// <param name="recalled">For each key that it may write, what the dropped ids say (rule R108).</param>
     /// <returns>Null if there definitely was none that committed.</returns>
-    public static WriteResult? Earlier(TransactionPlan plan, Change stamp, Entry[] entries)
+    public static WriteResult? Earlier(
+        TransactionPlan plan, Change stamp, Entry[] entries, Dictionary<int, WriteResult?>? recalled = null)
     {
         if (stamp.Fingerprint == 0) return null;
-        var written = plan.MayWrite.Select(index => entries[index]).ToList();
-        var found = written.Select(entry => entry.Find(stamp.Id)).OfType<AppliedChange>().ToList();
+        var found = plan.MayWrite.Select(index => entries[index].Find(stamp.Id)).OfType<AppliedChange>().ToList();
         if (found.Any(applied => !stamp.IsRequestOf(applied))) return new WriteResult.IdempotencyMismatch();
-        if (found.Find(applied => applied.Value is not null).Value is { } receipt)
-            return new WriteResult.Committed(0, false) { Value = receipt };
-        return found.Count > 0 || written.Any(entry => stamp.MayBeDroppedBy(entry)) ? OutcomeTable.Forgotten : null;
+        var kept = recalled?.Values.Select(result => (result as WriteResult.Committed)?.Value)
+            ?? found.Select(applied => applied.Value);
+        if (kept.OfType<Value>().ToList() is [_, ..] receipts)
+            return plan.JoinReceipts(receipts) is { } receipt
+                ? new WriteResult.Committed(0, false) { Value = receipt }
+                : OutcomeTable.Forgotten;
+        return found.Count == 0 && (plan.IsRuledOut?.Invoke(IsUntouched) ?? plan.MayWrite.All(IsUntouched))
+            ? null
+            : OutcomeTable.Forgotten;
+
+        bool IsUntouched(int index) =>
+            recalled is null ? !stamp.MayBeDroppedBy(entries[index]) : recalled[index] is null;
+    }
+
+    /// <summary>Sets <see cref="KeyState.MayHaveLost"/> in the states of the entries.</summary>
+    public static void MarkLosses(IReadOnlyList<Change> requests, Entry[] entries, KeyState[] states)
+    {
+        if (!requests.Any(request => request.IsRepeat)) return;
+        foreach (var (i, entry) in entries.Index())
+            states[i] = states[i] with
+            {
+                MayHaveLost = [.. requests.Where(request => request.MayBeDroppedBy(entry)).Select(lost => lost.Id)],
+            };
     }
 
     /// <summary>
@@ -78,7 +99,11 @@ public static class TransactionRules
                 SentBy: stamp.LastSentBy.Milliseconds)
             {
                 ReturnedValue = stamp.Fingerprint != 0 || update.Receipt is not null,
-                Value = update.Receipt ?? (only < 0 || only == update.Index ? kept : null),
-            }));
+                Value = stamp.Fingerprint != 0 && kept is null ? null
+                    : update.Receipt ?? (only < 0 || only == update.Index ? kept : null),
+            })
+            {
+                LogRevision = stamp.NotedBy(),
+            });
     }
 }

@@ -108,6 +108,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
         ? null
         : Epoch(entry.Epoch)
             ?? Revision(entry.Revision)
+            ?? Revision(entry.LogRevision)
             ?? Check("revision", Math.Max(entry.Since, entry.Applied.HighestRevision), entry.Revision)
             ?? Check("expiry", entry.ExpiresAt, LastTime)
             ?? ProblemOf(entry.Lock);

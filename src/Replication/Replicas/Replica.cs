@@ -70,6 +70,11 @@ public sealed class Replica : IDisposable
 
     public IAcceptorStore Store => _store;
 
+    /// <summary>
+    /// Whether no majority has room. Proposers then refuse new values themselves, so an accept only finishes something.
+    /// </summary>
+    internal Func<bool> IsNeeded { get; init; } = () => false;
+
     /// <summary>What scans of this replica skip.</summary>
     internal DeletedRuns Runs { get; } = new();
 
@@ -103,10 +108,10 @@ public sealed class Replica : IDisposable
         Handle(request, configuration, new ReplyCallback(reply));
 
     /// <inheritdoc cref="Handle(Request, long, Action{Reply})"/>
-    internal void Handle(Request request, long configuration, IReplyReceiver receiver)
+    internal void Handle(Request request, long configuration, IReplyReceiver receiver, bool isCopy = false)
     {
         Requests++;
-        if (AnswerOrEnqueue(request, configuration, receiver) is { } answer) receiver.Receive(Node, answer);
+        if (AnswerOrEnqueue(request, configuration, receiver, isCopy) is { } answer) receiver.Receive(Node, answer);
     }
 
     /// <summary>Adds something to the next commit.</summary>
@@ -195,16 +200,16 @@ public sealed class Replica : IDisposable
         _store.Dispose();
     }
 
-    /// <summary><see cref="Handle(Request, long, Action{Reply})"/>, for callers that wait.</summary>
+    /// <summary><see cref="Handle(Request, long, Action{Reply})"/>, for catch-up.</summary>
     internal Task<Reply> HandleAsync(Request request, long configuration)
     {
         var done = new TaskCompletionSource<Reply>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Handle(request, configuration, reply => done.TrySetResult(reply));
+        Handle(request, configuration, new ReplyCallback(reply => done.TrySetResult(reply)), isCopy: true);
         return done.Task;
     }
 
     /// <returns>The reply if it needs no commit; otherwise null, and the reply follows after the commit.</returns>
-    private Reply? AnswerOrEnqueue(Request request, long configuration, IReplyReceiver receiver)
+    private Reply? AnswerOrEnqueue(Request request, long configuration, IReplyReceiver receiver, bool isCopy)
     {
         try
         {
@@ -218,7 +223,7 @@ public sealed class Replica : IDisposable
             Fail(e);
             return Stopped;
         }
-        return _queue.TryAdd(new(request, configuration, receiver, null)) ? null : QueueFull;
+        return _queue.TryAdd(new(request, configuration, receiver, null) { IsCopy = isCopy }) ? null : QueueFull;
     }
 
     /// <summary>
@@ -281,7 +286,8 @@ public sealed class Replica : IDisposable
             _replies[^1] = (work, work.Request is null ? Reply.Acceptance.Instance : Apply(work, work.Request));
         }
         if (state != _store.State) batch.State = state;
-        if (!state.Seal.IsNone && _store.Level < FeatureLevel.Handovers) batch.Level = FeatureLevel.Handovers;
+        if (!state.Seal.IsNone && _store.Level < FeatureLevel.Handovers)
+            batch.Level = Math.Max(batch.Level, FeatureLevel.Handovers);
         if (!batch.IsEmpty) Committing?.Invoke(batch);
         var sweep = Sweep.Plan(_store, batch);
         if (!batch.IsEmpty) Commit(batch);
@@ -300,7 +306,7 @@ public sealed class Replica : IDisposable
             if (epoch != work.ConfigurationEpoch) return OtherConfiguration;
             var key = (request as Request.OfKey)?.Key;
             var row = request is Request.OfKey ofKey ? RowOf(batch, ofKey) : null;
-            if (NeedsRoom(request, row) is { } needed && _store.Room >= needed) return DiskFull;
+            if (_store.Room >= DiskRoom.Full && _store.Room >= NeedsRoom(work, row)) return DiskFull;
             var step = Acceptor.On(state, row, request);
             state = step.State;
             if (key is { } changed && !IsUnchanged(row, step.Row)) batch.Rows[changed] = step.Row;
@@ -308,10 +314,7 @@ public sealed class Replica : IDisposable
                 Runs.Storing(m.Key);
             if (request is Request.Accept accept) DroppedIds.Add(row, accept);
             // Another node has raised the level: from now on no older program may read this disk.
-            if (_store.Level < FeatureLevel.Times && step.Row?.Entry is { HasTimes: true })
-                batch.Level = Math.Max(batch.Level, FeatureLevel.Times);
-            if (_store.Level < FeatureLevel.Transactions && step.Row?.Entry is { Lock: not null })
-                batch.Level = FeatureLevel.Transactions;
+            if (step.Row?.Entry?.Level is { } level && level > _store.Level) batch.Level = Math.Max(batch.Level, level);
             return step.Reply;
         }
     }
@@ -326,13 +329,16 @@ public sealed class Replica : IDisposable
     /// <summary>
     /// How full the disk must be for the request to be refused; null: it never is. An entry that this replica has is
     /// accepted again even on a full disk: a read may need that. The store's own keys are few and small, and the
-    /// cluster depends on them (rule R52).
+    /// cluster depends on them (rule R52). What was begun before the disks were full is finished (rule R111).
     /// </summary>
-    private static DiskRoom? NeedsRoom(Request request, Register? row)
+    private DiskRoom? NeedsRoom(ReplicaWork work, Register? row)
     {
-        if (request is not Request.Accept { Entry: var entry, Key.IsVital: false }) return null;
+        if (work.Request is not Request.Accept { Entry: var entry, Key.IsVital: false }) return null;
+        var isNeeded = !work.IsCopy && IsNeeded();
+        if (entry.Lock is not null && entry.Lock != row?.Entry?.Lock && !isNeeded) return DiskRoom.Full;
         if (row?.Entry?.Epoch == entry.Epoch && row.Entry.Revision == entry.Revision) return null;
-        return entry.IsTombstone ? DiskRoom.Exhausted : DiskRoom.Full;
+        var isBegun = row?.Entry?.Lock is not null || isNeeded;
+        return entry.IsTombstone || isBegun ? DiskRoom.Exhausted : DiskRoom.Full;
     }
 
     /// <summary>

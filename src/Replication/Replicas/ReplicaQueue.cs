@@ -13,6 +13,9 @@ internal readonly record struct ReplicaWork(
 {
     private const int Envelope = 256;
 
+    /// <summary>It is from catch-up: no proposer waits for it.</summary>
+    public bool IsCopy { get; init; }
+
     public long Bytes => Envelope + ((Request as Request.Accept)?.Entry.Bytes ?? 0);
 }
 

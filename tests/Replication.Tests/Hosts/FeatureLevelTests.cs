@@ -26,7 +26,7 @@ public sealed class FeatureLevelTests
         await cluster.SetAsync("A", "k", "old");
         Assert.Equal(FeatureLevel.First, cluster.Disks["A"].Level);
         await Poll.UntilAsync("A has stored it", () => cluster.Disks["A"].Read(Key.From("k"))?.Entry is not null);
-        Assert.False(cluster.Disks["A"].Read(Key.From("k"))!.Entry!.HasTimes);
+        Assert.Equal(1, cluster.Disks["A"].Read(Key.From("k"))!.Entry!.Level);
 
         old = null;
         foreach (var name in new[] { "A", "B", "C" }) await cluster.StopAsync(name);
@@ -35,7 +35,7 @@ public sealed class FeatureLevelTests
             "all have raised it", () => cluster.Disks.Values.All(disk => disk.Level == FeatureLevel.Latest));
         await cluster.ReadyAsync("A", "B", "C");
         await cluster.SetAsync("B", "k", "new");
-        await Poll.UntilAsync("B has the times", () => cluster.Disks["B"].Read(Key.From("k"))?.Entry?.HasTimes == true);
+        await Poll.UntilAsync("B has the times", () => cluster.Disks["B"].Read(Key.From("k"))?.Entry?.Level == 2);
         Assert.Equal("new", await cluster.GetAsync("C", "k"));
     }
 

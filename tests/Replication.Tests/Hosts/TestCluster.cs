@@ -62,6 +62,10 @@ internal sealed class TestCluster : IAsyncDisposable
         return cluster;
     }
 
+    /// <summary>A key that the node owns while A, B and C are up.</summary>
+    public static Key KeyOwnedBy(string node) => Key.From(Enumerable.Range(0, 100).Select(i => $"k{i}")
+        .First(key => Rendezvous.Owner(key, Consensus.NodeSet.First(3).ToArray()) == NodeId.Parse(node)));
+
     /// <summary>Three serving nodes at this feature level, whose programs know no higher one.</summary>
     public static async Task<TestCluster> AtLevelAsync(int level, ReplicationTiming? timing = null)
     {

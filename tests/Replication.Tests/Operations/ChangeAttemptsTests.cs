@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Operations;
 /// <remarks>docs/internals/protocol.md, rules R68 to R70.</remarks>
 public sealed class ChangeAttemptsTests : IAsyncLifetime
 {
-    private static readonly Key K = Key.From("k");
+    private static readonly Key K = TestCluster.KeyOwnedBy("B");
 
     private readonly HeldGrains _grains = new();
     private TestCluster _cluster = null!;
@@ -42,7 +42,7 @@ public sealed class ChangeAttemptsTests : IAsyncLifetime
         Assert.Equal(1, Assert.IsType<WriteResult.Committed>(await changing).Number);
         await OthersAsync(40);
         Assert.IsType<WriteResult.NotApplied>(await ProposeAsync("B", first));
-        Assert.Equal("41", await _cluster.GetAsync("C", "k"));
+        Assert.Equal("41", await _cluster.GetAsync("C", K.Text));
     }
 
     [Theory]
@@ -56,7 +56,7 @@ public sealed class ChangeAttemptsTests : IAsyncLifetime
         await OthersAsync(later);
         await _cluster.StopAsync("B");
         Assert.Equal(applied, await changing);
-        Assert.Equal($"{21 + later}", await _cluster.GetAsync("C", "k"));
+        Assert.Equal($"{21 + later}", await _cluster.GetAsync("C", K.Text));
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed class ChangeAttemptsTests : IAsyncLifetime
         Assert.IsType<WriteResult.Committed>(await _cluster["C"].Store.ClearAsync(0, CancellationToken.None));
         _grains.Answer.SetException(new TimeoutException());
         Assert.True(Assert.IsType<WriteResult.Unknown>(await changing).IsForgotten);
-        Assert.Null(await _cluster.GetAsync("C", "k"));
+        Assert.Null(await _cluster.GetAsync("C", K.Text));
     }
 
     [Fact]
@@ -104,7 +104,7 @@ public sealed class ChangeAttemptsTests : IAsyncLifetime
         Assert.All(results, result => Assert.IsType<WriteResult.Committed>(result));
     }
 
-    /// <summary>B owns every key. Its grain keeps what it gets, and answers all calls alike.</summary>
+    /// <summary>B owns the key. Its grain keeps what it gets, and answers all calls alike.</summary>
     private sealed class HeldGrains : IKeyGrains
     {
         public Task<Proposed> StepAsync(Key key, LockStep? lockStep, long deadline) =>

@@ -17,7 +17,7 @@ namespace OrleansKv.Replication.Operations;
 /// </remarks>
 public sealed class NodeStoreTests
 {
-    private static readonly Key K = Key.From("k");
+    private static readonly Key K = TestCluster.KeyOwnedBy("B");
     private static readonly NodeId A = NodeId.Parse("A");
     private static readonly NodeId B = NodeId.Parse("B");
     private static readonly WriteResult Committed = new WriteResult.Committed(7, true);
@@ -98,7 +98,7 @@ public sealed class NodeStoreTests
         var a = cluster["A"];
         a.Store.Grains = new FakeGrains(B);
         Assert.Equal(new WriteResult.Committed(1, true), await ChangeAsync(a, Set(a)));
-        Assert.Equal("v", await cluster.GetAsync("A", "k"));
+        Assert.Equal("v", await cluster.GetAsync("A", K.Text));
     }
 
     /// <summary>Two nodes may see different silos for a moment.</summary>
@@ -134,7 +134,7 @@ public sealed class NodeStoreTests
         await grains.Changed.Task.Soon();
         await cluster.StopAsync("B");
         Assert.IsType<WriteResult.Unknown>(await changing);
-        Assert.Null(await cluster.GetAsync("A", "k"));
+        Assert.Null(await cluster.GetAsync("A", K.Text));
     }
 
     [Fact]
@@ -172,7 +172,7 @@ public sealed class NodeStoreTests
         var result = Assert.IsType<PeerReply.Written>(await written.Task).Result;
         Assert.IsType<WriteResult.NotApplied>(result);
         Assert.IsType<ReadResult.Unavailable>(Assert.IsType<PeerReply.Shown>(await shown.Task).Result);
-        Assert.Null(await cluster.GetAsync("B", "k"));
+        Assert.Null(await cluster.GetAsync("B", K.Text));
 
         static TaskCompletionSource<PeerReply> Reply() => new();
     }

@@ -42,7 +42,7 @@ public sealed class OperationTests : IDisposable
     public async Task It_takes_one_round_and_a_retry_gets_its_result_after_later_changes(string name)
     {
         var (given, change) = await ArrangeAsync(name);
-        if (given.Before is null) await _operations.ReadAsync(K, _bench.Cluster.Deadline).Soon(); // takes the term
+        if (given.Before is null) await ChangeAsync(Change.Delete(_bench.Cluster.Ids.Next())); // takes the term
         _bench.Forget();
         var result = await ChangeAsync(change);
         Assert.Equal(given.Result, OperationCase.Plain(result));
@@ -130,7 +130,7 @@ public sealed class OperationTests : IDisposable
             EntryCodec.Write(to, Stored());
             var from = new ByteReader(to.Written);
             Assert.Equal(Stored(), EntryCodec.Read(ref from));
-            Assert.True(Stored().HasTimes, "It raises the level of a replica that stores it.");
+            Assert.True(Stored().Level == FeatureLevel.Times, "It raises the level of a replica that stores it.");
         }
     }
 

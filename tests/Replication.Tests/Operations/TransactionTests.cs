@@ -90,9 +90,9 @@ public sealed class TransactionTests
         Assert.Equal(WatchKind.Put, Assert.Single(watch.All, seen => seen.Key is not null).Kind);
     }
 
-    /// <remarks>Rule R96.</remarks>
+    /// <remarks>Rule R111.</remarks>
     [Fact]
-    public async Task If_the_disks_fill_up_after_a_commit_gets_show_it_the_status_names_its_lock_and_a_delete_helps()
+    public async Task If_the_reserve_is_used_up_after_a_commit_gets_show_it_and_the_status_names_its_lock()
     {
         var timing = TestCluster.Quick with { Operation = 1000, Round = 500, Suspicion = 1000 };
         await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Transactions, timing);
@@ -107,14 +107,13 @@ public sealed class TransactionTests
             host.Status.StuckLock?.StartsWith("The key 'x' has been locked", StringComparison.Ordinal) is true));
         await Poll.UntilAsync("locks are refused", async () =>
             await RunAsync(cluster, "B", _ => []) is WriteResult.InsufficientStorage);
-        await Poll.UntilAsync("it is deleted", async () =>
-            await cluster.DeleteAsync("C", "x") is WriteResult.Committed or WriteResult.ConditionFailed);
+        SetRoom(DiskRoom.Full);
         await Poll.UntilAsync("no status names it", () =>
             cluster.Hosts.Values.All(host => host.Status.StuckLock is null));
 
         KeyUpdate[] Full(KeyUpdate[] updates)
         {
-            SetRoom(DiskRoom.Full);
+            SetRoom(DiskRoom.Exhausted);
             return updates;
         }
 

@@ -39,15 +39,6 @@ internal static class BatchMutants
                     ? same.Result with { Number = sum } : same.Result, null);
             """)),
         new("the lookup sees the batch's start", 1000,
-            new Edit(
-                typeof(Batch), "Batch", "(Entry, _remembered) = (start, remembered);",
-                "(Entry, _remembered, _start) = (start, remembered, start);"),
-            new Edit(
-                typeof(Batch), "_remembered", "private readonly int _remembered;",
-                """
-                private readonly int _remembered;
-                private readonly Entry _start;
-                """),
             new Edit(typeof(Batch), "Decide", "Entry.Find(change.Id)", "_start.Find(change.Id)")),
     ];
 }

@@ -57,7 +57,7 @@ internal static class RepeatMutants
     public static IEnumerable<Mutant> All =>
     [
         new("a repeat whose id is not found is applied", 100, new Edit(
-            typeof(Batch), "Decide", "if (change.MayBeDroppedBy(Entry))", "if (Entry.Since < 0)"))
+            typeof(Batch), "Decide", "change.MayBeDroppedBy(Entry)", "Entry.Since < 0"))
         {
             Theme = "repeats",
         },

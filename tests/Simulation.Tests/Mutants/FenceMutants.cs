@@ -28,8 +28,8 @@ internal static class FenceMutants
             Theme = "owners",
         },
         new("a change that the ids do not reach back to is repeated", 300, new Edit(
-            typeof(ChangeAttempts), "RecallAsync", "return new(null, query.Horizon);", "return new(null, default);"),
-            new Edit(typeof(ChangeAttempts), "RecallAsync", "useless < links.Length", "useless < 0"))
+            typeof(EarlierAttempts), "RecallAsync", "return new(null, query.Horizon);", "return new(null, default);"),
+            new Edit(typeof(EarlierAttempts), "RecallAsync", "useless < links.Length", "useless < 0"))
         {
             Theme = "owners",
         },
@@ -64,13 +64,13 @@ internal static class FenceMutants
             Check = typeof(UnchosenIds).FullName!,
         },
         new("a proposer keeps the ids of an entry that may not be chosen", 1, new Edit(
-            typeof(Proposer), "KeepingIds", "!_tally.Quorum.IsMet(_adopted.Holders)", "remembered < 0"))
+            typeof(Proposer), "WriteAfterPrepare", "_batch = KeepingIds(start, NextBatch(start, now));",
+            "_batch = NextBatch(start, now); DroppedIds?.Add(key, start, _batch.Entry);"))
         {
             Check = typeof(UnchosenIds).FullName!,
         },
         new("a gap in the dropped ids is skipped", 1, new Edit(
-            typeof(DroppedIds), "Recall", "known.TryGetValue(horizon.Revision, out var next)",
-            "known.TryGetValue(known.Keys.LastOrDefault(r => r <= horizon.Revision), out var next)"))
+            typeof(DroppedIds), "Recall", "|| trailer.Last < horizon.Revision", ""))
         {
             Check = typeof(MissedIds).FullName!,
         },

@@ -72,7 +72,8 @@ public sealed class MutantBuild
             .ToLookup(m => m.File, m => (m.Number, m.Text));
         var sources = Sources.All.Select(s =>
             Parse(changed.Contains(s.Key) ? Switched.Text(s.Value, changed[s.Key]) : s.Value, s.Key));
-        CSharpGeneratorDriver.Create([LogMessages(), NativeFunctions(), Expressions()], parseOptions: Parsing)
+        CSharpGeneratorDriver
+            .Create([LogMessages(), NativeFunctions(), Expressions(), Json(), Validators()], parseOptions: Parsing)
             .RunGeneratorsAndUpdateCompilation(Compilation(sources), out var whole, out _);
         using var image = new MemoryStream();
         var result = whole.Emit(image);
@@ -99,6 +100,15 @@ public sealed class MutantBuild
     /// <summary>It implements regular expressions.</summary>
     private static ISourceGenerator Expressions() => Generator(
         "System.Text.RegularExpressions.Generator", "System.Text.RegularExpressions.Generator.RegexGenerator");
+
+    /// <summary>It implements the serializers of the engine.</summary>
+    private static ISourceGenerator Json() => Generator(
+        "System.Text.Json.SourceGeneration", "System.Text.Json.SourceGeneration.JsonSourceGenerator");
+
+    /// <summary>It implements the checks of the engine's options.</summary>
+    private static ISourceGenerator Validators() => Generator(
+        "Microsoft.Extensions.Options.SourceGeneration",
+        "Microsoft.Extensions.Options.Generators.OptionsValidatorGenerator");
 
     private static ISourceGenerator Generator(string assembly, string type)
     {

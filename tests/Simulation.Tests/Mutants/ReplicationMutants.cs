@@ -18,6 +18,7 @@ internal static class ReplicationMutants
         .. FloorMutants.All,
         .. TransactionMutants.ByScenarios,
         .. ChangeMutants.All,
+        .. RetryMutants.All,
     ];
 
     private static IEnumerable<Mutant> Written =>

@@ -111,7 +111,7 @@ internal static class TransactionMutants
         Wrong("a transaction that seems outdated is never locked", "AnOutdatedTransactionOnlyReads",
             new Edit(typeof(InstantRead), "DecideAsync", "Updates.Count == 0", "Updates.Count >= 0")),
         Wrong("a repeat that seems outdated is not looked for", "AnOutdatedTransactionOnlyReads",
-            new Edit(typeof(InstantRead), "DecideAsync", "stamp.Fingerprint != 0", "stamp.Fingerprint == 0")),
+            new Edit(typeof(InstantRead), "DecideAsync", "plan.MayWrite.Count > 0", "plan.MayWrite.Count < 0")),
         Wrong("any two absences are equal", "EqualReadsProveAnInstant",
             new Edit(typeof(TransactionRules), "StateOf", "{ IsBlank: true }", "{ IsTombstone: true }")),
         Wrong("two reads are compared without their epochs", "EqualReadsProveAnInstant",
@@ -121,7 +121,7 @@ internal static class TransactionMutants
         Wrong("a repeat is not looked for under the locks", "ARepeatIsAppliedOnce",
             new Edit(typeof(TransactionRules), "Earlier", "stamp.Fingerprint == 0", "stamp.Age == 0")),
         Wrong("a repeat is applied although its id may be gone", "ARepeatIsAppliedOnce",
-            new Edit(typeof(TransactionRules), "Earlier", "stamp.MayBeDroppedBy(entry)", "false")),
+            new Edit(typeof(TransactionRules), "Earlier", "stamp.MayBeDroppedBy(entries[index])", "false")),
     ];
 
     private static Mutant Wrong(string name, string scenario, params Edit[] edits) =>

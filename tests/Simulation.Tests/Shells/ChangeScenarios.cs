@@ -305,7 +305,7 @@ internal static class ChangeScenarios
         stage.Pass(3000);
         if (stage['A'].Disk.Content.Level != FeatureLevel.First) throw new Violation(null, "the level was raised");
         stage.ChangeTo('A', "AB");
-        stage.Until("the level is 3", () => "AB".All(name => stage[name].Disk.Content.Level == 3));
+        stage.Until("the level is raised", () => "AB".All(name => stage[name].Disk.Content.Level >= 3));
         stage.Start("C");
         stage.Until("C has stored its removal", () => stage['C'].Disk.Content.Loss is not null);
         stage.Crash("ABC");

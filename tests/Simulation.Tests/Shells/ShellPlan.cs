@@ -29,14 +29,14 @@ internal sealed record ShellPlan(int Seed)
     public bool HasTimes { get; init; }
 
     /// <summary>
-    /// The nodes know feature level 3, and repeat what an owner did not answer. Unless they also have times, they raise
-    /// their levels during the run, one after the other. Otherwise they are of a release that does not.
+    /// The nodes know the latest level, and repeat what an owner did not answer. Unless they also have times, they
+    /// raise their levels during the run, one after the other. Otherwise they are of a release that does not.
     /// </summary>
     public bool HasFences { get; init; }
 
     /// <summary>The highest feature level that the nodes announce.</summary>
     public int Level =>
-        HasFences ? FeatureLevel.Fences : HasTimes || HasRanges ? FeatureLevel.Times : FeatureLevel.First;
+        HasFences ? FeatureLevel.Latest : HasTimes || HasRanges ? FeatureLevel.Times : FeatureLevel.First;
 
     /// <summary>
     /// Listings go by ranges, in both directions, and skip even one deleted key; every clear sweeps. Otherwise they are
@@ -92,6 +92,9 @@ internal sealed record ShellPlan(int Seed)
 
     /// <summary>Once, a disk is replaced by an older version of itself, or a copy of it is started as well.</summary>
     public bool GoesBackward { get; init; }
+
+    /// <summary>Otherwise the nodes are embedded ones.</summary>
+    public bool HasGrains { get; init; } = true;
 
     /// <summary>The share of changes that go to the key's activation; of those, to a second one.</summary>
     public double Routed { get; init; } = 0.4;

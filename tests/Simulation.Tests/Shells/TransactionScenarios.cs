@@ -21,28 +21,10 @@ internal static class TransactionScenarios
     }.Concat(FloorScenarios.All).ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
-    public static string? CheckTheme(int seed, string name)
-    {
-        using var processor = new Processor();
-        var script = new TransactionScript();
-        script.World.Loop.Processor = processor;
-        try
-        {
-            script.Start([.. script.World.Nodes]);
-            script.Pass(600); // the first walk of a store ends every lock that it finds
-            // A watch runs only in the assembly of the controls (see WatchRun), which also try the right code.
-            (name == nameof(ASnapshotHasACommittedWrite) ? ASnapshotHasACommittedWrite : All[name])(script);
-            return null;
-        }
-        catch (Violation broken)
-        {
-            return $"{name} ({seed}): {broken.Message}";
-        }
-        finally
-        {
-            foreach (var node in script.World.Nodes) node.Process?.Kill();
-        }
-    }
+    /// <remarks>A watch runs only in the assembly of the controls, which also try the right code.</remarks>
+    public static string? CheckTheme(int seed, string name) => Play(
+        TransactionScript.Plan with { Seed = seed },
+        name == nameof(ASnapshotHasACommittedWrite) ? ASnapshotHasACommittedWrite : All[name]);
 
     /// <summary>Starts a transaction, and runs the world until it holds its locks and is about to decide.</summary>
     /// <returns>Lets it continue, and returns what its last decision saw.</returns>
@@ -382,6 +364,7 @@ internal static class TransactionScenarios
         Expect<WriteResult>(new WriteResult.IdempotencyMismatch(), Write(s, s.A, 2, first with { Fingerprint = 8 }),
             "another");
         for (var i = 0; i < Limits.AppliedChanges; i++) s.Put(s.X, 10 + i);
-        Expect<WriteResult>(OutcomeTable.Forgotten, Write(s, s.B, 2, first with { Age = 500 }), "a late repeat");
+        var late = Write(s, s.B, 2, first with { Age = 500 });
+        Expect(change.Value, (late as WriteResult.Committed)?.Value, "the receipt of a late repeat");
     }
 }

@@ -16,23 +16,19 @@ internal sealed class TransactionScript
 
     private const int HandSlot = 63;
 
-    public TransactionScript()
+    public static readonly ShellPlan Plan = new(1)
     {
-        World = new(
-            new ShellPlan(1)
-            {
-                Keys = 3,
-                HasFences = true,
-                HasTimes = true,
-                HasRanges = true,
-                Duplicate = 0,
-                Delay = 1,
-                SyncTime = 1,
-                Timing = new(Operation: 3000, Round: 200, Ping: 50, Suspicion: Suspicion, CatchUp: 100, Grace: 60_000),
-            },
-            null);
-        World.IsCalm = true;
-    }
+        Keys = 3,
+        HasFences = true,
+        HasTimes = true,
+        HasRanges = true,
+        Duplicate = 0,
+        Delay = 1,
+        SyncTime = 1,
+        Timing = new(Operation: 3000, Round: 200, Ping: 50, Suspicion: Suspicion, CatchUp: 100, Grace: 60_000),
+    };
+
+    private TransactionScript(ShellPlan plan) => World = new(plan, null) { IsCalm = true };
 
     public ShellWorld World { get; }
 
@@ -45,6 +41,29 @@ internal sealed class TransactionScript
     public Key X => World.Keys[0];
 
     public Key Y => World.Keys[1];
+
+    /// <returns>Null if the scenario ends as it must.</returns>
+    public static string? Play(ShellPlan plan, Action<TransactionScript> scenario)
+    {
+        using var processor = new Processor();
+        var script = new TransactionScript(plan);
+        script.World.Loop.Processor = processor;
+        try
+        {
+            script.Start([.. script.World.Nodes]);
+            script.Pass(600); // the first walk of a store ends every lock that it finds
+            scenario(script);
+            return null;
+        }
+        catch (Violation broken)
+        {
+            return $"{scenario.Method.Name} ({plan.Seed}): {broken.Message}";
+        }
+        finally
+        {
+            foreach (var node in script.World.Nodes) node.Process?.Kill();
+        }
+    }
 
     public static void Expect<T>(T expected, T actual, string what)
     {

@@ -1,0 +1,36 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Guesses from this node's replica whether any other node uses a key (rule R110). The state of a grain has one writer,
+/// which saves a hop by proposing its changes itself. A wrong guess costs time only.
+/// </summary>
+internal sealed class SoleWriters(Replica replica)
+{
+    /// <summary>Changes in a row after which this node takes a key back from its owner.</summary>
+    private const int Streak = 4;
+
+    /// <summary>A direct-mapped cache of this node's last changes of keys that another node proposes.</summary>
+    private readonly LastChange?[] _last = new LastChange?[Limits.ActiveKeys];
+
+    /// <summary>Called once for each change.</summary>
+    public bool IsAlone(Key key, OperationId id)
+    {
+        if (!replica.TryReadRow(key, out var row) || row?.Entry?.Lock is not null) return false;
+        if (row?.Entry is not { } entry || row.Promised.Node == replica.Node) return true;
+        ref var slot = ref _last[Rendezvous.Weight(key, replica.Node) % (ulong)_last.Length];
+        var last = slot is { } known && known.Key == key ? known : null;
+        // Every lock takes a ballot, and every other change a revision.
+        var wasAlone = row.Accepted == last?.Accepted.Next() && entry.Revision == last.Revision + 1
+            && entry.Find(last.Id) is not null;
+        var inARow = wasAlone ? last!.InARow + 1 : 0;
+        slot = new(key, id, row.Accepted, entry.Revision, inARow);
+        // At the first meeting, the other node is taken for the former writer.
+        return last is null || inARow >= Streak;
+    }
+
+    /// <summary>With the ballot and the revision that the key had before it.</summary>
+    private sealed record LastChange(Key Key, OperationId Id, Ballot Accepted, long Revision, int InARow);
+}

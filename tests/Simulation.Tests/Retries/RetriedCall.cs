@@ -1,0 +1,94 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using OrleansKv.Engine;
+using OrleansKv.Replication;
+
+namespace OrleansKv.Simulation.Retries;
+
+/// <summary>One call with an idempotency key, whose attempts go through the engines of any nodes.</summary>
+internal sealed class RetriedCall
+{
+    public const string Forgotten = "forgotten";
+    public const string Full = "full";
+    public const string Unknown = "unknown";
+    public const string Refused = "refused";
+
+    public static readonly Key Counter = Key.From("k0");
+    public static readonly Key Debit = Key.From("k1");
+    public static readonly Key Queue = Key.From("jobs/");
+
+    private static readonly Caller Anyone = new(Grant.Everything("a client"), DoorRules.Default);
+    private static readonly ConditionalWeakTable<ReplicaHost, Door> Doors = [];
+
+    private readonly Send _send;
+
+    private RetriedCall(string name, Send send) => (Name, _send) = (name, send);
+
+    private delegate Task<string> Send(Door door, Idempotency id, CancellationToken hangUp);
+
+    /// <summary>Its idempotency key.</summary>
+    public string Name { get; }
+
+    public static bool IsDone(string answer) => answer.StartsWith("done", StringComparison.Ordinal);
+
+    public static RetriedCall Increment(string name) => Of(name, Counter, Change.Increment(default, 1));
+
+    public static RetriedCall Of(string name, Key key, Change change) => new(name, async (door, id, hangUp) =>
+        TextOf((await door.Engine.ChangeAsync(Anyone, key, id.Identify(key, change), hangUp)).Value));
+
+    /// <summary>Moves 1 from <see cref="Debit"/> to <see cref="Counter"/>.</summary>
+    public static RetriedCall Transfer(string name) =>
+        Of(name, new([], [new(Debit, Change.Increment(default, -1)), new(Counter, Change.Increment(default, 1))], []));
+
+    public static RetriedCall Of(string name, TransactionRequest request) => new(name, async (door, id, hangUp) =>
+        (await door.Engine.TransactAsync(Anyone, request with { Idempotency = id }, _ => 0, hangUp)).Value is var ended
+        && ended?.Result is WriteResult.Committed
+            ? $"done {string.Join(", ", ended.Results.Select(result => TextOf(result.Written)))}"
+            : TextOf(ended?.Result));
+
+    /// <summary>Pushes its name.</summary>
+    public static RetriedCall Push(string name) => new(name, async (door, id, _) => TextOf((await door.Sequences
+        .PushAsync(Anyone, Queue, id.Identify(Queue, Change.Set(default, Value.FromText(name))))).Value));
+
+    public static RetriedCall Take(string name) => new(name, async (door, id, hangUp) =>
+        await door.Engine.TakeAsync(Anyone, new(Queue.Text, null, 1), id, _ => 0, hangUp) switch
+        {
+            { Refusal: not null } => Refused,
+            { Value: null } => "done",
+            { Value: (WriteResult.Committed, { } job) } => $"done {TextOf(job.Entry.Value)}",
+            { Value.Outcome: var other } => TextOf(other),
+        });
+
+    public static string TextOf(Value? value) => value is null ? "" : Encoding.UTF8.GetString(value.Bytes.Span);
+
+    /// <param name="age">Milliseconds since the first attempt was sent; 0: this is the first.</param>
+    /// <returns>"done" and what it has done, or one of the constants.</returns>
+    public async Task<string> SendAsync(ReplicaHost host, long age, CancellationToken hangUp = default)
+    {
+        try
+        {
+            return await _send(Doors.GetValue(host, Door.Of), new(Name, TimeSpan.FromMilliseconds(age)), hangUp);
+        }
+        catch (OperationCanceledException) when (hangUp.IsCancellationRequested)
+        {
+            return Unknown;
+        }
+    }
+
+    private static string TextOf(WriteResult? result) => result switch
+    {
+        WriteResult.Committed done => $"done {done.Number}{TextOf(done.Value)} at {done.Revision}",
+        WriteResult.Unknown { IsForgotten: var isForgotten } => isForgotten ? Forgotten : Unknown,
+        WriteResult.InsufficientStorage => Full,
+        _ => Refused,
+    };
+
+    private sealed record Door(StoreEngine Engine, SequenceWriter Sequences)
+    {
+        public static Door Of(ReplicaHost host)
+        {
+            var engine = new StoreEngine(host.Store, host.Watches, host.Ids, new(), host.Cluster.StoreTime);
+            return new(engine, new(engine));
+        }
+    }
+}
