@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Http;
 using OrleansKv.Cli.Backups;
 using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Tests.Support;
@@ -44,6 +45,23 @@ public sealed class RestoresBesideClients : IAsyncLifetime
         foreach (var (key, _) in await _to.ListAsync()) await _to.RunAsync("del", key.Text);
         await _to.RunAsync("restore", File);
         Assert.Equal(4, (await _to.ListAsync()).Count);
+    }
+
+    [Fact]
+    public async Task The_floor_is_raised_up_to_the_last_page()
+    {
+        await SaveAsync([]);
+        var cursors = new List<string>();
+        _to.Fault = async context =>
+        {
+            if (context.Request.Path != "/_/floor") return false;
+            cursors.Add($"{context.Request.Query["cursor"]}");
+            if (cursors.Count > 1) return false;
+            await context.Response.WriteAsJsonAsync(new { cursor = "k %+&ü" });
+            return true;
+        };
+        await _to.RunAsync("restore", File);
+        Assert.Equal(["", "k %+&ü"], cursors);
     }
 
     [Fact]

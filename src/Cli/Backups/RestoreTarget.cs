@@ -40,7 +40,7 @@ internal sealed class RestoreTarget(Terminal terminal, StoreClient client, Serve
             }
             if (!reply.Succeeded) throw StoreClient.FailureOf(reply);
             using var answer = JsonDocument.Parse(reply.Body);
-            if (KeyListing.CursorOf(answer.RootElement) is not { } next) return null;
+            if (answer.RootElement.GetProperty("cursor").GetString() is not { } next) return null;
             cursor = next;
         }
         return "nodes before 0.5 can do that only by a clear";
