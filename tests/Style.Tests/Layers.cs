@@ -78,7 +78,7 @@ public partial class Layers
         select $"{file}: {word.Value}");
 
     [Fact]
-    public void No_test_sleeps() => Offenders.None(
+    public void No_test_calls_sleep_or_delay() => Offenders.None(
         from file in Sources.Under("tests")
         where file.Path != Path.Combine("tests", "Style.Tests", "Layers.cs")
         from Match word in Sleep().Matches(Code(file))

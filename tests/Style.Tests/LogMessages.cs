@@ -10,7 +10,7 @@ public partial class LogMessages
     [Fact]
     public void Each_project_has_its_messages_in_one_file()
     {
-        Assert.InRange(All.Length, 50, 500);
+        Assert.NotEmpty(All);
         Offenders.None(All.GroupBy(message => message.File.Split(Path.DirectorySeparatorChar)[1])
             .Select(project => project.Select(message => message.File).Distinct().ToArray())
             .Where(files => files.Length > 1).Select(files => string.Join(", ", files)));

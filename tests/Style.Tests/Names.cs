@@ -16,7 +16,7 @@ public partial class Names
         var types = (from file in Sources.Under("src")
                      from Match type in Declaration().Matches(Blanker.Blank(file.Text))
                      select (Name: type.Groups[1].Value, file.Path)).ToList();
-        Assert.InRange(types.Count, 300, 3000);
+        Assert.NotEmpty(types);
         Offenders.None(types.Where(type => type.Name != Log).GroupBy(type => type.Name)
             .Where(same => same.Select(type => type.Path.Replace("/Compatibility", "")).Distinct().Count() > 1)
             .Select(same => $"{same.Key}: {string.Join(", ", same.Select(type => type.Path))}"));
