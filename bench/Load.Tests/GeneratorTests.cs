@@ -26,7 +26,7 @@ public class GeneratorTests
     public async Task An_error_is_counted_and_is_no_success()
     {
         var generator = new Generator(new([Nobody()], Protocol.Plain), Workload.Puts(10));
-        var result = await generator.ClosedAsync(clients: 1, TimeSpan.FromMilliseconds(50));
+        var result = await generator.OpenAsync(clients: 1, rate: 100, TimeSpan.FromMilliseconds(50));
         Assert.Equal(0, result.Latencies.Count);
         Assert.True(result.Errors > 0);
     }

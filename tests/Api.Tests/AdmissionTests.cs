@@ -5,7 +5,7 @@ namespace OrleansKv.Api.Tests;
 /// <summary>What an overloaded node does.</summary>
 public sealed class AdmissionTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Patience = Poll.Patience;
 
     private readonly ManualClock _clock = new();
     private readonly ScriptedStore _store = new();

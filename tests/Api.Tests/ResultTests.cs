@@ -109,10 +109,10 @@ public sealed class ResultTests : ApiTest
         _store.Hanging = new();
         using var patience = new CancellationTokenSource();
         var read = Node.SendAsync("GET", "/k", null, patience.Token);
-        await _store.Hanging.Begun.WaitAsync(TimeSpan.FromSeconds(10));
+        await _store.Hanging.Begun.Soon();
         await patience.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => read);
-        await _store.Hanging.Cancelled.WaitAsync(TimeSpan.FromSeconds(10));
+        await _store.Hanging.Cancelled.Soon();
         Assert.Empty(Node.Log.Errors);
     }
 

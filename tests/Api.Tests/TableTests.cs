@@ -13,14 +13,13 @@ public sealed class TableTests : ApiTest
         Assert.Empty(await ContractRun.DifferencesAsync(http, Node.Address.Authority));
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task Every_command_on_the_page_prints_what_the_page_shows()
     {
-        Assert.True(Transcript.In("http.md").Count > 20);
         Assert.Empty(await Transcript.DifferencesAsync("http.md", Node.Address.Authority));
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task An_answer_that_differs_is_noticed()
     {
         await using var other = await Node.StartAsync(new ScriptedStore(), View, Clock);

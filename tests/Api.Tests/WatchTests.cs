@@ -5,7 +5,7 @@ namespace OrleansKv.Api.Tests;
 
 public sealed class WatchTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Patience = Poll.Patience;
 
     private readonly ScriptedWatch _watch = new();
     private Node _node = null!;

@@ -69,7 +69,7 @@ public class Backups
             await FakeApi.ProblemAsync(context, 503, "no majority");
             return true;
         };
-        Assert.Equal(4, await cluster.Terminal().RunAsync("backup", file, "--force", "--timeout", "0.2"));
+        Assert.Equal(4, await cluster.Terminal().RetryAsync("backup", file, "--force", "--timeout", "0.2"));
         isInterrupted = true;
         Assert.Equal(130, await terminal.RunAsync("backup", file, "--force"));
         Assert.Equal(old, await File.ReadAllBytesAsync(file));
@@ -87,7 +87,7 @@ public class Backups
             return true;
         };
         var terminal = cluster.Terminal();
-        Assert.Equal(4, await terminal.RunAsync("backup", cluster.PathOf("backup"), "--timeout", "3"));
+        Assert.Equal(4, await terminal.RetryAsync("backup", cluster.PathOf("backup"), "--timeout", "3"));
         Assert.Contains("not from an OrleansKv node", terminal.Error.ToString(), StringComparison.Ordinal);
         Assert.False(File.Exists(cluster.PathOf("backup")));
     }
@@ -172,14 +172,17 @@ public class Backups
         isFailing = true;
         Assert.Matches("does not cover deleted keys .*catching up", await SaidAsync("--timeout", "1"));
 
-        async Task<string> SaidAsync(params string[] more) =>
-            $"{(await cluster.RunAsync(["backup", "-", "--application", "shop", .. more])).Error}";
+        async Task<string> SaidAsync(params string[] more)
+        {
+            var terminal = cluster.Terminal();
+            Assert.Equal(0, await terminal.RetryAsync(["backup", "-", "--application", "shop", .. more]));
+            return $"{terminal.Error}";
+        }
     }
 
-    [Fact]
+    [UnixFact, System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
     public async Task Only_the_owner_may_read_a_backup()
     {
-        if (OperatingSystem.IsWindows()) return;
         await using var cluster = await StoreCluster.StartAsync();
         await cluster.RunAsync("backup", cluster.PathOf("backup"));
         Assert.Equal(

@@ -69,7 +69,7 @@ public class BulkRuns
         if (!OperatingSystem.IsWindows())
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
         cluster.A.FailFirst(int.MaxValue, Retries.Busy);
-        Assert.Equal(4, await cluster.Terminal().RunAsync("export", file, "--timeout", "0.2"));
+        Assert.Equal(4, await cluster.Terminal().RetryAsync("export", file, "--timeout", "0.2"));
         Assert.Equal([file], Directory.GetFiles(Path.GetDirectoryName(file)!, "out*"));
     }
 
@@ -85,10 +85,9 @@ public class BulkRuns
     }
 
     /// <summary>As of &lt;(zcat file.gz) in a shell.</summary>
-    [Fact]
+    [LinuxFact]
     public async Task A_pipe_is_imported_like_standard_input()
     {
-        if (!OperatingSystem.IsLinux()) return;
         await using var cluster = await FakeCluster.StartAsync();
         using var pipe = new AnonymousPipeServerStream(PipeDirection.Out);
         await pipe.WriteAsync("{\"key\":\"a\",\"value\":1}\n"u8.ToArray());
@@ -222,7 +221,7 @@ public class BulkRuns
             return true;
         };
         var terminal = cluster.Terminal();
-        Assert.Equal(ExitCode.Unknown, await terminal.RunAsync("import", file, "--timeout", "0.5").Soon());
+        Assert.Equal(ExitCode.Unknown, await terminal.RetryAsync("import", file, "--timeout", "0.5").Soon());
         Assert.Contains(
             "sent a response that is not from an OrleansKv node", $"{terminal.Error}", StringComparison.Ordinal);
         Assert.InRange(FakeCluster.SavedLines(file), 0, 100);
@@ -252,7 +251,7 @@ public class BulkRuns
         await File.WriteAllTextAsync(file, "{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\",\"value\":1}\n");
         (Checkpoint.Start(file, new("c", 1)) with { Done = new(1, 1, 0) }).Save(file);
         await cluster.A.GoDownAsync();
-        Assert.Equal(4, await cluster.Terminal().RunAsync("import", file, "--timeout", "1.5"));
+        Assert.Equal(4, await cluster.Terminal().RetryAsync("import", file, "--timeout", "1.5"));
         Assert.Equal(1, FakeCluster.SavedLines(file));
     }
 
@@ -263,7 +262,7 @@ public class BulkRuns
         var file = cluster.PathOf("in");
         await File.WriteAllTextAsync(file, "{\"key\":\"a\",\"value\":1}\n");
         cluster.A.FailFirst(int.MaxValue, Retries.Busy);
-        Assert.Equal(4, await cluster.Terminal().RunAsync("import", file, "--timeout", "1.5"));
+        Assert.Equal(4, await cluster.Terminal().RetryAsync("import", file, "--timeout", "1.5"));
         Assert.False(File.Exists(file + ".kv-failed"));
         Assert.Equal(0, FakeCluster.SavedLines(file));
     }

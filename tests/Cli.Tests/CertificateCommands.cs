@@ -50,10 +50,9 @@ public sealed class CertificateCommands : IDisposable
         Assert.Contains("cluster.json has 'kv1:3000' among its nodes", await RefusedAsync("create"));
     }
 
-    [Fact]
+    [UnixFact, System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
     public async Task Only_their_owner_can_read_the_files()
     {
-        if (OperatingSystem.IsWindows()) return;
         const UnixFileMode file = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         await OkAsync("create");
         Assert.Equal(file | UnixFileMode.UserExecute, File.GetUnixFileMode(Folder));

@@ -29,7 +29,7 @@ public class CopyTargets
     }
 
     /// <summary>Server A refuses, so there is a message before the data as well as one after it.</summary>
-    [Theory]
+    [UnixTheory]
     [InlineData("backup - > f 2>&1")]
     [InlineData("backup /dev/stderr --json 2> f")]
     [InlineData("backup /dev/fd/3 --json 3>&1 2>&1 | cat > f")]
@@ -38,7 +38,6 @@ public class CopyTargets
     [InlineData("get k --raw > f 2>&1")]
     public async Task No_message_enters_the_data(string command)
     {
-        if (OperatingSystem.IsWindows()) return;
         await using var cluster = await StoreCluster.StartAsync(2);
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var requests = 0;
@@ -56,10 +55,9 @@ public class CopyTargets
         else Assert.Equal(command[0] == 'g' ? "1" : "{\"key\":\"k\",\"value\":1}\n", await File.ReadAllTextAsync(file));
     }
 
-    [Fact]
+    [UnixFact]
     public async Task A_value_that_a_script_saves_to_standard_output_is_not_followed_by_its_size()
     {
-        if (OperatingSystem.IsWindows()) return;
         await using var cluster = await FakeCluster.StartAsync();
         cluster.Store.Put("k", "1"u8.ToArray(), "text/plain");
         using var kv = Pipes.Start(cluster, "echo 'GET k > /dev/stdout' | \"$0\" \"$1\" --server A > f; cat f");
@@ -96,7 +94,7 @@ public class CopyTargets
             return true;
         };
         var terminal = cluster.Terminal();
-        Assert.Equal(4, await terminal.RunAsync("backup", "-", "--timeout", "0.2"));
+        Assert.Equal(4, await terminal.RetryAsync("backup", "-", "--timeout", "0.2"));
         Assert.Empty(terminal.Bytes);
     }
 
@@ -127,12 +125,11 @@ public class CopyTargets
         Assert.Single(await cluster.ListAsync());
     }
 
-    [Theory]
+    [UnixTheory]
     [InlineData("backup")]
     [InlineData("export")]
     public async Task A_named_pipe_is_written_and_stays(string command)
     {
-        if (OperatingSystem.IsWindows()) return;
         await using var cluster = await StoreCluster.StartAsync();
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var (pipe, whole) = (cluster.PathOf("pipe"), new MemoryStream());
@@ -151,12 +148,11 @@ public class CopyTargets
         Assert.Equal(0, await back.RunAsync(reads));
     }
 
-    [Theory]
+    [LinuxTheory]
     [InlineData("backup")]
     [InlineData("export")]
     public async Task A_full_device_is_not_a_success(string command)
     {
-        if (!File.Exists("/dev/full")) return; // Linux only
         await using var cluster = await StoreCluster.StartAsync();
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var terminal = cluster.Terminal();
@@ -164,7 +160,7 @@ public class CopyTargets
         Assert.Contains("No space left", $"{terminal.Error}", StringComparison.Ordinal);
     }
 
-    [Theory]
+    [UnixTheory]
     [InlineData("backup", "no/folder/file", "There is no folder")]
     [InlineData("export", "no/folder/file", "There is no folder")]
     [InlineData("backup", "/dev/no-such-device", "There is no device")]
@@ -175,18 +171,16 @@ public class CopyTargets
     public async Task A_target_that_cannot_be_written_is_refused_before_anything_is_read(
         string command, string file, string why)
     {
-        if (OperatingSystem.IsWindows()) return;
         var terminal = new FakeTerminal();
         Assert.Equal(1, await terminal.RunAsync(command, file, "--server", "127.0.0.1:9"));
         Assert.Contains(why, $"{terminal.Error}", StringComparison.Ordinal);
     }
 
-    [Theory]
+    [UnixTheory]
     [InlineData("backup", "--force")]
     [InlineData("export", "--json")]
     public async Task A_link_stays_a_link_and_the_file_that_it_names_is_replaced(string command, string option)
     {
-        if (OperatingSystem.IsWindows()) return;
         await using var cluster = await StoreCluster.StartAsync();
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var folder = Directory.CreateDirectory(cluster.PathOf("copies")).FullName;
@@ -203,7 +197,7 @@ public class CopyTargets
     }
 
     /// <summary>As in a container: a mounted file cannot be renamed, and its folder may be read-only.</summary>
-    [Theory]
+    [NamespaceTheory, Tier(2)]
     [InlineData("backup old --force", "mount --bind old old")]
     [InlineData("export old", "mount --bind old old")]
     [InlineData("export old",
@@ -215,14 +209,25 @@ public class CopyTargets
         var old = cluster.PathOf("old");
         await File.WriteAllTextAsync(old, new string('x', 10_000));
         var script = $"{mounts} && exec \"$0\" \"$1\" {command}";
-        using var kv = Pipes.Start(
-            Path.GetDirectoryName(old)!,
-            $"unshare -rm true 2> /dev/null || exit 99; exec unshare -rm sh -c '{script}' \"$0\" \"$1\"");
+        using var kv = Pipes.Start(Path.GetDirectoryName(old)!, $"exec unshare -rm sh -c '{script}' \"$0\" \"$1\"");
         var errors = await kv.StandardError.ReadToEndAsync();
         await kv.WaitForExitAsync();
-        if (kv.ExitCode == 99) return; // no user namespaces here
         Assert.True(kv.ExitCode == 0, errors);
         Assert.DoesNotContain("xxx", await File.ReadAllTextAsync(old), StringComparison.Ordinal);
         Assert.Equal([old], Directory.GetFiles(Path.GetDirectoryName(old)!, "old*"));
+    }
+}
+
+public sealed class NamespaceTheoryAttribute : TheoryAttribute
+{
+    private static readonly bool IsPossible = OperatingSystem.IsLinux() && Try();
+
+    public NamespaceTheoryAttribute() => Skip = IsPossible ? null : "This user cannot create a mount namespace.";
+
+    private static bool Try()
+    {
+        using var probe = Process.Start("sh", ["-c", "unshare -rm true 2> /dev/null"]);
+        probe.WaitForExit();
+        return probe.ExitCode == 0;
     }
 }

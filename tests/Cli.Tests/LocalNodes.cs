@@ -80,7 +80,8 @@ public sealed class LocalNodes : IAsyncLifetime
             StopTimeout = TimeSpan.FromMilliseconds(300),
         };
         Assert.Equal(Stopped.Killed, await cluster.StopAsync("A", CancellationToken.None));
-        Assert.Equal(Stopped.Cleanly, await cluster.StopAsync("B", CancellationToken.None));
+        using var patient = new LocalCluster(home, home.Cluster(), TimeProvider.System) { StopTimeout = Poll.Patience };
+        Assert.Equal(Stopped.Cleanly, await patient.StopAsync("B", CancellationToken.None));
         Assert.Null(cluster.Pid("A"));
     }
 
@@ -230,7 +231,7 @@ public sealed class LocalNodes : IAsyncLifetime
         Assert.Equal(before, Pids());
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task A_rolling_restart_ends_at_a_node_that_does_not_come_back()
     {
         await RunAsync(0, "up", "--detach", "--ports", Text(_port));
@@ -245,7 +246,7 @@ public sealed class LocalNodes : IAsyncLifetime
         Assert.Equal(before[2], Pids()[2]);
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task A_restart_without_rolling_stops_all_nodes_and_starts_them()
     {
         await RunAsync(0, "up", "--detach", "--ports", Text(_port));
@@ -256,7 +257,7 @@ public sealed class LocalNodes : IAsyncLifetime
         Assert.All(before.Zip(Pids()), pids => Assert.True(pids.Second is not null && pids.First != pids.Second));
     }
 
-    [Theory]
+    [Theory, Tier(2)]
     [InlineData("restart")]
     [InlineData("restart", "--json")]
     [InlineData("restart", "--rolling")]

@@ -5,6 +5,7 @@ using OrleansKv.TestKit.Processes;
 namespace OrleansKv.Cli.Tests;
 
 /// <summary>A command under kv lock sees what it sees under env. docs/locks.md, Command line.</summary>
+[Tier(2)]
 public class LockWrapping
 {
     /// <summary>A caller with bytes that are not UTF-8, and with no default left as it is.</summary>
@@ -25,19 +26,17 @@ public class LockWrapping
 
     private const string Arguments = "<pM-dss cafM-i><><--><--json><@x>";
 
-    [Fact]
+    [LinuxFact]
     public async Task The_command_has_the_bytes_limits_signals_and_files_of_the_caller()
     {
-        if (!OperatingSystem.IsLinux()) return;
         await using var cluster = await StoreCluster.StartAsync();
         Assert.Equal(Arguments, await OutputAsync(cluster, Caller + "compare \"$@\""));
     }
 
     /// <summary>The real script, with a dotnet that builds nothing and runs the program under test.</summary>
-    [Fact]
+    [LinuxFact]
     public async Task The_script_leaves_no_trace_in_the_command()
     {
-        if (!OperatingSystem.IsLinux()) return;
         await using var cluster = await StoreCluster.StartAsync();
         var script = $$"""
             mkdir -p clone/src/Cli tools; cp '{{Repository.Root}}/kv' clone
@@ -58,10 +57,9 @@ public class LockWrapping
         Assert.Equal(Arguments, await OutputAsync(cluster, script));
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_signal_that_is_no_stop_reaches_the_command_and_not_its_children()
     {
-        if (!OperatingSystem.IsLinux()) return;
         await using var cluster = await StoreCluster.StartAsync();
         string[] signals = ["HUP", "USR1", "USR2", "ALRM", "WINCH", "40"];
         await File.WriteAllTextAsync(cluster.PathOf("service"), $$"""
@@ -85,10 +83,9 @@ public class LockWrapping
         }
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_stop_also_reaches_the_child_for_which_a_script_waits()
     {
-        if (!OperatingSystem.IsLinux()) return;
         await using var cluster = await StoreCluster.StartAsync();
         await File.WriteAllTextAsync(cluster.PathOf("job"), """
             trap 'echo cleaned up; exit 7' TERM
@@ -98,10 +95,9 @@ public class LockWrapping
     }
 
     /// <summary>The output ends only when the child, which has it too, has ended.</summary>
-    [Fact]
+    [LinuxFact]
     public async Task A_command_that_a_signal_ends_leaves_no_child_without_the_lock()
     {
-        if (!OperatingSystem.IsLinux()) return;
         await using var cluster = await StoreCluster.StartAsync();
         const string Script = "\"$@\" lock job -- sh -c 'sleep 600 & kill -USR1 $PPID; wait'; echo $?";
         Assert.Equal("138\n", await OutputAsync(cluster, Script));

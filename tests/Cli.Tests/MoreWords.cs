@@ -71,7 +71,7 @@ public class MoreWords
             return true;
         };
         var get = cluster.Terminal();
-        Assert.Equal(ExitCode.Unavailable, await get.RunAsync("mget", "a", "b", "--timeout", "0.5"));
+        Assert.Equal(ExitCode.Unavailable, await get.RetryAsync("mget", "a", "b", "--timeout", "0.5"));
         Assert.Contains("it sent a response that is not from an OrleansKv node", get.Error.ToString());
         var set = cluster.Terminal();
         Assert.Equal(ExitCode.Unknown, await set.RunAsync("mset", "a", "1", "b", "2"));

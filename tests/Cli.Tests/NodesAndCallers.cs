@@ -7,6 +7,7 @@ namespace OrleansKv.Cli.Tests;
 
 /// <summary>What nodes have of the process and the terminal that started them.</summary>
 /// <remarks>docs/cli.md, Nodes on this machine.</remarks>
+[Tier(2)]
 public sealed class NodesAndCallers : IAsyncLifetime
 {
     private readonly TempFolder _folder = new();

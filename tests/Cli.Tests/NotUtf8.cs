@@ -46,10 +46,9 @@ public class NotUtf8
         Assert.Contains("b\uFFFD", cluster.Store.Entries.Keys);
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task Two_keys_in_Latin_1_do_not_become_one()
     {
-        if (!File.Exists("/proc/self/cmdline")) return; // Linux only
         await using var cluster = await FakeCluster.StartAsync();
         using var kv = Pipes.Start(
             cluster, "\"$0\" \"$1\" set \"$(printf 'caf\\351')\" 1; \"$0\" \"$1\" set \"$(printf 'caf\\350')\" 2; "

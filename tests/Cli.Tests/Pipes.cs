@@ -29,13 +29,12 @@ public class Pipes
         Assert.Equal("1\n21\n", await kv.StandardOutput.ReadToEndAsync());
     }
 
-    [Theory]
+    [LinuxTheory]
     [InlineData("watch")]
     [InlineData("get a")]
     [InlineData("get a --raw")]
     public async Task An_output_that_cannot_be_written_is_an_error_and_not_a_lost_server(string command)
     {
-        if (!File.Exists("/dev/full")) return; // Linux only
         await using var cluster = await FakeCluster.StartAsync();
         cluster.Store.Put("a", "1"u8.ToArray(), "text/plain");
         using var kv = Start(cluster, $"exec \"$0\" \"$1\" {command} > /dev/full");
@@ -45,7 +44,7 @@ public class Pipes
     }
 
     /// <summary>A file or a connection of the command then has the number of the output.</summary>
-    [Theory]
+    [UnixTheory]
     [InlineData("set k 1 >&-", 0, 1)]
     [InlineData("set k 1 >&- 2>&-", 0, 1)]
     [InlineData("import in 2>&-", 0, 1)]
@@ -54,7 +53,6 @@ public class Pipes
     [InlineData("backup - >&-", 1, 0)]
     public async Task A_closed_output_fails_only_where_a_copy_was_asked_for(string command, int code, int stored)
     {
-        if (OperatingSystem.IsWindows()) return;
         await using var cluster = await FakeCluster.StartAsync();
         await File.WriteAllTextAsync(cluster.PathOf("in"), "{\"key\":\"k\",\"value\":1}\n");
         using var kv = Start(cluster, $"\"$0\" \"$1\" {command}");

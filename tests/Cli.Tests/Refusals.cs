@@ -126,7 +126,7 @@ public class Refusals
     private static async Task<string> ErrorsAsync(FakeCluster cluster, params string[] command)
     {
         var terminal = cluster.Terminal();
-        Assert.Equal(4, await terminal.RunAsync(command));
+        Assert.Equal(4, await terminal.RetryAsync(command));
         return terminal.Error.ToString();
     }
 }

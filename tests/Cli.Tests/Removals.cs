@@ -24,14 +24,13 @@ public class Removals
         Assert.Empty(await cluster.ListAsync());
     }
 
-    [Theory]
+    [LinuxTheory]
     [InlineData("\"$0\" \"$1\" take jobs/ >/dev/full", 6)]
     [InlineData("\"$0\" \"$1\" getdel jobs/1 --raw >&-", 1)]
     [InlineData("\"$0\" \"$1\" take jobs/ >&-", 0)]
     [InlineData("echo GETDEL jobs/1 | \"$0\" \"$1\" 1<cluster.json", 6)]
     public async Task A_value_that_cannot_be_printed_can_be_imported_from_the_errors(string script, int code)
     {
-        if (!File.Exists("/dev/full")) return; // Linux only
         await using var cluster = await StoreCluster.StartAsync();
         await cluster.SetAsync("jobs/1", Binary);
         using var kv = Pipes.Start(cluster.PathOf(""), script);

@@ -30,7 +30,7 @@ public class Retries
         await using var cluster = await FakeCluster.StartAsync();
         cluster.A.FailFirst(int.MaxValue, Busy);
         var terminal = cluster.Terminal();
-        Assert.Equal(4, await terminal.RunAsync("set", "k", "v", "--timeout", "1.5"));
+        Assert.Equal(4, await terminal.RetryAsync("set", "k", "v", "--timeout", "1.5"));
         Assert.Contains("no majority", terminal.Error.ToString(), StringComparison.Ordinal);
     }
 
@@ -74,7 +74,7 @@ public class Retries
     {
         await using var cluster = await FakeCluster.StartAsync();
         cluster.A.FailFirst(int.MaxValue, c => cluster.A.Requests.Count == 1 ? Abort(c) : Busy(c));
-        Assert.Equal(5, await cluster.Terminal().RunAsync("set", "k", "v", "--timeout", "1.5"));
+        Assert.Equal(5, await cluster.Terminal().RetryAsync("set", "k", "v", "--timeout", "1.5"));
     }
 
     [Fact]
@@ -144,7 +144,7 @@ public class Retries
         await using var cluster = await FakeCluster.StartAsync(2);
         await cluster.A.GoDownAsync();
         Assert.Equal(
-            4, await cluster.Terminal().RunAsync("set", "k", "v", "--server", "A", "--timeout", "1.5"));
+            4, await cluster.Terminal().RetryAsync("set", "k", "v", "--server", "A", "--timeout", "1.5"));
         Assert.Empty(cluster.B.Requests);
     }
 

@@ -4,6 +4,7 @@ using OrleansKv.Cli.Tests.Support;
 namespace OrleansKv.Cli.Tests;
 
 /// <summary>The script of 'kv completion bash', in a real bash.</summary>
+[Tier(2)]
 public sealed class ShellCompletion : IDisposable
 {
     /// <summary>As readline calls the function: with the line, the position and the words.</summary>

@@ -38,7 +38,7 @@ public class Strangers
         await using var cluster = await FakeCluster.StartAsync();
         cluster.A.FailFirst(int.MaxValue, context => SendAsync(context, 200));
         var terminal = cluster.Terminal();
-        Assert.Equal(code, await terminal.RunAsync([.. words, "--timeout", "3"]));
+        Assert.Equal(code, await terminal.RetryAsync([.. words, "--timeout", "0.5"]));
         Assert.Contains("answered 200 with the page 'Sign in'", terminal.Error.ToString());
         Assert.Equal("", terminal.Out.ToString());
     }

@@ -163,8 +163,12 @@ public sealed class FaultTests
     {
         await using var cluster = await KvCluster.StartAsync(2);
         cluster.A.Fault = Faults.Hang;
-        var client = cluster.Client(o => o.Retry.AttemptTimeout = TimeSpan.FromSeconds(1));
-        Assert.Equal(1, await client.IncrementAsync("n"));
+        var time = new ScriptedTime();
+        var client = cluster.Client(o => o.Retry.AttemptTimeout = TimeSpan.FromSeconds(1), time: time);
+        var first = client.IncrementAsync("n");
+        await Poll.UntilAsync("A has the request", () => cluster.A.Requests.Count == 1);
+        time.AdvanceToNextTimer();
+        Assert.Equal(1, await first.Soon());
         Assert.Equal(2, await client.IncrementAsync("n"));
         Assert.Single(cluster.A.Requests);
     }
@@ -196,7 +200,7 @@ public sealed class FaultTests
     {
         await using var cluster = await KvCluster.StartAsync();
         await cluster.A.GoDownAsync();
-        var client = cluster.Client(o => o.Retry.Deadline = TimeSpan.FromMilliseconds(300));
+        var client = cluster.Client(o => o.Retry.Deadline = TimeSpan.FromMilliseconds(300), time: new PatientTime());
         var e = await Assert.ThrowsAsync<StoreUnavailableException>(() => client.GetStringAsync("k"));
         Assert.Contains("connection refused", e.Message);
         await Assert.ThrowsAsync<ChangeNotAppliedException>(() => client.SetStringAsync("k", "v"));

@@ -5,7 +5,7 @@ namespace OrleansKv.Client.Tests;
 /// <summary>A watch over connections that break, end or go silent.</summary>
 public sealed class WatchTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Limit = Poll.Patience;
 
     private readonly EventScript _a = new();
     private readonly EventScript _b = new();

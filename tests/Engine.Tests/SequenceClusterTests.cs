@@ -44,7 +44,7 @@ public sealed class SequenceClusterTests : IAsyncLifetime
         foreach (var id in addresses.Keys)
         {
             _hosts.Add(NodeEnvironment.NewReplica(
-                new(id, _folder[$"{id}"], addresses, new()), RocksStore.Open(_folder[$"{id}"], id),
+                new(id, _folder[$"{id}"], addresses, Patient.Timing), RocksStore.Open(_folder[$"{id}"], id),
                 NullLoggerFactory.Instance, TimeProvider.System, e => Environment.FailFast("A replica failed.", e)));
             await _hosts[^1].StartAsync();
         }

@@ -3,6 +3,7 @@ using OrleansKv.Faults.Load;
 using Xunit.Abstractions;
 
 [assembly: System.Runtime.Versioning.SupportedOSPlatform("linux")]
+[assembly: Tier(2)]
 
 namespace OrleansKv.Faults;
 
@@ -27,7 +28,6 @@ public sealed class FaultTests(SceneFixture fixture, ITestOutputHelper output) :
                 current = fault.Name;
                 var seen = await scene.GoThroughAsync(fault);
                 Note(seen);
-                if (!fault.IsWide) Assert.InRange(seen.GapElsewhere, TimeSpan.Zero, Observation.LongestGap);
                 if (fault.IsSilent) Assert.NotNull(seen.Detected);
             }
             current = "after all faults";

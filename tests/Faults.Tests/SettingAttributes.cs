@@ -5,22 +5,22 @@ using OrleansKv.Faults.Network;
 namespace OrleansKv.Faults;
 
 /// <summary>A run that takes minutes: only with `./test.sh --faults`.</summary>
-public sealed class SoakFactAttribute : FactAttribute
+public sealed class SoakFactAttribute : TierFactAttribute
 {
-    public SoakFactAttribute() => Skip = Settings.Minutes is null ? "Only with KV_FAULTS=<minutes>." : null;
+    public SoakFactAttribute() : base(3) => Skip = Settings.Minutes is null ? "Only with KV_FAULTS=<minutes>." : null;
 }
 
 /// <summary>The comparison with etcd: only with `./test.sh --compare-etcd`.</summary>
-public sealed class CompareFactAttribute : FactAttribute
+public sealed class CompareFactAttribute : TierFactAttribute
 {
-    public CompareFactAttribute() =>
+    public CompareFactAttribute() : base(3) =>
         Skip = Settings.IsComparing ? EtcdCluster.Missing : "Only with KV_COMPARE=1.";
 }
 
 /// <summary>Skipped, with the reason, where no small file system can be mounted.</summary>
-public sealed class DiskFactAttribute : FactAttribute
+public sealed class DiskFactAttribute : TierFactAttribute
 {
-    public DiskFactAttribute() => Skip = TestDisk.Missing is { } why ? $"No test disk: {why}." : null;
+    public DiskFactAttribute() : base(2) => Skip = TestDisk.Missing is { } why ? $"No test disk: {why}." : null;
 }
 
 /// <inheritdoc cref="DiskFactAttribute"/>
@@ -30,22 +30,22 @@ public sealed class DiskTheoryAttribute : TheoryAttribute
 }
 
 /// <summary>Skipped, with the reason, where the clock of a process cannot be moved.</summary>
-public sealed class ClockFactAttribute : FactAttribute
+public sealed class ClockFactAttribute : TierFactAttribute
 {
-    public ClockFactAttribute() => Skip = FakeClock.Missing is { } why ? $"No test clock: {why}." : null;
+    public ClockFactAttribute() : base(2) => Skip = FakeClock.Missing is { } why ? $"No test clock: {why}." : null;
 }
 
 /// <summary>A long test on hosts in network namespaces.</summary>
-public sealed class LongNetworkFactAttribute : FactAttribute
+public sealed class LongNetworkFactAttribute : TierFactAttribute
 {
-    public LongNetworkFactAttribute() => Skip =
+    public LongNetworkFactAttribute() : base(3) => Skip =
         Effort.Skip ?? (TestNetwork.Missing is { } why ? $"No test network: {why}." : null);
 }
 
 /// <summary>A long test on virtual machines.</summary>
-public sealed class LongMachineFactAttribute : FactAttribute
+public sealed class LongMachineFactAttribute : TierFactAttribute
 {
-    public LongMachineFactAttribute() => Skip =
+    public LongMachineFactAttribute() : base(3) => Skip =
         Effort.Skip ?? (Machine.Missing is { } why ? $"No virtual machines: {why}." : null);
 }
 

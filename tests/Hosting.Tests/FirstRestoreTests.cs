@@ -138,7 +138,7 @@ public sealed class FirstRestoreTests : IAsyncLifetime
     }
 
     private NodeOptions Options(NodeId node, string? restore) =>
-        new(node, _folder[$"{node}"], _nodes, new()) { Restore = restore };
+        new(node, _folder[$"{node}"], _nodes, Patient.Timing) { Restore = restore };
 
     private async Task<IAcceptorStore> OpenAsync(NodeId node, string? restore, Action<int>? progress = null)
     {

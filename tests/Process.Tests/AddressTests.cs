@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <remarks>docs/configuration.md, Addresses.</remarks>
+[Tier(2)]
 public sealed class AddressTests(ITestOutputHelper output)
 {
     [IPv6Fact]

@@ -5,6 +5,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>The day on which an advisory for a dependency appears.</summary>
 /// <remarks>Directory.Build.props.</remarks>
+[Tier(2)]
 public sealed class AdvisoryTests
 {
     private const string Sources = """

@@ -4,6 +4,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>A disk that forgot its promises has no vote, whatever replaces it.</summary>
 [Collection(BareCollection.Name)]
+[Tier(2)]
 public sealed class AmnesiaTests(BareCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]

@@ -5,6 +5,7 @@ using OrleansKv.TestKit.Stores;
 namespace OrleansKv.Processes;
 
 /// <summary>docs/operations.md, Backups: its commands, against real nodes.</summary>
+[Tier(2)]
 public sealed class BackupTests(CommandLine kv) : IClassFixture<CommandLine>
 {
     private const int Visits = 5;

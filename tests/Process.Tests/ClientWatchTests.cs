@@ -5,6 +5,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>The watch of the .NET client against the endpoint of real nodes.</summary>
 [Collection(SharedCollection.Name)]
+[Tier(2)]
 public sealed class ClientWatchTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output), IDisposable
 {
     private readonly CancellationTokenSource _limit = new(Poll.Patience);

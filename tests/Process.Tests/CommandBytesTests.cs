@@ -7,6 +7,7 @@ namespace OrleansKv.Processes;
 /// Keys and values pass through the arguments, the prompt and the output of a real kv process byte for byte.
 /// </summary>
 [Collection(SharedCollection.Name)]
+[Tier(2)]
 public sealed class CommandBytesTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly ParallelOptions Few = new() { MaxDegreeOfParallelism = 3 };

@@ -1,6 +1,7 @@
 namespace OrleansKv.Processes;
 
 /// <summary>The three-node scenario with nothing but the kv command.</summary>
+[Tier(2)]
 public sealed class CommandLineTests(CommandLine kv) : IClassFixture<CommandLine>
 {
     private const int NotFound = 2;

@@ -4,10 +4,10 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>The contract of docs/http.md on three real nodes.</summary>
-[Collection(SharedCollection.Name)]
-public sealed class ContractTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
+[Collection(PatientCollection.Name)]
+public sealed class ContractTests(PatientCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
-    [Fact]
+    [Fact, Tier(2)]
     public async Task Real_nodes_answer_as_the_table_and_the_page_say()
     {
         var cluster = NewCluster(); // the page shows revisions of keys that have never been

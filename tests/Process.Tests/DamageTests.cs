@@ -7,6 +7,7 @@ namespace OrleansKv.Processes;
 /// or has everything. No acknowledged write is lost.
 /// </summary>
 /// <remarks>docs/storage.md, Damage.</remarks>
+[Tier(2)]
 public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int Keys = 30;

@@ -4,6 +4,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>'kv doctor' over real nodes, one fault after another. Faults.Tests has those of disks and clocks.</summary>
 /// <remarks>docs/troubleshooting.md.</remarks>
+[Tier(2)]
 public sealed class DoctorTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]

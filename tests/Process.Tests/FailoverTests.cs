@@ -5,6 +5,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>The clients of a healthy node do not see another node die.</summary>
 /// <remarks>docs/internals/protocol.md, Attempts.</remarks>
+[Tier(2)]
 public sealed class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int Clients = 50;

@@ -7,6 +7,7 @@ namespace OrleansKv.Processes;
 /// A node of which far more is asked than it may hold refuses the rest, stays within its memory, and serves
 /// as before once it is over.
 /// </summary>
+[Tier(2)]
 public sealed class FloodTests(FloodTests.SmallCluster shared, ITestOutputHelper output)
     : ClusterTest(output), IClassFixture<FloodTests.SmallCluster>
 {

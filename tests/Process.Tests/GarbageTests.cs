@@ -7,6 +7,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>Whatever is sent to the ports of a node, it stays ready and serves.</summary>
 [Collection(SharedCollection.Name)]
+[Tier(2)]
 public sealed class GarbageTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly byte[] Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.ToArray();
@@ -116,7 +117,7 @@ public sealed class GarbageTests(SharedCluster shared, ITestOutputHelper output)
             await stream.WriteAsync(bytes);
             connection.Client.Shutdown(SocketShutdown.Send);
             // What is left of the headers; then the node closes the connection.
-            await stream.CopyToAsync(Stream.Null).WaitAsync(TimeSpan.FromSeconds(20));
+            await stream.CopyToAsync(Stream.Null).Soon();
         }
         catch (Exception e) when (e is IOException or SocketException)
         {

@@ -5,6 +5,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>Pages of a listing, each asked of another node, while others write between them.</summary>
 [Collection(SharedCollection.Name)]
+[Tier(2)]
 public sealed class ListTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
     private const int Stable = 300;

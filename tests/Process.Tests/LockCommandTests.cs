@@ -7,6 +7,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>kv lock, elect and locks with real commands and signals. docs/locks.md, Command line.</summary>
 [Collection(BareCollection.Name)]
+[Tier(2)]
 public sealed class LockCommandTests(BareCluster shared, ITestOutputHelper output) : ClusterTest(output), IDisposable
 {
     /// <summary>Prints its token and the id of a child that ignores SIGTERM, and waits.</summary>

@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>What a node logs and what it does not, and that logging never blocks the node.</summary>
+[Tier(2)]
 public sealed partial class LogTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int Mebibyte = 1024 * 1024;
@@ -68,10 +69,9 @@ public sealed partial class LogTests(ITestOutputHelper output) : ClusterTest(out
         Assert.Equal(0, await process.ExitAsync(Poll.Patience));
     }
 
-    [Fact]
+    [LinuxFact] // only there does a process know its log's name
     public async Task A_log_above_its_limit_is_emptied_and_what_was_in_it_kept_once()
     {
-        if (!OperatingSystem.IsLinux()) return; // only there does a process know its log's name
         var (a, config) = LoneNode(hasSilo: false);
         var log = Path.Combine(Path.GetDirectoryName(config)!, "A.log");
         await File.WriteAllTextAsync(log, new string('x', (2 * Mebibyte) - 1) + "\n");
@@ -86,10 +86,9 @@ public sealed partial class LogTests(ITestOutputHelper output) : ClusterTest(out
         Assert.Contains("A stopped after ", lines[^1]);
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_log_limit_where_there_is_no_log_file_is_refused()
     {
-        if (!OperatingSystem.IsLinux()) return;
         var (a, config) = LoneNode();
         using var process = new NodeProcess(Arguments(a, config, "--log-limit", "1"));
         Assert.Equal(78, await process.ExitAsync(Poll.Patience));

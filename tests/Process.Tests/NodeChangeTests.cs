@@ -7,6 +7,7 @@ namespace OrleansKv.Processes;
 /// <summary>A cluster of 'kv up' grows, shrinks and moves while it serves.</summary>
 /// <remarks>docs/operations.md, Changing the nodes.</remarks>
 [Collection(WholeMachineCollection.Name)]
+[Tier(2)]
 public sealed class NodeChangeTests(ITestOutputHelper output) : IAsyncLifetime
 {
     /// <summary>Enough for a change that a kill can interrupt.</summary>

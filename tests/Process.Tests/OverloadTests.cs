@@ -7,6 +7,7 @@ namespace OrleansKv.Processes;
 /// Clients that hold resources and never finish: a node keeps little for them, disconnects them, and answers all
 /// others.
 /// </summary>
+[Tier(2)]
 public sealed class OverloadTests(OverloadTests.SmallCluster shared, ITestOutputHelper output)
     : ClusterTest(output), IClassFixture<OverloadTests.SmallCluster>
 {

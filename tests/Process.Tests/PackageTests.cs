@@ -4,6 +4,7 @@ using System.Text.Json;
 namespace OrleansKv.Processes;
 
 /// <summary>What ./pack.sh makes, used without the repository.</summary>
+[Tier(2)]
 public sealed class PackageTests(InstalledTool tool) : IClassFixture<InstalledTool>
 {
     private const string Project = """

@@ -9,6 +9,7 @@ namespace OrleansKv.Processes;
 /// The commands that publish the programs, in this repository: what is built already is not built again.
 /// CloneTests runs them, and pack.sh, in a new clone.
 /// </summary>
+[Tier(2)]
 public sealed class PublishTests : IDisposable
 {
     private readonly string _folder = Directory.CreateDirectory(

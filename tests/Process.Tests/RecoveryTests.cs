@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 namespace OrleansKv.Processes;
 
 /// <summary>docs/operations.md, Losing a majority of the disks: its commands, against real nodes.</summary>
+[Tier(2)]
 public sealed class RecoveryTests(CommandLine kv) : IClassFixture<CommandLine>
 {
     private const string Accepted = "--i-accept-data-loss";

@@ -7,6 +7,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>The Redis ports of real nodes, while nodes are killed.</summary>
 /// <remarks>docs/redis.md, What a reply promises.</remarks>
+[Tier(2)]
 public sealed class RedisTests(ITestOutputHelper output) : ClusterTest(output)
 {
     /// <summary>Operations in the history of one key: the checker's time grows fast with them.</summary>

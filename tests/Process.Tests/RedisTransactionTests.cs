@@ -7,6 +7,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>What the Redis ports of real nodes promise across keys and across nodes.</summary>
 /// <remarks>docs/redis.md.</remarks>
+[Tier(2)]
 public sealed class RedisTransactionTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly string[] Lists = ["a", "b", "c", "d"];

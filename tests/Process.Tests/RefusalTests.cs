@@ -11,6 +11,7 @@ namespace OrleansKv.Processes;
 /// serves from it.
 /// </summary>
 [Collection(SharedCollection.Name)]
+[Tier(2)]
 public sealed class RefusalTests(
     SharedCluster shared, RefusalTests.StoppedCluster stopped, ITestOutputHelper output)
     : ClusterTest(output), IClassFixture<RefusalTests.StoppedCluster>

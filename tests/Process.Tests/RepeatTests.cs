@@ -4,6 +4,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>A repeat after the key has forgotten the first attempt.</summary>
 [Collection(SharedCollection.Name)]
+[Tier(2)]
 public sealed class RepeatTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
     /// <remarks>docs/http.md, Retries.</remarks>

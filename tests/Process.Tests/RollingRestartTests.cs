@@ -4,6 +4,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>Nodes are restarted one after another while clients work. docs/operations.md, Rolling restarts.</summary>
 [Collection(SharedCollection.Name)]
+[Tier(2)]
 public sealed class RollingRestartTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]

@@ -4,8 +4,8 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>samples/HttpClient as a process of its own.</summary>
-[Collection(SharedCollection.Name)]
-public sealed class SampleTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
+[Collection(PatientCollection.Name)]
+public sealed class SampleTests(PatientCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Tour = """
         set: revision @r

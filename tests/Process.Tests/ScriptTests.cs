@@ -7,6 +7,7 @@ namespace OrleansKv.Processes;
 /// The kv script in clones and for users as they exist, with a dotnet command that only notes what it is asked for.
 /// </summary>
 /// <remarks>docs/cli.md. CloneTests builds a clone for real.</remarks>
+[Tier(2)]
 public sealed class ScriptTests : IDisposable
 {
     private const string Dotnet = """

@@ -11,6 +11,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>A cluster with TLS, as its clients and as strangers meet it.</summary>
 /// <remarks>SECURITY.md.</remarks>
+[Tier(2)]
 public sealed class SecurityTests(SecuredCluster secured, ITestOutputHelper output)
     : IClassFixture<SecuredCluster>, IDisposable
 {

@@ -3,6 +3,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>Two clusters beside each other, where one was made from the other or uses its database.</summary>
+[Tier(2)]
 public sealed class SharedMembershipTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int Keys = 60;

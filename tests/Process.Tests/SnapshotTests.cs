@@ -5,6 +5,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>docs/backup.md, One instant: 'kv backup' against real nodes, while dependent keys are written.</summary>
 [Collection(BareCollection.Name)]
+[Tier(2)]
 public sealed class SnapshotTests(BareCluster shared, ITestOutputHelper output) : ClusterTest(output), IDisposable
 {
     private readonly TempFolder _folder = new();

@@ -9,6 +9,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <remarks>docs/metrics.md; docs/configuration.md, Logging.</remarks>
+[Tier(2)]
 public sealed class TelemetryTests(ITestOutputHelper output) : ClusterTest(output)
 {
     /// <summary>A client with this header has sampled its trace.</summary>

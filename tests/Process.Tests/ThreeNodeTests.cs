@@ -1,10 +1,11 @@
+using OrleansKv.TestKit.Histories;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Processes;
 
 /// <summary>What a user tries first: any node serves, one may be missing and comes back.</summary>
-[Collection(SharedCollection.Name)]
-public sealed class ThreeNodeTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
+[Collection(PatientCollection.Name)]
+public sealed class ThreeNodeTests(PatientCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]
     public async Task Three_nodes_serve_while_one_is_lost_and_returns()
@@ -39,6 +40,28 @@ public sealed class ThreeNodeTests(SharedCluster shared, ITestOutputHelper outpu
     }
 
     [Fact]
+    public async Task The_history_is_linearizable_when_a_node_is_killed_under_load_and_restarted()
+    {
+        var cluster = await WholeAsync(shared);
+        var (load, mixed) = (new Load(cluster.Nodes), new MixedLoad(cluster.Nodes, seed: 1));
+        await load.GoOnAsync(writes: 100);
+        await cluster.A.KillAsync();
+        await load.GoOnAsync(writes: 100);
+        await cluster.A.StartAndServeAsync();
+        await load.GoOnAsync(writes: 100);
+        await Task.WhenAll(load.StopAsync(), mixed.StopAsync());
+
+        await load.VerifyAsync(cluster.Nodes);
+        Assert.NotEmpty(mixed.Recorder.Keys);
+        foreach (var key in mixed.Recorder.Keys)
+        {
+            await mixed.Recorder.GetAsync(cluster.A.Client, key);
+            var history = mixed.Recorder.Of(key);
+            Assert.True(Linearizability.Holds(history), $"{key}:\n{string.Join('\n', history)}");
+        }
+    }
+
+    [Fact, Tier(2)]
     public async Task A_value_clear_and_delete_survive_the_kill_of_each_node_in_turn()
     {
         var cluster = await WholeAsync(shared);
@@ -63,7 +86,7 @@ public sealed class ThreeNodeTests(SharedCluster shared, ITestOutputHelper outpu
         }
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task A_node_asked_to_stop_exits_with_0_and_keeps_its_keys()
     {
         var cluster = await WholeAsync(shared);

@@ -7,11 +7,9 @@ namespace OrleansKv.Processes;
 /// the last revision of every key, and no revision ever went back.
 /// </summary>
 [Collection(SharedCollection.Name)]
+[Tier(2)]
 public sealed class WatchTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
-    /// <summary>Documented are about 2 s; the machine may be four times slower.</summary>
-    private static readonly TimeSpan LongestToExpire = TimeSpan.FromSeconds(15);
-
     [Fact]
     public Task Fifty_watchers_receive_every_final_revision_in_spite_of_kills() =>
         AccountAsync(watchers: 50, seed: 2);
@@ -22,16 +20,16 @@ public sealed class WatchTests(SharedCluster shared, ITestOutputHelper output) :
         var cluster = await WholeAsync(shared);
         await using var watch = new Watch(cluster.Nodes, 0);
         await Poll.UntilAsync("it watches", () => watch.Connections == 1);
-        var since = System.Diagnostics.Stopwatch.GetTimestamp();
+        using var http = new HttpClient();
+        await using var events = await http.GetStreamAsync(new Uri($"http://{cluster.A.Http}/_/watch"));
         Assert.Equal(0, await cluster.A.TerminateAsync());
-        Assert.InRange(
-            System.Diagnostics.Stopwatch.GetElapsedTime(since), TimeSpan.Zero, TimeSpan.FromSeconds(15));
+        await events.CopyToAsync(Stream.Null).Soon(); // a node that waited would abort the stream in the end
         (await cluster.B.Client.PutAsync("k", "1")).MustBe(201);
         await AgreeAsync(cluster.B, [watch], ["k"]);
     }
 
     [Fact]
-    public async Task The_expiry_of_an_unread_key_is_delivered_within_seconds()
+    public async Task The_expiry_of_an_unread_key_is_delivered_and_not_early()
     {
         var cluster = await WholeAsync(shared);
         await using var watch = new Watch(cluster.Nodes, 1);
@@ -46,7 +44,7 @@ public sealed class WatchTests(SharedCluster shared, ITestOutputHelper output) :
         {
             // An event may be repeated.
             Assert.Matches("^(put )+(expire )+$", string.Concat(events.Select(e => $"{e.Name} ")));
-            Assert.InRange(events.First(e => e.Name == "expire").Late!.Value, TimeSpan.Zero, LongestToExpire);
+            Assert.InRange(events.First(e => e.Name == "expire").Late!.Value, TimeSpan.Zero, Poll.Patience);
         }
         Assert.Empty(watch.Violations);
 

@@ -7,6 +7,7 @@ namespace OrleansKv.Processes;
 /// membership, and while the membership database cannot be reached.
 /// </summary>
 [Collection(BareCollection.Name)]
+[Tier(2)]
 public sealed class WithoutSiloTests(BareCluster bare, ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]
@@ -78,6 +79,7 @@ public sealed class WithoutSiloTests(BareCluster bare, ITestOutputHelper output)
 
 /// <summary>Some nodes of a cluster have a silo and others have none, as while a membership is introduced.</summary>
 [Collection(SharedCollection.Name)]
+[Tier(2)]
 public sealed class PartlyWithoutSiloTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]

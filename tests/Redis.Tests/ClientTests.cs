@@ -146,9 +146,9 @@ public sealed class ClientTests : RespTest
 }
 
 /// <summary>Skipped, with the reason, unless NODE_PATH names folders with these npm packages.</summary>
-public sealed class NodeFactAttribute : FactAttribute
+public sealed class NodeFactAttribute : TierFactAttribute
 {
-    public NodeFactAttribute(params string[] packages)
+    public NodeFactAttribute(params string[] packages) : base(2)
     {
         var folders = (Environment.GetEnvironmentVariable("NODE_PATH") ?? "").Split(Path.PathSeparator);
         Packages = packages;
@@ -160,9 +160,9 @@ public sealed class NodeFactAttribute : FactAttribute
 }
 
 /// <summary>Skipped, with the reason, unless KV_PYTHON names a Python, which must have these modules.</summary>
-public sealed class PythonFactAttribute : FactAttribute
+public sealed class PythonFactAttribute : TierFactAttribute
 {
-    public PythonFactAttribute(params string[] modules)
+    public PythonFactAttribute(params string[] modules) : base(2)
     {
         Modules = modules;
         Skip = File.Exists(Program) ? null : $"KV_PYTHON does not name a Python with {string.Join(", ", modules)}.";

@@ -259,12 +259,12 @@ public sealed class CommandTests : RespTest
 }
 
 /// <summary>Skipped, with the reason, where a program is missing.</summary>
-public sealed class ProgramFactAttribute : FactAttribute
+public sealed class ProgramFactAttribute : TierFactAttribute
 {
     /// <summary>The recorded replies are those of this version.</summary>
     private static readonly Version Recorded = new(8, 8);
 
-    public ProgramFactAttribute(string program)
+    public ProgramFactAttribute(string program) : base(2)
     {
         Program = program;
         if (!(Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)

@@ -104,13 +104,18 @@ public sealed class PressureTests : RespTest
     {
         var client = await ConnectAsync(await StartAsync(time: _time));
         string[] fields = [.. Enumerable.Range(0, 90_000).Select(i => $"{i}")];
-        var watch = Stopwatch.StartNew();
-        await client.SendAsync(RespClient.Frame(["HSET", "h", .. fields.SelectMany(field => new[] { field, "" })]));
-        Assert.Equal(":90000", await client.ReadAsync());
-        var setting = watch.Elapsed;
-        await client.SendAsync(RespClient.Frame(["HDEL", "h", "1", "none", .. fields[1..^1]]));
-        Assert.Equal(":89998", await client.ReadAsync());
-        Assert.InRange(watch.Elapsed, default, (10 * setting) + TimeSpan.FromSeconds(5));
+        // Other work on the machine spoils some turns; a quadratic cost would spoil all.
+        await Poll.UntilAsync("a turn in which deleting takes at most ten times as long", async () =>
+        {
+            await client.AskAsync("DEL h");
+            var watch = Stopwatch.StartNew();
+            await client.SendAsync(RespClient.Frame(["HSET", "h", .. fields.SelectMany(f => new[] { f, "" })]));
+            Assert.Equal(":90000", await client.ReadAsync());
+            var setting = watch.Elapsed;
+            await client.SendAsync(RespClient.Frame(["HDEL", "h", "1", "none", .. fields[1..^1]]));
+            Assert.Equal(":89998", await client.ReadAsync());
+            return watch.Elapsed - setting < 10 * setting;
+        });
         Assert.Equal("*2 $1 0 $5 89999", await client.AskAsync("HKEYS h"));
     }
 

@@ -4,6 +4,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Simulation;
 
 /// <summary>Each wrong reading of the design must be caught: else the simulation proves nothing.</summary>
+[Tier(2)]
 public sealed class NegativeControlTests(MutantBuild build, ITestOutputHelper output) : IClassFixture<MutantBuild>
 {
     public static TheoryData<string> Names =>
@@ -25,6 +26,7 @@ public sealed class NegativeControlTests(MutantBuild build, ITestOutputHelper ou
 
 /// <summary>Each wrong reading in the product's shells must be caught by whole hosts under a seed.</summary>
 [Collection(HostControls.Name)]
+[Tier(2)]
 public sealed class ShellControlTests(MutantBuild build, ITestOutputHelper output)
 {
     public static TheoryData<string> Names => [.. ReplicationMutants.All.Select(m => m.Name)];

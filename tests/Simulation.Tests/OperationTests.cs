@@ -24,7 +24,7 @@ public sealed class OperationTests(MutantBuild build, ITestOutputHelper output)
         seed => new ShellRun(ShellPlan.FromSeed(seed, Theme)),
         seed => ShellRun.Check(ShellPlan.FromSeed(seed, Theme))).Run(usually: 5, inLongRuns: 300);
 
-    [Theory]
+    [Theory, Tier(2)]
     [MemberData(nameof(Names))]
     public void It_is_caught_when(string name) =>
         Control.Demand(OperationMutants.All.Single(m => m.Name == name), build, output);

@@ -20,7 +20,16 @@ public sealed class SafetyTests(Xunit.Abstractions.ITestOutputHelper output)
             seed => new SeedRun(Plan.FromSeed(seed, "system-keys")),
             seed => SeedRun.Check(Plan.FromSeed(seed, "system-keys"))).Run(usually: 200, inLongRuns: 2000);
 
-    [SoakFact]
+    /// <summary>Otherwise only the negative controls would run them.</summary>
+    [Theory]
+    [InlineData("handovers"), InlineData("ring-clears")]
+    public void Every_promise_is_kept_in_a_rare_theme(string theme) =>
+        new Search(
+            $"the protocol with {theme}",
+            seed => new SeedRun(Plan.FromSeed(seed, theme)),
+            seed => SeedRun.Check(Plan.FromSeed(seed, theme))).Run(usually: 10, inLongRuns: 100);
+
+    [SoakFact, Trait("OnRequest", "soak")]
     public void Every_promise_is_kept_for_the_chosen_duration() => _search.Soak();
 
     [Fact]

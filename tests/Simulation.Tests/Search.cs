@@ -114,7 +114,7 @@ internal static class Seeds
 
 /// <summary>
 /// What a run shows besides its verdict: a test's own output is not seen, so it goes to the file that
-/// KV_REPORT names, which ./test.sh prints.
+/// KV_REPORT names.
 /// </summary>
 internal static class Report
 {

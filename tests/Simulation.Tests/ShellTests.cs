@@ -19,8 +19,17 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
     [Fact]
     public void Whole_hosts_keep_every_promise_whatever_happens() => _search.Run(usually: 100, inLongRuns: 500);
 
-    [SoakFact]
+    [SoakFact, Trait("OnRequest", "soak")]
     public void Whole_hosts_keep_every_promise_for_the_chosen_duration() => _search.Soak();
+
+    /// <summary>Otherwise only the negative controls would run them.</summary>
+    [Theory]
+    [InlineData("lossy"), InlineData("impostors"), InlineData("deletes"), InlineData("missed"), InlineData("backward")]
+    public void Whole_hosts_keep_every_promise_in_a_rare_theme(string theme) =>
+        new Search(
+            $"whole hosts with {theme}",
+            seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: 2, inLongRuns: 20);
 
     /// <summary>Each disk may be lost in turn, under load and in trouble, and the old ones come back.</summary>
     [Fact]
@@ -39,7 +48,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
             seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
             seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme)),
             run => (runs, reached) = (runs + 1, reached + ((ShellRun)run).World.Changer.Reached))
-            .Run(usually: seeds, inLongRuns: 60);
+            .Run(usually: seeds, inLongRuns: 500);
         Report.Line($"{reached} changes of the voters were completed");
         Assert.True(reached >= runs / 2 || Seeds.AreChosen);
     }
@@ -59,7 +68,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             "whole hosts with revision floors",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "floors")),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "floors"))).Run(usually: 10, inLongRuns: 200);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "floors"))).Run(usually: 10, inLongRuns: 300);
 
     /// <summary>Most of them need no prepare (rule R56).</summary>
     [Fact]
@@ -70,7 +79,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
             "whole hosts with new keys",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "new-keys")),
             seed => ShellRun.Check(ShellPlan.FromSeed(seed, "new-keys")),
-            run => claims += ((ShellRun)run).World.Witness.Claims).Run(usually: 12, inLongRuns: 150);
+            run => claims += ((ShellRun)run).World.Witness.Claims).Run(usually: 12, inLongRuns: 1000);
         Report.Line($"{claims} first accepts without a prepare were stored");
         Assert.True(claims > 100 || Seeds.AreChosen || Seeds.Theme is not null);
     }
@@ -80,7 +89,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             "whole hosts with new keys whose disks are replaced",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "new-keys-replaced")),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "new-keys-replaced"))).Run(usually: 6, inLongRuns: 100);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "new-keys-replaced"))).Run(usually: 6, inLongRuns: 1000);
 
     /// <summary>Fewer than half of the clocks are hours off, and jump.</summary>
     [Fact]
@@ -88,7 +97,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             "whole hosts with wrong clocks",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "clocks")),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "clocks"))).Run(usually: 25, inLongRuns: 500);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "clocks"))).Run(usually: 25, inLongRuns: 1000);
 
     /// <summary>Although the key forgets the ids of its changes while they are repeated (rule R60).</summary>
     [Fact]
@@ -96,7 +105,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             "whole hosts with repeats",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "repeats")),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "repeats"))).Run(usually: 10, inLongRuns: 200);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "repeats"))).Run(usually: 10, inLongRuns: 500);
 
     /// <summary>Although its owner fails, and the key forgets its id (rules R68 to R70).</summary>
     [Theory]
@@ -108,7 +117,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             $"whole hosts with {theme}",
             seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: seeds, inLongRuns: 60);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: seeds, inLongRuns: 500);
 
     /// <summary>Although scans skip deleted keys, and clears sweep the stores (rules R63 to R65).</summary>
     [Theory]
@@ -120,7 +129,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             $"whole hosts with {theme}",
             seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: 5, inLongRuns: 60);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme))).Run(usually: 5, inLongRuns: 600);
 
     /// <remarks>Rules R79 to R85.</remarks>
     [Theory]
@@ -140,7 +149,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
             {
                 Interlocked.Add(ref complete, ((ShellRun)run).World.Backups.Complete);
                 Interlocked.Add(ref disputed, ((ShellRun)run).World.Backups.Disputed);
-            }).Run(usually: seeds, inLongRuns: 40);
+            }).Run(usually: seeds, inLongRuns: 500);
         Report.Line($"{complete} backups were checked; the snapshots of {disputed} disagreed");
         Assert.True(disputed > 0 || Seeds.AreChosen || Seeds.Theme is not null);
     }
@@ -150,7 +159,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             "whole hosts with a system key",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "system-keys")),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "system-keys"))).Run(usually: 10, inLongRuns: 200);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "system-keys"))).Run(usually: 10, inLongRuns: 300);
 
     /// <summary>Under load and in trouble, and nothing else is reported.</summary>
     [Fact]
@@ -158,7 +167,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
         new Search(
             "whole hosts that compare their replicas",
             seed => new ShellRun(ShellPlan.FromSeed(seed, "damaged")),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "damaged"))).Run(usually: 10, inLongRuns: 200);
+            seed => ShellRun.Check(ShellPlan.FromSeed(seed, "damaged"))).Run(usually: 10, inLongRuns: 500);
 
     /// <summary>A run in which nothing happens proves nothing.</summary>
     [Fact]

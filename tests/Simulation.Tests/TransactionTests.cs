@@ -26,7 +26,7 @@ public sealed class TransactionTests
             $"whole hosts with {theme}",
             seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
             seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme)),
-            run => Note(((ShellRun)run).World.Transactions)).Run(usually: seeds, inLongRuns: 150);
+            run => Note(((ShellRun)run).World.Transactions)).Run(usually: seeds, inLongRuns: 1000);
         var (commits, undecided) = (runs.Sum(run => run.Commits), runs.Count(run => run.IsUndecided));
         Report.Line($"{runs.Sum(run => run.Requests)} requests, {commits} of them acknowledged with several writes;"
             + $" {undecided} histories undecided");

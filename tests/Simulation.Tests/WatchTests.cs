@@ -18,21 +18,21 @@ public sealed class WatchTests(MutantBuild build, ITestOutputHelper output)
     public void Every_watcher_receives_the_last_revision_of_every_key_wherever_it_resumes()
     {
         if (Seeds.Theme is not (null or Theme)) return;
-        var (first, count) = Seeds.Asked(usually: 4, inLongRuns: 100);
+        var (first, count) = Seeds.Asked(usually: 4, inLongRuns: 1000);
         for (var seed = first; seed < first + count; seed++)
             if (RunUnchanged(typeof(WatchRun), seed) is { } broken)
                 Assert.Fail($"{broken}\nrepeat: KV_THEME={Theme} ./test.sh --seed {seed}");
         Report.Line($"whole hosts with watchers from seed {first}: {count} seeds");
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public void A_seed_with_watchers_repeats_bit_for_bit()
     {
         foreach (var seed in Enumerable.Range(3, TestKit.Effort.Of(usually: 1, inLongRuns: 4)))
             Assert.Null(RunUnchanged(typeof(RepeatedWatchRun), seed));
     }
 
-    [Theory]
+    [Theory, Tier(2)]
     [MemberData(nameof(Names))]
     public void It_is_caught_when(string name) =>
         Control.Demand(WatchMutants.All.Single(m => m.Name == name), build, output);

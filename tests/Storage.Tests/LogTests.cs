@@ -46,7 +46,7 @@ public sealed class LogTests : IDisposable
     }
 
     /// <summary>One byte of a log is changed to any other value.</summary>
-    [Theory]
+    [Theory, Tier(2)]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_changed_byte_never_hangs_a_start_and_never_hides_a_commit(bool isRecycled)

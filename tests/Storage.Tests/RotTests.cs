@@ -7,6 +7,7 @@ namespace OrleansKv.Storage.Tests;
 /// Damage of any byte of any file of a stopped or running store: the store is refused, or says that it has lost
 /// something, or fails when the damage is read, or has everything. It never shows an absent, an older or another row.
 /// </summary>
+[Tier(2)]
 public sealed class RotTests(ITestOutputHelper output) : IDisposable
 {
     private const int Keys = 120;

@@ -39,7 +39,7 @@ public sealed class SpaceTests : IDisposable
         Assert.Equal(keys, store.Count);
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task Overwriting_large_values_takes_a_bounded_space()
     {
         using var store = RocksStore.Open(_folder.Path, Samples.A, new() { MemtableBytes = MiB, LogBytes = 2 * MiB });

@@ -1,9 +1,6 @@
 namespace OrleansKv.TestKit;
 
-/// <summary>
-/// How often a test repeats what it shows. The default run has every kind of test, and `./test.sh --long` the
-/// repetitions.
-/// </summary>
+/// <summary>How often a test repeats what it shows: more often with `./test.sh --long`.</summary>
 public static class Effort
 {
     public static bool IsLong { get; } = Environment.GetEnvironmentVariable("KV_LONG") is { Length: > 0 };

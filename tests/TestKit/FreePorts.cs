@@ -10,17 +10,20 @@ namespace OrleansKv.TestKit;
 public static class FreePorts
 {
     private const int First = 11_000;
-    private const int Blocks = 7;
-    private const int Count = 3000;
+    private const int Blocks = 21;
+    private const int Count = 1000;
+    private const int MostBlocksOfOneProcess = 4;
 
     private static readonly Lock Gate = new();
 
     /// <summary>
-    /// Its port stays in use, so that no other test process takes those behind it, also while their nodes are stopped.
+    /// The first port of each block of this process stays in use, so that no other test process takes those behind it,
+    /// also while their nodes are stopped.
     /// </summary>
-    private static readonly TcpListener Guard = TakeBlock();
+    private static readonly List<TcpListener> Guards = [];
 
-    private static int _next = 1;
+    private static int _block = -1;
+    private static int _next = Count;
 
     public static int Next() => NextRange(1);
 
@@ -32,7 +35,7 @@ public static class FreePorts
     {
         while (true)
         {
-            var first = ((IPEndPoint)Guard.LocalEndpoint).Port + Take(length);
+            var first = Take(length);
             if (Enumerable.Range(first, length).All(IsFree)) return first;
         }
     }
@@ -44,9 +47,10 @@ public static class FreePorts
     {
         lock (Gate)
         {
-            var first = _next + length > Count ? 1 : _next;
-            _next = first + length;
-            return first;
+            if (_next + length > Count) (_block, _next) = ((_block + 1) % MostBlocksOfOneProcess, 1);
+            if (_block == Guards.Count) Guards.Add(TakeBlock());
+            _next += length;
+            return ((IPEndPoint)Guards[_block].LocalEndpoint).Port + _next - length;
         }
     }
 
@@ -63,7 +67,7 @@ public static class FreePorts
             {
                 // Another process has it.
             }
-        throw new InvalidOperationException($"{Blocks} test processes are running: end some of them.");
+        throw new InvalidOperationException("Other test processes have all ports: end some of them.");
     }
 
     private static bool IsFree(int port)

@@ -7,7 +7,7 @@ namespace OrleansKv.Api.Tests.Support;
 /// <summary>HTTP by hand, for requests that no client would send.</summary>
 public static class RawHttp
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Deadline = Poll.Patience;
 
     /// <summary>Sends Latin-1 bytes and reads one answer, which must come without more.</summary>
     /// <exception cref="IOException">The server closed the connection instead.</exception>

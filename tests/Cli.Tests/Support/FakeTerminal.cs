@@ -6,6 +6,7 @@ namespace OrleansKv.Cli.Tests.Support;
 internal sealed class FakeTerminal
 {
     private readonly MemoryStream _bytes = new();
+    private TimeProvider _time = TimeProvider.System;
 
     public StringWriter Out { get; } = new();
 
@@ -37,6 +38,13 @@ internal sealed class FakeTerminal
 
     public Task<int> RunAsync(params string[] arguments) => App.RunAsync(arguments, Terminal);
 
+    /// <summary>For a command that is to retry until its deadline, and not to miss it in a slow attempt.</summary>
+    public Task<int> RetryAsync(params string[] arguments)
+    {
+        _time = new PatientTime();
+        return RunAsync(arguments);
+    }
+
     public Terminal Terminal => new()
     {
         Out = IsPipeClosed
@@ -51,6 +59,7 @@ internal sealed class FakeTerminal
         OpenOut = () => new Unclosed(_bytes),
         Environment = name => Environment.GetValueOrDefault(name),
         Interrupts = Interrupts,
+        Time = _time,
     };
 
     private byte[] InputBytes => RawInput ?? Encoding.UTF8.GetBytes(Input);

@@ -214,7 +214,7 @@ public sealed class SettingsTests : IAsyncLifetime
     [Fact]
     public async Task Only_optional_settings_start_without_the_store_and_they_arrive_later()
     {
-        _store = _cluster.Client(o => o.Retry.Deadline = TimeSpan.FromMilliseconds(100), _log);
+        _store = _cluster.Client(o => o.Retry.Deadline = TimeSpan.FromMilliseconds(100), _log, new PatientTime());
         _cluster.A.Fault = Faults.Answer(503);
         Assert.Throws<StoreUnavailableException>(() => Build());
         using var settings = Build(optional: true);

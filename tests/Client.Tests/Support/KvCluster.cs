@@ -26,12 +26,13 @@ internal sealed class KvCluster : IAsyncDisposable
 
     /// <summary>A client that asks A first and then the others in their order.</summary>
     public HttpKeyValueClient Client(
-        Action<OrleansKvHttpOptions>? configure = null, ILogger? logger = null)
+        Action<OrleansKvHttpOptions>? configure = null, ILogger? logger = null, TimeProvider? time = null)
     {
         var options = new OrleansKvHttpOptions { LearnNodes = false }; // its questions would meet the faults
         foreach (var node in Nodes) options.Nodes.Add(node.Address);
+        options.Retry.WaitLong();
         configure?.Invoke(options);
-        var client = new HttpKeyValueClient(options, logger, null, new UnshuffledRandom());
+        var client = new HttpKeyValueClient(options, logger, time, new UnshuffledRandom());
         _clients.Add(client);
         return client;
     }

@@ -66,7 +66,8 @@ internal sealed class Scripted : HttpMessageHandler
         using var pause = new PeriodicTimer(Pause);
         while (await Task.WhenAny(operation, pause.WaitForNextTickAsync().AsTask()) != operation)
         {
-            Time.AdvanceToNextTimer();
+            // Without a synchronization context, the client reacts to one timer before the next can fire.
+            await Task.Run(Time.AdvanceToNextTimer);
             Assert.True(Time.GetElapsedTime(start) < TimeSpan.FromHours(1), "It never ends.");
         }
         return await operation;

@@ -77,8 +77,8 @@ public sealed class HelmTests
     }
 }
 
-public sealed class HelmFactAttribute : FactAttribute
+public sealed class HelmFactAttribute : TierFactAttribute
 {
-    public HelmFactAttribute() => Skip = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':')
+    public HelmFactAttribute() : base(2) => Skip = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':')
         .Any(folder => File.Exists(Path.Combine(folder, "helm"))) ? null : "helm is not installed.";
 }

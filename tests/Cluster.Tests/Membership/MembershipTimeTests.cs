@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Time.Testing;
+using Orleans.Configuration;
 using OrleansKv.Replication.Clocks;
+using OrleansKv.Silo;
 
 namespace OrleansKv.Cluster.Tests.Membership;
 
@@ -25,6 +27,15 @@ public sealed class MembershipTimeTests
         Start(new(_clock), due: 100, period: 100).Dispose();
         _clock.Advance(TimeSpan.FromSeconds(1));
         Assert.Empty(_fired);
+    }
+
+    /// <summary>FailureDetectionTests shows the eviction with real processes, without a limit on its time.</summary>
+    [Fact]
+    public void A_silo_is_suspected_after_at_most_three_seconds_of_silence()
+    {
+        var options = new ClusterMembershipOptions();
+        SiloFactory.DetectFailures(options);
+        Assert.True(options.NumMissedProbesLimit * options.MaxProbeTimeout <= TimeSpan.FromSeconds(3));
     }
 
     private ITimer Start(MembershipTime time, int due, int period) => time.CreateTimer(

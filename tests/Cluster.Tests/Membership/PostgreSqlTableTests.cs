@@ -5,6 +5,7 @@ namespace OrleansKv.Cluster.Tests.Membership;
 
 /// <summary>The same, skipped where there is no server: hence each by its name.</summary>
 [Collection(PostgreSqlCollection.Name)]
+[Tier(2)]
 public sealed class PostgreSqlTableTests(PostgreSql server) : AdoNetTableTests
 {
     [PostgreSqlFact]

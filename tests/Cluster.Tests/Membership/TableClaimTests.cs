@@ -137,6 +137,7 @@ public sealed class SqliteClaimTests : TableClaimTests, IDisposable
 
 /// <summary>The same, skipped where there is no server: hence each by its name.</summary>
 [Collection(PostgreSqlCollection.Name)]
+[Tier(2)]
 public sealed class PostgreSqlClaimTests(PostgreSql server) : TableClaimTests
 {
     [PostgreSqlFact]

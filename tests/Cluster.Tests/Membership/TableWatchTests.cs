@@ -78,6 +78,7 @@ public sealed class SqliteWatchTests : TableWatchTests, IDisposable
 
 /// <summary>That an outage loses no table is shown by <see cref="Processes.PostgreSqlOutageTests"/>.</summary>
 [Collection(PostgreSqlCollection.Name)]
+[Tier(2)]
 public sealed class PostgreSqlWatchTests(PostgreSql server) : TableWatchTests
 {
     [PostgreSqlFact]

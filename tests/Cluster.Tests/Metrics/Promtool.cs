@@ -31,7 +31,7 @@ internal static class Promtool
 }
 
 /// <summary>Skipped without promtool, which is part of Debian's package prometheus.</summary>
-public sealed class PromtoolFactAttribute : FactAttribute
+public sealed class PromtoolFactAttribute : TierFactAttribute
 {
-    public PromtoolFactAttribute() => Skip = Promtool.Path is null ? "promtool is not installed." : null;
+    public PromtoolFactAttribute() : base(2) => Skip = Promtool.Path is null ? "promtool is not installed." : null;
 }

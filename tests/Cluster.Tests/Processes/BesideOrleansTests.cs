@@ -9,6 +9,7 @@ namespace OrleansKv.Cluster.Tests.Processes;
 
 /// <summary>AddOrleansKv in a program that is a silo, or a client of another cluster.</summary>
 [Collection(QuorumProcessCollection.Name)]
+[Tier(2)]
 public sealed class BesideOrleansTests(QuorumProcesses processes)
 {
     private readonly int _silo = FreePorts.Next();

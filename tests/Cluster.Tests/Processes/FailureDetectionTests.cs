@@ -6,11 +6,13 @@ namespace OrleansKv.Cluster.Tests.Processes;
 
 /// <summary>The membership table is a SQLite file.</summary>
 [Collection(ProcessCollection.Name)]
+[Tier(2)]
 public sealed class SqliteFailureDetectionTests(SharedProcesses processes, ITestOutputHelper output)
     : FailureDetectionTests(processes, output);
 
 /// <summary>The membership table is in the store itself.</summary>
 [Collection(QuorumProcessCollection.Name)]
+[Tier(2)]
 public sealed class QuorumFailureDetectionTests(QuorumProcesses processes, ITestOutputHelper output)
     : FailureDetectionTests(processes, output)
 {
@@ -31,19 +33,17 @@ public sealed class QuorumFailureDetectionTests(QuorumProcesses processes, ITest
 /// <summary>Real processes, killed and stopped by signals.</summary>
 public abstract class FailureDetectionTests(SharedProcesses processes, ITestOutputHelper output)
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
-
     private protected ProcessCluster Cluster => processes.Cluster;
 
     private protected ITestOutputHelper Output => output;
 
     [Fact]
-    public async Task A_killed_silo_is_evicted_in_seconds_and_joins_again_when_it_is_started()
+    public async Task A_killed_silo_is_evicted_and_joins_again_when_it_is_started()
     {
         var cluster = processes.Cluster;
         await cluster.WholeAsync();
         cluster["A"].Process.Signal(Signals.Kill);
-        var took = await cluster.EvictedAsync("A", Limit);
+        var took = await cluster.EvictedAsync("A");
         output.WriteLine($"killed: evicted after {took}");
         await ServesAsync(cluster, "killed", "B", "C");
 
@@ -53,14 +53,14 @@ public abstract class FailureDetectionTests(SharedProcesses processes, ITestOutp
     }
 
     [Fact]
-    public async Task A_stopped_silo_is_evicted_in_seconds_and_rejoins_by_itself_when_it_goes_on()
+    public async Task A_stopped_silo_is_evicted_and_rejoins_by_itself_when_it_goes_on()
     {
         var cluster = processes.Cluster;
         await cluster.WholeAsync();
         cluster["B"].Pause();
         try
         {
-            var took = await cluster.EvictedAsync("B", Limit);
+            var took = await cluster.EvictedAsync("B");
             output.WriteLine($"stopped: evicted after {took}");
             await ServesAsync(cluster, "stopped", "A", "C");
         }

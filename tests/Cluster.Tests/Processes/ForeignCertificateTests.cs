@@ -10,6 +10,7 @@ using Microsoft.Extensions.Hosting;
 namespace OrleansKv.Cluster.Tests.Processes;
 
 /// <summary>An Orleans client whose certificate, or whose CA, is not that of the nodes fails and says why.</summary>
+[Tier(2)]
 public sealed class ForeignCertificateTests : IDisposable
 {
     private readonly TempFolder _folder = new();

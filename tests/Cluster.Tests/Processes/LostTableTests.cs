@@ -2,6 +2,7 @@ using OrleansKv.Cluster.Tests.Support;
 
 namespace OrleansKv.Cluster.Tests.Processes;
 
+[Tier(2)]
 public sealed class LostTableTests
 {
     /// <summary>Its -wal and -shm files remain, and every node has all three open.</summary>

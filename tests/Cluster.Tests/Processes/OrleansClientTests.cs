@@ -13,6 +13,7 @@ namespace OrleansKv.Cluster.Tests.Processes;
 
 /// <summary>samples/OrleansClient as a process of its own, beside HTTP, on the same nodes.</summary>
 [Collection(ProcessCollection.Name)]
+[Tier(2)]
 public sealed class OrleansClientTests(SharedProcesses processes)
 {
     [Fact]
@@ -55,6 +56,7 @@ public sealed class OrleansClientTests(SharedProcesses processes)
 
 /// <summary>The same client knows the gateways instead of the membership table.</summary>
 [Collection(QuorumProcessCollection.Name)]
+[Tier(2)]
 public sealed class GatewayOrleansClientTests(QuorumProcesses processes)
 {
     [Fact]

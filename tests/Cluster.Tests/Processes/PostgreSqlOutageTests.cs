@@ -68,7 +68,7 @@ public sealed class PostgreSqlOutageTests(PostgreSql server, ITestOutputHelper o
     {
         var before = (await cluster.LatestAsync("C"))!;
         cluster["C"].Process.Signal(Signals.Kill);
-        var took = await cluster.EvictedAsync("C", TimeSpan.FromSeconds(10));
+        var took = await cluster.EvictedAsync("C");
         output.WriteLine($"killed: evicted after {took}");
         cluster["C"].Start();
         await cluster.JoinedAsync("C", before.Generation);

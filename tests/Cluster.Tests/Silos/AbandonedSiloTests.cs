@@ -14,6 +14,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Cluster.Tests.Silos;
 
+[Tier(2)]
 public sealed class AbandonedSiloTests : IDisposable
 {
     /// <summary>Far more than an idle node's timers need, far less than one loop that never waits.</summary>

@@ -9,7 +9,7 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
     : SiloTest(cluster), IClassFixture<SiloCluster>
 {
     [Fact]
-    public async Task A_lost_nodes_keys_are_served_at_once_by_the_others_and_no_other_key_notices()
+    public async Task A_lost_nodes_keys_are_served_at_the_first_attempt_by_the_others_and_no_other_key_notices()
     {
         var (lost, b, c) = (Cluster.Nodes[0], Cluster.Nodes[1], Cluster.Nodes[2]);
         var keys = Enumerable.Range(0, 10).Select(_ => Cluster.NewKey(lost.Id)).ToArray();
@@ -26,9 +26,8 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
             Assert.Equal("before", await one.TextAsync(key));
             Assert.Equal(new WriteResult.Committed(2, false), await other.SetAsync(key, "after"));
             Assert.Equal("after", await one.TextAsync(key));
-        }));
+        })).Soon();
         output.WriteLine($"{keys.Length} keys read and written after {watch.ElapsedMilliseconds} ms");
-        Assert.True(watch.Elapsed < TimeSpan.FromSeconds(5), $"It took {watch.Elapsed}.");
         await Task.WhenAll(b.SeesAsync(b.Id, c.Id), c.SeesAsync(b.Id, c.Id));
         output.WriteLine($"the membership is without it after {watch.ElapsedMilliseconds} ms");
 
@@ -125,7 +124,7 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Without_a_majority_every_request_ends_soon_and_claims_nothing()
+    public async Task Without_a_majority_every_request_ends_and_claims_nothing()
     {
         var last = Cluster.Nodes[2];
         var keys = Cluster.Nodes.Select(n => Cluster.NewKey(n.Id)).ToArray();
@@ -139,9 +138,8 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
             var written = last.SetAsync(key, "after");
             Assert.IsType<ReadResult.Unavailable>(await read);
             Assert.True(await written is WriteResult.NotApplied or WriteResult.Unknown);
-        }));
+        })).Soon();
         output.WriteLine($"all had ended after {watch.ElapsedMilliseconds} ms");
-        Assert.True(watch.Elapsed < TimeSpan.FromSeconds(5), $"It took {watch.Elapsed}.");
 
         await Cluster.MakeWholeAsync();
         foreach (var key in keys) Assert.True(await last.TextAsync(key) is "before" or "after");

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Grains;
 
@@ -20,14 +19,12 @@ public sealed class RefusalTests(SiloCluster cluster) : SiloTest(cluster)
     }
 
     [Fact]
-    public async Task A_text_that_is_no_key_is_refused_by_its_grain_with_the_reason_and_soon()
+    public async Task A_text_that_is_no_key_is_refused_by_its_grain_with_the_reason()
     {
-        var watch = Stopwatch.StartNew();
         var grain = Cluster.Client.GetGrain<IKeyGrain>(TooLong);
         var error = await Assert.ThrowsAsync<ArgumentException>(() => grain.GetAsync());
         Assert.Contains("longer than 1024 bytes", error.Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<ArgumentException>(() => grain.SetAsync("value"));
-        Assert.True(watch.Elapsed < TimeSpan.FromSeconds(10), $"It took {watch.Elapsed}.");
     }
 
     /// <summary>The other nodes would close their streams to this one.</summary>

@@ -16,6 +16,7 @@ namespace OrleansKv.Cluster.Tests.Silos;
 /// Two stores whose silos form one Orleans cluster, as if nothing guarded the membership table: what one acknowledges
 /// is in it, and not in the other.
 /// </summary>
+[Tier(2)]
 public sealed class TwoStoresTests : IAsyncLifetime
 {
     private readonly TempFolder _folder = new();

@@ -128,7 +128,7 @@ public sealed class PostgreSqlCollection : ICollectionFixture<PostgreSql>
 }
 
 /// <summary>A test that needs PostgreSQL; where it is missing it is skipped and says so.</summary>
-public sealed class PostgreSqlFactAttribute : FactAttribute
+public sealed class PostgreSqlFactAttribute : TierFactAttribute
 {
-    public PostgreSqlFactAttribute() => Skip = PostgreSql.Missing;
+    public PostgreSqlFactAttribute() : base(2) => Skip = PostgreSql.Missing;
 }

@@ -54,8 +54,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
     }
 
     /// <returns>How long the silos of the other nodes took to continue without that of this node.</returns>
-    public Task<TimeSpan> EvictedAsync(string node, TimeSpan limit) =>
-        LocalCluster.SeeSilosAsync(2, _nodes.AllBut(this[node]), limit);
+    public Task<TimeSpan> EvictedAsync(string node) => LocalCluster.SeeSilosAsync(2, _nodes.AllBut(this[node]));
 
     /// <returns>How long it took until all nodes had silos, which see each other.</returns>
     public Task<TimeSpan> WholeAsync() => LocalCluster.SeeSilosAsync(3, _nodes.Nodes);

@@ -60,7 +60,7 @@ public sealed class SiloNode(NodeId id, IReadOnlyDictionary<NodeId, NodeAddress>
     public async Task StartReplicaAsync()
     {
         _disk = RocksStore.Open(folder, id);
-        var options = new NodeOptions(id, folder, nodes, new());
+        var options = new NodeOptions(id, folder, nodes, Patient.Timing);
         _host = NodeEnvironment.NewReplica(options, _disk, NullLoggerFactory.Instance, Steady, OnFatal);
         _engine = NodeEnvironment.NewEngine(_host, new());
         await _host.StartAsync();

@@ -57,7 +57,8 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
 
     public async Task InitializeAsync()
     {
-        var options = new NodeOptions(A, _folder["A"], new Dictionary<NodeId, NodeAddress> { [A] = _address }, new());
+        var options = new NodeOptions(
+            A, _folder["A"], new Dictionary<NodeId, NodeAddress> { [A] = _address }, Patient.Timing);
         _replica = NodeEnvironment.NewReplica(
             options, RocksStore.Open(options.DataFolder, A), NullLoggerFactory.Instance, TimeProvider.System,
             e => Environment.FailFast("The replica failed.", e));

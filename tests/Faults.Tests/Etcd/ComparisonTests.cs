@@ -21,7 +21,7 @@ public sealed class ComparisonTests(ITestOutputHelper output)
         ProcessFaults.RollingRestart,
     ];
 
-    [CompareFact]
+    [CompareFact, Trait("OnRequest", "etcd")]
     public async Task This_store_and_etcd_recover_from_every_fault()
     {
         var seen = new List<(string Store, Observation Observation)>();

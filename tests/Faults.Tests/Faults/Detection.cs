@@ -5,9 +5,6 @@ namespace OrleansKv.Faults.Faults;
 /// <summary>How long the others take to suspect the victim.</summary>
 internal sealed class Detection(Scene scene) : IDisposable
 {
-    /// <summary>Promised is 1 s.</summary>
-    private static readonly TimeSpan Longest = TimeSpan.FromSeconds(20);
-
     private readonly NodeClient _observer = scene.Others[0].NewClient(TimeSpan.FromSeconds(1));
     private readonly string _victim = scene.Victim.Name;
 
@@ -17,7 +14,7 @@ internal sealed class Detection(Scene scene) : IDisposable
         var since = Stopwatch.GetTimestamp();
         try
         {
-            await Poll.UntilAsync("the fault is seen", IsSeenAsync, Longest);
+            await Poll.UntilAsync("the fault is seen", IsSeenAsync);
             return Stopwatch.GetElapsedTime(since);
         }
         catch (TimeoutException)

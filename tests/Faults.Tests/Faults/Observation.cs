@@ -29,12 +29,6 @@ internal sealed record Observation(
         + " | of these elsewhere | suspected after | recovered after |\n"
         + "|---|---|---|---|---|---|---|---|---|---|---|";
 
-    /// <summary>
-    /// The longest gap that is accepted for clients of the healthy nodes while another one is lost: measured are 0.1 to
-    /// 1.3 s, and a machine may be several times slower.
-    /// </summary>
-    public static readonly TimeSpan LongestGap = TimeSpan.FromSeconds(10);
-
     /// <summary>The gap for clients of the healthy nodes, over all keys.</summary>
     public TimeSpan GapElsewhere => new[] { OwnKeys, OtherKeys }.Max() ?? default;
 

@@ -97,8 +97,7 @@ internal sealed class Scene : IAsyncDisposable
         return Poll.UntilAsync(
             $"the others serve the keys of {Victim.Name}",
             () => Load!.Timeline.All.Any(s =>
-                s.IsService && s.Began > since && s.Owner == Victim.Name && s.Side != Victim.Name),
-            Observation.LongestGap);
+                s.IsService && s.Began > since && s.Owner == Victim.Name && s.Side != Victim.Name));
     }
 
     public async ValueTask DisposeAsync()

@@ -114,7 +114,8 @@ internal sealed class Machine : IAsyncDisposable
 }
 
 /// <summary>Skipped, with the reason, where no virtual machines can be made.</summary>
-public sealed class MachineFactAttribute : FactAttribute
+public sealed class MachineFactAttribute : TierFactAttribute
 {
-    public MachineFactAttribute() => Skip = Machine.Missing is { } why ? $"No virtual machines: {why}." : null;
+    public MachineFactAttribute() : base(2) =>
+        Skip = Machine.Missing is { } why ? $"No virtual machines: {why}." : null;
 }

@@ -8,8 +8,6 @@ namespace OrleansKv.Faults.Network;
 /// </summary>
 public sealed class EvictionTests(ITestOutputHelper output)
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
-
     /// <summary>The membership is in the store itself, as on several machines.</summary>
     [NetworkFact]
     public async Task Only_a_silo_that_is_cut_off_is_evicted_within_seconds_and_it_rejoins()
@@ -21,7 +19,7 @@ public sealed class EvictionTests(ITestOutputHelper output)
 
         var since = Stopwatch.GetTimestamp();
         foreach (var other in cluster.AllBut(cluster.B)) network.Between("B", other.Name, Wire.Cut);
-        await LocalCluster.SeeSilosAsync(2, cluster.AllBut(cluster.B), Limit);
+        await LocalCluster.SeeSilosAsync(2, cluster.AllBut(cluster.B));
         output.WriteLine($"cut off: evicted after {Stopwatch.GetElapsedTime(since)}");
 
         network.Heal();

@@ -65,8 +65,8 @@ public sealed class TestNetworkTests
 /// <summary>
 /// A test that needs a private network; if none can be created, it is skipped with the reason.
 /// </summary>
-public sealed class NetworkFactAttribute : FactAttribute
+public sealed class NetworkFactAttribute : TierFactAttribute
 {
-    public NetworkFactAttribute() =>
+    public NetworkFactAttribute() : base(2) =>
         Skip = TestNetwork.Missing is { } reason ? $"No private test network: {reason}." : null;
 }

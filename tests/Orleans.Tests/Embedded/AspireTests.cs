@@ -10,6 +10,7 @@ using OrleansKv.Providers.Tests.Streams;
 namespace OrleansKv.Providers.Tests.Embedded;
 
 /// <summary>An AppHost without Aspire's orchestrator: the test starts the silo with its environment.</summary>
+[Tier(2)]
 public sealed class AspireTests : IDisposable
 {
     private readonly TempFolder _folder = new();

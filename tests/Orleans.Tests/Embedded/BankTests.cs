@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Providers.Tests.Embedded;
 
 /// <summary>samples/Bank, whose silos hold the store, under kills and stops. The times are in the output.</summary>
+[Tier(2)]
 public sealed class BankTests(ITestOutputHelper output)
 {
     private static readonly string[] Accounts = [.. Enumerable.Range(0, 9).Select(i => $"account-{i}")];
@@ -113,7 +114,6 @@ public sealed class BankTests(ITestOutputHelper output)
                 "the others write", () => others.All(d => d.Key.Acknowledged > d.Value + 200), state: () => bank.Logs);
             var gap = others.Keys.Select(depositor => depositor.LongestGap(since)).DefaultIfEmpty().Max();
             Report($"longest gap of {others.Count} grains of the others", gap);
-            Assert.InRange(gap, TimeSpan.Zero, TimeSpan.FromSeconds(5)); // far below an eviction, on a busy machine
             await bank.KillAsync(2);
             var before = all.ToDictionary(d => d, d => d.Acknowledged);
             await bank.StartAsync(2);

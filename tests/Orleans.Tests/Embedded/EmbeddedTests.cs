@@ -11,6 +11,7 @@ using OrleansKv.Providers.Membership;
 namespace OrleansKv.Providers.Tests.Embedded;
 
 /// <summary>UseOrleansKv, with all silos in this process.</summary>
+[Tier(2)]
 public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
 {
     private readonly TempFolder _folder = new();
@@ -187,7 +188,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         await Task.WhenAll(further.StartAsync(), voter.StartAsync()).Soon();
         await voter.StopAsync().Soon();
         await LoggedAsync("1 other silos have not stopped");
-        await further.StopAsync().WaitAsync(TimeSpan.FromSeconds(25)); // before the host's timeout
+        await further.StopAsync().Soon(); // before the host's timeout
     }
 
     /// <summary>The grain writes only when its silo has renewed its lease more often than an idle one may.</summary>
@@ -321,7 +322,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
 
         await silos[0].StopAsync().Soon();
         Assert.Contains(_log.Lines, line => line.Contains("1 other silos have not stopped"));
-        await silos[1].StopAsync().WaitAsync(TimeSpan.FromSeconds(25)); // before the host's timeout
+        await silos[1].StopAsync().Soon(); // before the host's timeout
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.Soon());
     }
@@ -336,7 +337,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         try
         {
             using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1));
-            await silo.StopAsync(timeout.Token).WaitAsync(TimeSpan.FromSeconds(40));
+            await silo.StopAsync(timeout.Token).Soon();
             Assert.Contains(_log.Lines, line => line.Contains("has not closed within"));
         }
         finally
@@ -354,7 +355,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         _hosts.Remove(silo);
         NodeOf(silo).Host.Replica
             .TryRead<object>(_ => throw new IOException("The read failed.")); // it stores nothing from now on
-        var stopped = running.WaitAsync(TimeSpan.FromSeconds(25)); // before the host's timeout
+        var stopped = running.Soon(); // before the host's timeout
         Assert.Contains("The read failed.", (await Assert.ThrowsAsync<IOException>(() => stopped)).Message);
     }
 
@@ -394,6 +395,8 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         bool useGrainDirectory = true, Action<ISiloBuilder>? more = null)
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
+        // A stop that waits for this timeout fails the test.
+        builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = 2 * Poll.Patience);
         builder.Logging.AddProvider(this).SetMinimumLevel(LogLevel.Warning)
             .AddFilter("OrleansKv", LogLevel.Information);
         builder.UseOrleans(silo => silo

@@ -8,6 +8,7 @@ namespace OrleansKv.Providers.Tests.Embedded;
 /// Grains that write only when they are deactivated, in silos that are processes. bench/GrainState takes the steps,
 /// stops the remaining silos, starts all again and counts the states that were lost.
 /// </summary>
+[Tier(2)]
 public sealed class LastStateTests(ITestOutputHelper output) : IDisposable
 {
     private readonly TempFolder _folder = new();

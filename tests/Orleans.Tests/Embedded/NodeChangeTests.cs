@@ -11,6 +11,7 @@ namespace OrleansKv.Providers.Tests.Embedded;
 /// Joining and Leaving, with all silos in this process. A silo is a letter, and a deployment is its three lists,
 /// such as "ABC +BC" or "_BC -B", where "_" is an empty entry.
 /// </summary>
+[Tier(2)]
 public sealed class NodeChangeTests : IAsyncLifetime, ILoggerProvider
 {
     private const int Letters = 6;

@@ -107,7 +107,7 @@ public sealed class SiloTests(StoreCluster cluster) : ProviderTest(cluster)
             (context.Response.StatusCode, context.Response.ContentType) = (status, "application/problem+json");
             return context.Response.WriteAsync($$"""{"type":"urn:orleanskv:{{problem}}","detail":"no"}""");
         };
-        await silo.StopAsync().WaitAsync(TimeSpan.FromSeconds(25)); // before the host's timeout
+        await silo.StopAsync().Soon(); // before the host's timeout
         Cluster.Fault = null;
         Assert.Equal(SiloStatus.Active, Assert.Single((await table.ReadAll()).Members).Item1.Status);
         var announced = silo.Services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Version;

@@ -6,6 +6,7 @@ using Orleans.TestingHost;
 namespace OrleansKv.Providers.Tests.Streams;
 
 /// <summary>Streams in a TestCluster with an embedded store, whose client sends through the silos.</summary>
+[Tier(2)]
 public sealed class StreamClusterTests : IAsyncLifetime
 {
     private readonly TestCluster _cluster = new TestClusterBuilder(2).UseOrleansKv()

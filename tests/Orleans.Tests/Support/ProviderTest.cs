@@ -60,7 +60,7 @@ public abstract class ProviderTest(StoreCluster cluster) : IAsyncLifetime, ILogg
     protected void Connect(OrleansKvHttpOptions options)
     {
         foreach (var address in cluster.Addresses) options.Nodes.Add(address);
-        options.Retry.Deadline = options.Retry.AttemptTimeout = Poll.Patience;
+        options.Retry.WaitLong();
     }
 
     protected T Own<T>(T owned)
@@ -79,6 +79,8 @@ public abstract class ProviderTest(StoreCluster cluster) : IAsyncLifetime, ILogg
         builder.Configuration["Orleans:Endpoints:AdvertisedIPAddress"] = "127.0.0.1";
         builder.Configuration["Orleans:Endpoints:SiloPort"] = $"{FreePorts.Next()}";
         builder.Configuration["Orleans:Endpoints:GatewayPort"] = $"{FreePorts.Next()}";
+        // A stop that waits for this timeout fails the test.
+        builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = 2 * Poll.Patience);
         Listen(builder.Logging);
         configure(builder);
         return Own(builder.Build());

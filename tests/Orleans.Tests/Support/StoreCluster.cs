@@ -59,7 +59,7 @@ public sealed class StoreCluster : IAsyncLifetime
         {
             var folder = _folder[id.ToString()];
             var host = NodeEnvironment.NewReplica(
-                new(id, folder, addresses, new()), RocksStore.Open(folder, id), NullLoggerFactory.Instance,
+                new(id, folder, addresses, Patient.Timing), RocksStore.Open(folder, id), NullLoggerFactory.Instance,
                 TimeProvider.System, e => Environment.FailFast("A replica failed.", e));
             await host.StartAsync();
             _nodes.Add((host, await ServeAsync(host)));

@@ -22,7 +22,6 @@ internal sealed class Load
     private readonly Task _running;
     private volatile bool _stopping;
     private int _acknowledged;
-    private long _slowest;
 
     /// <param name="name">The first part of the names of its keys: no other load may have used it.</param>
     public Load(IEnumerable<Node> through, string name = "load")
@@ -40,11 +39,6 @@ internal sealed class Load
 
     /// <summary>Writes that were answered with success.</summary>
     public int Acknowledged => Volatile.Read(ref _acknowledged);
-
-    /// <summary>
-    /// Of all requests since this was asked last: what the machine makes of an ordinary one.
-    /// </summary>
-    public TimeSpan TakeSlowest() => new(Interlocked.Exchange(ref _slowest, 0));
 
     /// <summary>Continues until this many more writes are acknowledged, and for at least this time.</summary>
     public Task GoOnAsync(int writes, TimeSpan time = default)
@@ -91,10 +85,8 @@ internal sealed class Load
         using var breath = new PeriodicTimer(Pause);
         while (!_stopping)
         {
-            var since = Stopwatch.GetTimestamp();
             if (random.Next(2) == 0) await WriteAsync(client, own[random.Next(own.Count)]);
             else await ReadAsync(client, _keys[random.Next(_keys.Count)]);
-            Note(Stopwatch.GetElapsedTime(since).Ticks);
             await breath.WaitForNextTickAsync();
         }
     }
@@ -117,12 +109,5 @@ internal sealed class Load
     private void Judge(string? broken)
     {
         if (broken is not null) _violations.Enqueue(broken);
-    }
-
-    private void Note(long ticks)
-    {
-        for (var seen = Volatile.Read(ref _slowest); ticks > seen; seen = Volatile.Read(ref _slowest))
-            if (Interlocked.CompareExchange(ref _slowest, ticks, seen) == seen)
-                return;
     }
 }

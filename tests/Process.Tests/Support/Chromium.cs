@@ -1,9 +1,9 @@
 namespace OrleansKv.Processes;
 
 /// <summary>A test with a real browser; skipped where there is none.</summary>
-public sealed class ChromiumFactAttribute : FactAttribute
+public sealed class ChromiumFactAttribute : TierFactAttribute
 {
-    public ChromiumFactAttribute()
+    public ChromiumFactAttribute() : base(2)
     {
         if (Chromium.Path is null) Skip = "Chromium is not installed.";
     }

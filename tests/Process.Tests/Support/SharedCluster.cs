@@ -1,3 +1,5 @@
+using System.Text.Json;
+
 namespace OrleansKv.Processes;
 
 /// <summary>
@@ -60,6 +62,19 @@ public class SharedCluster : IAsyncLifetime
 public sealed class BareCluster : SharedCluster
 {
     protected override LocalCluster New() => new(hasSilos: false);
+}
+
+/// <summary>With deadlines that a busy machine keeps: for tests that expect every request to succeed.</summary>
+public sealed class PatientCluster : SharedCluster
+{
+    protected override LocalCluster New() =>
+        new(timing: JsonSerializer.SerializeToElement(Patient.Timing, JsonSerializerOptions.Web));
+}
+
+[CollectionDefinition(Name)]
+public sealed class PatientCollection : ICollectionFixture<PatientCluster>
+{
+    public const string Name = "three patient nodes";
 }
 
 [CollectionDefinition(Name)]

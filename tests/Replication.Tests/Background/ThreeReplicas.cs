@@ -72,7 +72,7 @@ internal sealed class ThreeReplicas : ITermSource, IDisposable
     public async Task SettleAsync(Key key)
     {
         Assert.True(await Store.RepairAsync(key));
-        var deadline = Environment.TickCount64 + 10_000;
+        var deadline = Environment.TickCount64 + Poll.Patience.TotalMilliseconds;
         var reached = _links.Where(l => l.IsReachable).ToArray();
         while (reached.Select(l => l.Replica.Store.Read(key)?.Accepted).Distinct().Count() > 1)
         {

@@ -83,7 +83,7 @@ public sealed class HandoverTests
 
         await cluster.StartAsync("C");
         await Poll.UntilAsync("A is ready", () => cluster["A"].IsReady);
-        Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("A", "k", "v"));
+        await Poll.UntilAsync("A commits", async () => await cluster.SetAsync("A", "k", "v") is WriteResult.Committed);
     }
 
     private static NodeId Node(string name) => NodeId.Parse(name);

@@ -189,7 +189,7 @@ public sealed class ThreeHostsTests
         Assert.Equal("new", await cluster.GetAsync("A", "k0"));
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task The_status_says_how_much_a_new_disk_still_has_to_copy_and_how_long_it_takes()
     {
         const int Keys = 500;

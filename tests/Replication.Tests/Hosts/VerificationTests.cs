@@ -11,7 +11,7 @@ public sealed class VerificationTests
     private const long Fast = 1L << 30;
 
     /// <summary>As a defect of memory or program would: every checksum is right.</summary>
-    [Theory]
+    [Theory, Tier(2)]
     [InlineData("another value")]
     [InlineData("an older entry")]
     [InlineData("no entry")]

@@ -19,21 +19,19 @@ namespace OrleansKv.Replication.Peers;
 /// </summary>
 public sealed class PeerLinkTests : IAsyncDisposable
 {
-    private static readonly ReplicationTiming Quick = new(Ping: 20, Suspicion: 400);
+    private static readonly ReplicationTiming Quick = new(Ping: 20, Suspicion: 60_000);
     private static readonly ClusterConfiguration Cluster = new(
         Guid.NewGuid(), 1, [new(NodeId.Parse("A"), Guid.NewGuid()), new(NodeId.Parse("B"), Guid.NewGuid())]);
 
     private readonly string _address = FreePorts.NextAddress();
     private readonly FakeNode _b = new("B");
     private readonly PeerServer _server;
-    private readonly PeerLink _link;
+    private PeerLink _link;
 
     public PeerLinkTests()
     {
         _server = new(new("peer", _address), _b, NullLoggerFactory.Instance);
-        var wire = new HttpPeerTransport(NodeId.Parse("B"), _address);
-        _link = new(
-            NodeId.Parse("B"), _address, wire, new FakeNode("A"), Quick, TimeProvider.System, NullLogger.Instance);
+        _link = NewLink(Quick);
     }
 
     public async ValueTask DisposeAsync()
@@ -65,27 +63,25 @@ public sealed class PeerLinkTests : IAsyncDisposable
     [Fact]
     public async Task A_silent_peer_fails_its_pending_requests_and_is_reachable_once_it_answers_again()
     {
-        await ConnectAsync();
+        await ConnectSuspiciouslyAsync();
         _b.Holds = true;
         _b.IsSilent = true;
         var asked = Ask();
         Assert.IsType<PeerReply.Unreachable>(await asked.Soon());
         Assert.False(_link.IsReachable);
         _b.IsSilent = _b.Holds = false;
-        await Poll.UntilAsync("it is back", () => _link.IsReachable);
-        Assert.IsType<PeerReply.Changes>(await Ask().Soon());
+        await Poll.UntilAsync("it is back", async () => await Ask().Soon() is PeerReply.Changes);
     }
 
     [Fact]
     public async Task A_stream_on_which_nothing_arrives_is_replaced_by_a_new_one()
     {
-        await ConnectAsync();
+        await ConnectSuspiciouslyAsync();
         var before = _b.Meetings; // more than one where a connection timed out
         _b.IsSilent = true;
         await Poll.UntilAsync("the link introduces itself again", () => _b.Meetings > before);
         _b.IsSilent = false;
-        await Poll.UntilAsync("the new stream works", () => _link.IsReachable);
-        Assert.IsType<PeerReply.Changes>(await Ask().Soon());
+        await Poll.UntilAsync("the new stream works", async () => await Ask().Soon() is PeerReply.Changes);
     }
 
     [Theory]
@@ -234,6 +230,18 @@ public sealed class PeerLinkTests : IAsyncDisposable
         Assert.Equal(2, pending.Count);
         Assert.Null(pending.Take(1));
         Assert.NotNull(pending.Take(2));
+    }
+
+    private PeerLink NewLink(ReplicationTiming timing) => new(
+        NodeId.Parse("B"), _address, new HttpPeerTransport(NodeId.Parse("B"), _address), new FakeNode("A"), timing,
+        TimeProvider.System, NullLogger.Instance);
+
+    /// <summary>On a busy machine, such a link also suspects a peer that answers.</summary>
+    private async Task ConnectSuspiciouslyAsync()
+    {
+        await _link.DisposeAsync();
+        _link = NewLink(Quick with { Suspicion = 400 });
+        await ConnectAsync();
     }
 
     private async Task ConnectAsync()

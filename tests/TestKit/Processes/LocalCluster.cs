@@ -92,12 +92,11 @@ public sealed class LocalCluster : IAsyncDisposable
 
     /// <summary>Each of these nodes sees this many silos, as the share of the keys that it owns shows.</summary>
     /// <returns>How long it took.</returns>
-    public static Task<TimeSpan> SeeSilosAsync(int count, IReadOnlyList<Node> nodes, TimeSpan? within = null) =>
+    public static Task<TimeSpan> SeeSilosAsync(int count, IReadOnlyList<Node> nodes) =>
         Poll.UntilAsync(
             $"{string.Join(", ", nodes.Select(node => node.Name))} see {count} silos",
             async () => (await Task.WhenAll(nodes.Select(OwnedShareAsync)))
-                .All(share => Math.Abs(share - (1.0 / count)) < 0.05),
-            within);
+                .All(share => Math.Abs(share - (1.0 / count)) < 0.05));
 
     /// <returns>NaN while the node has no silo.</returns>
     private static async Task<double> OwnedShareAsync(Node node)
