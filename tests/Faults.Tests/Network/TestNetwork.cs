@@ -50,6 +50,9 @@ internal sealed class TestNetwork : Surroundings, IDisposable
 
     public override Socket NewSocket() => _hosts[Index(Clients)].Invoke(base.NewSocket);
 
+    /// <summary>A process that the action starts runs on the host of the clients.</summary>
+    public T AtClients<T>(Func<T> action) => _hosts[Index(Clients)].Invoke(action);
+
     /// <summary>Connects from the host of this name.</summary>
     public Socket NewSocketAt(string host) => _hosts[Index(host)].Invoke(base.NewSocket);
 

@@ -1,0 +1,60 @@
+using OrleansKv.Client;
+using Xunit.Abstractions;
+
+namespace OrleansKv.Faults.Together;
+
+/// <summary>64 callers with the default client increment one key, while its owner is paused and killed.</summary>
+public sealed class BusyCounterTests(ITestOutputHelper output)
+{
+    private const int CallerCount = 64;
+
+    [UnixFact, Tier(2)]
+    public Task The_count_is_exact_and_every_outcome_known_through_a_few_pauses_and_kills() => RunAsync(2, every: 100);
+
+    [LongFact]
+    public Task The_count_is_exact_and_every_outcome_known_through_50_pauses_and_50_kills() => RunAsync(50, every: 1);
+
+    /// <param name="every">Milliseconds between two calls of a caller, at least.</param>
+    private async Task RunAsync(int faults, int every)
+    {
+        await using var cluster = new LocalCluster(membership: "quorum");
+        await cluster.StartAsync();
+        var ownerId = Rendezvous.Owner("count", cluster.Nodes.Select(node => NodeId.Parse(node.Name)).ToArray());
+        var (owner, random) = (cluster.Nodes.Single(node => node.Name == $"{ownerId}"), new Random(Settings.Seed));
+        using var client = new HttpKeyValueClient(new() { Nodes = { cluster.A.Http, cluster.B.Http, cluster.C.Http } });
+        await using var callers = new Callers();
+        var counter = new Counter("count", callers);
+        callers.Start("increments", CallerCount, every, () => counter.IncrementAsync(client));
+        await RecoverAsync();
+        for (var i = 1; i <= faults; i++)
+        {
+            // The first is long enough for the client to retry elsewhere, and too short for the node to notice.
+            var seconds = i == 1 ? 3 : 0.5 + (7.5 * random.NextDouble());
+            callers.Phase = $"pause {i}, of {seconds:0.0} s";
+            owner.Pause();
+            await Callers.HoldAsync(seconds);
+            owner.Resume();
+            await RecoverAsync();
+            callers.Phase = $"kill {i}";
+            await owner.KillAsync();
+            owner.Start();
+            await RecoverAsync();
+        }
+        await callers.StopAsync();
+        await counter.VerifyAsync(client);
+        output.WriteLine($"seed {Settings.Seed}: {callers}");
+        Assert.False(callers.HasViolations, $"{callers}");
+
+        // The client avoids a node that has failed for a while. A fault in that time would meet none of its requests.
+        async Task RecoverAsync()
+        {
+            await owner.JoinedAsync();
+            var enough = await ServedAsync() + (10 * CallerCount);
+            await Poll.UntilAsync(
+                "the callers use the owner again", async () => await ServedAsync() >= enough, state: callers.ToString);
+        }
+
+        async Task<long> ServedAsync() => (await owner.Client.GetAsync("/_/cluster")).MustBe(200).Json()
+            .GetProperty("process").GetProperty("requests").GetInt64();
+    }
+}

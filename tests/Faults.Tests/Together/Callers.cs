@@ -1,0 +1,84 @@
+using System.Collections.Concurrent;
+using OrleansKv.Client;
+
+namespace OrleansKv.Faults.Together;
+
+/// <summary>Loops that call the store at a steady pace, and everything that they should not have seen.</summary>
+internal sealed class Callers : IAsyncDisposable
+{
+    private readonly ConcurrentDictionary<string, int> _rounds = [];
+    private readonly ConcurrentQueue<string> _violations = [];
+    private readonly List<Task> _loops = [];
+    private volatile bool _isStopping;
+    private int _refused;
+
+    /// <summary>The current fault, for the messages.</summary>
+    public string Phase { get; set; } = "the start";
+
+    public bool HasViolations => !_violations.IsEmpty;
+
+    /// <summary>How long a fault or a pause lasts. No verdict depends on it.</summary>
+    public static async Task HoldAsync(double seconds)
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(seconds));
+        await timer.WaitForNextTickAsync();
+    }
+
+    /// <param name="every">In milliseconds.</param>
+    /// <param name="round">It may be refused, but its outcome must be known.</param>
+    public void Start(string name, int callers, int every, Func<Task> round)
+    {
+        _rounds[name] = 0;
+        _loops.AddRange(Enumerable.Range(0, callers).Select(_ => Task.Run(() => LoopAsync(name, every, round))));
+    }
+
+    public void Check(bool holds, string violation)
+    {
+        if (!holds) _violations.Enqueue($"{DateTime.UtcNow:HH:mm:ss.fff}, {Phase}: {violation}");
+    }
+
+    /// <summary>Returns when every kind of caller has succeeded once more.</summary>
+    public Task ProgressAsync()
+    {
+        var before = _rounds.ToDictionary();
+        return Poll.UntilAsync(
+            $"all callers are served after {Phase}",
+            () => HasViolations || before.All(kind => _rounds[kind.Key] > kind.Value), state: ToString);
+    }
+
+    /// <summary>Lets the calls in progress finish.</summary>
+    public Task StopAsync()
+    {
+        _isStopping = true;
+        return Task.WhenAll(_loops).Soon();
+    }
+
+    public async ValueTask DisposeAsync() => await StopAsync();
+
+    public override string ToString() => string.Join('\n', [
+        $"{string.Join(", ", _rounds.Select(kind => $"{kind.Value} {kind.Key}"))}; {_refused} refused, "
+        + $"{_violations.Count} violations",
+        .. _violations.Take(10), .. _violations.Skip(10).TakeLast(10),
+    ]);
+
+    private async Task LoopAsync(string name, int every, Func<Task> round)
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(every));
+        while (await timer.WaitForNextTickAsync() && !_isStopping)
+        {
+            try
+            {
+                await round();
+                _rounds.AddOrUpdate(name, 1, (_, count) => count + 1);
+            }
+            catch (Exception e) when (e is ChangeNotAppliedException or StoreUnavailableException or LockLostException)
+            {
+                Interlocked.Increment(ref _refused);
+            }
+            catch (Exception e)
+            {
+                Check(false, $"{name}: {(e is KeyValueException ? e.Message : e)}");
+            }
+        }
+    }
+}

@@ -1,0 +1,22 @@
+using OrleansKv.Client;
+
+namespace OrleansKv.Faults.Together;
+
+/// <summary>A key that many callers increment: together they must get every number up to its value, once.</summary>
+internal sealed class Counter(string key, Callers callers)
+{
+    private readonly HashSet<long> _sums = [];
+
+    public async Task IncrementAsync(IKeyValueClient client)
+    {
+        var sum = await client.IncrementAsync(key);
+        lock (_sums) callers.Check(_sums.Add(sum), $"two increments of {key} returned {sum}");
+    }
+
+    /// <summary>After the callers have stopped.</summary>
+    public async Task VerifyAsync(IKeyValueClient client)
+    {
+        var value = await client.GetAsync<long>(key);
+        callers.Check(value == _sums.Count, $"{key} is {value} after {_sums.Count} acknowledged increments");
+    }
+}
