@@ -61,8 +61,8 @@ public static class RangeCalls
             }
             var atRevision = WriteOptions.IfRevision(entry.Revision);
             var result = await client.TryDeleteAsync(entry.Key, atRevision, cancellationToken).ConfigureAwait(false);
+            if (result is WriteResult.ConditionFailed or WriteResult.Unknown { RetryFailedCondition: true }) continue;
             if (result is WriteResult.Unknown unknown) throw new TakeUnknownException(entry, unknown.Reason);
-            if (result is WriteResult.ConditionFailed) continue;
             result.OrThrow(entry.Key);
             return entry;
         }

@@ -67,5 +67,11 @@ public abstract record WriteResult
         /// Read the key to find out; do not repeat the change.
         /// </summary>
         public bool IsForgotten { get; init; }
+
+        /// <summary>
+        /// A client's retry failed its condition, so the store had ruled out an earlier attempt (rule R60). If the
+        /// condition names a revision that the key once had, no attempt can be applied later either.
+        /// </summary>
+        internal bool RetryFailedCondition { get; init; }
     }
 }

@@ -41,6 +41,26 @@ public class Removals
         await AssertRestoresAsync(cluster, said.Split('\n').Single(line => line.StartsWith('{')));
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task A_take_whose_answer_is_lost_moves_on_if_another_worker_was_first(bool isKv)
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        foreach (var key in new[] { "jobs/1", "jobs/2" }) await cluster.SetAsync(key, Value.FromText("job"));
+        var deletes = 0;
+        cluster.Fault = async context =>
+        {
+            if (context.Request.Method != "DELETE" || ++deletes > 1) return false;
+            await cluster.RunAsync("take", "jobs/");
+            await FakeApi.ProblemAsync(context, 504, "The outcome is unknown.");
+            return true;
+        };
+        using var client = new HttpKeyValueClient(new() { Nodes = { cluster.Url } });
+        var taken = isKv
+            ? $"{(await cluster.RunAsync("take", "jobs/")).Out}"
+            : (await client.TakeAsync(new() { Prefix = "jobs/" }))!.Key;
+        Assert.StartsWith("jobs/2", taken, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("take", "jobs/")]
     [InlineData("getdel", "jobs/1")]

@@ -58,9 +58,12 @@ internal sealed class StoreClient : IDisposable
         {
             RetryResult<KvReply>.Answered(var reply, _) => reply,
             RetryResult<KvReply>.Unavailable end => throw Unavailable(end, ServersOf(choice)),
-            RetryResult<KvReply>.Unknown(var reason) => throw new CliException(
+            RetryResult<KvReply>.Unknown(var reason) end => throw new CliException(
                 ExitCode.Unknown,
-                $"Outcome unknown: the change may have taken effect, or may still take effect ({reason})."),
+                $"Outcome unknown: the change may have taken effect, or may still take effect ({reason}).")
+            {
+                RetryFailedCondition = end.RetryFailedCondition,
+            },
             var other => throw new InvalidOperationException($"{other} is not handled."),
         };
     }

@@ -10,5 +10,8 @@ internal sealed class CliException(int code, string message) : Exception(message
     /// <summary>The revision in place when a condition failed.</summary>
     public long? Revision { get; init; }
 
+    /// <inheritdoc cref="WriteResult.Unknown.RetryFailedCondition"/>
+    public bool RetryFailedCondition { get; init; }
+
     public static CliException Usage(string message) => new(ExitCode.Usage, message);
 }

@@ -68,6 +68,10 @@ internal sealed class KeyListOperation(CommandContext context, bool pages)
             if (reply.Status is 404 or 412) return false;
             if (!reply.Succeeded) throw StoreClient.FailureOf(reply);
         }
+        catch (CliException e) when (e.RetryFailedCondition)
+        {
+            return false;
+        }
         catch (Exception e) when (e is CliException { Code: ExitCode.Unknown } or OperationCanceledException)
         {
             removal.Show(key, value!, Show, isCertain: false); // it may exist nowhere else

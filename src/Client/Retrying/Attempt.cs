@@ -11,7 +11,10 @@ internal abstract record Attempt<TReply>
     /// <param name="Succeeded">
     /// False for a refusal, which concerns only this attempt: the outcome of earlier attempts stays open.
     /// </param>
-    public sealed record Answered(TReply Reply, bool Succeeded) : Attempt<TReply>;
+    public sealed record Answered(TReply Reply, bool Succeeded) : Attempt<TReply>
+    {
+        public bool FailedCondition { get; init; } = Reply is WriteResult.ConditionFailed;
+    }
 
     /// <summary>No node received the request: there was no connection, or only a read was sent.</summary>
     public sealed record Refused(string Reason) : Attempt<TReply>

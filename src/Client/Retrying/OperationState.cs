@@ -74,8 +74,9 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
         _lost is null ? null : new($"{_lost}; the retry was refused: {refusal}");
 
     private RetryResult<TReply> Check(Attempt<TReply>.Answered answered) =>
-        (answered.Succeeded ? null : AfterLoss($"{answered.Reply}"))
-        ?? (RetryResult<TReply>)new RetryResult<TReply>.Answered(answered.Reply, _lost);
+        !answered.Succeeded && AfterLoss($"{answered.Reply}") is { } unknown
+            ? unknown with { RetryFailedCondition = answered.FailedCondition }
+            : new RetryResult<TReply>.Answered(answered.Reply, _lost);
 
     private RetryResult<TReply>.Unknown? NoteLoss(string target, Attempt<TReply>.Lost lost, bool isCut)
     {

@@ -16,8 +16,9 @@ internal abstract record RetryResult<TReply>
     };
 
     /// <summary>The result of a change that has no answer.</summary>
-    public WriteResult Unanswered =>
-        this is Unavailable ? new WriteResult.NotApplied(WhyNot) : new WriteResult.Unknown(WhyNot);
+    public WriteResult Unanswered => this is Unavailable
+        ? new WriteResult.NotApplied(WhyNot)
+        : new WriteResult.Unknown(WhyNot) { RetryFailedCondition = this is Unknown { RetryFailedCondition: true } };
 
     /// <summary>Why there is no answer; empty if there is one.</summary>
     public string WhyNot => this switch
@@ -37,5 +38,9 @@ internal abstract record RetryResult<TReply>
     public sealed record Unavailable(string Reasons, bool Unreached, bool OutOfTime) : RetryResult<TReply>;
 
     /// <summary>A change may have taken effect, or may still.</summary>
-    public sealed record Unknown(string Reason) : RetryResult<TReply>;
+    public sealed record Unknown(string Reason) : RetryResult<TReply>
+    {
+        /// <inheritdoc cref="WriteResult.Unknown.RetryFailedCondition"/>
+        public bool RetryFailedCondition { get; init; }
+    }
 }

@@ -103,7 +103,7 @@ internal sealed class Attempts : IDisposable
     {
         503 or 429 => new Attempt<KvReply>.Busy(ProblemText.Describe(reply), reply.RetryAfter),
         504 => new Attempt<KvReply>.Lost(ProblemText.Describe(reply)) { Received = reply.Received },
-        _ => new Attempt<KvReply>.Answered(reply, reply.Succeeded),
+        _ => new Attempt<KvReply>.Answered(reply, reply.Succeeded) { FailedCondition = reply.Status is 404 or 412 },
     };
 
     /// <summary>A proxy may have passed a change on to a node, and replaced the answer.</summary>

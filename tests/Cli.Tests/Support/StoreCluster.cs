@@ -23,6 +23,8 @@ internal sealed class StoreCluster : IAsyncDisposable, IClusterView
 
     public string ClusterId { get; } = Guid.NewGuid().ToString("N");
 
+    public string Url => _servers[0].Urls.Single();
+
     /// <summary>Requests other than reads.</summary>
     public int Changes => Volatile.Read(ref _changes);
 
