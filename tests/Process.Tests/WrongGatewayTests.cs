@@ -7,6 +7,7 @@ using OrleansKv.Client;
 namespace OrleansKv.Processes;
 
 /// <summary>An Orleans client that is given another port of a node says so.</summary>
+[Tier(2)]
 public sealed class WrongGatewayTests(CommandLine kv) : IClassFixture<CommandLine>
 {
     private readonly NotedLog _log = new();
