@@ -83,7 +83,7 @@ echo "Testing. The full output and the reports are in obj/test."
 SECONDS=0 summary='^[A-Za-z]+! +- Failed: +([0-9]+), Passed: +([0-9]+), Skipped: +([0-9]+),.* - OrleansKv\.(.+)\.dll'
 dotnet test "$target" -c Release --no-build -m:$jobs -nr:false -tl:off --filter "$filter" --logger trx \
   --results-directory "$logs" ${coverage:+--settings tests/coverage.runsettings --collect 'XPlat Code Coverage'} \
-  -- RunConfiguration.TestSessionTimeout=$(((10#$minutes + 30) * 60000)) </dev/null 2>&1 | tee "$logs/test.log" |
+  --blame-hang-timeout $((10#$minutes + 15))m --blame-hang-dump-type none </dev/null 2>&1 | tee "$logs/test.log" |
   while IFS= read -r line; do
     [[ $line =~ $summary ]] || continue
     set -- "${BASH_REMATCH[@]:1}"
@@ -99,7 +99,7 @@ if [[ -n $coverage ]]; then
     grep -E '^[A-Za-z].*%|^  (Line|Branch) coverage' "$coverage/Summary.txt" || code=1
 fi
 # Each failure with its message and its place, and each project that crashed or hung.
-awk '/^  Failed / { left = 200 }  /^(The active test run was aborted|Aborting test run)/ { left = 20 }
+awk '/^  Failed / { left = 200 }  /^The (active test run was aborted|test running when)/ { left = 20 }
      /^  Stack Trace:/ && left > 0 { left = 8 }  /^  Standard Output|^[A-Za-z]+! +- |^Test run for/ { left = 0 }
      left-- > 0 { print substr($0, 1, 300) }' "$logs/test.log"
 if ((failed == 0 && (code != 0 || passed + skipped == 0))); then
