@@ -56,6 +56,12 @@ public sealed record ClusterStatus(
     public IReadOnlyDictionary<string, long>? RefusedRedisCommands { get; init; }
 
     /// <summary>
+    /// How often that port has carried out a command in several steps because it could not be atomic, by name, since
+    /// the start of the process. Null without that port.
+    /// </summary>
+    public IReadOnlyDictionary<string, long>? SplitRedisCommands { get; init; }
+
+    /// <summary>
     /// The nodes that own keys, as the node that answers sees them: a change that is sent to its key's owner saves a
     /// hop. Null without grains.
     /// </summary>

@@ -32,12 +32,13 @@ internal sealed class RespConnection : IDisposable
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default);
         _parser = new(Limits.ValueBytes, node.Limits.MaxBatchBytes);
         _pipeline = new(node, node.Hosting.Activity(connection));
-        _session = new(connection, node, _pipeline, _end.Cancel);
+        _session = new(connection, node, _pipeline, Close);
     }
 
     public async Task RunAsync()
     {
         var sending = new ReplySender(_connection, _pipeline, _node, _end.Cancel).RunAsync();
+        _node.Clients.Add(_session);
         try
         {
             await ReadAsync(_connection.Transport.Input);
@@ -52,6 +53,7 @@ internal sealed class RespConnection : IDisposable
         }
         finally
         {
+            _node.Clients.Remove(_session);
             _node.Admission.Return(_taken);
             _session.Transaction.End();
             await _session.Subscriptions.EndAllAsync();
@@ -61,6 +63,18 @@ internal sealed class RespConnection : IDisposable
     }
 
     public void Dispose() => _end.Dispose();
+
+    private void Close()
+    {
+        try
+        {
+            _end.Cancel();
+        }
+        catch (ObjectDisposedException)
+        {
+            // The client has left just now.
+        }
+    }
 
     private async Task ReadAsync(PipeReader input)
     {
@@ -131,6 +145,7 @@ internal sealed class RespConnection : IDisposable
             if (!_node.Admission.IsWithinRate(_session.Address))
                 throw CommandException.NotDone("There are too many requests from this address.");
             call.Check(call.Command.Role == Role.None ? null : await _session.CallerAsync());
+            _node.Clients.CountCommand();
             if (_session.Transaction.Take(call, request.Size) is { } reply)
             {
                 Reserve(0);
@@ -151,6 +166,8 @@ internal sealed class RespConnection : IDisposable
             _session.Transaction.Refused(call);
             _session.NoteOutcome(call, e.Reply);
             _pipeline.Answer(e.Reply);
+            // The commands that the client has sent behind it would reach the wrong database.
+            if (call?.Command.Name == "select" && e.Kind == ErrorKind.TryAgain) Close();
         }
     }
 

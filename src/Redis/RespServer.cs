@@ -15,7 +15,8 @@ public static class RespServer
     public static IServiceCollection AddRedis(
         this IServiceCollection services, RedisHosting hosting, IPeerMessages peers, RefusedCommands refused) =>
         services.AddSingleton(hosting).AddSingleton(refused).AddSingleton(new PeerPorts(peers))
-            .AddSingleton<ChannelHub>().AddSingleton<Sentinel>().AddSingleton<RedisNode>()
+            .AddSingleton<ChannelHub>().AddSingleton<Sentinel>().AddSingleton<RedisClients>().AddSingleton<RedisNode>()
+            .AddHostedService(provider => provider.GetRequiredService<RedisClients>())
             .AddHostedService(provider => provider.GetRequiredService<Sentinel>());
 
     /// <summary>Makes a listener speak RESP instead of HTTP. TLS and the limit of connections come before it.</summary>

@@ -85,7 +85,7 @@ internal static class NodeProgram
                 Hosts = hosts,
                 FirstToken = file.Tls?.FirstToken,
             };
-            await ServeAsync(setup, silo, file.RedisOrdersByKey, source, stop);
+            await ServeAsync(setup, silo, file, source, stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -95,7 +95,7 @@ internal static class NodeProgram
     }
 
     private static async Task ServeAsync(
-        NodeSetup setup, SiloSettings? silo, bool ordersByKey, OptionSource source, CancellationToken stop)
+        NodeSetup setup, SiloSettings? silo, ClusterSettings settings, OptionSource source, CancellationToken stop)
     {
         var (options, logs, log, time, fatal) = setup;
         await using var node = await HostedNode.OpenAsync(setup, () =>
@@ -107,7 +107,7 @@ internal static class NodeProgram
         });
         var (replica, http) = (node.Replica, node.Http!);
         await using var runner = new SiloRunner(replica, options, silo, logs, time, fatal);
-        var refused = RedisPort.Add(http, setup, replica, ordersByKey);
+        var refused = RedisPort.Add(http, setup, replica, settings);
         var file = new ClusterFileMonitor(options.Node, source.Started, source.Read, Use, log);
         var view = new NodeView(replica, runner, node.Engine, refused, file);
         using var telemetry = NodeTelemetry.Start(http.Builder.Services, node.Disk, Version);

@@ -27,7 +27,7 @@ internal static class RedisPort
     }
 
     /// <returns>Null if the node has no such port.</returns>
-    public static RefusedCommands? Add(NodeHttp http, NodeSetup setup, ReplicaHost host, bool ordersByKey)
+    public static RefusedCommands? Add(NodeHttp http, NodeSetup setup, ReplicaHost host, ClusterSettings settings)
     {
         var self = setup.Options.Self;
         if (self.RedisListener is not { } redis) return null;
@@ -40,7 +40,8 @@ internal static class RedisPort
             ConnectionLimit.ActivityOf)
         {
             Address = new(name.Trim('[', ']'), redis.Port),
-            OrdersByKey = ordersByKey,
+            OrdersByKey = settings.RedisOrdersByKey,
+            RefusesOversize = settings.RedisRefusesOversize,
         };
         var refused = new RefusedCommands(setup.Logs);
         http.Builder.Services.AddRedis(hosting, host.Messages, refused);

@@ -273,6 +273,7 @@ internal sealed class NodeView(
                 Silo = Name(runner.State),
                 Problem = replica.Problem ?? runner.Problem,
                 RefusedRedisCommands = refused?.Counts,
+                SplitRedisCommands = refused?.Splits,
                 FileProblem = file?.Problem,
             };
         }

@@ -17,7 +17,7 @@ public sealed class NodeTests : ApiTest
             + "'clockOffsetSeconds':null,'gateway':null}],"
             + "'process':null,'scrub':null,'fill':null,'verification':null,"
             + "'mode':'orleans','certificateExpires':null,'featureLevel':null,'disk':null,'applicationKeys':null,"
-            + "'refusedRedisCommands':null,'owners':null,"
+            + "'refusedRedisCommands':null,'splitRedisCommands':null,'owners':null,"
             + "'voters':null,'change':null,'stuckLock':null,'removed':false,'fileProblem':null}",
             shown.Text.Replace('"', '\''));
     }

@@ -21,6 +21,13 @@ public class Diagnoses
             Healthy("B") with { RefusedRedisCommands = new Dictionary<string, long>() }, Healthy("C"))).Problem);
 
     [Fact]
+    public void Split_Redis_commands_are_named() => Assert.EndsWith(
+        "could not be one transaction: MULTI (3).",
+        Assert.Single(Find(
+            Healthy("A") with { SplitRedisCommands = new Dictionary<string, long> { ["MULTI"] = 3 } },
+            Healthy("B") with { SplitRedisCommands = new Dictionary<string, long>() }, Healthy("C"))).Problem);
+
+    [Fact]
     public void A_healthy_cluster_has_no_findings()
     {
         Assert.Empty(Find(Healthy("A"), Healthy("B") with { Disk = new(50, 100, 3, 0.2, null) }, Healthy("C")));

@@ -26,6 +26,7 @@ public sealed class RedisTransactionTests(ITestOutputHelper output) : ClusterTes
     {
         var cluster = await StartAsync(NewCluster(hasSilos: false));
         await KeepsOrderAsync();
+        await WatchesAbsentKeysAsync();
         await PublishesAsync(cluster);
         await KillAsync(cluster, kills: 1);
     }
@@ -85,6 +86,20 @@ public sealed class RedisTransactionTests(ITestOutputHelper output) : ClusterTes
             // On a busy machine a command may end as not carried out.
             if (!(await written).Contains('-') && seen.StartsWith("$1 1 | $", StringComparison.Ordinal))
                 Assert.StartsWith("$1 1 | $3 100 ", seen);
+        }
+    }
+
+    /// <summary>Needs real nodes: an absent key is deleted, by a compare-and-set and by a transaction.</summary>
+    private async Task WatchesAbsentKeysAsync()
+    {
+        using var watcher = await RespClient.ConnectAsync(_ports[0]);
+        using var writer = await RespClient.ConnectAsync(_ports[1]);
+        foreach (var (key, read) in new[] { ("w1", "w1"), ("w1", "w2"), ("w2", "w1"), ("w2", "w2") })
+        {
+            await watcher.AskAsync($"WATCH {key}");
+            await Poll.UntilAsync("it has existed", async () =>
+                (await writer.AskAsync($"SET {key} 1", $"GET {read}", $"DEL {key}")).EndsWith(":1"));
+            Assert.NotEqual("+OK | *0", await watcher.AskAsync("MULTI", "EXEC"));
         }
     }
 

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Net.Http.Headers;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Redis.Tests;
 
@@ -13,28 +12,6 @@ public sealed class CommandTests : RespTest
     private static readonly Dictionary<string, string[][]> Parts = Beside("commands.txt").Split("\n\n").Skip(1)
         .Select(part => part.TrimEnd().Split('\n'))
         .ToDictionary(lines => lines[0][2..], lines => lines[1..].Select(line => line.Split("  =>  ")).ToArray());
-
-    /// <summary>
-    /// k: a key; n: a small number; v: a value; p: a pattern; s and r: a score and a bound; o, e and z: options of SET,
-    /// EXPIRE and ZADD.
-    /// </summary>
-    private static readonly string[] Shapes =
-    [
-        "GET k", "SET k v", "SET k v o", "SET k v o o", "GETDEL k", "DEL k k", "DELEX k IFEQ v", "APPEND k v", "INCR k",
-        "DECRBY k n", "GETRANGE k n n", "SETRANGE k n v", "MGET k k", "MSET k v k v", "TYPE k", "PERSIST k",
-        "EXPIREAT k 4102444800 e", "EXPIREAT k 4102444900 e", "EXPIRETIME k", "HSET k v v", "HDEL k v v", "HGETALL k",
-        "HINCRBY k v n", "HSCAN k 0 MATCH p", "RPUSH k v v v", "LPUSH k v", "LPOP k n", "RPOP k", "LRANGE k n n",
-        "LTRIM k n n", "LREM k n v", "LSET k n v", "LINDEX k n", "LINSERT k AFTER v v",
-        "MSETNX k v k v", "RENAME k k", "RENAMENX k k", "COPY k k", "COPY k k REPLACE", "EXISTS k k", "LPOS k v RANK n",
-        "LMOVE k k LEFT RIGHT", "RPOPLPUSH k k", "LMPOP 2 k k LEFT COUNT n", "SADD k v v", "SREM k v", "SCARD k",
-        "SMOVE k k v", "SMISMEMBER k v v", "SINTERSTORE k k k", "SUNIONSTORE k k k", "SDIFFSTORE k k k",
-        "SINTERCARD 2 k k", "ZADD k s v s v", "ZADD k z z s v", "ZINCRBY k s v", "ZREM k v", "ZRANK k v",
-        "ZRANGE k n n WITHSCORES", "ZREVRANGE k n n", "ZRANGE k r r BYSCORE REV LIMIT n n", "ZCOUNT k r r",
-        "ZREMRANGEBYSCORE k r r", "ZREMRANGEBYRANK k n n", "ZRANGESTORE k k n n", "ZPOPMIN k", "ZPOPMAX k n",
-        "ZUNIONSTORE k 2 k k WEIGHTS n n", "ZINTER 2 k k AGGREGATE MAX WITHSCORES", "ZDIFF 2 k k WITHSCORES",
-        "MULTI", "EXEC", "EXEC", "DISCARD",
-        "EVAL 'return {redis.pcall(\"rpush\",KEYS[1],ARGV[1]..1/3),redis.pcall(\"incr\",KEYS[2])}' 2 k k v",
-    ];
 
     public static TheoryData<string> Names => [.. Parts.Keys];
 
@@ -72,27 +49,11 @@ public sealed class CommandTests : RespTest
     }
 
     [ProgramFact("redis-server")]
-    public async Task A_real_server_gives_the_recorded_replies_and_the_same_to_random_commands()
+    public async Task A_real_server_gives_the_recorded_replies()
     {
-        using var folder = new TempFolder();
-        var port = FreePorts.Next();
-        using var redis = Process.Start(new ProcessStartInfo(
-            "redis-server", ["--port", $"{port}", "--bind", "127.0.0.1", "--save", "", "--dir", folder.Path])
-        { RedirectStandardOutput = true })!;
-        Reaper.Watch(redis.Id);
-        try
-        {
-            while (await redis.StandardOutput.ReadLineAsync().Soon() is { } line && !line.Contains("Ready to accept"))
-                continue;
-            using var real = await RespClient.ConnectAsync($"127.0.0.1:{port}");
-            foreach (var part in Parts.Keys) await RunAsync(real, part);
-            await CompareAsync(real, await ConnectAsync());
-        }
-        finally
-        {
-            redis.Kill();
-            Reaper.Forget(redis.Id);
-        }
+        using var redis = new RealRedis();
+        using var real = await redis.ConnectAsync();
+        foreach (var part in Parts.Keys) await RunAsync(real, part);
     }
 
     [Fact]
@@ -209,41 +170,44 @@ public sealed class CommandTests : RespTest
         Assert.Equal(keys, found);
     }
 
+    [Fact]
+    public async Task A_cursor_stays_valid_after_its_successors_were_used()
+    {
+        var client = await ConnectAsync();
+        await client.AskAsync("MSET a 1 b 1 c 1 d 1");
+        List<string> cursors = ["0"];
+        for (var i = 0; i < 4; i++) cursors.Add((await client.AskAsync($"SCAN {cursors[i]} COUNT 1")).Split(' ')[2]);
+        Assert.EndsWith("*1 $1 b", await client.AskAsync($"SCAN {cursors[1]} COUNT 1"));
+    }
+
+    [Theory]
+    [InlineData("ZADD", " 1 m{0}", "ZSCAN", "ZREM")]
+    [InlineData("HSET", " m{0} 1", "HSCAN", "HDEL")]
+    [InlineData("SADD", " m{0}", "SSCAN", "SREM")]
+    public async Task A_large_collection_is_scanned_in_pages_at_any_node_while_it_shrinks(
+        string add, string member, string scan, string remove)
+    {
+        var clients = await Task.WhenAll((await StartTwoAsync()).Select(ConnectAsync));
+        await clients[0].AskAsync(
+            $"{add} k" + string.Concat(Enumerable.Range(0, 1100).Select(i => string.Format(null, member, i))));
+        Assert.StartsWith("*2 $1 0 ", await clients[0].AskAsync($"{scan} k 0"));
+        var (cursor, removed) = ("0", new List<string>());
+        do
+        {
+            var page = (await clients[removed.Count % 2].AskAsync($"{scan} k {cursor} COUNT 400")).Split(' ');
+            removed.Add(await clients[0].AskAsync($"{remove} k {string.Join(' ', page.Where(one => one[0] == 'm'))}"));
+            cursor = page[2];
+        }
+        while (cursor != "0");
+        Assert.Equal([":400", ":400", ":300"], removed);
+    }
+
     private static string Beside(string file) => File.ReadAllText(Path.Combine(AppContext.BaseDirectory, file));
 
     private static async Task RunAsync(RespClient client, string part)
     {
         await client.AskAsync("FLUSHALL");
         foreach (var row in Parts[part]) Assert.Equal((row[0], row[1]), (row[0], await client.AskAsync(row[0])));
-    }
-
-    /// <summary>All commands of a seed are sent together: their order is tested as well.</summary>
-    private static async Task CompareAsync(RespClient real, RespClient own)
-    {
-        foreach (var seed in Fuzz.Seeds(200, inputs: 100))
-        {
-            var random = new Random(seed);
-            string One(params string[] choices) => choices[random.Next(choices.Length)];
-            string Fill(string word) => word switch
-            {
-                "k" => One("a", "b", "c"),
-                "n" => $"{random.Next(-4, 5)}",
-                "v" => One("1", "x", "xy", "''", "\"\\xff\""),
-                "p" => "'" + string.Concat(Enumerable.Range(0, 3).Select(_ => One("*", "x", "?", "[^1]", "\\y"))) + "'",
-                "o" => One("NX", "XX", "GET", "KEEPTTL", "EXAT 4102444850", "IFEQ x", "IFNE x"),
-                "s" => One("1", "-2.5", "0.1", "1e17", "inf"),
-                "r" => One("1", "(1", "-inf", "+inf", "(0.1"),
-                "z" => One("NX", "XX", "GT", "LT", "CH", "INCR"),
-                "e" => One("NX", "XX", "GT", "LT", ""),
-                _ => word,
-            };
-            string[] lines = ["FLUSHALL", $"SELECT {seed % 2}", $"HELLO {One("2", "3")}", .. Enumerable.Range(0, 100)
-                .Select(_ => string.Join(' ', One(Shapes).Split(' ').Select(Fill))), "EXEC"];
-            var (expected, actual) = (await real.AskAsync(lines), await own.AskAsync(lines));
-            foreach (var (line, one, other) in lines.Zip(expected.Split(" | "), actual.Split(" | ")))
-                Assert.True(one == other || line.StartsWith("HELLO", StringComparison.Ordinal),
-                    $"Seed {seed}, {line}: Redis answers {one}, and the port {other}");
-        }
     }
 
     /// <summary>Any number of watches that begin and then report nothing.</summary>

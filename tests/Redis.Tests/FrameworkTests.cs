@@ -33,6 +33,21 @@ public sealed class FrameworkTests : RespTest
         Assert.Equal([2], await cache.GetAsync("other", default));
     }
 
+    [Fact, Tier(2)]
+    public async Task Evicting_a_large_tag_queues_one_page_at_a_time_on_the_shared_connection()
+    {
+        var node = (await StartTwoAsync())[0];
+        await using var services = new ServiceCollection().AddLogging()
+            .AddStackExchangeRedisOutputCache(options => options.ConfigurationOptions = OptionsOf(node))
+            .BuildServiceProvider();
+        var (cache, client) = (services.GetRequiredService<IOutputCacheStore>(), await ConnectAsync(node));
+        await client.AskAsync("ZADD __MSOCT_news" + string.Concat(Enumerable.Range(0, 3000).Select(i => $" 1 p{i}")));
+        await cache.EvictByTagAsync("news", default);
+        Assert.InRange(int.Parse((await client.AskAsync("ZCARD __MSOCT_news"))[1..]), 0, 500);
+        await cache.GetAsync("any", default);
+        Assert.Equal(":0", await client.AskAsync("DBSIZE"));
+    }
+
     [Fact]
     public async Task The_backplane_of_SignalR_reaches_a_client_of_a_server_at_another_node()
     {

@@ -34,6 +34,9 @@ public abstract class RespTest : IAsyncLifetime
     /// <summary>Of the nodes that start from now on.</summary>
     protected bool OrdersByKey { get; set; }
 
+    /// <inheritdoc cref="OrdersByKey"/>
+    protected bool RefusesOversize { get; set; }
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
@@ -82,6 +85,7 @@ public abstract class RespTest : IAsyncLifetime
         {
             Address = new($"kv-{peer.Name}", 6379),
             OrdersByKey = OrdersByKey,
+            RefusesOversize = RefusesOversize,
         };
         builder.Services.AddEngine(engine)
             .AddSingleton<IClusterView>(view).AddSingleton<IClusterControl>(new ScriptedControl())

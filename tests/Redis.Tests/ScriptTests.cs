@@ -29,7 +29,15 @@ public sealed class ScriptTests : RespTest
     [InlineData("local function f(...) return f(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, ...) end f()", "")]
     [InlineData("return setmetatable({}, {__index = function(t, k) return t[k] .. '' end}).x", Depth)]
     [InlineData("tostring(setmetatable({}, {__tostring = tostring}))", Depth)]
-    [InlineData("pairs(setmetatable({}, {__pairs = pairs}))", Depth)]
+    [InlineData("::again:: goto again", Steps)]
+    [InlineData("local function f() return f() end f()", Steps)]
+    [InlineData("xpcall(error, error)", Steps)]
+    [InlineData("local function f() table.sort({1, 2}, f) end f()", Depth)]
+    [InlineData("local function f() ('x'):gsub('.', f) end f()", Depth)]
+    [InlineData("string.find(('a'):rep(1e6), ('a?'):rep(1e6))", Depth)]
+    [InlineData("pcall(function() return cmsgpack end)", "cmsgpack in a script is not supported")]
+    [InlineData("pcall(cjson.encode_sparse_array, true)", "cjson.encode_sparse_array in a script is not supported")]
+    [InlineData("return {big_number = '1'}", "big_number in a script is not supported")]
     [InlineData("redis.pcall('get', 'other')", "'other', which it did not declare")]
     [InlineData("redis.pcall('xadd', KEYS[1], '*', 'a', 1)", "XADD is not supported")]
     [InlineData("redis.pcall('keys', '*')", "KEYS in a script is not supported")]
@@ -90,6 +98,8 @@ public sealed class ScriptTests : RespTest
 
     [Theory]
     [InlineData("return (")]
+    [InlineData("goto nowhere")]
+    [InlineData("goto inside local a ::inside:: return function() return a end")]
     [InlineData("\eLuaR")]
     public async Task What_is_no_Lua_is_refused(string text) =>
         Assert.StartsWith("-ERR Error compiling script", await EvalAsync(null, text));
@@ -98,6 +108,16 @@ public sealed class ScriptTests : RespTest
     public async Task A_script_that_is_nested_too_deeply_to_compile_is_refused() => Assert.StartsWith(
         "-ERR Error compiling script",
         await EvalAsync(null, $"return {new string('(', 5000)}1{new string(')', 5000)}"));
+
+    [Theory]
+    [InlineData("local n = 0 for i = 1, 5 do if i == 2 then goto on end local k = i n = n + k ::on:: end return n", 13)]
+    [InlineData("local n = 0 ::top:: n = n + 1 while n < 4 do goto top end return n", 4)]
+    [InlineData(";; while true do break error() end return table.unpack({7})", 7)]
+    [InlineData("function string.twice(s) return s .. s end return #('ab'):twice()", 4)]
+    [InlineData("local function f(n) return n == 0 and 0 or 1 + f(n - 1) end return f(990)", 990)]
+    [InlineData("local t = {} for i = 1, 1e4 do t[i] = i end while t[1] do table.remove(t, 1) end return #t", 0)]
+    public async Task What_release_0_4_accepted_still_runs(string script, int result) =>
+        Assert.Equal($":{result}", await EvalAsync(null, script));
 
     private async Task<string> EvalAsync(RespClient? client, string script)
     {

@@ -106,10 +106,10 @@ public sealed class TransactionTests : RespTest
         var sets = Many(keys, i => RespClient.Frame("SET", $"k{i}", new('x', bytes)) + "INCR n\r\n");
         foreach (var before in new[] { 0, keys })
         {
-            await client.SendAsync($"MULTI\r\n{string.Concat(sets)}SELECT 1\r\nLPOP n\r\nEXEC\r\n");
+            await client.SendAsync($"MULTI\r\n{string.Concat(sets)}SELECT 0\r\nLPOP n\r\nEXEC\r\n");
             await client.ReadAsync((2 * keys) + 3);
             Assert.Matches(
-                $@"^\*\d+ {string.Join(' ', Many(keys, i => $@"\+OK :{before + i + 1}"))} -ERR SELECT .* -WRONGTYPE",
+                $@"^\*\d+ {string.Join(' ', Many(keys, i => $@"\+OK :{before + i + 1}"))} \+OK -WRONGTYPE",
                 await client.ReadAsync());
         }
         Assert.Equal($":{keys + 1}", await client.AskAsync("DBSIZE"));
@@ -165,6 +165,65 @@ public sealed class TransactionTests : RespTest
         Assert.Matches(
             @"^-TRYAGAIN .* \| -EXECABORT .* \| :0$",
             await (await NewClientAsync()).AskAsync("WATCH k", "MULTI", "SET k v", "EXEC", "EXISTS k"));
+    }
+
+    [Fact]
+    public async Task A_node_can_refuse_all_that_it_would_split_except_deleting_from_a_full_disk()
+    {
+        RefusesOversize = true;
+        var node = await StartAsync(_store, _time);
+        var (client, most) = (await ConnectAsync(node), OrleansKv.Limits.TransactionKeys);
+        await client.AskAsync(["MULTI", .. Many(most + 1, i => $"SET k{i} v")]);
+        Assert.StartsWith("-EXECABORT", await client.AskAsync("EXEC"));
+        await client.AskAsync(["MULTI", .. Many(2, i => $"SETRANGE k{i} {OrleansKv.Limits.ValueBytes - 1} v")]);
+        Assert.StartsWith("-EXECABORT", await client.AskAsync("EXEC"));
+        foreach (var name in new[] { "MSET", "MGET", "DEL" })
+            Assert.StartsWith("-ERR", await client.AskAsync(name + string.Concat(Many(most + 1, i => $" k{i} v"))));
+        Assert.Equal(":0", await client.AskAsync("DBSIZE"));
+        Assert.Empty(node.Refused.Splits);
+        await client.AskAsync(["MULTI", .. Many(most, i => $"SET k{i} v")]);
+        Assert.StartsWith($"*{most} +OK", await client.AskAsync("EXEC"));
+        _store.BeforeTransaction = _ => new WriteResult.InsufficientStorage("");
+        Assert.Matches(@"^-OOM .* \| :2$", await client.AskAsync("MSET a 1 b 2", "DEL k0 k1"));
+    }
+
+    [Theory]
+    [InlineData("SELECT 2", 0)]
+    [InlineData("SELECT 2", OrleansKv.Limits.TransactionKeys)]
+    [InlineData("COPY k k DB 2", 0)]
+    [InlineData("EVAL \"redis.call('select', 2)\" 0", 0)]
+    [InlineData("EVAL \"redis.call('copy', KEYS[1], 'undeclared')\" 1 k", 0)]
+    [InlineData("SETRANGE large 2000000 x", 0)]
+    public async Task A_command_that_only_Redis_would_carry_out_aborts_its_transaction(string command, int moreKeys) =>
+        Assert.Matches(@"\| -EXECABORT [^|]* \| \$4 keep \| :1$", await (await NewClientAsync()).AskAsync(
+        [
+            "SET k keep", "MULTI", .. Many(moreKeys, i => $"SET k{i} v"), command, "SET k other", "EXEC", "GET k",
+            "DBSIZE",
+        ]));
+
+    [Fact]
+    public async Task No_command_follows_a_select_that_was_not_carried_out()
+    {
+        Limits.MaxRequestsPerSecond = 1;
+        var client = await NewClientAsync();
+        await Poll.UntilAsync("it is limited", async () => (await client.AskAsync("PING"))[0] == '-');
+        Assert.Matches($@"^-TRYAGAIN .* \| {RespClient.Closed}$", await client.AskAsync("SELECT 2", "SET k other"));
+    }
+
+    [Theory]
+    [InlineData("SET k 1; GET k; DEL k", "*-1")]
+    [InlineData("MULTI; SET k 1; RENAME k other; EXEC", "*-1")]
+    [InlineData("EVAL \"redis.call('sadd', KEYS[1], 1) redis.call('spop', KEYS[1])\" 1 k", "*-1")]
+    [InlineData("DEL k; SINTERSTORE k a b; LTRIM k 1 0; EXPIRE k 5; GETEX k EX 5", "*0")]
+    public async Task A_watch_sees_whether_an_absent_key_has_existed_meanwhile(string commands, string reply)
+    {
+        var (client, other) = (await NewClientAsync(), await NewClientAsync());
+        for (var round = 0; round < 2; round++) // never written, then deleted
+        {
+            await client.AskAsync("WATCH k");
+            await other.AskAsync(commands.Split("; "));
+            Assert.Equal($"+OK | {reply} | :0", await client.AskAsync("MULTI", "EXEC", "EXISTS k"));
+        }
     }
 
     private static IEnumerable<string> Many(int count, Func<int, string> one) => Enumerable.Range(0, count).Select(one);

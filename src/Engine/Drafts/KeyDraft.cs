@@ -60,6 +60,10 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     /// <inheritdoc cref="Hash"/>
     public ScoredMembers Scored => Collection(ValueKind.SortedSet, CollectionJson.ReadSortedSet);
 
+    /// <summary>Of a key that exists: its value as it would be stored.</summary>
+    public (ReadOnlyMemory<byte> Bytes, string Type) Encoded =>
+        _value is null ? CollectionJson.Write(_collection!) : (_value.Bytes, _value.ContentType);
+
     /// <summary>How often it was altered.</summary>
     internal int Edits { get; private set; }
 
@@ -79,7 +83,8 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
 
     public void Delete()
     {
-        Replace(ValueKind.None, null, null);
+        if (Exists) Replace(ValueKind.None, null, null);
+        else _collection = null;
         Expiry = default;
     }
 
@@ -135,12 +140,13 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     internal Result<Change?> ToChange()
     {
         if (Edits == 0) return (Change?)null;
-        if (!Exists) return found is null ? null : Change.Delete(engine.Ids.Next(), found.Revision);
+        var unchanged = found is null ? Condition.Absent : Condition.At(found.Revision);
+        // Even a key that was created and deleted again gets a revision, or a WATCH would miss that it has existed.
+        if (!Exists) return new Change(engine.Ids.Next(), null, unchanged);
         if (!_isRewritten) return Expiry.On(Change.Touch(engine.Ids.Next(), 0, found!.Revision));
-        var (bytes, type) = _value is null ? CollectionJson.Write(_collection!) : (_value.Bytes, _value.ContentType);
+        var (bytes, type) = Encoded;
         if (engine.MaxValueBytes(caller) is var limit && bytes.Length > limit)
             return new Refusal.CollectionTooLong(Kind, bytes.Length, limit);
-        var unchanged = found is null ? Condition.Absent : Condition.At(found.Revision);
         return Expiry.On(Change.Set(engine.Ids.Next(), new(bytes, type), unchanged));
     }
 

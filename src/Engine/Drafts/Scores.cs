@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace OrleansKv.Engine;
 
-/// <summary>The scores of sorted sets as text: the fewest digits that give the number back, or "inf".</summary>
+/// <summary>The scores of sorted sets as text: digits that give the number back, or "inf".</summary>
 public static class Scores
 {
     private const NumberStyles Float =
@@ -24,14 +24,9 @@ public static class Scores
         if (!double.IsFinite(score)) return double.IsNaN(score) ? "nan" : sign + "inf";
         if (double.IsInteger(score) && Math.Abs(score) <= long.MaxValue / 2)
             return sign + ((long)Math.Abs(score)).ToString(invariant);
-        var parts = Math.Abs(score).ToString("R", invariant).Split('E');
-        var point = parts[0].IndexOf('.', StringComparison.Ordinal);
-        var all = parts[0].Replace(".", "", StringComparison.Ordinal);
-        var digits = all.Trim('0');
-        // Of the first digit, and of the last.
-        var first = (parts.Length > 1 ? int.Parse(parts[1], invariant) : 0) + (point < 0 ? all.Length : point) - 1
-            - (all.Length - all.TrimStart('0').Length);
-        var last = first - digits.Length + 1;
+        var (significand, last) = Grisu.Of(Math.Abs(score));
+        var digits = significand.ToString(invariant);
+        var first = last + digits.Length - 1; // the powers of ten of the first digit and of the last
         return sign + (last is >= 0 and <= 7 ? digits + new string('0', last)
             : last >= 0 || (last <= -7 && Math.Abs(first) >= 4)
                 ? $"{digits[0]}{(digits.Length > 1 ? "." : "")}{digits[1..]}e{(first < 0 ? '-' : '+')}{Math.Abs(first)}"

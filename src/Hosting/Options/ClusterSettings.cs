@@ -26,6 +26,9 @@ public sealed record ClusterSettings(
     /// <summary>On the Redis port only commands on the same key keep their order.</summary>
     public bool RedisOrdersByKey { get; init; }
 
+    /// <summary>The Redis port refuses what is too large to be atomic.</summary>
+    public bool RedisRefusesOversize { get; init; }
+
     /// <exception cref="StartException">
     /// The file cannot be read, or has an invalid value.
     /// </exception>
@@ -54,6 +57,7 @@ public sealed record ClusterSettings(
             given.Section<DiskOptions>("disk"), tls, given["insecure"]?.Value.GetValue<bool>() ?? false)
         {
             RedisOrdersByKey = "key".Equals(given.Text("redisOrder"), StringComparison.OrdinalIgnoreCase),
+            RedisRefusesOversize = "refuse".Equals(given.Text("redisOversize"), StringComparison.OrdinalIgnoreCase),
         };
     }
 

@@ -1,4 +1,4 @@
-using OrleansKv.Redis.Scripting;
+using OrleansKv.Redis.Lua;
 using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;

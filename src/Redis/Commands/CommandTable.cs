@@ -39,7 +39,7 @@ internal static class CommandTable
         ("HGETDEL", "use HGET and HDEL in MULTI"),
         ("DIGEST", "compare the value itself with IFEQ"),
         ("RANDOMKEY", "use SCAN"),
-        ("OBJECT MEMORY DEBUG", "use TYPE, STRLEN and TTL"),
+        ("OBJECT DEBUG", "use TYPE, TTL and MEMORY USAGE"),
         ("FUNCTION FCALL FCALL_RO", "use EVAL"),
         ("SAVE BGSAVE BGREWRITEAOF LASTSAVE WAITAOF DUMP RESTORE MIGRATE",
             "every acknowledged change is on the disks of a majority; for a copy use 'kv backup'"),

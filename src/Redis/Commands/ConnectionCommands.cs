@@ -42,9 +42,8 @@ internal static class ConnectionCommands
     }
 
     /// <summary>StackExchange.Redis repeats its choice after a script, also within a transaction.</summary>
-    private static RespReply SelectAgain(RedisCall call, KeyDraft[] _) => Databases.Of(call, 1) == call.Session.Database
-        ? Ok
-        : throw CommandException.NotSupported("SELECT in MULTI or a script", Databases.AreApart);
+    private static RespReply SelectAgain(RedisCall call, KeyDraft[] _) =>
+        Databases.Of(call, 1) == call.Session.Database ? Ok : throw Databases.NoSwitch;
 
     private static async ValueTask<RespReply> AuthenticateAsync(RedisCall call)
     {
@@ -75,8 +74,8 @@ internal static class ConnectionCommands
         (session.IsResp3, session.Name) = (version == 3, name);
         return Of(
             RespType.Map, Bulk("server"), Bulk("redis"), Bulk("version"), Bulk(RedisLimits.RedisVersion), Bulk("proto"),
-            version, Bulk("id"), session.Id, Bulk("mode"), Bulk("standalone"), Bulk("role"), Bulk("master"),
-            Bulk("modules"), RespReply.Array());
+            version, Bulk("id"), session.Id, Bulk("mode"), Bulk("standalone"), Bulk("role"),
+            Bulk(call.Node.Clients.IsPrimaryFor(session) ? "master" : "replica"), Bulk("modules"), RespReply.Array());
     }
 
     private static async ValueTask<RespReply> ResetAsync(RedisCall call)

@@ -12,6 +12,12 @@ internal static class Databases
     private static readonly string?[] Names =
         [null, .. Enumerable.Range(1, Count - 1).Select(number => $"{Applications.RedisDatabase}{number}")];
 
+    public static CommandException NoSwitch => CommandException.NotSupported("SELECT in MULTI or a script", AreApart);
+
+    public static bool IsSwitch(RedisCall call) => call.Command.Name == "select"
+        && RespParser.TryInteger(call[1], out var number) && number is >= 0 and < Count
+        && number != call.Session.Database;
+
     public static Caller In(Caller caller, int database) =>
         caller.Application == Names[database] ? caller : caller with { Application = Names[database] };
 

@@ -1,4 +1,4 @@
-using OrleansKv.Redis.Scripting;
+using OrleansKv.Redis.Lua;
 
 namespace OrleansKv.Redis.Commands;
 

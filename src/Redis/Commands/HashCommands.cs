@@ -26,7 +26,7 @@ internal static class HashCommands
         View("hexists", 3, (call, key) => Field(key, call[2]) is not null),
         View("hstrlen", 3, (call, key) => BytesOf(Field(key, call[2]) ?? "").Length),
         View("hrandfield", -2, call => RandomPicks.Step(call, "WITHVALUES", key => [.. key.Hash.Keys], ValueOf)),
-        View("hscan", -3, call => ScanCommands.Whole(call, key => key.Hash.Keys, ValueOf)),
+        View("hscan", -3, call => ScanCommands.Members(call, key => key.Hash.Keys, ValueOf)),
     ];
 
     private static string? Field(KeyDraft key, byte[] field) =>

@@ -1,12 +1,11 @@
 using System.Buffers;
 using System.Globalization;
-using System.Net;
 using OrleansKv.Redis.Wire;
 using static OrleansKv.Redis.Wire.RespReply;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>Commands that describe the node. To a client every node is a standalone primary.</summary>
+/// <summary>Commands that describe the node. To a client every node that serves is a standalone primary.</summary>
 internal static class InfoCommands
 {
     private const string Events = "notify-keyspace-events";
@@ -22,10 +21,14 @@ internal static class InfoCommands
     public static readonly RedisCommand[] All =
     [
         RedisCommand.Plain("time", 1, Time),
-        RedisCommand.Plain("info", -1, Info),
+        RedisCommand.Alone("info", -1, Role.Read, call => new InfoReport(call).CountAndWriteAsync())
+            with { OnDrafts = (call, _) => new InfoReport(call).Write() },
+        RedisCommand.View("memory", -2, MeasuredKey, MemoryUsage),
         RedisCommand.Plain("config", -2, Config) with { NoScript = true, RunsAlone = true },
         RedisCommand.Plain("command", -1, Commands),
-        RedisCommand.Plain("role", 1, _ => RespReply.Array(Bulk("master"), 0, RespReply.Array())),
+        RedisCommand.Plain("role", 1, call => call.Node.Clients.IsPrimaryFor(call.Session)
+            ? RespReply.Array(Bulk("master"), 0, RespReply.Array())
+            : RespReply.Array(Bulk("slave"), Bulk("?"), 0, Bulk("connect"), -1)),
         RedisCommand.Plain("cluster", -2, _ => Error("ERR This instance has cluster support disabled"))
             with { NoScript = true },
         RedisCommand.Alone("wait", 3, Role.Read, call => new(Wait(call))),
@@ -35,8 +38,8 @@ internal static class InfoCommands
 
     private static RespReply Time(RedisCall call)
     {
-        var (seconds, milliseconds) = Math.DivRem(call.Node.Hosting.Now(), 1000);
-        return RespReply.Array(Number(seconds), Number(milliseconds * 1000));
+        var (seconds, microseconds) = Math.DivRem(call.Node.Clock.Next(), TimeSpan.MicrosecondsPerSecond);
+        return RespReply.Array(Number(seconds), Number(microseconds));
     }
 
     /// <returns>The replicas, besides the first, that every acknowledged change is on.</returns>
@@ -52,33 +55,20 @@ internal static class InfoCommands
             : call.Node.View.Status.Nodes.Count(node => node.Voter) / 2;
     }
 
-    private static RespReply Info(RedisCall call)
+    private static IEnumerable<int> MeasuredKey(RedisCall call) => call.Word(1) switch
     {
-        var status = call.Node.View.Status;
-        var keys = status.Nodes.FirstOrDefault(node => node.Node == status.Node)?.Keys;
-        (string Name, string[] Lines)[] sections =
-        [
-            ("Server",
-            [
-                $"redis_version:{RedisLimits.RedisVersion}", "server_name:orleanskv",
-                $"redis_mode:{(call.Session.IsOfSentinel == true ? "sentinel" : "standalone")}",
-                $"process_id:{Environment.ProcessId}",
-                $"tcp_port:{(call.Session.Connection.LocalEndPoint as IPEndPoint)?.Port}",
-                $"orleanskv_node:{status.Node}", $"orleanskv_ready:{(status.Ready ? 1 : 0)}",
-            ]),
-            ("Clients", [$"maxclients:{call.Node.Limits.MaxConnections}"]),
-            ("Memory", [$"used_memory:{Environment.WorkingSet}", "maxmemory:0", "maxmemory_policy:noeviction"]),
-            ("Persistence", ["loading:0"]),
-            ("Replication", ["role:master", "connected_slaves:0"]),
-            ("Cluster", ["cluster_enabled:0"]),
-            ("Keyspace", keys > 0 ? [$"db0:keys={keys}"] : []),
-        ];
-        var asked = Enumerable.Range(1, call.Count - 1).Select(call.Word).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var isAll = asked.Count == 0 || asked.Overlaps(["all", "default", "everything"]);
-        return Verbatim(string.Join("\r\n",
-            from section in sections
-            where isAll || asked.Contains(section.Name)
-            select string.Join("\r\n", [$"# {section.Name}", .. section.Lines, ""])));
+        "USAGE" => call.Count > 2 ? [2] : throw ConnectionCommands.SubcommandArity(call),
+        "STATS" or "DOCTOR" or "PURGE" or "MALLOC-STATS" or "HELP" =>
+            throw CommandException.NotSupported($"MEMORY {call.Word(1)}", "use MEMORY USAGE or INFO"),
+        _ => throw ConnectionCommands.NoSubcommand(call),
+    };
+
+    private static RespReply MemoryUsage(RedisCall call, KeyDraft[] keys)
+    {
+        for (var i = 3; i < call.Count; i += 2)
+            if (call.Word(i) != "SAMPLES" || i + 1 == call.Count || call.Integer(i + 1) < 0)
+                throw CommandException.Syntax;
+        return keys[0].Exists ? call[2].Length + keys[0].Encoded.Bytes.Length : Null;
     }
 
     private static RespReply Config(RedisCall call) => (call.Word(1), call.Count) switch

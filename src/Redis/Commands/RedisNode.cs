@@ -20,18 +20,19 @@ public sealed record RedisHosting(Func<long> Now, Func<ConnectionContext, Action
 
     /// <summary>Of a new connection: only its commands on the same key keep their order.</summary>
     public bool OrdersByKey { get; init; }
+
+    /// <summary>What is too large for one transaction is refused, and not carried out in several steps.</summary>
+    public bool RefusesOversize { get; init; }
 }
 
 /// <summary>What all connections of a node share.</summary>
 internal sealed class RedisNode(
     StoreEngine engine, IClusterView view, RedisHosting hosting, ChannelHub channels, Sentinel sentinel,
-    RefusedCommands refused, ILoggerFactory logs)
+    RedisClients clients, RefusedCommands refused, ILoggerFactory logs)
 {
     /// <summary>Its clients expect no refusal in a burst, no expired key, and no type of a string.</summary>
     public static readonly DoorRules Rules =
         new() { HasNodeLimits = true, WaitsForRoom = true, HidesOverdue = true, IgnoresMediaTypes = true };
-
-    private long _lastClient;
 
     public StoreEngine Engine => engine;
 
@@ -42,6 +43,12 @@ internal sealed class RedisNode(
     public ScriptCache Scripts { get; } = new();
 
     public LongScripts LongScripts { get; } = new(engine.Time);
+
+    public RedisClock Clock { get; } = new(hosting, view, engine.Time);
+
+    public KeyCensus Census { get; } = new(engine, view, hosting);
+
+    public RedisClients Clients => clients;
 
     public ChannelHub Channels => channels;
 
@@ -64,6 +71,4 @@ internal sealed class RedisNode(
     public ILogger Audit { get; } = logs.CreateLogger(AuditLog.Category);
 
     public Random NewRandom() => new(engine.Ids.Next().GetHashCode());
-
-    public long NextClient() => Interlocked.Increment(ref _lastClient);
 }

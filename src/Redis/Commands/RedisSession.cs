@@ -35,7 +35,7 @@ internal sealed class RedisSession(ConnectionContext connection, RedisNode node,
     private volatile Login? _login;
     private bool _hasFailedChange;
 
-    public long Id { get; } = node.NextClient();
+    public long Id { get; } = node.Clients.NextId();
 
     public ConnectionContext Connection => connection;
 

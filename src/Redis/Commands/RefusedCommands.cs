@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 
@@ -30,7 +31,8 @@ public sealed class RefusedCommands(ILoggerFactory logs)
         }
     }
 
-    internal IReadOnlyDictionary<string, long> Splits => _splits;
+    /// <inheritdoc cref="Counts"/>
+    public IReadOnlyDictionary<string, long> Splits => _splits.ToImmutableSortedDictionary(StringComparer.Ordinal);
 
     public void Measure(Meter meter)
     {

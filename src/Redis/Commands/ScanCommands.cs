@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Numerics;
 using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
@@ -8,6 +9,12 @@ internal static class ScanCommands
 {
     private const int DefaultCount = 10;
 
+    /// <summary>A collection of up to so many members comes in one page, like a small one of Redis.</summary>
+    private const int SmallCollection = 1000;
+
+    /// <summary>Of a larger one: each page reads the whole collection.</summary>
+    private const int SmallestPage = 100;
+
     public static readonly RedisCommand[] All =
     [
         RedisCommand.Alone("scan", -2, Role.Read, ScanAsync),
@@ -15,18 +22,24 @@ internal static class ScanCommands
         RedisCommand.Alone("dbsize", 1, Role.Read, CountAsync),
     ];
 
-    /// <summary>HSCAN, SSCAN and ZSCAN: all comes in the first page, as from a small collection of Redis.</summary>
+    /// <summary>
+    /// HSCAN, SSCAN and ZSCAN. Pages pace a client that sends commands for each member without waiting for them: with
+    /// all members in one page, it would block its own connection for seconds.
+    /// </summary>
     /// <param name="valueOf">Null if the members have none.</param>
-    public static KeyStep Whole(
+    public static KeyStep Members(
         RedisCall call, Func<KeyDraft, IEnumerable<string>> namesOf, Func<KeyDraft, string, RespReply>? valueOf)
     {
-        CursorOf(call, 2);
+        var cursor = CursorOf(call, 2);
         return new(key =>
         {
             var names = namesOf(key);
             if (!key.Exists) return RespReply.Array(RespReply.Bulk("0"), RespReply.Array());
-            var (pattern, _, _, hasValues) = OptionsOf(call, 3);
-            return RespReply.Array(RespReply.Bulk("0"), RespReply.Array(
+            var (pattern, count, _, hasValues) = OptionsOf(call, 3);
+            var next = 0L;
+            if (cursor != 0 || (count < names.Count() && names.Count() > SmallCollection))
+                (names, next) = PageOf(names, cursor, int.Max(count ?? int.MaxValue, SmallestPage));
+            return RespReply.Array(RespReply.Bulk(next.ToString(CultureInfo.InvariantCulture)), RespReply.Array(
                 names.Where(name => pattern.Matches(CollectionJson.BytesOf(name))).SelectMany(name =>
                     hasValues && valueOf is not null
                         ? new[] { RespReply.Spelled(name), valueOf(key, name) }
@@ -47,14 +60,29 @@ internal static class ScanCommands
         }
     }
 
+    /// <summary>In the order of a checksum, which is the cursor: it is valid at every node, whatever changes.</summary>
+    private static (IEnumerable<string> Names, long Next) PageOf(IEnumerable<string> names, long cursor, int count)
+    {
+        var rest = names.Select(name => (Name: name, Place: PlaceOf(name))).Where(one => one.Place >= cursor).ToArray();
+        var next = rest.Length > count ? rest.Select(one => one.Place).Order().ElementAt(count - 1) + 1L : 0;
+        return (rest.Where(one => next == 0 || one.Place < next).Select(one => one.Name), next);
+
+        static uint PlaceOf(string name)
+        {
+            var sum = 0u;
+            foreach (var unit in name) sum = BitOperations.Crc32C(sum, unit);
+            return sum;
+        }
+    }
+
     private static long CursorOf(RedisCall call, int index) =>
         ulong.TryParse(call[index], NumberStyles.None, CultureInfo.InvariantCulture, out var cursor)
             ? (long)cursor
             : throw new CommandException("ERR invalid cursor");
 
-    private static (GlobPattern Pattern, int Count, string? Type, bool HasValues) OptionsOf(RedisCall call, int first)
+    private static (GlobPattern Pattern, int? Count, string? Type, bool HasValues) OptionsOf(RedisCall call, int first)
     {
-        var (pattern, count, type, hasValues) = (new GlobPattern([(byte)'*']), (long)DefaultCount, (string?)null, true);
+        var (pattern, count, type, hasValues) = (new GlobPattern([(byte)'*']), (long?)null, (string?)null, true);
         for (var i = first; i < call.Count; i++)
             switch (call.Word(i), i + 1 < call.Count)
             {
@@ -65,18 +93,19 @@ internal static class ScanCommands
                 case ("NOVALUES", _): throw new CommandException("ERR NOVALUES option can only be used in HSCAN");
                 default: throw CommandException.Syntax;
             }
-        return (pattern, (int)Math.Min(count, Limits.PageKeys), type, hasValues);
+        return (pattern, count > int.MaxValue ? int.MaxValue : (int?)count, type, hasValues);
     }
 
     private static async ValueTask<RespReply> ScanAsync(RedisCall call)
     {
         var (cursor, cursors) = (CursorOf(call, 1), call.Node.Cursors);
         var (pattern, count, type, _) = OptionsOf(call, 2);
-        var page = await PageAsync(call, new(pattern.Prefix, cursors.After(cursor), count));
+        var limit = int.Min(count ?? DefaultCount, Limits.PageKeys);
+        var page = await PageAsync(call, new(pattern.Prefix, cursors.After(cursor), limit));
         var keys = page.Keys.Where(listed => pattern.Matches(listed.Key.Text)
             && (type is null || type == CollectionJson.KindOf(listed.Entry.Value).Name())).ToArray();
         return RespReply.Array(
-            RespReply.Bulk(cursors.Next(cursor, page.Cursor).ToString(CultureInfo.InvariantCulture)),
+            RespReply.Bulk(cursors.Next(page.Cursor).ToString(CultureInfo.InvariantCulture)),
             RespReply.Array(keys.Select(listed => RespReply.Bulk(listed.Key.Text))));
     }
 

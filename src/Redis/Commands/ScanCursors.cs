@@ -4,7 +4,8 @@ namespace OrleansKv.Redis.Commands;
 
 /// <summary>
 /// The cursors of SCAN. Clients parse a cursor as a number, and no number holds a key, so the node remembers the key.
-/// When there are too many, the oldest is forgotten (FIFO).
+/// When there are too many, the oldest is forgotten (FIFO). Those that have been used are counted apart, so that a
+/// long scan does not push out the cursors with which others are about to continue.
 /// </summary>
 internal sealed class ScanCursors(OperationIdAllocator ids)
 {
@@ -13,7 +14,8 @@ internal sealed class ScanCursors(OperationIdAllocator ids)
 
     private readonly Lock _gate = new();
     private readonly Dictionary<long, LinkedListNode<Position>> _positions = [];
-    private readonly LinkedList<Position> _byAge = new();
+    private readonly LinkedList<Position> _unused = new();
+    private readonly LinkedList<Position> _used = new();
 
     /// <summary>Begins at random, so that a cursor of another node or of an earlier start is not mistaken.</summary>
     private long _last = 1 + (long)((ids.Next().High >> 8) % Half);
@@ -27,28 +29,30 @@ internal sealed class ScanCursors(OperationIdAllocator ids)
             if (!_positions.TryGetValue(cursor, out var found))
                 throw new CommandException(
                     "ERR invalid cursor: it is from another node, or too old; begin again with 0, at one node");
-            // The client has received this one. So a long scan does not push out the cursors of others.
-            Forget(found.Value.Previous);
+            found.List!.Remove(found);
+            Keep(_used, found);
             return found.Value.Key;
         }
     }
 
     /// <param name="key">Null: the scan is complete.</param>
-    public long Next(long previous, string? key)
+    public long Next(string? key)
     {
         if (key is null) return 0;
         lock (_gate)
         {
-            if (_positions.Count >= RedisLimits.Cursors) Forget(_byAge.First!.Value.Cursor);
-            _positions[++_last] = _byAge.AddLast(new Position(_last, previous, key));
+            Keep(_unused, _positions[++_last] = new(new(_last, key)));
             return _last;
         }
     }
 
-    private void Forget(long cursor)
+    private void Keep(LinkedList<Position> byAge, LinkedListNode<Position> position)
     {
-        if (_positions.Remove(cursor, out var position)) _byAge.Remove(position);
+        byAge.AddLast(position);
+        if (byAge.Count <= RedisLimits.Cursors) return;
+        _positions.Remove(byAge.First!.Value.Cursor);
+        byAge.RemoveFirst();
     }
 
-    private sealed record Position(long Cursor, long Previous, string Key);
+    private sealed record Position(long Cursor, string Key);
 }

@@ -62,6 +62,9 @@ internal static class ScriptCommands
     /// </summary>
     private sealed class Host(RedisCall eval, bool mayWrite) : IScriptHost
     {
+        /// <summary>As in Redis, time stands still during a script.</summary>
+        private RespReply? _time;
+
         public Random NewRandom() => eval.Node.NewRandom();
 
         public RespReply Call(byte[][] command, bool isResp3)
@@ -92,7 +95,7 @@ internal static class ScriptCommands
                 {
                     Refused = "EVAL with an undeclared key",
                 };
-            var reply = call.Apply(eval.Scope!);
+            var reply = row.Name == "time" ? _time ??= call.Apply(eval.Scope!) : call.Apply(eval.Scope!);
             return reply is { ErrorKind: ErrorKind.Final, Refused: null } ? reply : throw CommandException.Of(reply);
         }
     }

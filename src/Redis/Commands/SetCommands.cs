@@ -19,7 +19,7 @@ internal static class SetCommands
         View("smismember", -3, (call, key) =>
             RespReply.Array(call.From(2).Select(member => (RespReply)key.Members.Contains(Spell(member))))),
         View("srandmember", -2, call => RandomPicks.Step(call, null, key => [.. key.Members], null)),
-        View("sscan", -3, call => ScanCommands.Whole(call, key => InOrder(key.Members), null)),
+        View("sscan", -3, call => ScanCommands.Members(call, key => InOrder(key.Members), null)),
         View("sintercard", -3, call => call.Counted(1, TooManyKeys), (call, keys) =>
             Math.Min(LimitOf(call, keys), Combined(keys, Intersect).Count)),
         .. WithStore("sinter", Intersect),

@@ -21,7 +21,7 @@ internal static class SortedSetCommands
         View("zrank", -3, call => Rank(call, isReversed: false)),
         View("zrevrank", -3, call => Rank(call, isReversed: true)),
         View("zrandmember", -2, call => RandomPicks.Step(call, "WITHSCORES", Names, ScoreOf)),
-        View("zscan", -3, call => ScanCommands.Whole(
+        View("zscan", -3, call => ScanCommands.Members(
             call, Names, (key, name) => RespReply.Bulk(Scores.Format(key.Scored.ScoreOf(name)!.Value)))),
     ];
 

@@ -20,7 +20,7 @@ internal sealed class SplitTransaction(RedisCall exec)
     /// <summary>For large replies of the commands that run now.</summary>
     private long _reserved;
 
-    private OrderedCommands Ordered => field ??= new(RunAloneAsync, End);
+    private OrderedCommands Ordered => field ??= new(call => call.RunAsync(), End);
 
     public async ValueTask<RespReply> RunAsync()
     {
@@ -46,12 +46,6 @@ internal sealed class SplitTransaction(RedisCall exec)
                 + $" were carried out, and some later ones may have been. The next failed with: {_failure.Message}")
             : _failure;
     }
-
-    /// <summary>A queued SELECT must not change the database of the connection.</summary>
-    private static async ValueTask<RespReply> RunAloneAsync(RedisCall call) =>
-        call.Command is { Run: not null, RunsAlone: true }
-            ? (await CommandRun.TryAsync([call]))![0]
-            : await call.RunAsync();
 
     private void End(RedisCall call, RespReply reply)
     {

@@ -1,4 +1,4 @@
-using OrleansKv.Redis.Scripting;
+using OrleansKv.Redis.Lua;
 using OrleansKv.Redis.Wire;
 using static OrleansKv.Redis.Wire.CommandException;
 
@@ -11,7 +11,7 @@ internal static class StepRunner
     {
         { Step: { } step, Combine: null } => RunAsync(call, 0, step(call, 0)),
         { Combine: not null } when call.Keys.Length == 1 => RunEachAsync(call),
-        { Combine: not null } when !call.Node.Engine.HasTransactions => SplitAsync(call),
+        { Combine: not null } when !call.Node.Engine.HasTransactions && MaySplit(call) => SplitAsync(call),
         _ => RunTogetherAsync(call),
     };
 
@@ -29,18 +29,24 @@ internal static class StepRunner
         var ended = await run.CommitAsync(givesWay: false);
         var tooLarge = (ended.Refusal as Refusal.TooManyKeys)?.Message ?? (ended.Value as WriteResult.TooLong)?.Reason;
         // A full disk takes no locks, and deleting is the way out.
-        if (call.Command.Combine is not null
-            && (tooLarge is not null || ended.Value is WriteResult.InsufficientStorage))
+        if (ended.Value is WriteResult.InsufficientStorage && call.Command.Combine is not null
+            && (MaySplit(call) || call.Command.OnlyDeletes))
             return await SplitAsync(call);
-        if (tooLarge is not null && call.Queued is { Watched.Count: 0 })
-            return await new SplitTransaction(call).RunAsync();
         if (tooLarge is not null)
-            throw call.Queued is not null
-                ? TransactionState.TooLarge($"{tooLarge} With WATCH it must be atomic.")
-                : BeyondLimits(call.Command.Name.ToUpperInvariant(), tooLarge);
+            return call switch
+            {
+                { Queued.Watched.Count: > 0 } =>
+                    throw TransactionState.TooLarge($"{tooLarge} With WATCH it must be atomic."),
+                { Queued: not null } when MaySplit(call) => await new SplitTransaction(call).RunAsync(),
+                { Queued: not null } => throw TransactionState.TooLarge(tooLarge),
+                { Command.Combine: not null } when MaySplit(call) => await SplitAsync(call),
+                _ => throw BeyondLimits(call.Command.Name.ToUpperInvariant(), tooLarge),
+            };
         Checked(ended);
         return run.Postponed ?? run.Replies[0];
     }
+
+    private static bool MaySplit(RedisCall call) => !call.Node.Hosting.RefusesOversize;
 
     private static ValueTask<RespReply> SplitAsync(RedisCall call)
     {

@@ -76,6 +76,7 @@ internal sealed class TransactionState(RedisNode node)
             case ("watch", _): return RespReply.Error("ERR WATCH inside MULTI is not allowed");
         }
         if (!call.Command.WorksOnDrafts) throw CommandTable.NotAtomic(call.Command, "MULTI");
+        if (Databases.IsSwitch(call)) throw Databases.NoSwitch;
         if (_isDoomed) return IsQueued;
         if (_bytes + bytes > node.Limits.MaxBatchBytes)
             throw CommandException.NotSupported(
@@ -109,6 +110,10 @@ internal sealed class TransactionState(RedisNode node)
         (_queued, _watched, _bytes, _isDoomed, _isBlind) = (null, [], 0, false, false);
     }
 
+    /// <summary>Redis would have carried out the command, and the others may rely on it, as a DEL on a COPY.</summary>
+    private static CommandException Aborted(CommandException refusal) =>
+        new($"EXECABORT Transaction discarded because of: {refusal.Message}") { Refused = refusal.Refused };
+
     private static RespReply Execute(RedisCall call, KeyDraft[] keys)
     {
         var (scope, queued, since) = (call.Scope!, call.Queued!, call.Node.Time.GetTimestamp());
@@ -120,6 +125,7 @@ internal sealed class TransactionState(RedisNode node)
             {
                 replies.Add(one.Apply(scope));
                 if (replies[^1].ErrorKind != ErrorKind.Final) throw CommandException.Of(replies[^1]);
+                if (replies[^1].Refused is not null) throw Aborted(CommandException.Of(replies[^1]));
                 if ((bytes += replies[^1].Size) > call.Node.Limits.MaxBatchAnswerBytes)
                     throw TooLarge($"Its reply would be larger than {call.Node.Limits.MaxBatchAnswerBytes} bytes.");
                 if (call.Node.Time.GetElapsedTime(since) > EngineLimits.EditTimeout)

@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using OrleansKv.Redis.Lua;
 using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Scripting;

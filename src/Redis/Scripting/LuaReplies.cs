@@ -1,73 +1,78 @@
-using Lua;
+using OrleansKv.Redis.Lua;
 using OrleansKv.Redis.Wire;
-using static OrleansKv.Redis.Scripting.LuaCall;
+using static OrleansKv.Redis.Lua.LuaValue;
 
 namespace OrleansKv.Redis.Scripting;
 
 /// <summary>Converts between replies and the values of Lua, as Redis does.</summary>
-/// <remarks>"isResp3" is the script's choice by redis.setresp, not the protocol of its connection.</remarks>
-internal static class LuaReplies
+internal sealed class LuaReplies(ScriptBudget budget)
 {
     /// <summary>Whatever writes a reply descends into it, and a table may contain itself.</summary>
     private const int Deepest = 100;
 
+    /// <summary>The script's choice by redis.setresp, not the protocol of its connection.</summary>
+    public bool IsResp3 { get; set; }
+
     public static LuaTable Field(string name, LuaValue value) => new(0, 1) { [name] = value };
 
-    public static LuaValue ValueOf(RespReply reply, bool isResp3)
+    public static RespReply Error(string text) =>
+        RespReply.Line(RespType.Error, BytesOf(UpToZero(text).TrimEnd('\r', '\n')));
+
+    public LuaValue ValueOf(RespReply reply)
     {
-        Budget.Spend(1, reply.Bytes.Length);
-        var (text, items) = (TextOf(reply.Bytes.Span), Array.ConvertAll(reply.Items, item => ValueOf(item, isResp3)));
+        budget.Reserve(reply.Bytes.Length);
+        var (text, items) = (TextOf(reply.Bytes.Span), reply.Items.Select(ValueOf));
         return reply.Type switch
         {
             RespType.Status => Field("ok", text),
-            RespType.Error => Field("err", text),
+            RespType.Error => new LuaTable { ["err"] = text, ["ignore_error_stats_update"] = true },
             RespType.Integer => reply.Number,
-            RespType.Null or RespType.NullArray => isResp3 ? LuaValue.Nil : false,
-            RespType.Double when isResp3 => Field("double", LuaNumbers.Parse(text)!.Value),
+            RespType.Null or RespType.NullArray => IsResp3 ? Nil : false,
+            RespType.Double when IsResp3 => Field("double", LuaNumbers.Parse(text)!.Value),
+            RespType.Verbatim when IsResp3 =>
+                Field("verbatim_string", new LuaTable { ["string"] = text, ["format"] = "txt" }),
             RespType.Bulk or RespType.Verbatim or RespType.Double => text,
-            RespType.Map when isResp3 => Field("map", MapOf(items.Chunk(2))),
-            RespType.Set when isResp3 => Field("set", MapOf(items.Select(item => new[] { item, true }))),
-            _ => ListOf(items),
+            RespType.Map when IsResp3 => Field("map", TableOf(items.Chunk(2).Select(pair => (pair[0], pair[1])))),
+            RespType.Set when IsResp3 => Field("set", TableOf(items.Select(item => (item, (LuaValue)true)))),
+            _ => LuaTable.ListOf([.. items]),
         };
     }
 
-    public static RespReply ReplyOf(LuaValue value, bool isResp3, int depth = 0)
+    public RespReply ReplyOf(LuaValue value, int depth = 0)
     {
-        Budget.Spend(1);
-        return value.Type switch
+        budget.Spend();
+        return value switch
         {
-            LuaValueType.String => RespReply.Bulk(BytesOf(value.Read<string>())),
-            // What does not fit becomes the lowest integer, as on the processors that Redis usually runs on.
-            LuaValueType.Number => double.Abs(value.Read<double>()) < long.MaxValue
-                ? (long)value.Read<double>()
-                : long.MinValue,
-            LuaValueType.Boolean when isResp3 => RespReply.Boolean(value.ToBoolean()),
-            LuaValueType.Boolean when value.ToBoolean() => 1,
-            LuaValueType.Table when depth < Deepest => ReplyOf(value.Read<LuaTable>(), isResp3, depth + 1),
-            LuaValueType.Table => RespReply.Error("ERR reached lua stack limit"),
+            { String: { } text } => RespReply.Bulk(BytesOf(text)),
+            { IsNumber: true } => LuaNumbers.Truncate(value.Number),
+            { IsBoolean: true } when IsResp3 => RespReply.Boolean(value.IsTrue),
+            { IsBoolean: true, IsTrue: true } => 1,
+            { Table: { } table } when depth < Deepest => ReplyOfTable(table, depth + 1),
+            { Table: not null } => RespReply.Error("ERR reached lua stack limit"),
             _ => RespReply.Null,
         };
     }
 
-    private static RespReply ReplyOf(LuaTable table, bool isResp3, int depth)
+    private static LuaTable TableOf(IEnumerable<(LuaValue Key, LuaValue Value)> pairs)
     {
-        if (table["err"].TryRead<string>(out var error)) return RespReply.Line(RespType.Error, BytesOf(error));
-        if (table["ok"].TryRead<string>(out var status)) return RespReply.Line(RespType.Status, BytesOf(status));
-        if (table["double"] is { Type: LuaValueType.Number } number) return RespReply.Double(number.Read<double>());
-        if (table["map"].TryRead<LuaTable>(out var map))
-            return Of(RespType.Map, map.SelectMany(pair => new[] { pair.Key, pair.Value }));
-        if (table["set"].TryRead<LuaTable>(out var set)) return Of(RespType.Set, set.Select(pair => pair.Key));
-        return Of(RespType.Array, Enumerable.Range(1, int.MaxValue).Select(i => table[i])
-            .TakeWhile(item => item.Type != LuaValueType.Nil));
-
-        RespReply Of(RespType type, IEnumerable<LuaValue> items) =>
-            RespReply.Of(type, items.Select(item => ReplyOf(item, isResp3, depth)));
+        var table = new LuaTable();
+        foreach (var (key, value) in pairs) table[key] = value;
+        return table;
     }
 
-    private static LuaTable MapOf(IEnumerable<LuaValue[]> pairs)
+    private RespReply ReplyOfTable(LuaTable table, int depth)
     {
-        var map = new LuaTable();
-        foreach (var pair in pairs) map[pair[0]] = pair[1];
-        return map;
+        if (table["err"].String is { } error) return Error(error);
+        if (table["ok"].String is { } status) return RespReply.Line(RespType.Status, BytesOf(UpToZero(status)));
+        if (table["double"] is { IsNumber: true } score) return RespReply.Double(score.Number);
+        if (table["big_number"].String is not null) throw LuaCall.NotSupported("big_number");
+        if (table["verbatim_string"].Table is not null) throw LuaCall.NotSupported("verbatim_string");
+        if (table["map"].Table is { } map)
+            return Of(RespType.Map, map.Pairs().SelectMany(pair => new[] { pair.Key, pair.Value }));
+        if (table["set"].Table is { } set) return Of(RespType.Set, set.Pairs().Select(pair => pair.Key));
+        return Of(RespType.Array, table.Items());
+
+        RespReply Of(RespType type, IEnumerable<LuaValue> items) =>
+            RespReply.Of(type, items.Select(item => ReplyOf(item, depth)));
     }
 }

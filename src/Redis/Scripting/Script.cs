@@ -1,16 +1,14 @@
 using System.Security.Cryptography;
 using System.Text;
-using Lua;
-using Lua.Runtime;
+using OrleansKv.Redis.Lua;
 using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Scripting;
 
 /// <summary>A compiled script. It is immutable, so all connections share it.</summary>
-internal sealed record Script(string Digest, Prototype Code, int Length, bool IsReadOnly)
+/// <param name="Bytes">The most memory that it holds.</param>
+internal sealed record Script(string Digest, LuaClosure Code, long Bytes, bool IsReadOnly)
 {
-    private const string NoCompile = "ERR Error compiling script (new function): ";
-
     public static string DigestOf(byte[] source) =>
 #pragma warning disable CA5350 // the protocol names a script by its SHA-1
         Convert.ToHexStringLower(SHA1.HashData(source));
@@ -27,12 +25,12 @@ internal sealed record Script(string Digest, Prototype Code, int Length, bool Is
         var isReadOnly = header.Length > 0 && FlagsIn(header).Contains("no-writes");
         try
         {
-            var compiled = LuaState.Create().Load(text.AsSpan(header.Length), "@user_script").Proto;
-            return new(digest, WithOwnConcat(compiled), source.Length, isReadOnly);
+            var (code, bytes) = LuaParser.Parse(text[header.Length..]);
+            return new(digest, code, bytes, isReadOnly);
         }
-        catch (Exception e) when (e is not (CommandException or OutOfMemoryException))
+        catch (LuaException e)
         {
-            throw new CommandException(NoCompile + e.Message.TrimStart('@'));
+            throw new CommandException($"ERR Error compiling script (new function): {e.Value}");
         }
     }
 
@@ -48,40 +46,4 @@ internal sealed record Script(string Digest, Prototype Code, int Length, bool Is
                     ? flag
                     : throw new CommandException($"ERR Unexpected flag in script shebang: {flag}"))];
     }
-
-    /// <summary>
-    /// The interpreter's ".." can double a string with each instruction, faster than any hook could notice, and prints
-    /// 17 digits of a number where Redis prints 14. So each one becomes a jump to a call of
-    /// <see cref="LuaStrings.Concat"/> behind the function's code, where no other jump has to move.
-    /// </summary>
-    private static Prototype WithOwnConcat(Prototype function)
-    {
-        List<Instruction> code = [.. function.Code];
-        List<int> lines = [.. function.LineInfo];
-        for (var at = 0; at < function.Code.Length; at++)
-        {
-            // The main function cannot call itself, and without a tail call an error still knows its line.
-            if (code[at] is { OpCode: OpCode.TailCall } tail && function.LineDefined == 0)
-                code[at] = Instruction.CreateABC(OpCode.Call, tail.A, tail.B, 0);
-            if (code[at] is not { OpCode: OpCode.Concat, A: var result, B: var first, C: var last }) continue;
-            code[at] = Jump(at, code.Count);
-            // The operands are the topmost registers; the function takes the place of the first.
-            for (var from = last; from >= first; from--)
-                code.Add(Instruction.CreateABC(OpCode.Move, from + 1, from, 0));
-            code.Add(Instruction.CreateABx(OpCode.LoadK, first, function.Constants.Length));
-            code.Add(Instruction.CreateABC(OpCode.Call, first, last - first + 2, 2));
-            code.Add(Instruction.CreateABC(OpCode.Move, result, first, 0));
-            code.Add(Jump(code.Count, at + 1));
-            lines.AddRange(Enumerable.Repeat(lines[at], code.Count - lines.Count));
-        }
-        return new(
-            function.ChunkName, function.LineDefined, function.LastLineDefined, function.ParameterCount,
-            function.MaxStackSize + 1, function.HasVariableArguments, [.. function.Constants, LuaStrings.Concat],
-            [.. code], [.. function.ChildPrototypes.ToArray().Select(WithOwnConcat)], [.. lines],
-            [.. function.LocalVariables], [.. function.UpValues]);
-    }
-
-    private static Instruction Jump(int from, int to) => Math.Abs(to - from - 1) < Instruction.MaxArgSBx
-        ? Instruction.CreateABx(OpCode.Jmp, 0, to - from - 1 + Instruction.MaxArgSBx)
-        : throw new CommandException(NoCompile + "a function is too long");
 }

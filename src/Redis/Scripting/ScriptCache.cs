@@ -29,7 +29,7 @@ internal sealed class ScriptCache
         lock (_gate)
         {
             if (_known.ContainsKey(digest)) return script;
-            (_known[digest], _bytes) = (_byUse.AddLast(script), _bytes + script.Length);
+            (_known[digest], _bytes) = (_byUse.AddLast(script), _bytes + script.Bytes);
             while (_known.Count > RedisLimits.Scripts || _bytes > RedisLimits.CachedScriptBytes) Evict();
         }
         return script;
@@ -47,6 +47,6 @@ internal sealed class ScriptCache
         var oldest = _byUse.First!.Value;
         _byUse.RemoveFirst();
         _known.Remove(oldest.Digest);
-        _bytes -= oldest.Length;
+        _bytes -= oldest.Bytes;
     }
 }

@@ -1,8 +1,7 @@
-using Lua;
-using Lua.Runtime;
-using Lua.Standard;
+using OrleansKv.Redis.Lua;
 using OrleansKv.Redis.Wire;
-using static OrleansKv.Redis.Scripting.LuaCall;
+using static OrleansKv.Redis.Lua.LuaCall;
+using static OrleansKv.Redis.Lua.LuaValue;
 
 namespace OrleansKv.Redis.Scripting;
 
@@ -16,152 +15,122 @@ internal interface IScriptHost
     Random NewRandom();
 }
 
-/// <summary>
-/// One run of a script, in an interpreter of its own. Runs share only functions, which have no state; each gets its own
-/// copy of a library when it first names it.
-/// </summary>
+/// <summary>One run of a script, with the library 'redis'. Runs share only what never changes.</summary>
 internal sealed class ScriptRun(IScriptHost host, ScriptBudget budget)
 {
-    /// <summary>Between two checks of the budget; too few to allocate much.</summary>
-    private const int Instructions = 64;
-
     private const int CommandSteps = 100;
-    private const int DeepestCalls = 1000;
-    private const int LargestStack = 50_000;
 
-    private static readonly LuaFunction Hook = new((context, _) =>
+    private static readonly LuaTable StrictGlobals = new()
     {
-        if (context.State.CallStackFrameCount > DeepestCalls || context.State.Stack.Count > LargestStack)
-            throw Budget.Exceeded("nested its calls too deeply");
-        Budget.Spend(Instructions);
-        return new(context.Return());
-    });
+        ["__index"] = Returning(call => throw (call.Text(1) is "cmsgpack" or "struct" or "coroutine" or "os" or "load"
+            or "loadstring" or "collectgarbage" or "gcinfo"
+            ? (Exception)NotSupported(call.Text(1))
+            : call.Error($"Script attempted to access nonexistent global variable '{call[1]}'"))),
+        ["__newindex"] = Returning(call => throw call.Error("Attempt to modify a readonly table")),
+    };
 
-    private static readonly LuaFunction NoNewGlobals =
-        Function("__newindex", call => throw call.Error("Attempt to modify a readonly table"));
+    private static readonly LuaTable Library = new()
+    {
+        ["acl_check_cmd"] = Missing("redis.acl_check_cmd"),
+        ["breakpoint"] = Function(_ => false),
+        ["debug"] = Returning(_ => { }),
+        ["error_reply"] = OfText(ErrorReply),
+        ["log"] = Returning(_ => { }), // a script may run several times, so it has no effects before its commit
+        ["replicate_commands"] = Function(_ => true),
+        ["set_repl"] = Returning(CheckReplication),
+        ["sha1hex"] = Function(call => call.Count == 1
+            ? Script.DigestOf(BytesOf(call[0].AsText() ?? ""))
+            : throw Failure("wrong number of arguments")),
+        ["status_reply"] = OfText(text => LuaReplies.Field("ok", text)),
+        ["LOG_DEBUG"] = 0,
+        ["LOG_VERBOSE"] = 1,
+        ["LOG_NOTICE"] = 2,
+        ["LOG_WARNING"] = 3,
+        ["REDIS_VERSION"] = RedisLimits.RedisVersion,
+        ["REDIS_VERSION_NUM"] = RedisLimits.RedisVersionNumber,
+        ["REPL_NONE"] = 0,
+        ["REPL_AOF"] = 1,
+        ["REPL_REPLICA"] = 2,
+        ["REPL_SLAVE"] = 2,
+        ["REPL_ALL"] = 3,
+    };
 
-    private static readonly LuaFunction[] Helpers =
-    [
-        Function("sha1hex", call => call.Count == 1
-            ? Script.DigestOf(BytesOf(TextOf(call[0]) ?? ""))
-            : throw call.Error(Failure("wrong number of arguments"))),
-        Function("status_reply", call => WithText(call, text => LuaReplies.Field("ok", text))),
-        Function("error_reply", call => WithText(call, text => text.TrimStart('-') is var error && error.Contains(' ')
-            ? LuaReplies.Field("err", error.Trim('\r', '\n'))
-            : Failure(error))),
-        Function("log", _ => default), // a script may run several times, so it has no effects before its commit
-        Function("replicate_commands", _ => true),
-    ];
-
-    private static readonly string[] LogLevels = ["LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"];
-
-    private bool _isResp3;
+    private readonly LuaReplies _replies = new(budget);
 
     /// <returns>Its reply, or its error. What it changed before an error counts, as in Redis.</returns>
     /// <exception cref="CommandException">It was stopped: what it changed must be undone.</exception>
     public RespReply Run(Script script, IEnumerable<byte[]> keys, IEnumerable<byte[]> arguments)
     {
-        (Budget, budget.Stop) = (budget, null);
-        var state = NewState();
-        state.Environment["KEYS"] = ListOf([.. keys.Select(key => (LuaValue)TextOf(key))]);
-        state.Environment["ARGV"] = ListOf([.. arguments.Select(argument => (LuaValue)TextOf(argument))]);
+        var (globals, redis) = (LuaBasics.NewGlobals(host.NewRandom), Library.Borrow());
+        redis["call"] = Function(call => Call(call, raises: true));
+        redis["pcall"] = Function(call => Call(call, raises: false));
+        redis["setresp"] = Returning(SetProtocol);
+        (globals["redis"], globals["KEYS"], globals["ARGV"]) = (redis, ListOf(keys), ListOf(arguments));
+        globals.Metatable = StrictGlobals.Borrow();
+        var lua = new LuaMachine(globals, budget);
         try
         {
-            var results = Ended(state.CallAsync(new LuaClosure(state, script.Code, state.Environment), []));
-            return LuaReplies.ReplyOf(results.FirstOrDefault(), _isResp3);
+            return _replies.ReplyOf(lua.Invoke(script.Code));
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (LuaException e)
         {
-            if (budget.Stop is { } stop) throw stop;
-            var (error, line) = LuaBasics.ErrorOf(e);
-            var text = error.TryRead<LuaTable>(out var table)
-                ? TextOf(table["err"]) ?? "ERR unknown error"
-                : $"ERR {TextOf(error) ?? error.ToString()}";
-            return RespReply.Line(RespType.Error, BytesOf($"{text} script: {script.Digest}, on @user_script:{line}."));
+            var text = e.Value.Table is { } table ? table["err"].AsText() ?? "ERR unknown error" : $"ERR {e.Value}";
+            return LuaReplies.Error($"{UpToZero(text)} script: {script.Digest}, on @user_script:{lua.LineOfError()}.");
         }
     }
 
-    private static LuaTable Failure(string message) => LuaReplies.Field("err", $"ERR {message}");
+    private static LuaTable ListOf(IEnumerable<byte[]> strings) =>
+        LuaTable.ListOf([.. strings.Select(bytes => (LuaValue)TextOf(bytes))]);
 
-    private static LuaValue WithText(LuaCall call, Func<string, LuaTable> make) =>
-        call.Count == 1 && call[0].TryRead<string>(out var text)
-            ? make(text)
-            : Failure("wrong number or type of arguments");
+    private static LuaException Failure(string message) => new(LuaReplies.Field("err", $"ERR {message}"));
 
-    private LuaState NewState()
+    private static LuaValue OfText(Func<string, LuaTable> make) => Function(call =>
+        call.Count == 1 && call[0].String is { } text ? make(text) : Failure("wrong number or type of arguments").Value);
+
+    private static LuaTable ErrorReply(string text)
     {
-        var state = LuaState.Create();
-        state.OpenStringLibrary(); // only this gives strings their methods
-        var strings = state.Environment["string"].Read<LuaTable>();
-        strings["dump"] = LuaValue.Nil;
-        foreach (var function in LuaStrings.All) strings[function.Name] = function;
-        state.Environment.Metatable = TableOf([Function("__index", Global), NoNewGlobals]);
-        state.SetHook(Hook, "", Instructions);
-        return state;
+        var words = UpToZero(text is ['-', .. var rest] ? rest : text).Split(' ', 2);
+        return LuaReplies.Field("err", $"{(words.Length > 1 ? words[0] : "ERR")} {words[^1].Trim('\r', '\n')}");
     }
 
-    private LuaValue Global(LuaCall call) => call.Table(0)[call[1]] = TextOf(call[1]) switch
+    /// <summary>Every node is a primary, so every change is replicated, whatever the script asks for.</summary>
+    private static void CheckReplication(LuaCall call)
     {
-        "redis" => NewRedis(),
-        "cjson" => LuaJson.NewTable(),
-        "math" => LuaNumbers.NewMath(host.NewRandom()),
-        "table" => TableOf(LuaBasics.Table),
-        "bit" => TableOf(LuaNumbers.Bit),
-        "_G" => call[0],
-        "_VERSION" => "Lua 5.1",
-        ("cmsgpack" or "struct" or "coroutine" or "loadstring" or "collectgarbage" or "os") and var name =>
-            throw budget.End(CommandException.NotSupported($"{name} in a script", "see docs/redis.md, Scripts")),
-        { } name when LuaBasics.Globals.TryGetValue(name, out var function) => function,
-        var name => throw call.Error($"Script attempted to access nonexistent global variable '{name}'"),
-    };
-
-    private LuaTable NewRedis()
-    {
-        var redis = TableOf(
-        [
-            .. Helpers, Function("call", call => Call(call, raises: true)),
-            Function("pcall", call => Call(call, raises: false)), Function("setresp", SetProtocol),
-        ]);
-        foreach (var (level, name) in LogLevels.Index()) redis[name] = level;
-        redis["REDIS_VERSION"] = RedisLimits.RedisVersion;
-        redis["REDIS_VERSION_NUM"] = RedisLimits.RedisVersionNumber;
-        return redis;
+        if (call.Count != 1) throw Failure("redis.set_repl() requires one argument.");
+        if (LuaNumbers.Truncate(call[0].AsNumber() ?? 0) is < 0 or > 3)
+            throw Failure("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
     }
 
-    private LuaValue SetProtocol(LuaCall call)
+    /// <summary>Unlike tostring, it keeps every digit of a number, and drops the sign of zero.</summary>
+    private static string? ArgumentOf(LuaValue value) => value.IsNumber && double.IsFinite(value.Number)
+        ? Scores.Format(value.Number + 0.0)
+        : value.AsText();
+
+    private void SetProtocol(LuaCall call)
     {
-        if (call.Integer(0) is not (2 or 3)) throw call.Error(Failure("RESP version must be 2 or 3."));
-        _isResp3 = call.Integer(0) == 3;
-        return default;
+        if (call.Count != 1) throw Failure("redis.setresp() requires one argument.");
+        var version = LuaNumbers.Truncate(call[0].AsNumber() ?? 0);
+        _replies.IsResp3 = version is 2 or 3 ? version == 3 : throw Failure("RESP version must be 2 or 3.");
     }
 
     private LuaValue Call(LuaCall call, bool raises)
     {
         budget.Spend(CommandSteps);
-        var reply = Send(call);
-        var value = LuaReplies.ValueOf(reply, _isResp3);
-        return raises && reply.Type == RespType.Error ? throw call.Error(value) : value;
+        var value = Send(call);
+        return raises && value.Table?["err"] is { IsNil: false } ? throw new LuaException(value) : value;
     }
 
-    private RespReply Send(LuaCall call)
+    private LuaValue Send(LuaCall call)
     {
-        if (call.Count == 0) return RespReply.Error("ERR Please specify at least one argument for this redis lib call");
+        if (call.Count == 0) return Failure("Please specify at least one argument for this redis lib call").Value;
         var command = new byte[call.Count][];
         for (var i = 0; i < command.Length; i++)
         {
-            // Unlike tostring, with every digit.
-            var text = call[i].Type == LuaValueType.Number ? Scores.Format(call.Number(i)) : TextOf(call[i]);
-            if (text is null) return RespReply.Error("ERR Lua redis lib command arguments must be strings or integers");
-            budget.Spend(1, text.Length);
+            if (ArgumentOf(call[i]) is not { } text)
+                return Failure("Lua redis lib command arguments must be strings or integers").Value;
+            budget.Spend();
             command[i] = BytesOf(text);
         }
-        try
-        {
-            return host.Call(command, _isResp3);
-        }
-        catch (CommandException e)
-        {
-            throw budget.End(e);
-        }
+        return _replies.ValueOf(host.Call(command, _replies.IsResp3));
     }
 }

@@ -20,8 +20,8 @@ internal static class RedisLimits
     /// <summary>Keys of one command that are read or changed side by side.</summary>
     public const int ParallelKeys = 32;
 
-    /// <summary>Cursors of unfinished scans that a node remembers; a scan has two, each with a key.</summary>
-    public const int Cursors = 16_384;
+    /// <summary>Unused cursors that a node remembers, each with a key, and as many used ones.</summary>
+    public const int Cursors = 8192;
 
     /// <summary>Longest pattern, in bytes: matching takes its length times that of the key at worst.</summary>
     public const int PatternBytes = 2 * Limits.KeyBytes;
@@ -35,8 +35,11 @@ internal static class RedisLimits
     /// <summary>Scripts that a node remembers; a client sends a forgotten script again.</summary>
     public const int Scripts = 1024;
 
-    /// <summary>Their text together.</summary>
-    public const int CachedScriptBytes = 4 * 1024 * 1024;
+    /// <summary>The memory that it took to compile them, together.</summary>
+    public const int CachedScriptBytes = 64 * 1024 * 1024;
+
+    /// <summary>The same for one script: nested closures can take a thousand times the size of their text.</summary>
+    public const int CompiledScriptBytes = CachedScriptBytes / 2;
 
     /// <summary>The longest script: compiling cannot be interrupted.</summary>
     public const int ScriptBytes = 128 * 1024;

@@ -1,6 +1,4 @@
-using Lua;
-
-namespace OrleansKv.Redis.Scripting;
+namespace OrleansKv.Redis.Lua;
 
 /// <summary>
 /// A pattern of Lua on one text (reference manual 5.1, section 5.4.1). It backtracks, so each step is counted.
@@ -11,11 +9,9 @@ internal sealed class LuaPattern(LuaCall call, string text, string pattern, bool
     private const int NoMatch = -1;
     private const int Open = -1;
     private const int Place = -2;
-    private const int Deepest = 200;
-    private const int StepsAtATime = 256;
+    private const int MostCaptures = 32;
 
     private readonly List<(int Start, int Length)> _captures = [];
-    private int _steps;
 
     public bool IsAnchored => !isPlain && pattern.StartsWith('^');
 
@@ -23,26 +19,35 @@ internal sealed class LuaPattern(LuaCall call, string text, string pattern, bool
 
     public int End { get; private set; }
 
+    public string Whole => Copy(Start, End - Start);
+
     public bool Find(int from)
     {
         for (Start = from; Start <= text.Length; Start++)
         {
             _captures.Clear();
-            End = isPlain ? After(pattern, Start) : Match(Start, IsAnchored ? 1 : 0, 0);
+            End = isPlain ? After(pattern, Start) : Match(Start, IsAnchored ? 1 : 0);
             if (End != NoMatch || IsAnchored) return End != NoMatch;
         }
         return false;
     }
 
     /// <param name="orWhole">A pattern without captures gives the whole match.</param>
-    public LuaValue[] Captures(bool orWhole = true) => _captures.Count == 0 && orWhole
-        ? [Copy(Start, End - Start)]
-        : [.. _captures.Select(capture => capture.Length switch
-        {
-            Open => throw call.Error("unfinished capture"),
-            Place => (LuaValue)(capture.Start + 1),
-            _ => Copy(capture.Start, capture.Length),
-        })];
+    public LuaValue[] Captures(bool orWhole = true)
+    {
+        var captures = new LuaValue[int.Max(_captures.Count, orWhole ? 1 : 0)];
+        for (var i = 0; i < captures.Length; i++) captures[i] = Captured(i);
+        return captures;
+    }
+
+    public LuaValue Captured(int index)
+    {
+        if (index >= _captures.Count) return index == 0 ? Whole : throw call.Error("invalid capture index");
+        var (start, length) = _captures[index];
+        return length == Open ? throw call.Error("unfinished capture")
+            : length == Place ? start + 1
+            : (LuaValue)Copy(start, length);
+    }
 
     private static bool IsOfClass(char c, char name) => char.ToLowerInvariant(name) switch
     {
@@ -80,34 +85,28 @@ internal sealed class LuaPattern(LuaCall call, string text, string pattern, bool
 
     private string Copy(int start, int length)
     {
-        LuaCall.Budget.Reserve(length);
+        call.Budget.Reserve(length);
         return text.Substring(start, length);
     }
 
-    private void Step(int steps)
-    {
-        if ((_steps += steps) < StepsAtATime) return;
-        LuaCall.Budget.Spend(_steps);
-        _steps = 0;
-    }
+    private void Step(int steps) => call.Budget.Spend(steps);
 
     /// <param name="at">In the text.</param>
     /// <param name="p">In the pattern.</param>
     /// <returns>Where the match ends.</returns>
-    private int Match(int at, int p, int depth)
+    private int Match(int at, int p)
     {
-        if (depth > Deepest) throw call.Error("pattern too complex");
         while (at != NoMatch && p < pattern.Length)
         {
             Step(1);
             switch (pattern.AsSpan(p))
             {
-                case ['(', ')', ..]: return Capture(at, p + 2, depth, _captures.Count, (at, Place));
-                case ['(', ..]: return Capture(at, p + 1, depth, _captures.Count, (at, Open));
+                case ['(', ')', ..]: return Capture(at, p + 2, _captures.Count, (at, Place));
+                case ['(', ..]: return Capture(at, p + 1, _captures.Count, (at, Open));
                 case [')', ..]:
                     var open = _captures.FindLastIndex(capture => capture.Length == Open);
                     if (open < 0) throw call.Error("invalid pattern capture");
-                    return Capture(at, p + 1, depth, open, (_captures[open].Start, at - _captures[open].Start));
+                    return Capture(at, p + 1, open, (_captures[open].Start, at - _captures[open].Start));
                 case ['$']: return at == text.Length ? at : NoMatch;
                 case ['%', 'b', var opening, var closing, ..]:
                     (at, p) = (Balanced(at, opening, closing), p + 4);
@@ -118,42 +117,45 @@ internal sealed class LuaPattern(LuaCall call, string text, string pattern, bool
                         return NoMatch;
                     p += 2 + set.Length;
                     continue;
+                case ['%', 'b', ..]: throw call.Error("unbalanced pattern");
+                case ['%', 'f', ..]: throw call.Error("missing '[' after '%f' in pattern");
                 case ['%', >= '0' and <= '9' and var digit, ..]:
-                    if (digit == '0' || digit - '1' >= _captures.Count || _captures[digit - '1'].Length < 0)
+                    if (digit == '0' || digit - '1' >= _captures.Count || _captures[digit - '1'].Length == Open)
                         throw call.Error("invalid capture index");
                     var (start, length) = _captures[digit - '1'];
-                    (at, p) = (After(text.AsSpan(start, length), at), p + 2);
+                    (at, p) = (length == Place ? NoMatch : After(text.AsSpan(start, length), at), p + 2);
                     continue;
             }
             var item = ItemAt(p);
             p += item.Length;
-            if (p < pattern.Length && pattern[p] is '*' or '+' or '-' or '?') return Repeated(at, item, p, depth);
+            if (p < pattern.Length && pattern[p] is '*' or '+' or '-' or '?') return Repeated(at, item, p);
             at = Fits(at, item) ? at + 1 : NoMatch;
         }
         return at;
     }
 
-    private int Repeated(int at, ReadOnlySpan<char> item, int p, int depth)
+    private int Repeated(int at, ReadOnlySpan<char> item, int p)
     {
         var (end, how) = (at, pattern[p]);
         if (how == '-')
             for (; ; end++)
-                if (Match(end, p + 1, depth + 1) is var shortest && (shortest != NoMatch || !Fits(end, item)))
+                if (Match(end, p + 1) is var shortest && (shortest != NoMatch || !Fits(end, item)))
                     return shortest;
         while ((how != '?' || end == at) && Fits(end, item)) end++;
         for (; end >= at + (how == '+' ? 1 : 0); end--)
-            if (Match(end, p + 1, depth + 1) is not NoMatch and var longest)
+            if (Match(end, p + 1) is not NoMatch and var longest)
                 return longest;
         return NoMatch;
     }
 
     /// <summary>Opens or closes a capture, and undoes that if the rest does not match.</summary>
-    private int Capture(int at, int p, int depth, int index, (int Start, int Length) capture)
+    private int Capture(int at, int p, int index, (int Start, int Length) capture)
     {
+        if (index == MostCaptures) throw call.Error("too many captures");
         var isNew = index == _captures.Count;
         if (isNew) _captures.Add(capture);
         else _captures[index] = capture;
-        var end = Match(at, p, depth + 1);
+        var end = Match(at, p);
         if (end != NoMatch) return end;
         if (isNew) _captures.RemoveAt(index);
         else _captures[index] = (capture.Start, Open);
