@@ -226,6 +226,14 @@ public sealed class TransactionTests : RespTest
         }
     }
 
+    [Theory]
+    [InlineData("LTRIM k 0 -1", "*-1")]
+    [InlineData("EXPIREAT k 4102444800", "*-1")]
+    [InlineData("LREM k 0 other", "*0")]
+    public async Task A_write_without_an_effect_ends_a_watch_where_it_does_in_Redis(string command, string reply) =>
+        Assert.EndsWith(reply, await (await NewClientAsync()).AskAsync(
+            "RPUSH k a", "EXPIREAT k 4102444800", "WATCH k", command, "MULTI", "EXEC"));
+
     private static IEnumerable<string> Many(int count, Func<int, string> one) => Enumerable.Range(0, count).Select(one);
 
     private async Task<RespClient> NewClientAsync() => await ConnectAsync(await StartAsync(_store, _time));

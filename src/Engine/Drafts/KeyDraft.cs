@@ -133,7 +133,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     public void Expire(KeyExpiry expiry)
     {
         if (expiry == KeyExpiry.Past) Delete();
-        else if (expiry != Expiry) (Expiry, Edits) = (expiry, Edits + 1);
+        else if (!(expiry.IsNever && Expiry.IsNever)) (Expiry, Edits) = (expiry, Edits + 1);
     }
 
     /// <returns>The compare-and-set that stores the draft; null if there is nothing to store.</returns>

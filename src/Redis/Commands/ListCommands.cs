@@ -173,7 +173,7 @@ internal static class ListCommands
         {
             var list = key.List;
             var (first, count) = RangeIn(list.Count, start, end);
-            if (count == list.Count) return RespReply.Ok;
+            if (!key.Exists) return RespReply.Ok; // otherwise WATCH sees it, even if nothing is trimmed
             list.RemoveRange(first + count, list.Count - first - count);
             list.RemoveRange(0, first);
             key.Altered(ValueKind.List);

@@ -85,7 +85,9 @@ internal sealed class ScriptRun(IScriptHost host, ScriptBudget budget)
     private static LuaException Failure(string message) => new(LuaReplies.Field("err", $"ERR {message}"));
 
     private static LuaValue OfText(Func<string, LuaTable> make) => Function(call =>
-        call.Count == 1 && call[0].String is { } text ? make(text) : Failure("wrong number or type of arguments").Value);
+        call.Count == 1 && call[0].String is { } text
+            ? make(text)
+            : Failure("wrong number or type of arguments").Value);
 
     private static LuaTable ErrorReply(string text)
     {

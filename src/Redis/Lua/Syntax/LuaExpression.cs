@@ -132,8 +132,6 @@ internal abstract class LuaExpression
 
     internal sealed class Logical(bool isAnd, LuaExpression left, LuaExpression right) : LuaExpression
     {
-        public override LuaName? Name { get; } = right.Name;
-
         public override LuaValue Evaluate(LuaMachine lua)
         {
             lua.Budget.Spend();
