@@ -33,8 +33,8 @@ public class ForeignFormats
         Assert.Equal("Grüße"u8.ToArray(), stored["app/name"].Bytes);
         Assert.Equal((Value.Binary, Value.PlainText), (stored["app/bin"].Type, stored["app/name"].Type));
         var said = $"{terminal.Error}";
-        Assert.Contains("leases are not imported, so these keys do not expire (1 key): 'app/leased'.", said);
-        Assert.Contains("--keys-only, so an empty one was stored (1 key): 'app/empty'.", said);
+        Assert.Contains("leases are not imported, so the key does not expire: 'app/leased'.", said);
+        Assert.DoesNotContain("--keys-only", said);
         Assert.Contains("\"key\":\"YmFk/w==\",\"reason\":\"the key, which is shown as base64, is not UTF-8\"", said);
     }
 
@@ -68,7 +68,19 @@ public class ForeignFormats
         "A=1", "B=two words", "C=a#b", "D=", "E=")]
     [InlineData("A=\"1\\n\\\"2\\\" # \\d\" # why\nB='$x\\n'\nC=\"1\r\n\r\nD=2\"\nE=${A}",
         "A=1\n\"2\" # \\d", "B=$x\\n", "C=1\n\nD=2", "E=${A}")]
-    [InlineData("A=1\nB\nC=\"1\"2\nD=`x`\nE=2\nF='3\nG=4\n", "A=1", "!2", "!3", "!4", "E=2", "!6")]
+    [InlineData("A=1\nB\nC=\"1\"2\nD=`x`\nE=2\nF='3\nG=4\n", "A=1", "!2", "!3", "D=x", "E=2", "!6", "!7")]
+    [InlineData("J={\"room\": \"no #4\"} # why\nK=[1]#2\nL={a}b", "J={\"room\": \"no #4\"}", "K=[1]#2", "L={a}b")]
+    [InlineData("C={\r\n  \"a\": [\"}\",\n[1]\n]}\nB=2", "C={\n  \"a\": [\"}\",\n[1]\n]}", "B=2")]
+    [InlineData("C={\n  a = 1\n}\nD=[\n  1,\nE=\nOPEN={\nCLOSE=}", "!1", "!2", "!4", "E=", "OPEN={", "CLOSE=}")]
+    [InlineData("P=-----BEGIN X-----\nYQ==\n-----END X-----\nE=\nQ=-----BEGIN X-----\nYQ==\nB=2",
+        "P=-----BEGIN X-----\nYQ==\n-----END X-----", "E=", "!5", "B=2")]
+    [InlineData("OUT=\"D:\\Builds\\\"\nA=1\nB=\"2\"\nIN=\"D:\\\" # why\nC=3", "!1", "A=1", "B=2", "!4", "C=3")]
+    [InlineData("A=\"say \\\"1\\\"\nmore\"\n", "A=say \"1\"\nmore")]
+    [InlineData("A='it'\\''s'\nB='it'\"'\"'s'\nC='its'\\'\nD=`\"a\" 'b'`", "A=it's", "B=it's", "C=its'", "D=\"a\" 'b'")]
+    [InlineData("""[{"key":"a","value":"MQ=="},{"key":"b","flags":0,"value":"Mg=="},{"key":"c","value":"Mw=="}]""",
+        "a=1", "b=2", "c=3")]
+    [InlineData("""[{"key":"a","value":"MQ=="}][{"key":"b","flags":0,"value":"Mg=="}]{"key":"c","value":"Mw=="}""",
+        "a=\"MQ==\"", "b=2", "c=\"Mw==\"")]
     [InlineData("set -a\nA=1\nB=2\n", "!1", "A=1", "B=2")]
     [InlineData("FIELDS=id,key,value\n", "FIELDS=id,key,value")]
     [InlineData(" \n")]
@@ -113,9 +125,18 @@ public class ForeignFormats
     }
 
     [Theory]
-    [InlineData("[{\"key\":\"a\",\"flags\":42,\"value\":\"MQ==\"}]", "Consul flags are not imported (1 key): 'a'.")]
+    [InlineData("[{\"key\":\"a\",\"flags\":42,\"value\":\"MQ==\"}]", "Consul flags are not imported: 'a'.")]
     [InlineData("id;key;value;ttl\n1;a;1;60\n", "separated by ';'.\nThese columns are not imported: 'id', 'ttl'.")]
-    [InlineData("a=${HOME}\nb='$HOME'\nc=\"\\$HOME\"\n", "are not expanded (1 key): 'a'.")]
+    [InlineData("a=${HOME}\nb='$HOME'\nc=\"\\$HOME\"\n", "are not expanded: 'a'.")]
+    [InlineData("key,value,ttl_seconds\nb,1,\na,1,60\n", "so the key does not expire: 'a'.")]
+    [InlineData("a=\"C:\\Apps\\node\\release\"", "use single quotes: 'a'.")]
+    [InlineData("a=\"C:\\temp\"", "use single quotes: 'a'.")]
+    [InlineData("a=\"\\\\host\\share\"", "use single quotes: 'a'.")]
+    [InlineData("a=room #4", "quote the value: 'a'.")]
+    [InlineData("a={", "never closed: 'a'.")]
+    [InlineData("a=`date`", "no command is run: 'a'.")]
+    [InlineData("a=\"1\nb=5\"", "look like settings: 'a'.")]
+    [InlineData("a=jdbc\\:pg\\://h/db", "*.properties: 'a'.")]
     public async Task What_is_left_out_or_assumed_is_reported(string text, string warning)
     {
         await using var cluster = await FakeCluster.StartAsync();
@@ -124,6 +145,13 @@ public class ForeignFormats
         Assert.Contains(warning, $"{terminal.Error}");
         Assert.Equal(Value.PlainText, cluster.Store.Entries["a"].Type);
     }
+
+    [Theory]
+    [InlineData("! why\\\nurl=jdbc\\:pg\\://h/db\r\n  a\\ b : \\u00fc\\t\"#\"", "url=jdbc:pg://h/db", "a b=ü\t\"#\"")]
+    [InlineData("a=1,\\\n   #2\nb=C:\\\\\nc 3\nd\ne==\\", "a=1,#2", "b=C:\\", "c=3", "d=", "e==")]
+    [InlineData("a=C:\\users\nb=\\ud83d\n=1\nc=\\ud83d\\ude00", "!1", "!2", "!3", "c=😀")]
+    public async Task A_properties_file_is_read_as_Java_reads_it(string text, params string[] entries) =>
+        Assert.Equal(entries, await ReadAsync(Encoding.UTF8.GetBytes(text), name: "app.properties"));
 
     [Fact]
     public async Task An_interrupted_import_of_a_table_resumes_and_keeps_its_rejected_rows()
@@ -157,11 +185,18 @@ public class ForeignFormats
                 Lines(entries.Select(e => $"{e.Key}{separator}\"{e.Value.Replace("\"", "\"\"")}\"")
                     .Prepend($"key{separator}value")),
                 Lines(entries.Select(e => $"{e.Key}={Quoted(e.Value)}{(random.Next(2) == 0 ? " # it's" : "")}")),
+                Lines(entries.Select(e => $"{e.Key}='{e.Value.Replace("'", "'\\''")}'")),
                 JsonSerializer.Serialize(new { header = new { }, kvs, count = 1 }, seed % 2 == 0 ? Indented : null),
             ];
             foreach (var file in files)
                 Assert.Equal(
                     entries.Select(e => $"{e.Key}={e.Value}"), await ReadAsync(Bytes(file), piece: random.Next(1, 50)));
+            var java = Lines(entries.Select(e => $"{e.Key}{"=: "[seed % 3]}{string.Concat(e.Value.Select(Java))}"));
+            Assert.Equal(
+                entries.Select(e => $"{e.Key}={e.Value}"), await ReadAsync(Bytes(java), name: ".properties"));
+
+            string Java(char c) => (random.Next(4) == 0 ? "\\\n  " : "")
+                + (c is < ' ' or > '~' ? $"\\u{(int)c:x4}" : char.IsLetter(c) ? $"{c}" : $"\\{c}");
 
             string Lines(IEnumerable<string> lines) => string.Join(seed % 2 == 0 ? "\n" : "\r\n", lines);
 
@@ -185,9 +220,11 @@ public class ForeignFormats
 
     private static JsonSerializerOptions Indented { get; } = new() { WriteIndented = true };
 
-    private static async Task<List<string>> ReadAsync(byte[] bytes, TextWriter? notes = null, int piece = int.MaxValue)
+    private static async Task<List<string>> ReadAsync(
+        byte[] bytes, TextWriter? notes = null, int piece = int.MaxValue, string? name = null)
     {
-        await using var input = await BulkInput.OpenAsync(new Trickle(bytes, piece), notes ?? TextWriter.Null, default);
+        await using var input =
+            await BulkInput.OpenAsync(new Trickle(bytes, piece), name, notes ?? TextWriter.Null, default);
         var found = new List<string>();
         while (await input.Entries.NextAsync(default) is { } raw)
         {

@@ -4,13 +4,13 @@ using System.Text.RegularExpressions;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>The format of a file to import, by its content: standard input has no name.</summary>
+/// <summary>The format of a file to import, by its content if possible: standard input has no name.</summary>
 internal abstract partial record BulkFormat
 {
     private const string Formats =
         "'kv import' reads JSON lines as 'kv export' writes them, CSV with a header that has the columns key and "
-        + "value, .env files, 'etcdctl get \"\" --prefix -w json' and 'consul kv export'. 'kv set KEY @FILE' stores a "
-        + "whole file as one value.";
+        + "value, .env and .properties files, 'etcdctl get \"\" --prefix -w json' and 'consul kv export'. "
+        + "'kv set KEY @FILE' stores a whole file as one value.";
 
     /// <summary>One of them at the top of a JSON object makes it an entry, a dump, or a near miss of either.</summary>
     private static readonly string[] EntryMembers = ["key", "Key", "keys", "kvs", "header", "value", "base64"];
@@ -20,15 +20,17 @@ internal abstract partial record BulkFormat
     /// <param name="head">The first bytes, without a byte order mark.</param>
     /// <param name="isWhole">The file has no more.</param>
     /// <param name="isFull">No more will be read to decide.</param>
+    /// <param name="name">Of the file: nothing else tells .properties from .env.</param>
     /// <returns>Null if more is needed.</returns>
     /// <exception cref="CliException">It cannot be imported; the message says what it is, and what helps.</exception>
-    public static BulkFormat? Of(ReadOnlySpan<byte> head, bool isWhole, bool isFull)
+    public static BulkFormat? Of(ReadOnlySpan<byte> head, bool isWhole, bool isFull, string? name)
     {
         if (ForeignFiles.Describe(head, "import") is { } what) throw Refused(what);
         if (head.StartsWith("OKVBAK"u8) || head.IndexOf("\nOKVBAK\r\n"u8) > 0)
             throw Refused("a backup: 'kv restore' reads it.");
         var text = Encoding.Latin1.GetString(head);
         if (JsonStart().IsMatch(text)) return OfJson(head, isWhole, isFull);
+        if (PropertiesName().IsMatch(name ?? "") && !text.StartsWith('<')) return new Properties();
         var lines = text.Split(["\r\n", "\n", "\r"], StringSplitOptions.None);
         return OfLines(isWhole || isFull ? lines : lines[..^1], isLast: isWhole || isFull);
     }
@@ -107,9 +109,22 @@ internal abstract partial record BulkFormat
     [GeneratedRegex(@"^(SET|MSET) [^ =]+ ", RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture)]
     private static partial Regex Command();
 
+    [GeneratedRegex(@"\.properties(\.gz)?$", RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture)]
+    private static partial Regex PropertiesName();
+
     private sealed record Json : BulkFormat
     {
-        public override IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes) => new JsonEntries(text);
+        public override IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes) =>
+            new DumpEntries(new(text));
+    }
+
+    private sealed record Properties : BulkFormat
+    {
+        public override IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes)
+        {
+            notes.WriteLine("Reading it as a .properties file.");
+            return new PropertiesEntries(text, decoder);
+        }
     }
 
     private sealed record Env : BulkFormat

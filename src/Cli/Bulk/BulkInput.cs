@@ -20,21 +20,23 @@ internal sealed class BulkInput(Stream text, IEntryReader entries) : IAsyncDispo
 
     /// <param name="notes">Gets what was assumed about the file.</param>
     /// <exception cref="CliException">It is something that must be converted first; the message says how.</exception>
-    public static async Task<BulkInput> OpenAsync(Stream stream, TextWriter notes, CancellationToken cancellation)
+    public static async Task<BulkInput> OpenAsync(
+        Stream stream, string? name, TextWriter notes, CancellationToken cancellation)
     {
         var pipe = PipeReader.Create(stream);
         var read = await pipe.ReadAtLeastAsync(MarkBytes, cancellation);
         var mark = read.Buffer.Slice(0, Math.Min(MarkBytes, read.Buffer.Length)).ToArray();
         pipe.AdvanceTo(read.Buffer.GetPosition(mark is [0xEF, 0xBB, 0xBF, ..] ? 3 : 0));
         if (mark is [0x1F, 0x8B, ..])
-            return await OpenAsync(new GZipStream(pipe.AsStream(), CompressionMode.Decompress), notes, cancellation);
+            return await OpenAsync(
+                new GZipStream(pipe.AsStream(), CompressionMode.Decompress), name, notes, cancellation);
         var encoding = EncodingOf(mark);
         if (encoding is not null)
         {
             var utf8 = Encoding.CreateTranscodingStream(pipe.AsStream(), encoding, new UTF8Encoding(false));
-            return await OpenTextAsync(PipeReader.Create(utf8), isUtf8: true, notes, cancellation);
+            return await OpenTextAsync(PipeReader.Create(utf8), isUtf8: true, name, notes, cancellation);
         }
-        return await OpenTextAsync(pipe, isUtf8: mark is [0xEF, 0xBB, 0xBF, ..], notes, cancellation);
+        return await OpenTextAsync(pipe, isUtf8: mark is [0xEF, 0xBB, 0xBF, ..], name, notes, cancellation);
     }
 
     public ValueTask DisposeAsync()
@@ -45,14 +47,14 @@ internal sealed class BulkInput(Stream text, IEntryReader entries) : IAsyncDispo
 
     /// <summary>Reads no more than it needs to decide: a slow input is stored as it arrives.</summary>
     private static async Task<BulkInput> OpenTextAsync(
-        PipeReader pipe, bool isUtf8, TextWriter notes, CancellationToken cancellation)
+        PipeReader pipe, bool isUtf8, string? name, TextWriter notes, CancellationToken cancellation)
     {
         while (true)
         {
             var read = await pipe.ReadAsync(cancellation);
             var skipped = read.Buffer.FirstSpan is [0xEF, 0xBB, 0xBF, ..] ? 3 : 0; // that of UTF-16, converted
             var head = read.Buffer.Slice(skipped);
-            var format = BulkFormat.Of(head.ToArray(), read.IsCompleted, isFull: head.Length >= HeadBytes);
+            var format = BulkFormat.Of(head.ToArray(), read.IsCompleted, isFull: head.Length >= HeadBytes, name);
             pipe.AdvanceTo(head.Start, format is null ? head.End : head.Start);
             if (format is null) continue;
             var text = pipe.AsStream();

@@ -12,6 +12,9 @@ internal sealed record BulkEntry(string Key, Value Value, DateTimeOffset? Expire
 {
     /// <summary>What the user may not expect of it.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
+
+    /// <summary>It must not replace a key that exists.</summary>
+    public bool IfAbsent { get; init; }
 }
 
 /// <summary>
@@ -33,10 +36,10 @@ internal static class BulkLine
     public static BulkEntry Parse(RawEntry entry) =>
         entry.Problem is { } problem ? throw new FormatException(problem)
         : entry.Text is { } text ? Parse(entry.Key!, text)
-        : Parse(entry.Json);
+        : Parse(entry.Json, entry.Origin);
 
     /// <exception cref="FormatException">The line cannot be imported; the message says why.</exception>
-    public static BulkEntry Parse(ReadOnlyMemory<byte> line)
+    public static BulkEntry Parse(ReadOnlyMemory<byte> line, DumpOrigin origin = default)
     {
         if (!Utf8.IsValid(line.Span)) throw NotUtf8(line.Span);
         try
@@ -44,7 +47,7 @@ internal static class BulkLine
             using var document = JsonDocument.Parse(line, ValueJson.Deep);
             if (document.RootElement.ValueKind != JsonValueKind.Object)
                 throw new FormatException("the line is not a JSON object");
-            if (DumpEntry.Parse(document.RootElement) is { } dumped) return dumped;
+            if (DumpEntry.Parse(document.RootElement, origin) is { } dumped) return dumped;
             var members = MembersOf(document.RootElement);
             if (Text(members, "key") is not { } key) throw new FormatException("\"key\" is missing");
             var value = ContentOf(members).ToValue();
@@ -73,7 +76,7 @@ internal static class BulkLine
             if (entry.ContentType is { } type) content = content.As(type);
             return new(KeyArgument.Parse(key).Text, content.ToValue(), ExpiryOf(entry.ExpiresAt))
             {
-                Warnings = entry.Warning is { } warning ? [warning] : [],
+                Warnings = [.. entry.Warnings.OfType<string>()],
             };
         }
         catch (CliException e)

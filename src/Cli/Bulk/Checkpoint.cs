@@ -11,6 +11,9 @@ namespace OrleansKv.Cli.Bulk;
 internal sealed record Checkpoint(
     ImportCounts Done, long FileBytes, DateTime FileChanged, string? ClusterId, long ClearEpoch)
 {
+    /// <summary>A run that replaces keys must not skip the lines that a run with --if-absent has left out.</summary>
+    public bool IfAbsent { get; init; }
+
     public static string PathFor(string file) => file + ".kv-progress";
 
     /// <summary>The start of an import of this file, in its current state, into this cluster.</summary>
@@ -66,15 +69,19 @@ internal enum LineEnd
     Refused,
     Expired,
 
+    /// <summary>Its key exists, and was not to be replaced.</summary>
+    Kept,
+
     /// <summary>An empty line, which is skipped.</summary>
     Blank,
 }
 
 /// <param name="Lines">All lines up to this one, counted from 1, are completed.</param>
-internal readonly record struct ImportCounts(long Lines, long Imported, long Expired)
+internal readonly record struct ImportCounts(long Lines, long Imported, long Expired, long Kept = 0)
 {
     public ImportCounts With(LineEnd end) => new(
-        Lines + 1, Imported + (end == LineEnd.Imported ? 1 : 0), Expired + (end == LineEnd.Expired ? 1 : 0));
+        Lines + 1, Imported + (end == LineEnd.Imported ? 1 : 0), Expired + (end == LineEnd.Expired ? 1 : 0),
+        Kept + (end == LineEnd.Kept ? 1 : 0));
 }
 
 /// <summary>

@@ -7,6 +7,9 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
 {
     private static readonly string[] Known = ["key", "value", "contentType", "expiresAt"];
 
+    /// <summary>How the names of other columns about expiry begin; their units are not known.</summary>
+    private static readonly string[] Expiries = ["ttl", "expir", "timeToLive", "validUntil"];
+
     private readonly StreamReader _text;
     private readonly CsvLayout _layout;
     private readonly TextDecoder _decoder;
@@ -15,6 +18,7 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
 
     /// <summary>Where each of <see cref="Known"/> is; -1: the table lacks it.</summary>
     private int[] _columns = [];
+    private int[] _ignoredExpiries = [];
     private string[]? _header;
     private long _number;
     private bool _hasBadQuote;
@@ -57,6 +61,8 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
 
     private static string Name(string cell) => TextDecoder.WithoutMark(cell).Trim(' ', '\t');
 
+    private static string Joined(string name) => string.Concat(name.Split('_', '-', ' '));
+
     private async Task<string[]?> ReadAsync(CancellationToken cancellation)
     {
         try
@@ -73,7 +79,10 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
 
     private void TakeHeader(string[] row)
     {
-        string[] names = _header = [.. row.Select(Name)];
+        string[] given = _header = [.. row.Select(Name)];
+        // expires_at and Content-Type are ours too, unless another column has the exact name.
+        var missing = Known.Except(given, StringComparer.OrdinalIgnoreCase).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        string[] names = [.. given.Select(name => missing.Contains(Joined(name)) ? Joined(name) : name)];
         var places = names.Index().ToLookup(cell => cell.Item, cell => cell.Index, StringComparer.OrdinalIgnoreCase);
         if (Known.FirstOrDefault(name => places[name].Count() > 1) is { } twice)
             throw new InvalidDataException($"The header has two columns named {twice}: rename one.");
@@ -81,6 +90,11 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
         if (_columns is [< 0, ..] or [_, < 0, ..])
             throw new InvalidDataException("The header is not valid CSV: check its quotes.");
         var others = names.Except([.. Known, ""], StringComparer.OrdinalIgnoreCase).ToList();
+        _ignoredExpiries =
+        [
+            .. others.Where(name => Expiries.Any(e => Joined(name).StartsWith(e, StringComparison.OrdinalIgnoreCase)))
+                .SelectMany(name => places[name]),
+        ];
         if (others.Count > 0)
             _notes.WriteLine($"These columns are not imported: '{TextDecoder.Show(string.Join("', '", others))}'.");
     }
@@ -101,7 +115,10 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
             if (entry.Key is not { } key || Cell(1) is not { } value)
                 throw new FormatException("the row ends before its key or value");
             var warning = key != key.Trim() ? "White space around a key is a part of it" : null;
-            return entry with { Text = new(value, Optional(2), Optional(3), warning) };
+            var expiry = Optional(3) is null && _ignoredExpiries.Any(at => at < row.Length && !IsEmpty(row[at]))
+                ? "Only a column expiresAt sets an expiry, so the key does not expire"
+                : null;
+            return entry with { Text = new(value, Optional(2), Optional(3)) { Warnings = [warning, expiry] } };
         }
         catch (FormatException e)
         {

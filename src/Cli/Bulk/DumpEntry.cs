@@ -21,13 +21,29 @@ internal static class DumpEntry
 
     /// <returns>Null if it is from neither.</returns>
     /// <exception cref="FormatException">It cannot be imported; the message says why.</exception>
-    public static BulkEntry? Parse(JsonElement entry)
-    {
-        if (IsOfEtcd(entry)) return OfEtcd(MembersOf(entry, EtcdMembers, "etcd"));
-        var hasFlags = entry.TryGetProperty("flags", out var flags) || entry.TryGetProperty("Flags", out flags);
-        return hasFlags && flags.ValueKind == JsonValueKind.Number
+    public static BulkEntry? Parse(JsonElement entry, DumpOrigin origin) =>
+        IsOfEtcd(entry) ? OfEtcd(MembersOf(entry, EtcdMembers, "etcd"), origin)
+        : HasFlags(entry) || (origin == DumpOrigin.Consul && MayBeOfConsul(entry))
             ? OfConsul(MembersOf(entry, ConsulMembers, "Consul"))
             : null;
+
+    /// <summary>What an entry proves about its file.</summary>
+    public static DumpOrigin OriginOf(ReadOnlyMemory<byte> json)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(json, ValueJson.Deep);
+            var entry = document.RootElement;
+            if (IsOfEtcd(entry))
+                return entry.TryGetProperty("value", out var value) && value.GetString() is { Length: > 0 }
+                    ? DumpOrigin.EtcdWithValues
+                    : DumpOrigin.Unknown;
+            return HasFlags(entry) ? DumpOrigin.Consul : MayBeOfConsul(entry) ? DumpOrigin.Unknown : DumpOrigin.Other;
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            return DumpOrigin.Unknown; // it is rejected when it is parsed
+        }
     }
 
     /// <summary>The key as its store shows it; null if there is none.</summary>
@@ -39,15 +55,27 @@ internal static class DumpEntry
 
     private static bool IsOfEtcd(JsonElement entry) => EtcdMarks.Any(mark => entry.TryGetProperty(mark, out _));
 
-    private static BulkEntry OfEtcd(Dictionary<string, JsonElement> members)
+    private static bool HasFlags(JsonElement entry) =>
+        (entry.TryGetProperty("flags", out var flags) || entry.TryGetProperty("Flags", out flags))
+        && flags.ValueKind == JsonValueKind.Number;
+
+    private static bool MayBeOfConsul(JsonElement entry) =>
+        entry.EnumerateObject().All(member => ConsulMembers.Contains(member.Name, StringComparer.OrdinalIgnoreCase))
+        && (entry.TryGetProperty("value", out var value) || entry.TryGetProperty("Value", out value))
+        && value.ValueKind == JsonValueKind.String && value.TryGetBytesFromBase64(out _);
+
+    private static BulkEntry OfEtcd(Dictionary<string, JsonElement> members, DumpOrigin origin)
     {
         var key = Bytes(members, "key", "etcd") ?? throw new FormatException("\"key\" is missing");
         if (!Utf8.IsValid(key)) throw new FormatException("the key, which is shown as base64, is not UTF-8");
         var value = Bytes(members, "value", "etcd");
-        return Entry(
+        // etcd omits an empty value just as --keys-only omits every value.
+        var isUnknown = value is null or [] && origin != DumpOrigin.EtcdWithValues;
+        var entry = Entry(
             Encoding.UTF8.GetString(key), value,
-            IsSet(members, "lease") ? "etcd leases are not imported, so these keys do not expire" : null,
-            value is null ? "The dump has no value, as after --keys-only, so an empty one was stored" : null);
+            IsSet(members, "lease") ? "etcd leases are not imported, so the key does not expire" : null,
+            isUnknown ? "The dump has no value, as after --keys-only: an absent key is created empty" : null);
+        return entry with { IfAbsent = isUnknown };
     }
 
     private static BulkEntry OfConsul(Dictionary<string, JsonElement> members)
@@ -56,8 +84,9 @@ internal static class DumpEntry
         return Entry(
             BulkLine.Text(members, "key") ?? throw new FormatException("\"key\" is missing"),
             Bytes(members, "value", "Consul"),
+            members.ContainsKey("flags") ? null : "An entry without flags is read as base64, like the others of Consul",
             IsSet(members, "flags") ? "Consul flags are not imported" : null,
-            IsSet(members, "session") ? "Consul sessions are not imported, so these keys are not locked" : null,
+            IsSet(members, "session") ? "Consul sessions are not imported, so the key is not locked" : null,
             IsSet(members, "namespace") || IsSet(members, "partition")
                 ? "Consul namespaces and partitions are not imported, so equal keys replace each other"
                 : null);

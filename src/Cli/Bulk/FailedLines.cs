@@ -14,6 +14,9 @@ internal sealed class FailedLines(string? file, TextWriter error)
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     });
 
+    /// <summary>So many reasons are shown although they are in the file.</summary>
+    private const int Shown = 5;
+
     private readonly Lock _gate = new();
 
     /// <summary>Null: the records go to standard error.</summary>
@@ -40,6 +43,10 @@ internal sealed class FailedLines(string? file, TextWriter error)
             Count++;
             Write(path => File.AppendAllText(path, text + "\n"));
             if (Path is null) error.WriteLine(text);
+            else if (Count <= Shown)
+                error.WriteLine(Print.Visible(
+                    $"Line {failed.Line:N0}{(failed.Key is { } key ? $" ('{key}')" : "")} was rejected: "
+                    + $"{failed.Reason.TrimEnd('.')}."));
         }
     }
 

@@ -24,9 +24,14 @@ internal readonly record struct RawEntry(
     /// <summary>The rest of an entry in a format other than JSON.</summary>
     public TextEntry? Text { get; init; }
 
+    /// <summary>What the JSON entries around it show.</summary>
+    public DumpOrigin Origin { get; init; }
+
     public bool IsBlank => Json.IsEmpty && Text is null && Problem is null;
 }
 
-/// <param name="Warning">What the user may not expect of this entry.</param>
-internal sealed record TextEntry(
-    string Value, string? ContentType = null, string? ExpiresAt = null, string? Warning = null);
+internal sealed record TextEntry(string Value, string? ContentType = null, string? ExpiresAt = null)
+{
+    /// <summary>What the user may not expect of this entry; nulls are skipped.</summary>
+    public IReadOnlyList<string?> Warnings { get; init; } = [];
+}

@@ -7,14 +7,14 @@ namespace OrleansKv.Cli.Bulk;
 /// 'import': puts every line of a file, many in one request; an interrupted import resumes where it stopped.
 /// </summary>
 internal sealed class Import(
-    Terminal terminal, StoreClient client, ServerChoice servers, string? file, bool json)
+    Terminal terminal, StoreClient client, ServerChoice servers, string? file, ImportOptions options)
 {
     private readonly ImportRoutes _routes = new(servers, client.Access.Application);
-    private readonly FailedLines _failed = new(file, terminal.Error);
-    private readonly ImportWarnings _warnings = new();
+    private readonly FailedLines _failed = new(options.IsDryRun ? null : file, terminal.Error);
+    private readonly ImportWarnings _warnings = new(terminal.Error, showsAll: options.IsDryRun);
     private CliException? _fatal;
     private long _bytes;
-    private bool _isSaving = file is not null;
+    private bool _isSaving = file is not null && !options.IsDryRun;
 
     /// <summary>Each line has had one entry so far.</summary>
     private bool _hasLines = true;
@@ -35,7 +35,7 @@ internal sealed class Import(
             await PutAllAsync(input.Entries, stream, checkpoint.Done.Lines, ended, stop);
         }
         Tick(checkpoint, ended);
-        _warnings.Report(terminal.Error);
+        _warnings.ReportRest();
         return End(ended.Done, stop.IsCancellationRequested);
     }
 
@@ -46,7 +46,7 @@ internal sealed class Import(
     {
         try
         {
-            return await BulkInput.OpenAsync(stream, terminal.Error, cancellation);
+            return await BulkInput.OpenAsync(stream, file, terminal.Error, cancellation);
         }
         catch (Exception e) when (IsUnreadable(e))
         {
@@ -58,9 +58,9 @@ internal sealed class Import(
 
     private async Task<Checkpoint> BeginAsync(CancellationToken cancellation)
     {
-        if (file is null) return new(default, 0, default, null, 0);
+        if (file is null || options.IsDryRun) return new(default, 0, default, null, 0);
         var cluster = await ClusterIdentity.AskAsync(client, servers, terminal.Time, cancellation);
-        var resumed = Checkpoint.Start(file, cluster).Resume(file);
+        var resumed = (Checkpoint.Start(file, cluster) with { IfAbsent = options.IfAbsent }).Resume(file);
         _failed.Resume(resumed.Done.Lines);
         return resumed;
     }
@@ -105,9 +105,19 @@ internal sealed class Import(
                 ended.Complete(next.Number, LineEnd.Blank);
             else if (Parse(next) is not { } item)
                 ended.Complete(next.Number, LineEnd.Refused);
+            else if (options.IsDryRun)
+                ended.Complete(next.Number, Show(item.Entry));
             else
                 await lanes[_routes.WorkerOf(item.Key)].AddAsync(item, cancellation);
         }
+    }
+
+    private LineEnd Show(BulkEntry entry)
+    {
+        if (entry.ExpiresAt <= terminal.Time.GetUtcNow()) return LineEnd.Expired;
+        var expiry = entry.ExpiresAt is { } at ? $"  (expires {at:u})" : "";
+        if (!options.Json) terminal.Out.WriteLine(Print.Visible($"{entry.Key} = {Print.Value(entry.Value)}{expiry}"));
+        return LineEnd.Imported;
     }
 
     private ImportLine? Parse(RawEntry entry)
@@ -116,7 +126,7 @@ internal sealed class Import(
         {
             var parsed = BulkLine.Parse(entry);
             _warnings.Add(parsed);
-            return new(entry.Number, entry.Line, parsed);
+            return new(entry.Number, entry.Line, options.IfAbsent ? parsed with { IfAbsent = true } : parsed);
         }
         catch (FormatException e)
         {
@@ -177,18 +187,27 @@ internal sealed class Import(
             throw new CliException(_fatal.Code, $"Stopped after {Unit} {done.Lines:N0}: {_fatal.Message}{again}");
         if (stopped)
             throw new CliException(ExitCode.Interrupted, $"Interrupted after {Unit} {done.Lines:N0}.{again}");
-        if (file is not null) ProgressFile.Delete(Checkpoint.PathFor(file));
-        if (json) PrintJson(done, _failed.Count, _failed.Path);
+        if (file is not null && !options.IsDryRun) ProgressFile.Delete(Checkpoint.PathFor(file));
+        if (Total(done) == 0)
+            Print.Warning(
+                terminal,
+                file is null ? "The input has no entries: did its command fail?" : "The file has no entries.",
+                options.Json);
+        if (options.Json) PrintJson(done, _failed.Count, _failed.Path);
         else PrintCounts(done);
         return _failed.Count == 0 ? ExitCode.Ok : ExitCode.Usage;
     }
 
     private static string Were(long count) => count == 1 ? "was" : "were";
 
+    private long Total(ImportCounts done) => done.Imported + done.Expired + done.Kept + _failed.Count;
+
     private void PrintCounts(ImportCounts done)
     {
-        var all = done.Imported + done.Expired + _failed.Count;
-        terminal.Error.WriteLine($"Imported {done.Imported:N0} of {Print.Count(all, "line")}.");
+        var share = $"{done.Imported:N0} of {Print.Count(Total(done), "line")}";
+        terminal.Error.WriteLine(options.IsDryRun ? $"Read {share}; nothing was stored." : $"Imported {share}.");
+        if (done.Kept > 0)
+            terminal.Error.WriteLine($"{Print.Count(done.Kept, "key")} existed and {Were(done.Kept)} kept.");
         if (done.Expired > 0)
             terminal.Error.WriteLine(
                 $"{Print.Count(done.Expired, "line")} had expired and {Were(done.Expired)} skipped.");
@@ -200,10 +219,14 @@ internal sealed class Import(
 
     private void PrintJson(ImportCounts done, int refused, string? file) => Print.Json(terminal.Out, w =>
     {
-        w.WriteNumber("lines", done.Imported + done.Expired + refused);
+        w.WriteNumber("lines", Total(done));
         w.WriteNumber("imported", done.Imported);
         w.WriteNumber("expired", done.Expired);
         w.WriteNumber("refused", refused);
+        if (options.IfAbsent || done.Kept > 0) w.WriteNumber("kept", done.Kept);
+        if (options.IsDryRun) w.WriteBoolean("dryRun", true);
         if (refused > 0 && file is not null) w.WriteString("file", file);
     });
 }
+
+internal sealed record ImportOptions(bool IsDryRun, bool IfAbsent, bool Json);

@@ -1,27 +1,23 @@
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>What the user may not expect of an import: one line for each kind, with its first keys.</summary>
-internal sealed class ImportWarnings
+/// <summary>Reports what the user may not expect of an entry, before it is stored.</summary>
+internal sealed class ImportWarnings(TextWriter error, bool showsAll)
 {
-    private const int Shown = 10;
+    /// <summary>Of one kind: more than a settings file has, but not every lease of a large dump.</summary>
+    private const int Shown = 100;
 
-    private readonly OrderedDictionary<string, (long Count, List<string> Keys)> _kinds = [];
+    private readonly OrderedDictionary<string, long> _counts = [];
 
     public void Add(BulkEntry entry)
     {
         foreach (var warning in entry.Warnings)
-        {
-            var (count, keys) = _kinds.TryGetValue(warning, out var known) ? known : (0, []);
-            if (keys.Count < Shown) keys.Add(entry.Key);
-            _kinds[warning] = (count + 1, keys);
-        }
+            if (showsAll || (_counts[warning] = _counts.GetValueOrDefault(warning) + 1) <= Shown)
+                error.WriteLine(Print.Visible($"{warning}: '{entry.Key}'."));
     }
 
-    public void Report(TextWriter error)
+    public void ReportRest()
     {
-        foreach (var (warning, (count, keys)) in _kinds)
-            error.WriteLine(Print.Visible(
-                $"{warning} ({Print.Count(count, "key")}): '{string.Join("', '", keys)}'"
-                + (count > keys.Count ? " and others." : ".")));
+        foreach (var (warning, count) in _counts.Where(kind => kind.Value > Shown))
+            error.WriteLine($"{warning}: {count - Shown:N0} more, which --dry-run lists.");
     }
 }

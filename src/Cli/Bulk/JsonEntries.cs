@@ -27,6 +27,7 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
     private bool _isUsed;
 
     private bool _isInArray;
+    private long _arrays;
 
     /// <summary>Where to continue in the answer of etcd after its array; null outside of one.</summary>
     private JsonReaderState? _answer;
@@ -45,6 +46,9 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         /// <summary>A member that no answer has.</summary>
         Other = 8,
     }
+
+    /// <summary>Which array of the stream the last entry was in, from 1; 0 if it was in none.</summary>
+    public long ArrayNumber => _isInArray ? _arrays : 0;
 
     private static ReadOnlySpan<byte> Mark => [0xEF, 0xBB, 0xBF];
 
@@ -80,6 +84,7 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
                 break;
             case (byte)'[' when !_isInArray:
                 _isInArray = _isUsed = true;
+                _arrays++;
                 break;
             case (byte)']' when _isInArray && _answer is null:
                 _isInArray = false;
@@ -136,7 +141,7 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         var isAnswer = isTail || _seen.HasFlag(Seen.Kvs)
             || (_seen.HasFlag(Seen.Header) && json.Span.IndexOf("\"cluster_id\""u8) > 0); // one without keys
         if (!isAnswer || _seen.HasFlag(Seen.Other)) return new(++_number, line, json);
-        if (_seen.HasFlag(Seen.Kvs)) (_answer, _isInArray) = (state, true);
+        if (_seen.HasFlag(Seen.Kvs)) (_answer, _isInArray, _arrays) = (state, true, _arrays + 1);
         return _seen.HasFlag(Seen.More) ? new(++_number, line, default, Truncated) : null;
     }
 

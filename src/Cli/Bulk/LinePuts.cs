@@ -39,10 +39,9 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
         }
         // Only a batch can say when a key expires: a time to live would count from when it arrives.
         var isBatch = puts.Count > 1 || puts is [{ Operation.Change.ExpiresAt: not 0 }];
-        var stored = isBatch ? await PutBatchAsync(puts, servers, cancellation) : [false];
-        foreach (var (put, isStored) in puts.Zip(stored))
-            ended.Complete(
-                put.Line.Number, isStored ? LineEnd.Imported : await PutOneAsync(put, servers, cancellation));
+        var ends = isBatch ? await PutBatchAsync(puts, servers, cancellation) : [null];
+        foreach (var (put, end) in puts.Zip(ends))
+            ended.Complete(put.Line.Number, end ?? await PutOneAsync(put, servers, cancellation));
     }
 
     /// <returns>Null if the line has expired: the time that remains counts from now, not from its reading.</returns>
@@ -55,13 +54,14 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
         return new()
         {
             IdempotencyKey = Guid.NewGuid().ToString("N"),
+            Condition = line.Entry.IfAbsent ? Condition.Absent : Condition.Always,
             ExpiresAt = isNever ? null : line.Entry.ExpiresAt,
             TimeToLive = isNever ? null : TimeSpan.FromMilliseconds(Math.Ceiling(left!.Value.TotalMilliseconds)),
         };
     }
 
-    /// <returns>For each line whether it is stored.</returns>
-    private async Task<bool[]> PutBatchAsync(List<Put> puts, ServerChoice servers, CancellationToken cancellation)
+    /// <returns>How each line has ended; null if it must be sent alone.</returns>
+    private async Task<LineEnd?[]> PutBatchAsync(List<Put> puts, ServerChoice servers, CancellationToken cancellation)
     {
         var request = BatchRequest.Request([.. puts.Select(put => put.Operation)]);
         var reply = await client.SendAsync(servers, request, cancellation);
@@ -71,10 +71,14 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
                 .. await PutBatchAsync(puts[..(puts.Count / 2)], servers, cancellation),
                 .. await PutBatchAsync(puts[(puts.Count / 2)..], servers, cancellation),
             ];
-        if (!reply.Succeeded) return new bool[puts.Count];
+        if (!reply.Succeeded) return new LineEnd?[puts.Count];
         using var answer = BatchResults.Parse(reply.Body);
-        return [.. BatchResults.ResultsIn(answer)
-            .Select(result => result.GetProperty("status").GetInt32() is >= 200 and < 300)];
+        return [.. BatchResults.ResultsIn(answer).Select(result => result.GetProperty("status").GetInt32() switch
+        {
+            >= 200 and < 300 => LineEnd.Imported,
+            412 => LineEnd.Kept,
+            _ => default(LineEnd?),
+        })];
     }
 
     private async Task<LineEnd> PutOneAsync(Put put, ServerChoice servers, CancellationToken cancellation)
@@ -82,7 +86,7 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
         var reply = await client.SendAsync(servers, KeyRequests.Change(put.Operation), cancellation);
         // With the time to live it is another request under the same id: the batch has stored the line.
         var isStored = reply.Status == IdempotencyMismatch && put.Operation.Change!.ExpiresAt != 0;
-        return isStored ? LineEnd.Imported : EndOf(put.Line, reply);
+        return isStored ? LineEnd.Imported : reply.Status == 412 ? LineEnd.Kept : EndOf(put.Line, reply);
     }
 
     /// <summary>Stores the head of a sequence, unless the sequence is past that position.</summary>
@@ -96,6 +100,7 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
         reply = await client.SendAsync(servers, get, cancellation);
         var current = new Value(reply.Body, Value.Json);
         if (!reply.Succeeded || !SequenceKeys.Advances(saved, current)) return EndOf(head, reply);
+        if (head.Entry.IfAbsent && SequenceKeys.PositionIn(current) is null) return LineEnd.Kept;
         // A compare-and-set could lose to busy pushes forever. With them, an increment only skips a few positions.
         return EndOf(head, await SendAsync(SequenceKeys.PositionIn(current) is { } position
             ? new BatchOperation.Increment(head.Key, SequenceKeys.PositionIn(saved)!.Value - position)

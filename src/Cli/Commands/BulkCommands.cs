@@ -17,11 +17,13 @@ internal static class BulkCommands
     {
         var file = new Argument<string>("file")
         {
-            Description = "JSON lines, CSV, a .env file, or JSON from etcd or Consul; - is standard input.",
+            Description = "JSON lines, CSV, .env, .properties, or JSON from etcd or Consul; - is standard input.",
         };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Show how the file is read, and store nothing." };
+        var ifAbsent = new Option<bool>("--if-absent") { Description = "Keep the keys that exist." };
         var options = new ClientOptions(RetryPolicy.Patient(null).Deadline);
         const string does = "Store every line of a file; an interrupted import resumes where it stopped.";
-        var command = new Command("import", does) { file };
+        var command = new Command("import", does) { file, dryRun, ifAbsent };
         options.AddTo(command);
         command.Options.Add(ClientOptions.NewApplication());
         command.SetAction(async (parsed, cancellation) =>
@@ -32,7 +34,8 @@ internal static class BulkCommands
             var pipe = Devices.OpenInput(terminal, name);
             return await new Import(
                 pipe is null ? terminal : terminal with { OpenIn = () => pipe }, connection.Client, connection.Servers,
-                pipe is null ? name : null, ClientOptions.IsJson(parsed))
+                pipe is null ? name : null,
+                new(parsed.GetValue(dryRun), parsed.GetValue(ifAbsent), ClientOptions.IsJson(parsed)))
                 .RunAsync(cancellation);
         });
         return command;

@@ -1,0 +1,19 @@
+using System.Text.RegularExpressions;
+
+namespace OrleansKv.Cli.Bulk;
+
+internal static partial class Backslashes
+{
+    /// <summary>Whether text that has escapes was probably written without thinking of them.</summary>
+    /// <param name="escapes">The characters that may follow a backslash in its format.</param>
+    public static bool LookLiteral(string written, string escapes) => WindowsName().IsMatch(written)
+        || Pair().Matches(written).Any(pair => !escapes.Contains(pair.ValueSpan[1]));
+
+    /// <summary>C:\new, .\tools, %HOME%\temp, \\host\new, bin\release or DOMAIN\tom.</summary>
+    [GeneratedRegex(
+        @"(\b[A-Za-z]:|^\.\.?|%\w+%|^\\\\[\w.-]+)\\[a-z]|\w\\r[a-z]|^[A-Z]+\\[a-z.]+$", RegexOptions.ExplicitCapture)]
+    private static partial Regex WindowsName();
+
+    [GeneratedRegex(@"\\.")]
+    private static partial Regex Pair();
+}

@@ -1,0 +1,93 @@
+using System.Text;
+using OrleansKv.Cli.Tests.Support;
+
+namespace OrleansKv.Cli.Tests;
+
+/// <summary>An import into a store that is in use: docs/cli.md, Import and export.</summary>
+public sealed class CarefulImports : IAsyncLifetime
+{
+    private StoreCluster _cluster = null!;
+
+    public async Task InitializeAsync()
+    {
+        _cluster = await StoreCluster.StartAsync();
+        await _cluster.RunAsync("set", "a", "old");
+    }
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+
+    [Theory]
+    [InlineData("", "old")]
+    [InlineData(",\"value\":\"MQ==\"", "")]
+    public async Task Only_a_dump_of_etcd_that_has_values_empties_a_key(string ofB, string expected)
+    {
+        await ImportAsync($$"""{"kvs":[{"key":"YQ==","mod_revision":2},{"key":"Yg==","mod_revision":3{{ofB}}}]}""");
+        Assert.Equal(expected, await GetAsync("a"));
+    }
+
+    [Theory]
+    [InlineData("a=new\nb=1\n")]
+    [InlineData("key,value,expiresAt\na,new,2100-01-01T00:00Z\nb,1,\n")] // sent as a batch
+    public async Task If_absent_keeps_and_counts_the_keys_that_exist(string text)
+    {
+        Assert.EndsWith("1 of 2 lines.\n1 key existed and was kept.\n", await ImportAsync(text, "--if-absent"));
+        Assert.Equal(("old", "1"), (await GetAsync("a"), await GetAsync("b")));
+    }
+
+    [Fact]
+    public async Task A_dry_run_shows_the_entries_and_changes_neither_keys_nor_files()
+    {
+        var (file, changes) = (_cluster.PathOf("in"), _cluster.Changes);
+        await File.WriteAllTextAsync(file, "key,value,expires_at\na,new,2100-01-01T00:00Z\nb,1,soon\n");
+        string[] others = [file + ".kv-progress", file + ".kv-failed"];
+        foreach (var other in others) await File.WriteAllTextAsync(other, "earlier");
+        var terminal = _cluster.Terminal();
+        Assert.Equal(1, await terminal.RunAsync("import", file, "--dry-run"));
+        Assert.Equal("a = new  (expires 2100-01-01 00:00:00Z)\n", $"{terminal.Out}");
+        Assert.Contains("Read 1 of 2 lines; nothing was stored.", $"{terminal.Error}");
+        Assert.Equal(changes, _cluster.Changes);
+        Assert.All(others, other => Assert.Equal("earlier", File.ReadAllText(other)));
+    }
+
+    [Fact]
+    public async Task A_warning_is_printed_before_its_key_is_written()
+    {
+        var (terminal, saidBefore) = (_cluster.Terminal("a=\"C:\\new\""), "");
+        _cluster.Fault = _ =>
+        {
+            saidBefore = $"{terminal.Error}";
+            return Task.FromResult(false);
+        };
+        Assert.Equal(0, await terminal.RunAsync("import", "-"));
+        Assert.Contains("use single quotes: 'a'.", saidBefore);
+        Assert.Equal("C:\new", await GetAsync("a"));
+    }
+
+    [Fact]
+    public async Task Usual_escapes_and_comments_get_no_warning() => Assert.Equal(
+        "Reading it as a .env file.\nImported 4 of 4 lines.\n",
+        await ImportAsync("a=\"one\\r\\ntwo\"\nb=\"C:\\\\new\"\nc=C:\\new\\ # why\nd=\"C:\\Apps\""));
+
+    [Fact]
+    public async Task The_first_reasons_of_rejected_lines_are_printed()
+    {
+        await File.WriteAllTextAsync(_cluster.PathOf("in"), "a='1\nb=2\n");
+        var terminal = _cluster.Terminal();
+        Assert.Equal(1, await terminal.RunAsync("import", _cluster.PathOf("in")));
+        Assert.Contains("Line 1 ('a') was rejected: the quote is never closed", $"{terminal.Error}");
+        Assert.Contains("Line 2 ('b') was rejected: the line is inside", $"{terminal.Error}");
+    }
+
+    [Fact]
+    public async Task An_empty_input_gets_a_warning() => Assert.Contains("has no entries", await ImportAsync(""));
+
+    private async Task<string> ImportAsync(string text, params string[] options)
+    {
+        var terminal = _cluster.Terminal(text);
+        Assert.Equal(0, await terminal.RunAsync(["import", "-", .. options]));
+        return $"{terminal.Error}";
+    }
+
+    private async Task<string> GetAsync(string key) =>
+        Encoding.UTF8.GetString((await _cluster.RunAsync("get", key, "--raw")).Bytes);
+}
