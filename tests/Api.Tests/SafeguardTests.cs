@@ -38,7 +38,14 @@ public sealed class SafeguardTests : ApiTest
     [InlineData("DELETE", "/k?prevIndex=7", "prevIndex")]
     [InlineData("PUT", "/k?acquire=s", "acquire")]
     [InlineData("PUT", "/k?release=s", "release")]
-    [InlineData("PUT", "/k?TTL=60", "TTL")]
+    [InlineData("PUT", "/k?_ttl=60", "_ttl")]
+    [InlineData("DELETE", "/k?recurse", "recurse")]
+    [InlineData("DELETE", "/k?recursive=true", "recursive")]
+    [InlineData("DELETE", "/k?rev=7", "rev")]
+    [InlineData("GET", "/k?range_end=l", "range_end")]
+    [InlineData("GET", "/k?rev=1", "rev")]
+    [InlineData("GET", "/_/keys?revision=1", "revision")]
+    [InlineData("GET", "/_/watch?start_revision=1", "start_revision")]
     [InlineData("PUT", "/k?if-none-match=*", "if-none-match")]
     [InlineData("PUT", "/k?If_Match=7", "If_Match")]
     [InlineData("PUT", "/k?expires_at=2100-01-01T00:00:00Z", "expires_at")]
@@ -59,6 +66,7 @@ public sealed class SafeguardTests : ApiTest
     [InlineData("PUT", "/new?ifNoneMatch=*", 201)]
     [InlineData("DELETE", "/k?ifMatch=1", 204)]
     [InlineData("PUT", "/k?_=1699&cache=no&casual&dc=eu&flags=4&ttls=1&by=me", 200)]
+    [InlineData("GET", "/k?rev=0&recursive=false", 200)]
     [InlineData("DELETE", "/k?TTL=5", 204)]
     [InlineData("GET", "/k?cas=7&TTL=5&ifMatch=7", 200)]
     public async Task A_condition_that_holds_and_any_other_parameter_are_harmless(
@@ -86,6 +94,14 @@ public sealed class SafeguardTests : ApiTest
         await SendAsync("POST", "/k?op=increment&idempotencyKey=a");
         await Node.SendAsync("POST", "/k?op=increment", null, ("Idempotency-Key", "a"));
         Assert.Equal(2, (await GetAsync("/k")).Json.GetProperty("value").GetInt32());
+    }
+
+    [Fact]
+    public async Task A_time_to_live_is_honored_in_any_case_but_only_once()
+    {
+        (await PutAsync("/k?TTL=60", "1")).Is(201);
+        Assert.NotNull((await GetAsync("/k")).Json.GetProperty("expiresAt").GetString());
+        (await PutAsync("/k?TTL=60&ttl=5", "1")).Is(400);
     }
 
     private Task<Answer> SendAsync(string method, string target) =>

@@ -31,8 +31,14 @@ public class Backups
     {
         await using var cluster = await StoreCluster.StartAsync();
         var file = cluster.PathOf("backup");
-        using (new PartFile(file))
-            Assert.NotEqual(0, await cluster.Terminal().RunAsync("backup", file));
+        foreach (var command in new[] { "backup", "export" })
+        {
+            using var first = new PartFile(file);
+            var second = cluster.Terminal();
+            Assert.Equal(1, await second.RunAsync(command, file));
+            Assert.StartsWith("Another command is writing", $"{second.Error}");
+            Assert.Equal(1, await cluster.Terminal().RunAsync(command, cluster.PathOf("absent/backup")));
+        }
         await cluster.RunAsync("backup", file);
         await cluster.RunAsync("restore", file, "--dry-run");
     }

@@ -26,4 +26,15 @@ public sealed class Ranges
         Assert.Equal(ExitCode.NotFound, await cluster.Terminal().RunAsync("take", "q/"));
         Assert.Equal(ExitCode.Usage, await cluster.Terminal().RunAsync("keys", "--from", "b", "--to", "a"));
     }
+
+    [Fact]
+    public async Task The_prompt_takes_the_first_key_of_a_queue_that_is_named()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        var terminal = cluster.Terminal("MSET q/1 first q/2 second\nTAKE q/\nTAKE ''\n");
+        Assert.Equal(1, await terminal.RunAsync());
+        Assert.Contains("first", $"{terminal.Out}");
+        Assert.Contains("Usage: TAKE prefix", $"{terminal.Error}");
+        Assert.Equal("q/2", Assert.Single(await cluster.ListAsync()).Key.Text);
+    }
 }

@@ -43,6 +43,22 @@ public class Strangers
         Assert.Equal("", terminal.Out.ToString());
     }
 
+    [Fact]
+    public async Task A_node_that_runs_without_TLS_is_reported_as_such()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        var host = "";
+        cluster.Fault = context =>
+        {
+            host = context.Request.Host.Value;
+            return Task.FromResult(false);
+        };
+        await cluster.RunAsync("keys");
+        var terminal = cluster.Terminal();
+        Assert.Equal(4, await terminal.RunAsync("keys", "--server", $"https://{host}"));
+        Assert.Contains("it answers without TLS", $"{terminal.Error}");
+    }
+
     private static Task SendAsync(HttpContext context, int status)
     {
         context.Response.StatusCode = status;

@@ -76,4 +76,20 @@ public sealed class Transactions : IAsyncLifetime
         };
         Assert.Equal(5, await _cluster.Terminal(Create).RunAsync("txn"));
     }
+
+    [Theory]
+    [InlineData("b", "*", "'b' does not exist.")]
+    [InlineData("a", "7", "'a' exists at revision 1.")]
+    [InlineData("a", "value:off", "'a' has another value.")]
+    [InlineData("a", "value:on", "'a' is a JSON string, whose quotes are compared too: write value:%22on%22.")]
+    public async Task The_comparison_that_fails_is_named(string key, string match, string why)
+    {
+        await _cluster.SetAsync("a", new("\"on\""u8.ToArray(), Value.Json));
+        var terminal = _cluster.Terminal($$"""
+            {"if": [{"key": "a", "ifMatch": "value:%22on%22"}, {"key": "{{key}}", "ifMatch": "{{match}}"}],
+             "then": [{"op": "delete", "key": "a"}]}
+            """);
+        Assert.Equal(3, await terminal.RunAsync("txn"));
+        Assert.EndsWith($"if[1] fails: {why}\n", $"{terminal.Error}");
+    }
 }

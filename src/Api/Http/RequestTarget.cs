@@ -39,13 +39,13 @@ internal readonly struct QueryText(ReadOnlyMemory<char> text)
     public QueryStringEnumerable Pairs => new(text);
 
     /// <returns>Null if the parameter is absent; empty if it has no value.</returns>
-    public Parsed<string?> Find(string name)
+    public Parsed<string?> Find(string name, StringComparison spelling = StringComparison.Ordinal)
     {
         if (text.IsEmpty) return (string?)null;
         ReadOnlyMemory<char>? found = null;
         foreach (var pair in Pairs)
         {
-            if (!pair.DecodeName().Span.SequenceEqual(name)) continue;
+            if (!pair.DecodeName().Span.Equals(name, spelling)) continue;
             if (found is not null)
                 return Problems.BadRequest($"The query parameter '{name}' occurs twice: send it once.");
             found = pair.EncodedValue;

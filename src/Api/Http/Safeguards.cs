@@ -2,7 +2,8 @@ namespace OrleansKv.Api.Http;
 
 /// <summary>
 /// Unknown query parameters are ignored, except those by which a client means to guard its change: without them it
-/// would overwrite what it wants to keep, or leave a key that never expires.
+/// would overwrite what it wants to keep, or leave a key that never expires. Likewise those that ask for other
+/// keys or revisions than the answer would have.
 /// </summary>
 internal static class Safeguards
 {
@@ -24,6 +25,18 @@ internal static class Safeguards
         ("ttl", Takes.Ttl), ("expiresAt", Takes.Ttl), ("by", Takes.By),
     ];
 
+    /// <summary>How Consul and etcd ask for more than one key.</summary>
+    private static readonly string[] Ranges = ["recurse", "recursive", "keys", "prefix", "rangeEnd"];
+
+    private static readonly string[] Revisions = ["rev", "revision", "startRevision"];
+
+    /// <summary>For a read or a delete of one key.</summary>
+    public static Problem? OfOneKey(QueryText query) => Unsupported(
+        query, Ranges, "this request is for one key; GET /_/keys?prefix=<prefix> lists the keys with a prefix");
+
+    public static Problem? OfRead(QueryText query) =>
+        Unsupported(query, Revisions, "only the newest revision of a key is kept");
+
     /// <param name="operation">Null for a batch, whose operations have all of these as members.</param>
     /// <returns>Null if no parameter would be dropped.</returns>
     public static Problem? ProblemOf(QueryText query, OperationInfo? operation)
@@ -33,6 +46,17 @@ internal static class Safeguards
                 return Problems.BadRequest(
                     $"The query parameter '{Quoted.Short(pair.DecodeName().ToString())}' would be ignored, so nothing "
                     + $"was changed: {advice}.");
+        return Unsupported(query, Revisions, "for a condition on the revision, use ifMatch");
+    }
+
+    /// <summary>"false" and "0" ask for what happens anyway.</summary>
+    private static Problem? Unsupported(QueryText query, string[] names, string why)
+    {
+        foreach (var pair in query.Pairs)
+            foreach (var name in names)
+                if (IsLike(pair.DecodeName().Span, name) && pair.EncodedValue.Span is not ("false" or "False" or "0"))
+                    return Problems.BadRequest(
+                        $"The query parameter '{Quoted.Short(pair.DecodeName().ToString())}' is not supported: {why}.");
         return null;
     }
 
@@ -47,7 +71,9 @@ internal static class Safeguards
             if (operation is null) return $"give each operation its own \"{name}\"";
             if (argument != Takes.Nothing && !operation.Has(argument)) return null;
             if (name == "expiresAt" && !operation.Has(Takes.ExpiresAt)) return "use ?ttl=<seconds>";
-            return given.SequenceEqual(name) ? null : $"write '{name}'";
+            return given.Equals(name, name == "ttl" ? Ttl.Spelling : StringComparison.Ordinal)
+                ? null
+                : $"write '{name}'";
         }
         return null;
     }

@@ -6,6 +6,9 @@ namespace OrleansKv.Api.Http;
 /// <summary>A time to live: seconds from the client, milliseconds in the store; 0 never expires.</summary>
 internal static class Ttl
 {
+    /// <summary>Of the query parameter: many write TTL.</summary>
+    public const StringComparison Spelling = StringComparison.OrdinalIgnoreCase;
+
     private const string Header = "Ttl";
     private const string Never = "none";
 
@@ -16,7 +19,7 @@ internal static class Ttl
     /// <returns>Null if both are absent.</returns>
     public static Parsed<long?> Of(IHeaderDictionary headers, QueryText query)
     {
-        var parameter = query.Find("ttl");
+        var parameter = query.Find("ttl", Spelling);
         if (parameter.Problem is { } problem) return problem;
         var header = headers[Header];
         if (header.Count > (parameter.Value is null ? 1 : 0)) return GivenTwice;

@@ -13,6 +13,7 @@ internal sealed class ReadEndpoint(StoreEngine engine)
 
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request, Key key)
     {
+        if (Safeguards.OfRead(request.Query) is { } old) return old;
         var consistency = ConsistencyOf(request.Query);
         if (consistency.Problem is { } unknown) return unknown;
         var raw = request.Query.Flag("raw");

@@ -8,6 +8,7 @@ internal sealed class ListEndpoint(StoreEngine engine)
 {
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request)
     {
+        if (Safeguards.OfRead(request.Query) is { } old) return old;
         var parsed = ListRequest.Parse(request.Query);
         if (parsed.Problem is { } problem) return problem;
         var (query, withValues) = parsed.Value!;

@@ -16,7 +16,7 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
         if (to is null) RefuseToReplace();
         var status = await StatusAsync(cancellation);
         // The header is written last, and a pipe cannot be rewound.
-        using var writer = new BackupWriter(to is null ? new PartFile(options.File) : new PartFile(to));
+        using var writer = new BackupWriter(to is null ? OutputFile.Create(options.File) : new PartFile(to));
         var source = new HttpBackupSource(terminal, client, servers, options.Rate);
         var copy = new BackupCopy(source, writer, client.Access.Application, terminal.Time);
         BackupHeader header;

@@ -28,7 +28,7 @@ internal sealed class Export(
         else
         {
             // A partial export must not look like a complete one.
-            using var part = open is null ? new PartFile(file) : new PartFile(open);
+            using var part = open is null ? OutputFile.Create(file) : new PartFile(open);
             await WriteAsync(part.Stream, prefix, cancellation);
             part.Complete(replace: true);
         }

@@ -114,6 +114,9 @@ internal sealed class ClientOptions
 
     public static bool IsJson(ParseResult parsed) => ValueIn<bool>(parsed, JsonName);
 
+    /// <returns>The seconds of --timeout; null: it was not given.</returns>
+    public double? TimeoutIn(ParseResult parsed) => ValueIn<double?>(parsed, _timeout.Name);
+
     public Connection Connect(ParseResult parsed, Terminal terminal) =>
         Connect(parsed, terminal, RetryPolicy.Within);
 
@@ -124,7 +127,7 @@ internal sealed class ClientOptions
             ServersIn(parsed), ContextIn(parsed), ValueIn<string?>(parsed, _ca.Name),
             ValueIn<string?>(parsed, _token.Name)));
         var client = new StoreClient(
-            policy(ValueIn<double?>(parsed, _timeout.Name)), terminal.Time, terminal.Random, new(terminal.Error),
+            policy(TimeoutIn(parsed)), terminal.Time, terminal.Random, new(terminal.Error),
             target.Home.Access with { Application = ApplicationIn(parsed) }, target.More(terminal));
         return new(target.Home, target.Servers, client);
     }

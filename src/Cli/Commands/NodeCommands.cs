@@ -8,6 +8,9 @@ namespace OrleansKv.Cli.Commands;
 /// <summary>node add, remove, replace and cancel: which nodes vote.</summary>
 internal static class NodeCommands
 {
+    /// <summary>Without --timeout, a change is followed through the restart of a node.</summary>
+    private const double OutageSeconds = 60;
+
     public static Command Node(Terminal terminal) => new("node", "Add or remove nodes, or replace the disk of one.")
     {
         Add(terminal), Remove(terminal), Replace(terminal), Cancel(terminal),
@@ -67,7 +70,8 @@ internal static class NodeCommands
             using var chosen = client.Connect(parsed, terminal);
             var access = ClusterAuthority.AsOperator(terminal, chosen.Home, chosen.Client.Access);
             using var connection = chosen with { Client = chosen.Client.With(access) };
-            using var run = new NodeChangeRun(terminal, connection, IsJson(parsed));
+            var patience = TimeSpan.FromSeconds(client.TimeoutIn(parsed) ?? OutageSeconds);
+            using var run = new NodeChangeRun(terminal, connection, patience, IsJson(parsed));
             return await run.RunAsync(changeIn(parsed), wait: !(canDetach && parsed.GetValue(detach)), cancellation);
         });
         return command;

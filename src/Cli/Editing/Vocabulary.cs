@@ -67,6 +67,8 @@ internal static class Vocabulary
         new("PUSH", "PUSH prefix value [EX s] [TYPE t]", "store a value under the next key of a sequence",
             "PUSH jobs/ \"send mail\"", Completes.Key, Completes.Value, Completes.Option)
         { Options = ["EX", "TYPE"] },
+        new("TAKE", "TAKE prefix", "delete the first key with a prefix, and show it", "TAKE jobs/",
+            Completes.Key, Completes.Nothing),
         new("KEYS", "KEYS [prefix]", "list keys in order, page by page", "KEYS users/",
             Completes.Key, Completes.Nothing),
         new("WATCH", "WATCH [prefix]", "show changes as they happen, until Ctrl-C", "WATCH users/",

@@ -10,8 +10,13 @@ namespace OrleansKv.Cli.Nodes;
 /// 'node add', 'remove', 'replace' and 'cancel': starts a change of the voters and follows it to its end. The cluster
 /// carries it out, so the command can be interrupted and repeated.
 /// </summary>
-internal sealed class NodeChangeRun(Terminal terminal, Connection connection, bool json) : IDisposable
+/// <param name="patience">How long it waits while no node has a majority.</param>
+internal sealed class NodeChangeRun(Terminal terminal, Connection connection, TimeSpan patience, bool json)
+    : IDisposable
 {
+    private const string MayContinue =
+        "The cluster may still carry out the change: repeat the command to follow it, or see 'kv status'.";
+
     /// <summary>Between two lines that differ only in their numbers.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
@@ -27,9 +32,30 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, bo
     private readonly ClusterWatch _cluster = new(terminal.Time, connection);
     private readonly OwnNodes? _own = OwnNodes.Of(terminal, connection, json);
     private (string Line, long At) _shown = ("", 0);
+    private bool _isRequested;
 
     /// <param name="wait">False: return when the change has started.</param>
     public async Task<int> RunAsync(NodeChange asked, bool wait, CancellationToken cancellation)
+    {
+        try
+        {
+            return await ChangeAsync(asked, wait, cancellation);
+        }
+        catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
+        {
+            throw new CliException(ExitCode.Interrupted, _isRequested
+                ? $"Interrupted. {MayContinue}" + (asked.IsCancel ? "" : " Until it ends, 'kv node cancel' cancels it.")
+                : "Interrupted before the change was requested.");
+        }
+    }
+
+    public void Dispose()
+    {
+        _cluster.Dispose();
+        _own?.Dispose();
+    }
+
+    private async Task<int> ChangeAsync(NodeChange asked, bool wait, CancellationToken cancellation)
     {
         await _cluster.PollAsync(cancellation);
         var change = asked.WithLetters(_cluster.NodeOf);
@@ -52,12 +78,6 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, bo
             + $"The voters are {Text(end.Voters ?? [])}.");
     }
 
-    public void Dispose()
-    {
-        _cluster.Dispose();
-        _own?.Dispose();
-    }
-
     /// <summary>The cluster checks the same; this avoids starting nodes for a change that it refuses.</summary>
     private static void Check(NodeChange change, ClusterStatus? status)
     {
@@ -70,12 +90,15 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, bo
     private async Task StartAsync(NodeChange change, IReadOnlyList<string> started, CancellationToken cancellation)
     {
         var since = terminal.Time.GetTimestamp();
-        for (var isFirst = true; Awaited(change, terminal.Time.GetElapsedTime(since)) is { } node; isFirst = false)
+        // The last poll may have seen earlier processes of these nodes.
+        if (started.Count > 0) await _cluster.PollAsync(cancellation);
+        for (var isFirst = true; (Starting() ?? Awaited(change, Waited())) is { } node; isFirst = false)
         {
             _own?.Check(started);
             if (isFirst) Report($"Waiting until {node} is connected to the other nodes.");
             await _cluster.PollLaterAsync(cancellation);
         }
+        _isRequested = true;
         var reply = await connection.Client.SendAsync(_cluster.Servers, change.Request, cancellation);
         if (reply.Succeeded) return;
         if (started.Count > 0) await _own!.StopAsync(started, isUnused: true);
@@ -86,6 +109,12 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, bo
         throw _cluster.Newest?.ChangeText() is { } other && !change.IsCancel
             ? CliException.Usage($"{failure.Message} {other}; 'kv node cancel' cancels that.")
             : failure;
+
+        TimeSpan Waited() => terminal.Time.GetElapsedTime(since);
+
+        string? Starting() => _cluster.Newest is { Ready: true } && Waited() < StartTimeout
+            ? started.FirstOrDefault(node => _cluster.Of(node) is null)
+            : null;
     }
 
     /// <returns>A new node that a voter does not reach yet; null if there is none, or time is up.</returns>
@@ -104,15 +133,26 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, bo
         if (change.Replace is not null || change.IsCancel || before?.Voters is not { } voters) return null;
         var after = change.VotersAfter(voters);
         if (!change.IsDoneIn(before)) Report($"Changing the voters from {Text(voters)} to {Text(after)}.");
-        var warning = EvenWarning(after.Length);
+        var warning = Warning(voters.Count, after.Length);
         if (warning is not null && !json) terminal.Error.WriteLine($"warning: {warning}");
         return warning;
+    }
+
+    private static string? Warning(int before, int after)
+    {
+        var (was, now) = ((before - 1) / 2, (after - 1) / 2);
+        if (now >= was) return EvenWarning(after);
+        var fewer = now > 0
+            ? $"The cluster will tolerate {Shell.Print.Count(now, "failure")} instead of {was}."
+            : "The cluster will tolerate no failure" + (after == 1 ? ", and one disk will have the only copy." : ".");
+        return $"{EvenWarning(after)} {fewer}".TrimStart();
     }
 
     /// <param name="epoch">Of the configuration before the request.</param>
     /// <returns>A status after the change, or after its cancellation.</returns>
     private async Task<ClusterStatus> FollowAsync(NodeChange change, long epoch, CancellationToken cancellation)
     {
+        var served = terminal.Time.GetTimestamp();
         while (true)
         {
             await _cluster.PollLaterAsync(cancellation);
@@ -123,6 +163,12 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, bo
                 if (change.IsDoneIn(status)) return status;
                 if (status.ConfigurationEpoch > epoch && status.Voters is not null && !MayJoin(change)) return status;
             }
+            if (_cluster.Answers.Any(answer => answer.Ready)) served = terminal.Time.GetTimestamp();
+            else if (terminal.Time.GetElapsedTime(served) > patience)
+                throw new CliException(
+                    ExitCode.Unknown,
+                    $"No node has had a majority for {patience.TotalSeconds:0.###} s; 'kv doctor' says why. "
+                    + MayContinue);
             if (Progress(change, status) is { } line) Show(line);
         }
     }
@@ -134,6 +180,7 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, bo
     private string? Progress(NodeChange change, ClusterStatus? status)
     {
         if (status is null) return "No node answers; waiting.";
+        if (!_cluster.Answers.Any(answer => answer.Ready)) return "No node has a majority; waiting.";
         if (change.IsCancel) return null;
         if (status.Change is { Step: not "filling" } step)
             return "Checking every key on the old and the new voters"

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 
 namespace OrleansKv.Cli.Store;
@@ -33,7 +34,46 @@ internal sealed class TransactionOperation(CommandContext context)
         else foreach (var (operation, result) in steps) context.Out.WriteLine(Line(operation, result));
         if (succeeded) return;
         var instead = steps.Count == 0 ? "nothing was changed" : "\"else\" was carried out";
-        throw new CliException(ExitCode.ConditionFailed, $"A comparison failed: {instead}.");
+        var which = await ExplainAsync(Items(lists, "if"), servers, cancellation);
+        throw new CliException(ExitCode.ConditionFailed, $"A comparison failed: {instead}.{which}");
+    }
+
+    /// <summary>The answer does not name the comparison, so each is tried alone, without a write.</summary>
+    /// <returns>Empty if all hold by now, or no node answers in time.</returns>
+    private async Task<string> ExplainAsync(
+        IEnumerable<JsonElement> comparisons, ServerChoice servers, CancellationToken cancellation)
+    {
+        try
+        {
+            foreach (var (index, comparison) in comparisons.Index())
+            {
+                var key = comparison.GetProperty("key");
+                var alone = $$"""{"if": [{{comparison}}], "else": [{"op": "get", "key": {{key.GetRawText()}}}]}""";
+                var reply = await context.Client.SendAndCheckAsync(
+                    servers, TransactionRequests.Request(Encoding.UTF8.GetBytes(alone), null), cancellation);
+                using var answer = BatchResults.Parse(reply.Body);
+                if (BatchResults.ResultsIn(answer).ToArray() is [var read])
+                    return $" Checked again, if[{index}] fails: '{Print.Visible($"{key}")}' {State(comparison, read)}.";
+            }
+        }
+        catch (Exception e) when (e is CliException or OperationCanceledException)
+        {
+            // The outcome of the transaction is known, and must be reported.
+        }
+        return "";
+    }
+
+    private static string State(JsonElement comparison, JsonElement read)
+    {
+        const string OfValue = "value:";
+        if (StatusOf(read) != 200) return "does not exist";
+        var wanted = comparison.TryGetProperty("ifMatch", out var match) ? $"{match}".Trim('"') : "";
+        if (!wanted.StartsWith(OfValue, StringComparison.Ordinal))
+            return $"exists at revision {read.GetProperty("revision")}";
+        var stored = Encoding.UTF8.GetString(ValueJson.Read(read)!.Bytes.Span);
+        return stored == $"\"{Uri.UnescapeDataString(wanted[OfValue.Length..])}\""
+            ? $"is a JSON string, whose quotes are compared too: write {OfValue}{Uri.EscapeDataString(stored)}"
+            : "has another value";
     }
 
     private static bool MayWrite(JsonElement lists)

@@ -202,5 +202,5 @@ internal sealed class Attempts : IDisposable
             SocketError.HostNotFound or SocketError.TryAgain => "unknown host",
             var code => code.ToString(),
         }
-        : e.GetBaseException().Message;
+        : TlsFailure.Explain(e.GetBaseException());
 }

@@ -104,7 +104,7 @@ internal sealed class LinkLog(NodeId self, NodeId peer, string address, ILogger 
         HttpRequestException { InnerException: SocketException socket } => (Explain(socket.SocketErrorCode), true),
         SocketException socket => (Explain(socket.SocketErrorCode), true), // it ended as it was established
         HttpRequestException { InnerException: AuthenticationException tls } =>
-            ($"the TLS connection failed: {tls.Message.TrimEnd('.')}", false),
+            ($"the TLS connection failed: {TlsFailure.Explain(tls).TrimEnd('.')}", false),
         HttpRequestException { StatusCode: HttpStatusCode.ServiceUnavailable } => ("it is still starting", true),
         HttpRequestException { StatusCode: { } status } =>
             ($"it answered {(int)status}, it is not a node of the same version", false),

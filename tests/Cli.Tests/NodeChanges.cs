@@ -1,0 +1,57 @@
+using Microsoft.AspNetCore.Http;
+using OrleansKv.Cli.Tests.Support;
+
+namespace OrleansKv.Cli.Tests;
+
+/// <summary>What 'kv node' says about five voters that accept a change and never end it.</summary>
+public sealed class NodeChanges : IAsyncLifetime
+{
+    private StoreCluster _cluster = null!;
+    private FakeTerminal _terminal = null!;
+    private bool _isReady = true;
+    private string? _interruptedMethod;
+
+    public async Task InitializeAsync()
+    {
+        _cluster = await StoreCluster.StartAsync();
+        _terminal = _cluster.Terminal();
+        _cluster.Fault = async context =>
+        {
+            if (context.Request.Method == _interruptedMethod) _terminal.Interrupts.Raise();
+            context.Response.Headers["Served-By"] = "OrleansKv";
+            var status = _cluster.Status with { Ready = _isReady, Voters = ["A", "B", "C", "D", "E"] };
+            if (context.Request.Method == "POST") context.Response.StatusCode = 204;
+            else await context.Response.WriteAsJsonAsync(status);
+            return true;
+        };
+    }
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+
+    [Theory]
+    [InlineData("GET", "Interrupted before the change was requested.")]
+    [InlineData("POST", "Interrupted. The cluster may still carry out the change")]
+    public async Task An_interrupt_says_whether_the_change_may_continue(string method, string said)
+    {
+        _interruptedMethod = method;
+        Assert.Equal(130, await _terminal.RunAsync("node", "remove", "B"));
+        Assert.Contains(said, $"{_terminal.Error}");
+    }
+
+    [Theory]
+    [InlineData("D,E", "1 failure instead of 2.")]
+    [InlineData("B,C,D,E", "no failure, and one disk will have the only copy.")]
+    public async Task Fewer_tolerated_failures_get_a_warning(string nodes, string tolerated)
+    {
+        Assert.Equal(0, await _terminal.RunAsync("node", "remove", nodes, "--detach"));
+        Assert.Equal($"warning: The cluster will tolerate {tolerated}\n", $"{_terminal.Error}");
+    }
+
+    [Fact]
+    public async Task Without_a_majority_the_wait_ends_at_the_timeout()
+    {
+        _isReady = false;
+        Assert.Equal(5, await _terminal.RunAsync("node", "cancel", "--timeout", "3"));
+        Assert.Contains("No node has had a majority for 3 s", $"{_terminal.Error}");
+    }
+}
