@@ -1,16 +1,25 @@
 #!/usr/bin/env bash
 # Packs what a server needs into one archive: the node, the command line and the systemd unit. A server needs the
 # ASP.NET Core 10 runtime, and neither the SDK nor this repository.
-#   deploy/archive.sh [--no-build] [FILE]     default: orleanskv.tar.gz in the current folder
+#   deploy/archive.sh [--no-build | --runtime linux-x64] [FILE]     default: orleanskv.tar.gz in the current folder
+# Without --runtime, it is for the platform of this machine.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)
-build=yes
-if [[ ${1:-} == --no-build ]]; then build=; shift; fi
+usage() {
+  echo "usage: deploy/archive.sh [--no-build | --runtime linux-x64 | --runtime linux-arm64] [FILE]" >&2
+  exit 1
+}
+build=yes runtime=
+case ${1:-} in
+  --no-build) build=; shift ;;
+  --runtime) [[ ${2:-} == linux-* ]] || usage; runtime=$2; shift 2 ;;
+esac
+[[ $# -le 1 && ${1:-} != -* ]] || usage
 file=${1:-orleanskv.tar.gz}
-export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
-if [[ $build ]]; then
-  for program in Silo Cli; do dotnet build "$root/src/$program" -c Release -v quiet -clp:NoSummary; done
+if [[ ! $runtime && $(uname -s) != Linux ]]; then
+  echo "warning: this archive will not run on Linux: name the servers' platform, as in --runtime linux-x64" >&2
 fi
+export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -18,7 +27,15 @@ folder=$work/orleanskv
 mkdir "$folder"
 cp "$root/LICENSE" "$root/deploy/systemd/orleanskv.service" "$folder"
 install -m 755 "$root/deploy/systemd/kv" "$folder/kv"
-cp -R "$root/src/Silo/bin/Release/net10.0/publish" "$folder/node"
-cp -R "$root/src/Cli/bin/Release/net10.0/publish" "$folder/cli"
+for program in Silo:node Cli:cli; do
+  project=$root/src/${program%:*} target=$folder/${program#*:}
+  if [[ $runtime ]]; then
+    # Built in a folder of its own: the programs in bin/ are for this machine.
+    dotnet publish "$project" -c Release -r "$runtime" --artifacts-path "$root/obj/tool/build" -o "$target" -v quiet
+  else
+    if [[ $build ]]; then dotnet build "$project" -c Release -v quiet -clp:NoSummary; fi
+    cp -R "$project/bin/Release/net10.0/publish" "$target"
+  fi
+done
 tar --owner=0 --group=0 -C "$work" -cf - orleanskv | gzip -1 >"$file"
-echo "$file: $(du -h "$file" | cut -f1)"
+echo "$file: $(du -h "$file" | cut -f1), for ${runtime:-$(uname -sm)}"

@@ -7,13 +7,17 @@ secret: orleanskv-certs
 # The number of pods. It forms the first cluster; later, change it together with 'kv node add' or 'kv node remove'.
 replicas: 3
 
+# Serve Redis clients at port 6379.
+redis: false
+
 # Of each node.
 storage:
   size: 20Gi
   class: "" # that of the cluster
 resources: {} # those of the manifest
 
-# A backup that a new cluster begins with (docs/backup.md). It never replaces data, so it can stay in place.
+# A backup that a new cluster begins with (docs/backup.md). It never replaces data. No pod starts without the volume,
+# so empty "file" once the cluster serves.
 restore:
   file: "" # its path in the volume, readable by user or group 1654
   volume: {} # one that all pods can mount, such as persistentVolumeClaim: {claimName: backups}

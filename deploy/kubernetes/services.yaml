@@ -33,3 +33,5 @@ spec:
   ports:
     - name: http
       port: 3000
+    - name: redis # if the nodes have that port (deploy/README.md)
+      port: 6379

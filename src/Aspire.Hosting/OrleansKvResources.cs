@@ -34,6 +34,14 @@ public static class OrleansKvResources
         builder.Eventing.Subscribe<BeforeStartEvent>((e, cancellation) => e.Services
             .GetRequiredKeyedService<Store>(store)
             .StartAsync(e.Services.GetRequiredService<ILoggerFactory>(), cancellation));
+        builder.Eventing.Subscribe<BeforeStartEvent>((e, _) =>
+        {
+            // With arguments for its runtime, a container may be in the network of the host.
+            foreach (var container in e.Model.GetContainerResources())
+                if (!container.HasAnnotationOfType<ContainerRuntimeArgsCallbackAnnotation>())
+                    container.Annotations.Add(new EnvironmentCallbackAnnotation(store.RefuseContainer));
+            return Task.CompletedTask;
+        });
         return builder.AddResource<IResourceWithConnectionString>(store)
             .WithOrleansProviderType(ProviderType)
             .WithUrl($"http://{store.Address}/_/ui", "Console")
@@ -67,6 +75,15 @@ public static class OrleansKvResources
         public string Address => $"127.0.0.1:{port}";
 
         public ReferenceExpression ConnectionStringExpression => ReferenceExpression.Create($"{Address}");
+
+        /// <summary>In a container, 127.0.0.1 is the container itself.</summary>
+        public void RefuseContainer(EnvironmentCallbackContext context)
+        {
+            if (context.EnvironmentVariables.Values.OfType<ConnectionStringReference>().Any(to => to.Resource == this))
+                throw new DistributedApplicationException(
+                    $"The container '{context.Resource.Name}' cannot reach '{Name}', which listens on {Address} of the "
+                    + $"host. Run it as a project, or use AddConnectionString(\"{Name}\") for another store.");
+        }
 
         public Task StartAsync(ILoggerFactory logs, CancellationToken cancellation) =>
             (_node = EmbeddedNode.Alone(folder, port, logs)).StartAsync(cancellation);

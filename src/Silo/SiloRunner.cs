@@ -153,7 +153,7 @@ internal sealed class SiloRunner(
         _ => e.Message.TrimEnd('.'),
     };
 
-    /// <returns>When this node stops, or its silo was declared dead or has lost its table.</returns>
+    /// <returns>When this node stops, or its silo was declared dead or has lost its table or address.</returns>
     private async Task RunSiloAsync(SiloSettings silo, StoreEngine engine, IClusterView view)
     {
         var dead = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -178,7 +178,7 @@ internal sealed class SiloRunner(
         try
         {
             if (claim is not null) await claim.ConfirmAsync(_stop.Token);
-            await ServeAsync(orleans, dead.Task);
+            await ServeAsync(orleans, dead.Task, silo.Watch(address.Address));
             if (host.IsRemoved) await GatewayFarewell.RunAsync(orleans.Services, time);
         }
         finally
@@ -189,8 +189,8 @@ internal sealed class SiloRunner(
         }
     }
 
-    /// <returns>When this node stops, or its silo was declared dead or has lost its table.</returns>
-    private async Task ServeAsync(SiloHost orleans, Task<string> dead)
+    /// <returns>When this node stops, or its silo was declared dead or has lost its table or address.</returns>
+    private async Task ServeAsync(SiloHost orleans, Task<string> dead, AddressWatch? address)
     {
         _active = orleans.Services.GetRequiredService<ActiveNodes>();
         (_state, _problem) = (SiloState.Up, null);
@@ -200,7 +200,8 @@ internal sealed class SiloRunner(
         var table = orleans.Services.GetRequiredService<IMembershipTable>();
         var voters = new VoterWatch(node.Node, table, () => host.Cluster.Quorum);
         var first = await Task.WhenAny(
-            dead, WatchTable(orleans, serving.Token) ?? dead, voters.UntilRemovedAsync(time, serving.Token));
+            dead, WatchTable(orleans, serving.Token) ?? dead, voters.UntilRemovedAsync(time, serving.Token),
+            address?.UntilMovedAsync(time, serving.Token) ?? dead);
         if (host.IsRemoved) Log.SiloRemoved(_log, node.Node);
         else if (first is Task<string> { IsCompletedSuccessfully: true } ended)
             Log.SiloReplaced(_log, node.Node, await ended);

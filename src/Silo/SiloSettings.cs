@@ -55,6 +55,11 @@ internal sealed record SiloSettings(
         return new(best, advertised.Port);
     }
 
+    /// <returns>Null if the silo's address has no name that could move.</returns>
+    public AddressWatch? Watch(IPAddress joined) => new ListenAddress("silo", Address) is { IsFixed: false } named
+        ? new(joined, cancellation => Dns.GetHostAddressesAsync(named.Host, cancellation))
+        : null;
+
     private static string Given(NodeOptions node, string? text, string what) => text is { Length: > 0 }
         ? text
         : throw new StartException(

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Net;
+using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using OrleansKv.Api.Tests.Support;
 using OrleansKv.Backups;
@@ -200,6 +201,11 @@ public sealed class OpenApiTests : ApiTest
             node.SendAsync("POST", "/_/tokens", Json(body), [token, .. more]);
         Task<Answer> RevokeAsync(string query = "?name=web", params (string, string)[] more) =>
             node.SendAsync("DELETE", "/_/tokens" + query, null, [token, .. more]);
+        foreach (var words in Contract.Operations.Select(operation => operation.Replace("{key}", "k").Split(' ')))
+        {
+            await node.SendAsync(words[0], words[1]);
+            (await node.SendAsync(words[0], words[1], null, ("Host", "other.example"))).Is(421);
+        }
         await CreateAsync();
         await CreateAsync();
         await CreateAsync(("Origin", "null"));
@@ -426,5 +432,18 @@ public sealed class OpenApiTests : ApiTest
     private sealed class BrokenView : IClusterView
     {
         public ClusterStatus Status => throw new InvalidOperationException();
+    }
+
+    [Fact]
+    public async Task The_schema_of_the_cluster_has_every_member()
+    {
+        var cluster = (await GetAsync("/_/openapi.json")).Json.GetProperty("components").GetProperty("schemas")
+            .GetProperty("Cluster");
+        Check(typeof(ClusterStatus), cluster);
+        Check(typeof(NodeStatus), cluster.GetProperty("properties").GetProperty("nodes").GetProperty("items"));
+
+        static void Check(Type type, JsonElement schema) => Assert.Equal(
+            type.GetProperties().Select(member => JsonNamingPolicy.CamelCase.ConvertName(member.Name)).Order(),
+            schema.GetProperty("properties").EnumerateObject().Select(member => member.Name).Order());
     }
 }

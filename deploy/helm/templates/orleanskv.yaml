@@ -1,5 +1,5 @@
 {{- /* The manifests of deploy/kubernetes, changed by the values of this chart. */ -}}
-{{- $config := .Files.Get "manifests/cluster.json" | replace ".default.svc" (printf ".%s.svc" .Release.Namespace) | fromJson }}
+{{- $config := .Files.Get "manifests/cluster.json" | replace ".default" (printf ".%s" .Release.Namespace) | fromJson }}
 {{- $nodes := .Files.Get "manifests/statefulset.yaml" | fromYaml }}
 {{- if not (regexMatch "^[1-7]$" (toString .Values.replicas)) }}
 {{- fail (printf "replicas is %v: use 1 to 7, and preferably an odd number" .Values.replicas) }}
@@ -14,7 +14,25 @@
 {{- $node := first $pod.spec.containers }}
 {{- $_ := set $node "image" .Values.image }}
 {{- range $name, $value := .Values.options }}
+{{- if kindIs "map" $value }}
+{{- fail (printf "options.%s is a map: name each option as a variable, such as ORLEANSKV_LOG__FORMAT" $name) }}
+{{- else if kindIs "slice" $value }}
+{{- $value = join "," $value }}
+{{- else if kindIs "float64" $value }}
+{{- /* Any number in a values file. toString would give a large one an exponent. */ -}}
+{{- $value = toJson $value }}
+{{- end }}
+{{- if not (kindIs "invalid" $value) }}
 {{- $_ := set $node "env" (append $node.env (dict "name" $name "value" (toString $value))) }}
+{{- end }}
+{{- end }}
+{{- if .Values.redis }}
+{{- if (.Values.options).ORLEANSKV_REDIS }}
+{{- fail "redis sets ORLEANSKV_REDIS: remove it from the options" }}
+{{- end }}
+{{- /* Sentinel gives this name to clients, which may be in another namespace. */ -}}
+{{- $_ := set $node "env" (append $node.env (dict "name" "POD" "valueFrom" (dict "fieldRef" (dict "fieldPath" "metadata.name")))) }}
+{{- $_ := set $node "env" (append $node.env (dict "name" "ORLEANSKV_REDIS" "value" (printf "$(POD).orleanskv.%s.svc:6379" .Release.Namespace))) }}
 {{- end }}
 {{- with .Values.resources }}
 {{- $_ := set $node "resources" . }}
@@ -25,7 +43,8 @@
 {{- end }}
 {{- end }}
 {{- with .Values.restore }}
-{{- if ne (empty .file) (empty .volume) }}
+{{- /* In an upgrade, an empty file detaches the volume. */ -}}
+{{- if and (ne (empty .file) (empty .volume)) (or .file $.Release.IsInstall) }}
 {{- fail "restore needs both values: restore.volume, and the path of the backup in it as restore.file" }}
 {{- else if .file }}
 {{- $_ := set $pod.spec "volumes" (append $pod.spec.volumes (merge (dict "name" "restore") .volume)) }}

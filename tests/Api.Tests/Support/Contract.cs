@@ -30,7 +30,7 @@ public static class Contract
     {
         if (answer.Status == 400 && answer.Body.Length == 0 && answer.ContentType is null && method != "HEAD")
             return; // refused by the server, before the contract begins
-        if (CheckRefusal(method, answer)) return;
+        if (CheckRefusal(method, answer, isDocumented: Find(method, target) is not null)) return;
         if (Find(method, target) is not { } operation)
         {
             CheckUnknown(method, answer);
@@ -47,12 +47,12 @@ public static class Contract
         if (method != "HEAD") CheckBody(id, response, answer);
     }
 
-    /// <summary>Every operation can be refused for want of a token: the document says so once.</summary>
-    private static bool CheckRefusal(string method, Answer answer)
+    /// <summary>Any request can be refused because of its token: the document says so once.</summary>
+    private static bool CheckRefusal(string method, Answer answer, bool isDocumented)
     {
         var name = answer.Status switch
         {
-            401 => "Unauthorized",
+            401 when !isDocumented => "Unauthorized",
             403 when answer.Header("WWW-Authenticate") is not null => "Forbidden",
             _ => null,
         };

@@ -1,6 +1,7 @@
 using k8s;
 using k8s.Models;
 using OrleansKv.Hosting.Options;
+using OrleansKv.Silo;
 using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Cluster.Tests.Deployment;
@@ -67,13 +68,59 @@ public sealed class HelmTests
         Assert.Equal(($"{mount.MountPath}/daily/kv.backup", true), (option.Value, mount.ReadOnlyProperty));
         var refused = await ProgramRun.EndAsync(new("helm", ["template", "kv", Chart, .. file]));
         Assert.Contains("restore needs both values", refused.Error);
+        var next = await RenderAsync("--is-upgrade", "--set", "restore.volume.persistentVolumeClaim.claimName=backups");
+        Assert.DoesNotContain(PodIn(next).Volumes, v => v.Name == volume.Name);
+    }
+
+    [HelmFact]
+    public async Task Numbers_and_lists_in_a_values_file_reach_the_node()
+    {
+        using var folder = new TempFolder();
+        await File.WriteAllTextAsync(folder["values"], """
+            options:
+              ORLEANSKV_LIMITS__MAXREQUESTBYTES: 268435456
+              ORLEANSKV_HOSTS: [a.example, b.example]
+              ORLEANSKV_LOG__FORMAT:
+            """);
+        var variables = PodIn(await RenderAsync("--values", folder["values"])).Containers.Single().Env;
+        Assert.Equal(["a.example,b.example", "268435456"], variables.TakeLast(2).Select(e => e.Value));
+    }
+
+    [HelmFact]
+    public async Task Clients_in_other_namespaces_get_names_that_resolve_there()
+    {
+        var all = await RenderAsync("--namespace", "prod", "--set", "redis=true");
+        Assert.Contains("redis orleanskv-0.orleanskv.prod.svc:6379", Check(all));
+        var clients = all.OfType<V1Service>().Single(service => service.Name() == "orleanskv-clients");
+        Assert.Contains(clients.Spec.Ports, port => port.Port == 6379);
+        string[] names = ["orleanskv-clients.prod", "orleanskv-clients.prod.svc.cluster.local", "*.orleanskv.prod.svc"];
+        var file = all.OfType<V1ConfigMap>().Single().Data["cluster.json"];
+        Assert.All(names, name => Assert.Contains($"\"{name}\"", file));
     }
 
     private static async Task<List<object>> RenderAsync(params string[] options)
     {
         var run = await ProgramRun.EndAsync(new("helm", ["template", "kv", Chart, .. options]));
         Assert.True(run.Code == 0, run.Error);
-        return KubernetesYaml.LoadAllFromString(run.Output, strict: true);
+        var all = KubernetesYaml.LoadAllFromString(run.Output, strict: true);
+        Check(all);
+        return all;
+    }
+
+    private static V1PodSpec PodIn(List<object> all) => all.OfType<V1StatefulSet>().Single().Spec.Template.Spec;
+
+    /// <summary>Runs --check with the cluster file and the variables of a pod, without its other files.</summary>
+    /// <returns>The options that a node would use.</returns>
+    private static string Check(List<object> all)
+    {
+        using var folder = new TempFolder();
+        File.WriteAllText(folder["file"], all.OfType<V1ConfigMap>().Single().Data["cluster.json"]);
+        var variables = PodIn(all).Containers.Single().Env.Where(e => e.Value is not (null or ['/', ..]))
+            .ToDictionary(e => e.Name, e => e.Value.Replace("$(POD)", "orleanskv-0", StringComparison.Ordinal));
+        using var said = new StringWriter();
+        var code = new ConfigurationCheck(new("other", [], variables), said, said).Run(["--config", folder["file"]]);
+        Assert.True(code == 0, $"{said}");
+        return $"{said}";
     }
 }
 

@@ -56,6 +56,21 @@ public sealed class AspireTests : IDisposable
         Assert.False(Directory.Exists(_folder["kv-data"]));
     }
 
+    [Fact]
+    public async Task A_container_is_refused_an_address_that_it_cannot_reach()
+    {
+        var builder = AppHost();
+        var web = builder.AddContainer("web", "web").WithReference(builder.AddOrleansKv("kv", FreePorts.Next()));
+        var other = builder.AddContainer("other", "other");
+        await using var app = builder.Build();
+        var model = app.Services.GetRequiredService<DistributedApplicationModel>();
+        await builder.Eventing.PublishAsync(new BeforeStartEvent(app.Services, model)).Soon();
+        var e =
+            await Assert.ThrowsAsync<DistributedApplicationException>(() => EnvironmentAsync(builder, web.Resource));
+        Assert.Contains("'web' cannot reach 'kv'", e.Message);
+        await EnvironmentAsync(builder, other.Resource);
+    }
+
     public void Dispose() => _folder.Dispose();
 
     private static IResource AddSilo(
