@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
 using OrleansKv.Backups;
 using OrleansKv.Cli.Bulk;
@@ -61,7 +62,8 @@ internal sealed class Restore(
 
     /// <summary>Names what is restored: a renamed application may come from any of those in the file.</summary>
     private string Source =>
-        Convert.ToHexString(reader.Header.Digest.Span) + (options.Application == Named ? "" : options.Application);
+        Convert.ToHexString(reader.Header.Digest.Span) + (options.Application == Named ? "" : options.Application)
+        + (options.Margin == 0 ? "" : $"+{options.Margin}");
 
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
@@ -137,10 +139,12 @@ internal sealed class Restore(
     private async Task RaiseFloorAsync(
         ClusterIdentity cluster, IReadOnlyList<string> present, CancellationToken cancellation)
     {
-        var (floor, why) = (reader.Header.Totals.HighestRevision, (string?)null);
+        var (floor, why) = (reader.Header.Totals.HighestRevision + options.Margin, (string?)null);
         if (floor == 0) return;
         string?[] restored = Named is null ? [null, .. options.Contents.Names.Except(present)] : [Named];
         foreach (var application in restored) why ??= await _target.RaiseFloorAsync(floor, application, cancellation);
+        if (why is not null && options.Margin > 0)
+            throw CliException.Usage($"Nothing was restored, because --margin needs a higher revision floor: {why}.");
         // Within one cluster, the revisions of a key never repeat.
         if (why is null || (cluster.Id == $"{reader.Header.ClusterId:N}" && options.Application == Named)) return;
         if (Named is null)
@@ -229,7 +233,7 @@ internal sealed class Restore(
             entries++;
             if (!isWanted) continue;
             kind = (owner, StageOf(entry));
-            BackupCodec.Write(records, entry with { Key = Applications.Plain(entry.Key) });
+            BackupCodec.Write(records, entry with { Key = Applications.Plain(entry.Key), Value = ValueOf(entry) });
             totals = totals.With(entry);
             if (totals.Keys < PartKeys && records.WrittenCount < PartBytes) continue;
             yield return End();
@@ -244,6 +248,12 @@ internal sealed class Restore(
             return part;
         }
     }
+
+    /// <summary>Heads move ahead by the margin, except those of streams, whose readers are restored too.</summary>
+    private Value ValueOf(BackupItem.Entry entry) =>
+        options.Margin > 0 && StageOf(entry) == Stage.Heads && SequenceKeys.PositionIn(entry.Value) is { } last
+            ? new(Encoding.ASCII.GetBytes($"{last + Math.Min(options.Margin, long.MaxValue - last)}"), Value.Json)
+            : entry.Value;
 
     /// <summary>A restore never changes an application that the cluster has, unless it is named.</summary>
     private bool IsWanted(BackupItem.Entry entry, string? application)
@@ -355,4 +365,5 @@ internal sealed class Restore(
 }
 
 /// <param name="Application">The only application to restore, by its name in the file; null: everything.</param>
-internal sealed record RestoreOptions(BackupContents Contents, string? Application, bool Json);
+/// <param name="Margin">What revisions and the positions of sequences skip.</param>
+internal sealed record RestoreOptions(BackupContents Contents, string? Application, bool Json, long Margin);

@@ -18,7 +18,8 @@ internal sealed class RestoreTarget(Terminal terminal, StoreClient client, Serve
             throw new CliException(
                 ExitCode.ConditionFailed,
                 $"A backup can be restored only into an empty cluster, and this one has keys, such as '{first}'. "
-                + "Start a new cluster, or delete every key with 'kv clear'.");
+                + "To bring back some keys, add --key KEY or --prefix PREFIX. To go back to the whole backup, start a "
+                + "new cluster, or first delete every key with 'kv clear'.");
     }
 
     /// <summary>Deletes nothing, so clients may be writing.</summary>

@@ -13,8 +13,8 @@ internal sealed record BulkEntry(string Key, Value Value, DateTimeOffset? Expire
     /// <summary>What the user may not expect of it.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
-    /// <summary>It must not replace a key that exists.</summary>
-    public bool IfAbsent { get; init; }
+    /// <summary>If it fails, the key is kept as it is.</summary>
+    public Condition Condition { get; init; }
 }
 
 /// <summary>

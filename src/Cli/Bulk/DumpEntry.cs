@@ -75,7 +75,7 @@ internal static class DumpEntry
             Encoding.UTF8.GetString(key), value,
             IsSet(members, "lease") ? "etcd leases are not imported, so the key does not expire" : null,
             isUnknown ? "The dump has no value, as after --keys-only: an absent key is created empty" : null);
-        return entry with { IfAbsent = isUnknown };
+        return isUnknown ? entry with { Condition = Condition.Absent } : entry;
     }
 
     private static BulkEntry OfConsul(Dictionary<string, JsonElement> members)

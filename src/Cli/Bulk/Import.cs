@@ -126,7 +126,8 @@ internal sealed class Import(
         {
             var parsed = BulkLine.Parse(entry);
             _warnings.Add(parsed);
-            return new(entry.Number, entry.Line, options.IfAbsent ? parsed with { IfAbsent = true } : parsed);
+            if (options.IfAbsent) parsed = parsed with { Condition = Condition.Absent };
+            return new(entry.Number, entry.Line, parsed);
         }
         catch (FormatException e)
         {
@@ -138,12 +139,12 @@ internal sealed class Import(
     private async Task WorkAsync(
         int worker, ImportLane lane, CompletedLines ended, CancellationTokenSource stop)
     {
-        var puts = new LinePuts(client, _failed, terminal.Time);
+        var puts = new LinePuts(client, _failed.Add, terminal.Time);
         var mine = _routes.ServersOf(worker);
         try
         {
             while (await lane.TakeAsync(stop.Token) is { Count: > 0 } lines)
-                await puts.PutAsync(lines, mine, ended, stop.Token);
+                await puts.PutAsync(lines, mine, ended.Complete, stop.Token);
         }
         catch (CliException e)
         {

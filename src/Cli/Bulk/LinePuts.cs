@@ -17,7 +17,7 @@ internal sealed record ImportLine(long Number, long Line, BulkEntry Entry)
 }
 
 /// <summary>Puts lines of different keys in one request, and again alone those that it did not store.</summary>
-internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvider time)
+internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, TimeProvider time)
 {
     private const int IdempotencyMismatch = 422;
 
@@ -28,20 +28,21 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
 
     /// <exception cref="CliException">No server answered, or their disks are full: no line is at fault.</exception>
     public async Task PutAsync(
-        IReadOnlyList<ImportLine> lines, ServerChoice servers, CompletedLines ended, CancellationToken cancellation)
+        IReadOnlyList<ImportLine> lines, ServerChoice servers, Action<long, LineEnd> ended,
+        CancellationToken cancellation)
     {
         var puts = new List<Put>(lines.Count);
         foreach (var line in lines)
         {
-            if (OptionsFor(line) is not { } options) ended.Complete(line.Number, LineEnd.Expired);
-            else if (line.IsHead) ended.Complete(line.Number, await AdvanceAsync(line, options, servers, cancellation));
+            if (OptionsFor(line) is not { } options) ended(line.Number, LineEnd.Expired);
+            else if (line.IsHead) ended(line.Number, await AdvanceAsync(line, options, servers, cancellation));
             else puts.Add(new(line, new BatchOperation.Set(line.Key, line.Entry.Value, options).Prepare()));
         }
         // Only a batch can say when a key expires: a time to live would count from when it arrives.
         var isBatch = puts.Count > 1 || puts is [{ Operation.Change.ExpiresAt: not 0 }];
         var ends = isBatch ? await PutBatchAsync(puts, servers, cancellation) : [null];
         foreach (var (put, end) in puts.Zip(ends))
-            ended.Complete(put.Line.Number, end ?? await PutOneAsync(put, servers, cancellation));
+            ended(put.Line.Number, end ?? await PutOneAsync(put, servers, cancellation));
     }
 
     /// <returns>Null if the line has expired: the time that remains counts from now, not from its reading.</returns>
@@ -54,7 +55,7 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
         return new()
         {
             IdempotencyKey = Guid.NewGuid().ToString("N"),
-            Condition = line.Entry.IfAbsent ? Condition.Absent : Condition.Always,
+            Condition = line.Entry.Condition,
             ExpiresAt = isNever ? null : line.Entry.ExpiresAt,
             TimeToLive = isNever ? null : TimeSpan.FromMilliseconds(Math.Ceiling(left!.Value.TotalMilliseconds)),
         };
@@ -100,7 +101,7 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
         reply = await client.SendAsync(servers, get, cancellation);
         var current = new Value(reply.Body, Value.Json);
         if (!reply.Succeeded || !SequenceKeys.Advances(saved, current)) return EndOf(head, reply);
-        if (head.Entry.IfAbsent && SequenceKeys.PositionIn(current) is null) return LineEnd.Kept;
+        if (options.Condition == Condition.Absent && SequenceKeys.PositionIn(current) is null) return LineEnd.Kept;
         // A compare-and-set could lose to busy pushes forever. With them, an increment only skips a few positions.
         return EndOf(head, await SendAsync(SequenceKeys.PositionIn(current) is { } position
             ? new BatchOperation.Increment(head.Key, SequenceKeys.PositionIn(saved)!.Value - position)
@@ -115,7 +116,7 @@ internal sealed class LinePuts(StoreClient client, FailedLines failed, TimeProvi
         if (reply.Succeeded) return LineEnd.Imported;
         // A full disk, a revoked token: the line is not at fault, and the next one would fail too.
         if (reply.Status is 401 or >= 500) throw StoreClient.FailureOf(reply);
-        failed.Add(FailedLine.Of(line.Number, line.Line, line.Key, ProblemText.Describe(reply)));
+        failed(FailedLine.Of(line.Number, line.Line, line.Key, ProblemText.Describe(reply)));
         return LineEnd.Refused;
     }
 }

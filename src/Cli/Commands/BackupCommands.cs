@@ -60,19 +60,39 @@ internal static class BackupCommands
             Description = "With --application: the name that the application gets in the cluster.",
             HelpName = "name",
         };
+        var margin = new Option<long>("--margin")
+        {
+            Description = "Move revisions and sequences ahead by this much, past those issued after the backup.",
+            HelpName = "count",
+        };
+        margin.RequireRange(0, 1e12, "revisions");
+        var some = new PartOptions();
         var options = new ClientOptions(RetryPolicy.Patient(null).Deadline);
-        const string does = "Restore a backup into an empty cluster; an interrupted restore resumes where it stopped.";
-        var command = new Command("restore", does) { file, dryRun, rename };
+        const string does = "Restore a backup into an empty cluster, or some keys into one in use.";
+        var command = new Command("restore", does)
+        {
+            file, dryRun, some.Key, some.Prefix, some.Replace, margin, rename,
+        };
         options.AddTo(command);
         command.Options.Add(NewApplication());
         command.SetAction(async (parsed, cancellation) =>
         {
             var saved = ApplicationIn(parsed);
             var named = NameInCluster(saved, parsed.GetValue(rename));
+            var part = some.Read(parsed, parsed.GetValue(dryRun));
+            if (part is not null && parsed.GetValue(margin) > 0)
+                throw CliException.Usage("--margin is for a whole restore: omit it, or --key and --prefix.");
             using var reader =
                 await BackupInput.OpenAsync(terminal, parsed.GetRequiredValue(file), "restore", cancellation);
             var contents = BackupContents.Verify(reader, saved, terminal.Time.GetUtcNow(), cancellation);
-            var chosen = new RestoreOptions(contents, saved, IsJson(parsed));
+            var chosen = new RestoreOptions(contents, saved, IsJson(parsed), parsed.GetValue(margin));
+            if (part is not null)
+            {
+                using var connection = options.Connect(parsed, terminal, RetryPolicy.Patient);
+                using var client = connection.Client.For(named);
+                return await new PartialRestore(terminal, client, connection.Servers, reader, chosen, part)
+                    .RunAsync(cancellation);
+            }
             if (!parsed.GetValue(dryRun)) return await WithAsync(RetryPolicy.Patient, r => r.RunAsync(cancellation));
             string outlook;
             try
@@ -124,5 +144,33 @@ internal static class BackupCommands
                 .RunAsync(cancellation);
         });
         return command;
+    }
+
+    /// <summary>The options that restore only some keys.</summary>
+    private sealed class PartOptions
+    {
+        public Option<string?> Key { get; } =
+            new("--key") { Description = "Restore only this key, if it is missing.", HelpName = "key" };
+
+        public Option<string?> Prefix { get; } =
+            new("--prefix") { Description = "Restore only the missing keys with this prefix.", HelpName = "prefix" };
+
+        public Option<bool> Replace { get; } =
+            new("--replace") { Description = "With --key or --prefix: also restore keys that have changed." };
+
+        /// <returns>Null for a whole restore.</returns>
+        public RestoredPart? Read(ParseResult parsed, bool isDryRun) =>
+            (parsed.GetValue(Key), parsed.GetValue(Prefix), parsed.GetValue(Replace)) switch
+            {
+                (null, null, false) => null,
+                (null, null, true) => throw CliException.Usage("--replace needs --key or --prefix."),
+                ({ } key, null, var replaces) => new(key, IsPrefix: false, replaces, isDryRun),
+                (null, "", _) => throw CliException.Usage("--prefix is empty. If you mean every key, write '*'."),
+                // Reminders and streams must follow the states, which only a whole restore ensures.
+                (null, "*", _) when ApplicationIn(parsed) is not null =>
+                    throw CliException.Usage("To restore a whole application, omit --prefix."),
+                (null, { } prefix, var replaces) => new(Store.Prefix.Of(prefix), IsPrefix: true, replaces, isDryRun),
+                _ => throw CliException.Usage("Use --key or --prefix, not both."),
+            };
     }
 }

@@ -15,7 +15,7 @@ namespace OrleansKv.Providers.States;
 internal sealed record StateHead(int Length, uint Checksum, Guid Generation, int Chunks, ReadOnlyMemory<byte> Inline)
 {
     /// <summary>No serializer's output gets this type, so a head is never mistaken for a state.</summary>
-    public const string MediaType = "application/vnd.orleanskv.state";
+    public const string MediaType = Applications.StateHeadType;
 
     /// <summary>The most bytes of any head's state, which bounds what a reader allocates.</summary>
     public const int LongestState = 256 * 1024 * 1024;

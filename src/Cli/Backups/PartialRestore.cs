@@ -1,0 +1,206 @@
+using OrleansKv.Backups;
+using OrleansKv.Cli.Bulk;
+using OrleansKv.Cli.Http;
+
+namespace OrleansKv.Cli.Backups;
+
+/// <summary>
+/// 'restore --prefix' and '--key': compares some keys of a backup with a cluster that is in use, and writes each on the
+/// condition that it is still as it was read. It keeps no progress, because a second run finds what is left to do.
+/// </summary>
+internal sealed class PartialRestore(
+    Terminal terminal, StoreClient client, ServerChoice servers, BackupReader reader, RestoreOptions options,
+    RestoredPart part)
+{
+    /// <summary>Keys that are read together; with the longest value, this bounds memory.</summary>
+    private const int Together = 64;
+
+    /// <summary>Bytes of values after which a request ends early.</summary>
+    private const int RequestBytes = 256 * 1024;
+
+    private readonly Dictionary<Fate, long> _counts = Enum.GetValues<Fate>().ToDictionary(fate => fate, _ => 0L);
+    private bool _hasFloor;
+
+    private enum Fate
+    {
+        Created,
+        Replaced,
+
+        /// <summary>The head of a sequence was moved up.</summary>
+        Advanced,
+        Missing,
+        Changed,
+
+        /// <summary>A head that a dry run would move up.</summary>
+        Behind,
+        Same,
+        Expired,
+
+        /// <summary>A client wrote the key after it was compared.</summary>
+        Conflict,
+        Refused,
+    }
+
+    public async Task<int> RunAsync(CancellationToken cancellation)
+    {
+        const string Again = "Run the same command again to continue.";
+        try
+        {
+            // Heads come first, so that no push takes the position of a saved entry.
+            if (options.Contents.HasSequences) await RestoreAsync(Selected(heads: true), cancellation);
+            await RestoreAsync(Selected(heads: false), cancellation);
+        }
+        catch (OperationCanceledException)
+        {
+            throw new CliException(ExitCode.Interrupted, $"Interrupted. {Again}");
+        }
+        catch (CliException e) when (e.Code is ExitCode.Unavailable or ExitCode.Unknown)
+        {
+            throw new CliException(e.Code, $"{e.Message} {Again}");
+        }
+        if (_counts.Values.Sum() == 0)
+            throw new CliException(
+                ExitCode.NotFound,
+                $"'{reader.Name}' has no key {(part.IsPrefix ? "that begins with " : "")}'{part.Text}'.");
+        Report();
+        return _counts[Fate.Refused] > 0 ? ExitCode.Usage
+            : !part.IsDryRun && _counts[Fate.Changed] + _counts[Fate.Conflict] > 0 ? ExitCode.ConditionFailed
+            : ExitCode.Ok;
+    }
+
+    private static string Word(Fate fate) => $"{fate}".ToLowerInvariant();
+
+    private IEnumerable<ImportLine> Selected(bool heads) =>
+        from entry in reader.Entries()
+        where Applications.NameOf(entry.Key) == options.Application && !entry.IsTransient
+        let key = Applications.Plain(entry.Key).Text
+        where part.Contains(key) || (heads && part.NeedsHead(key))
+        let expiry = DateTimeOffset.FromUnixTimeMilliseconds(entry.ExpiresAt)
+        select new ImportLine(0, 0, new(key, entry.Value, entry.ExpiresAt == 0 ? null : expiry)) into line
+        where line.IsHead == heads
+        select line;
+
+    private async Task RestoreAsync(IEnumerable<ImportLine> saved, CancellationToken cancellation)
+    {
+        foreach (var lines in saved.Where(IsWritable).Chunk(Together))
+        {
+            var found = await Task.WhenAll(lines.Select(line => CompareAsync(line, cancellation)));
+            var (writes, bytes) = (new List<ImportLine>(), 0);
+            foreach (var (line, (fate, unchanged)) in lines.Zip(found))
+            {
+                if (part.IsDryRun || fate is Fate.Same or Fate.Expired || (fate is Fate.Changed && !part.Replaces))
+                {
+                    if (fate != Fate.Same || part.Contains(line.Key)) Note(line.Key, fate);
+                    continue;
+                }
+                writes.Add(new(writes.Count, 0, line.Entry with { Condition = unchanged }));
+                if ((bytes += line.ValueBytes) < RequestBytes) continue;
+                await WriteAsync(writes, cancellation);
+                (writes, bytes) = ([], 0);
+            }
+            if (writes.Count > 0) await WriteAsync(writes, cancellation);
+        }
+    }
+
+    private bool IsWritable(ImportLine line)
+    {
+        var why = !Key.TryCreate(line.Key, out _, out var error) ? error.Message()
+            : line.Entry.Value.ContentType == Applications.StateHeadType
+                ? "A grain state over 1 MiB is restored only with its whole application."
+                : null;
+        if (why is not null) Note(line.Key, Fate.Refused, why);
+        return why is null;
+    }
+
+    private async Task<(Fate Fate, Condition Unchanged)> CompareAsync(ImportLine line, CancellationToken cancellation)
+    {
+        var (key, value, expiry) = line.Entry;
+        if (expiry <= terminal.Time.GetUtcNow()) return (Fate.Expired, default);
+        var reply = await client.SendAsync(servers, KeyRequests.Get(Key.From(key), raw: true), cancellation);
+        if (reply.Status == 404) return (Fate.Missing, Condition.Absent);
+        if (!reply.Succeeded) throw StoreClient.FailureOf(reply);
+        var unchanged = Condition.At(reply.Revision!.Value);
+        if (line.IsHead)
+            return (SequenceKeys.Advances(value, new(reply.Body, Value.Json)) ? Fate.Behind : Fate.Same, unchanged);
+        var isSame = reply.Body.Span.SequenceEqual(value.Bytes.Span) && reply.ContentType == value.ContentType
+            && reply.ExpiresAt == expiry;
+        return (isSame ? Fate.Same : Fate.Changed, unchanged);
+    }
+
+    /// <param name="lines">Numbered by their index.</param>
+    private async Task WriteAsync(List<ImportLine> lines, CancellationToken cancellation)
+    {
+        if (!_hasFloor) await RaiseFloorAsync(cancellation);
+        await new LinePuts(client, failed => Note(failed.Key!, Fate.Refused, failed.Reason), terminal.Time)
+            .PutAsync(lines, servers, (index, end) => Ended(lines[(int)index], end), cancellation);
+    }
+
+    /// <summary>Within one cluster, the revisions of a key never repeat.</summary>
+    private async Task RaiseFloorAsync(CancellationToken cancellation)
+    {
+        var (target, named) = (new RestoreTarget(terminal, client, servers), client.Access.Application);
+        var cluster = await target.IdentifyAsync(cancellation);
+        if ((cluster.Id != $"{reader.Header.ClusterId:N}" || options.Application != named)
+            && await target.RaiseFloorAsync(reader.Header.Totals.HighestRevision, named, cancellation) is { } why)
+            throw CliException.Usage($"Nothing was restored, because the revision floor cannot be raised: {why}.");
+        _hasFloor = true;
+    }
+
+    private void Ended(ImportLine line, LineEnd end)
+    {
+        if (end == LineEnd.Refused) return; // noted with its reason
+        Note(line.Key, end switch
+        {
+            LineEnd.Expired => Fate.Expired,
+            LineEnd.Kept => Fate.Conflict,
+            _ when line.Entry.Condition == Condition.Absent => Fate.Created,
+            _ => line.IsHead ? Fate.Advanced : Fate.Replaced,
+        });
+    }
+
+    private void Note(string key, Fate fate, string? why = null)
+    {
+        _counts[fate]++;
+        if (fate == Fate.Same) return;
+        if (options.Json)
+            Print.Json(terminal.Out, json =>
+            {
+                json.WriteString("key", key);
+                json.WriteString("state", Word(fate));
+                if (why is not null) json.WriteString("detail", why);
+            });
+        else
+            terminal.Out.WriteLine(Print.Visible($"{Word(fate),-8} {key}{(why is null ? "" : $": {why}")}"));
+    }
+
+    private void Report()
+    {
+        if (options.Json)
+        {
+            Print.Json(terminal.Out, json =>
+            {
+                foreach (var (fate, count) in _counts) json.WriteNumber(Word(fate), count);
+            });
+            return;
+        }
+        var counts = _counts.Where(count => count.Value > 0).Select(count => $"{count.Value:N0} {Word(count.Key)}");
+        terminal.Error.WriteLine($"{string.Join(", ", counts)}.{(part.IsDryRun ? " Nothing was written." : "")}");
+        if (_counts[Fate.Changed] > 0 && !part.Replaces)
+            terminal.Error.WriteLine("Keys that have changed since the backup are kept, unless you add --replace.");
+        if (_counts[Fate.Conflict] > 0)
+            terminal.Error.WriteLine("Keys that clients wrote during this restore were kept.");
+    }
+}
+
+/// <param name="Text">A key or a prefix.</param>
+/// <param name="Replaces">Changed keys are restored too, not only missing ones.</param>
+internal sealed record RestoredPart(string Text, bool IsPrefix, bool Replaces, bool IsDryRun)
+{
+    public bool Contains(string key) => IsPrefix ? key.StartsWith(Text, StringComparison.Ordinal) : key == Text;
+
+    /// <summary>Whether the key is the head of a sequence that may have entries in this part.</summary>
+    public bool NeedsHead(string key) => SequenceKeys.PrefixOfHead(key) is { } sequence && (IsPrefix
+        ? Contains(sequence)
+            || (Text.StartsWith(sequence, StringComparison.Ordinal) && Text[sequence.Length..].All(char.IsAsciiDigit))
+        : SequenceKeys.PrefixOfEntry(Text) == sequence);
+}

@@ -1,0 +1,117 @@
+using OrleansKv.Cli.Tests.Support;
+
+namespace OrleansKv.Cli.Tests;
+
+/// <summary>docs/backup.md, Some of the keys.</summary>
+public sealed class PartialRestores : IAsyncLifetime
+{
+    private StoreCluster _cluster = null!;
+
+    private string File => _cluster.PathOf("backup");
+
+    public async Task InitializeAsync()
+    {
+        _cluster = await StoreCluster.StartAsync();
+        await ScriptAsync("MSET u/a old u/b old u/c old u/aa old v old\nPUSH Q/ 1\nPUSH Q/ 2");
+        await _cluster.RunAsync("backup", File);
+        await ScriptAsync("DEL u/a\nDEL u/aa\nDEL v\nMSET u/b new u/d new");
+    }
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+
+    [Theory]
+    [InlineData("--key u/a", 0, "created  u/a\n", "u/a=old u/b=new")]
+    [InlineData("--prefix u/", 3, "changed  u/b\ncreated  u/a\ncreated  u/aa\n", "u/a=old u/aa=old u/b=new")]
+    [InlineData("--prefix u/b --replace", 0, "replaced u/b\n", "u/b=old")]
+    [InlineData("--prefix u/* --replace --dry-run", 0, "missing  u/a\nmissing  u/aa\nchanged  u/b\n", "u/b=new")]
+    [InlineData("--key u/d", 2, "", "u/b=new")]
+    [InlineData("--prefix ", 1, "", "u/b=new")]
+    [InlineData("--prefix u/ --key v", 1, "", "u/b=new")]
+    [InlineData("--prefix u/ --margin 5", 1, "", "u/b=new")]
+    [InlineData("--replace", 1, "", "u/b=new")]
+    public async Task Only_what_is_asked_for_comes_back(string options, int code, string printed, string keys)
+    {
+        Assert.Equal((code, printed), await RestoreAsync(options));
+        Assert.Equal($"{keys} u/c=old u/d=new", await KeysAsync());
+    }
+
+    [Fact]
+    public async Task What_a_client_writes_after_the_comparison_is_kept()
+    {
+        _cluster.Fault = async context =>
+        {
+            if (context.Request.Method == "GET") return false;
+            foreach (var key in new[] { "u/a", "u/b" }) await _cluster.SetAsync(key, Value.FromJson(1));
+            return false;
+        };
+        Assert.Equal((3, "conflict u/a\ncreated  u/aa\nconflict u/b\n"), await RestoreAsync("--prefix u/ --replace"));
+        Assert.StartsWith("u/a=1 u/aa=old u/b=1", await KeysAsync());
+    }
+
+    [Fact]
+    public async Task Bytes_types_and_expiry_come_back_exactly_so_a_second_run_has_nothing_to_do()
+    {
+        Value[] values =
+        [
+            new("{\n \"a\": 1.0}"u8.ToArray(), Value.Json), new(new byte[] { 0, 255 }, "image/png"),
+            new("<p>"u8.ToArray(), "text/html"), new(Array.Empty<byte>(), Value.PlainText),
+            new("[\"a\"]"u8.ToArray(), "application/vnd.orleanskv.list+json"),
+        ];
+        foreach (var (i, value) in values.Index()) await _cluster.SetAsync($"x/{i}", value, 4_000_000_000_123);
+        await _cluster.RunAsync("backup", File, "--force");
+        var before = (await _cluster.RunAsync("export")).Bytes;
+        await _cluster.RunAsync("clear", "--yes");
+        await RestoreAsync("--prefix *");
+        Assert.Equal(before, (await _cluster.RunAsync("export")).Bytes);
+        Assert.Equal((0, ""), await RestoreAsync("--prefix *"));
+    }
+
+    [Fact]
+    public async Task A_sequence_never_goes_back()
+    {
+        await ScriptAsync("PUSH Q/ 3");
+        await RestoreAsync("--prefix * --replace");
+        Assert.Contains(SequenceKeys.KeyAt("Q/", 4), await ScriptAsync("PUSH Q/ 4"));
+    }
+
+    [Theory]
+    [InlineData("--prefix", "Q/", 0), InlineData("--key", "Q/00000000000000000001", 0)]
+    [InlineData("--margin", "1000", 1000)]
+    public async Task In_another_cluster_revisions_and_sequences_continue(string option, string value, int margin)
+    {
+        await using var other = await StoreCluster.StartAsync();
+        await other.RunAsync("restore", File, option, value);
+        Assert.All(await other.ListAsync(), key => Assert.True(key.Entry.Revision > 2 + margin));
+        Assert.Contains(SequenceKeys.KeyAt("Q/", 3 + margin), $"{(await other.RunAsync("push", "Q/", "x")).Out}");
+    }
+
+    [Fact]
+    public async Task An_application_gets_its_own_keys_but_no_state_without_its_chunks()
+    {
+        await _cluster.RunAsync("set", "u/large", "x", "--type", Applications.StateHeadType, "--application", "shop");
+        await _cluster.RunAsync("set", "u/small", "x", "--application", "shop");
+        await _cluster.RunAsync("backup", File, "--force");
+        await _cluster.RunAsync("clear", "--yes", "--application", "shop");
+        var (code, printed) = await RestoreAsync("--prefix u/ --application shop");
+        Assert.Equal(1, code);
+        Assert.StartsWith("refused  u/large", printed);
+        Assert.Equal("u/small\n", $"{(await _cluster.RunAsync("keys", "--application", "shop")).Out}");
+    }
+
+    private async Task<string> ScriptAsync(string lines)
+    {
+        var terminal = _cluster.Terminal(lines);
+        Assert.Equal(0, await terminal.RunAsync());
+        return $"{terminal.Out}";
+    }
+
+    private async Task<(int, string)> RestoreAsync(string options)
+    {
+        var terminal = _cluster.Terminal();
+        return (await terminal.RunAsync(["restore", File, .. options.Split(' ')]), $"{terminal.Out}");
+    }
+
+    private async Task<string> KeysAsync() => string.Join(' ', (await _cluster.ListAsync())
+        .Where(key => key.Key.Text[0] >= 'u')
+        .Select(key => $"{key.Key.Text}={System.Text.Encoding.UTF8.GetString(key.Entry.Value.Bytes.Span)}"));
+}
