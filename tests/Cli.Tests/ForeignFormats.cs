@@ -81,6 +81,7 @@ public class ForeignFormats
         "a=1", "b=2", "c=3")]
     [InlineData("""[{"key":"a","value":"MQ=="}][{"key":"b","flags":0,"value":"Mg=="}]{"key":"c","value":"Mw=="}""",
         "a=\"MQ==\"", "b=2", "c=\"Mw==\"")]
+    [InlineData("""[{"key":"a","value":"MQ=="},{"key":"b","flags":"0","value":"Mg=="}]""", "a=1", "b=2")]
     [InlineData("set -a\nA=1\nB=2\n", "!1", "A=1", "B=2")]
     [InlineData("FIELDS=id,key,value\n", "FIELDS=id,key,value")]
     [InlineData(" \n")]

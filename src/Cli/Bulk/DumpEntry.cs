@@ -38,7 +38,10 @@ internal static class DumpEntry
                 return entry.TryGetProperty("value", out var value) && value.GetString() is { Length: > 0 }
                     ? DumpOrigin.EtcdWithValues
                     : DumpOrigin.Unknown;
-            return HasFlags(entry) ? DumpOrigin.Consul : MayBeOfConsul(entry) ? DumpOrigin.Unknown : DumpOrigin.Other;
+            if (HasFlags(entry)) return DumpOrigin.Consul;
+            return !MayBeOfConsul(entry) ? DumpOrigin.Other
+                : entry.TryGetProperty("flags", out _) ? DumpOrigin.Consul // as text or null
+                : DumpOrigin.Unknown;
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
