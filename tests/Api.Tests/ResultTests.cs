@@ -87,7 +87,7 @@ public sealed class ResultTests : ApiTest
         Assert.Equal(0, _store.LastChange!.Age);
         const string Batch = """{"operations":[{"op":"increment","key":"k","idempotencyKey":"x"}]}""";
         (await Node.SendAsync("POST", "/_/batch", Json(Batch), ("Idempotency-Age", "0"))).Is(200);
-        Assert.Equal(1, _store.LastChange!.Age);
+        Assert.True(_store.LastChange!.Age >= 1); // a batch adds the time since it arrived
         foreach (var wrong in new[] { "-1", "soon", "", "1e99" })
             (await PutAsync("/k", "1", id, ("Idempotency-Age", wrong))).IsProblem(400, "bad-request");
     }
