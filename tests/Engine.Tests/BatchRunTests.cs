@@ -1,0 +1,24 @@
+using Microsoft.Extensions.Time.Testing;
+
+namespace OrleansKv.Engine.Tests;
+
+public sealed class BatchRunTests
+{
+    /// <remarks>Otherwise the store would date a late item after its first attempt, and apply it again.</remarks>
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(2, 10)]
+    public async Task A_repeat_ages_while_it_waits_for_its_turn(int seconds, int expected)
+    {
+        var (time, store, gate) = (new FakeTimeProvider(), new ScriptedStore(), new TaskCompletionSource());
+        store.Resumed = gate.Task;
+        using var engine = TestEngine.Over(store, time);
+        var change = Change.Increment(default, 1) with { RepeatAge = TimeSpan.FromSeconds(seconds) };
+        var running = new BatchRun(engine, new(Grant.Everything("the test"), DoorRules.Default), _ => 0)
+            .RunAsync([new(Key.From("k"), change), new(Key.From("k"), change)], default);
+        time.Advance(TimeSpan.FromSeconds(8));
+        gate.SetResult();
+        await running;
+        Assert.Equal(TimeSpan.FromSeconds(expected), store.LastChange!.RepeatAge);
+    }
+}
