@@ -134,7 +134,7 @@ public sealed class Batch
     {
         if (Entry.Lock?.Attempt != release.Attempt) return (Unaltered, null);
         return release.Write is { } write && write.Base == Entry.Revision
-            ? (Unaltered, Next(write.Change, write.Value, write.ExpiresAt, write.LogRevision))
+            ? (Unaltered, Written(write))
             : (Unaltered, Entry with { Lock = null });
     }
 
@@ -183,18 +183,26 @@ public sealed class Batch
             ReturnedValue = update.Returned is not null,
             Value = update.Returned,
         };
-        return (applied.Result!, Next(applied, update.Value, update.Expiry.Milliseconds, change.NotedBy()));
+        return (applied.Result!, Next(Entry, applied, update.Value, update.Expiry.Milliseconds, change.NotedBy()));
+    }
+
+    /// <summary>The entry after the changes of a committed write, without a lock.</summary>
+    private Entry Written(LockedWrite write)
+    {
+        var entry = Entry;
+        foreach (var earlier in write.Before) entry = Next(entry, earlier, null, 0, 0);
+        return Next(entry, write.Change, write.Value, write.ExpiresAt, write.LogRevision);
     }
 
     /// <summary>The entry after a change, without a lock.</summary>
-    private Entry Next(AppliedChange applied, Value? value, long expiresAt, long logRevision)
+    private Entry Next(Entry before, AppliedChange applied, Value? value, long expiresAt, long logRevision)
     {
-        var (kept, horizon) = Remember(Entry, applied);
+        var (kept, horizon) = Remember(before, applied);
         kept = kept.Within(EntryBytes - (value?.Bytes.Length ?? 0));
         return new(Entry.Epoch, applied.Revision, value, expiresAt, horizon.Revision, kept)
         {
             SinceTime = horizon.Time.Milliseconds,
-            LogRevision = Math.Max(Entry.LogRevision, logRevision),
+            LogRevision = Math.Max(before.LogRevision, logRevision),
         };
     }
 

@@ -48,7 +48,7 @@ public sealed record Entry(
     public bool IsBlank => IsTombstone && Applied.Count == 0;
 
     /// <summary>For promises and floors: a locked entry may stand for a committed write (rule R99).</summary>
-    public long HighestRevision => Lock is null ? Revision : Revision + 1;
+    public long HighestRevision => Lock is null ? Revision : Revision + Lock.Span;
 
     /// <summary>The revision as clients see it: null if the key has no value.</summary>
     public long? RevisionOfValue => IsTombstone ? null : Revision;
@@ -78,6 +78,7 @@ public sealed record Entry(
 
     /// <summary>The lowest feature level whose programs can read it.</summary>
     public int Level => LogRevision != 0 ? FeatureLevel.RepeatLog
+        : Lock is { Span: > 1 } ? FeatureLevel.Groups
         : Lock is not null ? FeatureLevel.Transactions
         : SinceTime != 0 || Applied.LatestTime != 0 ? FeatureLevel.Times
         : FeatureLevel.First;

@@ -56,6 +56,9 @@ public static class FeatureLevel
     /// <summary>A value that a transaction returns is kept by its own key alone (rule R102).</summary>
     public const int SplitReceipts = 4;
 
+    /// <summary>One lock may stand for the changes of several transactions (rules R112 to R114).</summary>
+    public const int Groups = 4;
+
     /// <summary>The highest level that this program knows.</summary>
     public const int Latest = 4;
 

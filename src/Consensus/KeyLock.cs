@@ -8,6 +8,9 @@ namespace OrleansKv.Consensus;
 /// </param>
 public sealed record KeyLock(SlotAttempt Attempt, long ArrivedAt)
 {
+    /// <summary>The most revisions that its release may add: 1 to <see cref="Limits.BatchChanges"/> (R113).</summary>
+    public int Span { get; init; } = 1;
+
     /// <summary>A total order, so that of two transactions that wait for each other one gives way.</summary>
     public (long, byte, int, long) Rank => (ArrivedAt, Attempt.Node.Number, Attempt.Slot, Attempt.Revision);
 

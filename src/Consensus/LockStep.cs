@@ -30,6 +30,9 @@ public sealed record LockedWrite(Value? Value, long ExpiresAt, AppliedChange Cha
     /// <summary>For <see cref="Entry.LogRevision"/>; 0: the transaction was no repeat.</summary>
     public long LogRevision { get; init; }
 
+    /// <summary>The changes of earlier members of its group, at the revisions before its own (rule R113).</summary>
+    public AppliedChanges Before { get; init; } = [];
+
     /// <summary>The revision at which the key was locked.</summary>
-    public long Base => Change.Revision - 1;
+    public long Base => Change.Revision - Before.Count - 1;
 }

@@ -352,7 +352,7 @@ public sealed class Proposer(
         var size = Math.Min(_queue.Count, Limits.BatchChanges);
         var next = new Batch(start, remembered, size) { Counter = _ballot.Counter, DroppedIds = DroppedIds, Key = key };
         if (_steps > 0) AddReleases(next);
-        var changes = next.Entry.Revision == start.Revision ? 0 : 1;
+        var changes = next.Entry.Revision - start.Revision;
         foreach (var proposal in _queue)
         {
             if (proposal.Step is not null) continue;

@@ -7,6 +7,10 @@ public static class LockCodec
 {
     private const byte HasValue = 1;
     private const byte HasLogRevision = 2;
+    private const byte HasBefore = 4;
+
+    /// <summary>In the byte of the slot, in a lock.</summary>
+    private const byte HasSpan = 0x80;
 
     private enum Kind : byte
     {
@@ -30,11 +34,24 @@ public static class LockCodec
 
     public static void Write(ByteWriter to, KeyLock held)
     {
-        Write(to, held.Attempt);
+        to.Node(held.Attempt.Node);
+        to.Byte((byte)(held.Attempt.Slot | (held.Span > 1 ? HasSpan : 0)));
+        to.Number(held.Attempt.Revision);
         to.Number(held.ArrivedAt);
+        if (held.Span > 1) to.Byte((byte)held.Span);
     }
 
-    public static KeyLock ReadLock(ref ByteReader from) => new(ReadAttempt(ref from), from.Number());
+    public static KeyLock ReadLock(ref ByteReader from)
+    {
+        var (node, slot) = (from.Node(), from.Byte());
+        var held = new KeyLock(new(node, slot & ~HasSpan, from.Number()), from.Number())
+        {
+            Span = (slot & HasSpan) != 0 ? from.Byte() : 1,
+        };
+        return held is { Attempt.Slot: < SlotAttempt.Slots, Span: >= 1 and <= Limits.BatchChanges }
+            ? held
+            : throw new CodecException("A lock names no slot, or too many changes.");
+    }
 
     /// <param name="step">Null: a read.</param>
     public static void WriteStep(ByteWriter to, LockStep? step)
@@ -78,8 +95,10 @@ public static class LockCodec
 
     private static void Write(ByteWriter to, LockedWrite write)
     {
-        to.Byte((byte)((write.Value is null ? 0 : HasValue) | (write.LogRevision == 0 ? 0 : HasLogRevision)));
+        to.Byte((byte)((write.Value is null ? 0 : HasValue) | (write.LogRevision == 0 ? 0 : HasLogRevision)
+            | (write.Before.Count == 0 ? 0 : HasBefore)));
         if (write.LogRevision != 0) to.Number(write.LogRevision);
+        if (write.Before.Count > 0) write.Before.Write(to);
         if (write.Value is { } value) to.Value(value);
         to.Number(write.ExpiresAt);
         AppliedChanges.WriteOne(to, write.Change);
@@ -88,12 +107,14 @@ public static class LockCodec
     private static LockedWrite ReadWrite(ref ByteReader from)
     {
         var flags = from.Byte();
-        if (flags >= 2 * HasLogRevision) throw new CodecException("The write of a transaction has unknown flags.");
+        if (flags >= 2 * HasBefore) throw new CodecException("The write of a transaction has unknown flags.");
         var logRevision = (flags & HasLogRevision) != 0 ? from.Number() : 0;
+        var before = (flags & HasBefore) != 0 ? AppliedChanges.Read(ref from) : [];
         var value = (flags & HasValue) != 0 ? from.Value() : null;
         return new(value, from.Number(), AppliedChanges.ReadOne(ref from, withValue: true))
         {
             LogRevision = logRevision,
+            Before = before,
         };
     }
 }

@@ -9,22 +9,19 @@ namespace OrleansKv.Replication.Operations;
 /// </summary>
 internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOwners owners, QuorumOperations quorum)
 {
-    /// <summary>
-    /// Transactions of this node that ask for the same key at a time: one holds it, and the next one waits at its
-    /// proposer to share the accept of the release. More would only take slots, and abort each other.
-    /// </summary>
-    private const int PerKey = 2;
-
     private static readonly WriteResult Starved =
         new WriteResult.NotApplied("Other transactions on these keys kept coming first.");
 
-    private readonly Turns<Key> _turns = new(PerKey, cluster.Time);
     private readonly InstantRead _instant = new(cluster, replica, owners, quorum.Operations);
+    private TransactionQueue? _queue;
 
     public SlotPool Slots { get; } = new(cluster, owners, quorum.Proposers);
 
     /// <summary>The transactions that have their turn or wait for it.</summary>
-    public int Queued => _turns.Count;
+    public int Queued => Queue.Count;
+
+    private TransactionQueue Queue =>
+        _queue ?? Interlocked.CompareExchange(ref _queue, new(cluster, AttemptAsync, OutOfTime), null) ?? _queue;
 
     /// <param name="deadline">On <see cref="ClusterContext.Now"/>. One more round may be spent on the outcome.</param>
     public async Task<WriteResult> RunAsync(TransactionPlan plan, long deadline)
@@ -62,21 +59,32 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
     }
 
     /// <returns>Null if it has turned out to be outdated: then it should not keep the keys from others.</returns>
-    private async Task<WriteResult?> LockAsync(TransactionPlan plan, Change stamp, long deadline)
-    {
-        if (IsOutdated(plan)) return null;
-        using var turn = _turns.Enter(plan.Keys, plan.GivesWay ? 0 : deadline - cluster.Now);
-        for (var hasWaited = !turn.Task.IsCompleted; await turn.Task && cluster.Now < deadline; hasWaited = true)
+    private Task<WriteResult?> LockAsync(TransactionPlan plan, Change stamp, long deadline) => IsOutdated(plan)
+        ? Task.FromResult<WriteResult?>(null)
+        : Queue.RunAsync(new(plan, stamp, deadline)
         {
-            if (hasWaited && IsOutdated(plan)) return null;
-            if (await quorum.Operations.WaitForClocksAsync(deadline) is null) break;
-            if (await Slots.TakeAsync(deadline) is not { } slot) break;
-            var attempt = new LockingAttempt(cluster, owners, Slots, slot, plan, stamp);
-            if (await attempt.RunAsync(deadline) is { } result) return result;
-            if (plan.GivesWay) break;
+            IsAlone = plan.MoreKeys is not null || plan.Requests.Count > 0 || cluster.Level() < FeatureLevel.Groups,
+        });
+
+    private async Task AttemptAsync(TransactionGroup group)
+    {
+        var members = group.Members;
+        if (members.TrueForAll(member => IsOutdated(member.Plan)))
+        {
+            members.ForEach(member => member.SetResult(null));
+            return;
         }
-        return cluster.NoVote ?? (cluster.ReachesMajority ? Starved : cluster.NoMajority);
+        // One member that is almost out of time must not fail the others, nor wait for as long as they may.
+        var deadline = Math.Clamp(
+            cluster.Now + cluster.Timing.Round, members.Min(one => one.Deadline), members.Max(one => one.Deadline));
+        if (await quorum.Operations.WaitForClocksAsync(deadline) is not null && cluster.Now < deadline
+            && await Slots.TakeAsync(deadline) is { } slot)
+            await new LockingAttempt(cluster, owners, Slots, slot, group).RunAsync(deadline);
+        else if (cluster.Now < deadline)
+            members.ForEach(member => member.SetResult(OutOfTime()));
     }
+
+    private WriteResult OutOfTime() => cluster.NoVote ?? (cluster.ReachesMajority ? Starved : cluster.NoMajority);
 
     private bool IsOutdated(TransactionPlan plan) => plan.IsOutdated?.Invoke(index =>
         replica.TryReadRow(plan.Keys[index], out var row) ? row?.Entry?.Revision ?? 0 : 0) is true;

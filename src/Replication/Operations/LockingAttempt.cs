@@ -1,84 +1,95 @@
 using OrleansKv.Consensus;
-using OrleansKv.Consensus.Codec;
 using OrleansKv.Consensus.Slots;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <summary>One attempt at a transaction: lock, decide, commit, release (rules R89 to R94).</summary>
-/// <param name="stamp">Has the id and the times of the transaction.</param>
+/// <summary>One attempt at a group of transactions: lock, decide, commit, release (rules R89 to R94).</summary>
 internal sealed class LockingAttempt(
-    ClusterContext cluster, KeyOwners owners, SlotPool slots, SlotLease slot, TransactionPlan plan, Change stamp)
+    ClusterContext cluster, KeyOwners owners, SlotPool slots, SlotLease slot, TransactionGroup group)
 {
     private static readonly Dictionary<Key, LockedWrite> NoWrites = [];
 
     private static readonly WriteResult Undecided =
         new WriteResult.Unknown("The commit was sent, and no majority of the replicas answered in time.");
 
-    private Entry[] _entries = new Entry[plan.Keys.Count];
-    private Task<Proposed>[] _locks = new Task<Proposed>[plan.Keys.Count];
+    private Entry[] _entries = new Entry[group.Keys.Count];
+    private Task<Proposed>[] _locks = new Task<Proposed>[group.Keys.Count];
 
     /// <summary>Completes when it holds all locks, with null, or with why it gives up.</summary>
     private volatile TaskCompletionSource<Setback?> _locked = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private int _missing = plan.Keys.Count;
+    private int _missing = group.Keys.Count;
     private long _bytes;
     private AttemptEnd _end = AttemptEnd.Aborted;
 
-    /// <returns>Null if it was aborted, and another attempt may succeed.</returns>
-    public async Task<WriteResult?> RunAsync(long deadline)
+    private TransactionPlan First => group.Members[0].Plan;
+
+    /// <summary>The members that have no result afterward were not applied, and another attempt may succeed.</summary>
+    public async Task RunAsync(long deadline)
     {
         cluster.Transactions.Begin(slot.Attempt, () => _locked.TrySetResult(new(null, AttemptEnd.Conflict)));
-        var take = new LockStep.Take(new(slot.Attempt, stamp.LastSentBy.Milliseconds));
-        for (var i = 0; i < _locks.Length; i++) _locks[i] = LockAsync(i, take, deadline);
-        var isDecided = false;
+        for (var i = 0; i < _locks.Length; i++) _locks[i] = LockAsync(i, deadline);
+        var (decided, result) = (new List<GroupMember>(), (WriteResult?)null);
         try
         {
-            var setback = await _locked.Task;
-            if (setback is null && plan.MoreKeys is not null) setback = await LockMoreAsync(take, deadline);
+            var (setback, extended) = (await _locked.Task, (TransactionPlan?)null);
+            if (setback is null && First.MoreKeys is not null)
+                setback = await LockMoreAsync(extended = TransactionRules.Extended(First, _entries), deadline);
             if (setback is not null)
             {
-                _end = setback.End;
-                return setback.Result;
+                Fail(setback);
+                return;
             }
-            if (_entries.Any(entry => entry.Epoch != _entries[0].Epoch)) return null; // rule R90
-            var states = TransactionRules.States(_entries);
-            (var earlier, stamp) = await EarlierAttempts.FindAsync(cluster, plan, stamp, _entries, states, deadline);
-            if (earlier is not null) return earlier;
-            // The clocks are measured again after a pause: another attempt waits for that.
-            if (cluster.Clock is not { IsKnown: true, Latest: var now }) return null;
-            var decision = await plan.Decide(states, new(now));
-            var writes = TransactionRules.Writes(plan, stamp, _entries, decision);
-            if (LockCodec.WriteRecord(writes) is not { } record) return TransactionRules.TooMuchWritten;
-            isDecided = true;
-            return await CommitAsync(writes, record, deadline);
+            if (_entries.Any(entry => entry.Epoch != _entries[0].Epoch)) return; // rule R90
+            var decision = new GroupDecision(cluster, group, _entries);
+            await decision.RunAsync(extended);
+            if ((decided = decision.Decided).Count > 0)
+                result = await CommitAsync(decision.Writes, decision.Record, deadline);
         }
         finally
         {
             cluster.Transactions.End(slot.Attempt, _end);
-            if (!isDecided) _ = AbortAsync();
+            if (decided.Count == 0) _ = AbortAsync();
         }
+        // One that only reads has no outcome to be in doubt about: it reads again.
+        foreach (var member in decided)
+            if (result is WriteResult.Committed || (result is not null && member.Plan.MayWrite.Count > 0))
+                member.SetResult(result);
+    }
+
+    /// <summary>In a group, the cause may be the key or the deadline of another member (rule R114).</summary>
+    private void Fail(Setback setback)
+    {
+        _end = setback.End;
+        if (setback.Result is not { } failure) return;
+        var concernsAll = group.Members.Count == 1 || failure is WriteResult.InsufficientStorage
+            || cluster.NoVote is not null || cluster.LacksMajority;
+        foreach (var member in group.Members)
+            if (concernsAll) member.TrySetResult(failure);
+            else member.IsAlone |= failure is WriteResult.TooLong;
     }
 
     /// <summary>The first locks are kept, so all are still held together when it decides.</summary>
-    private Task<Setback?> LockMoreAsync(LockStep.Take take, long deadline)
+    private Task<Setback?> LockMoreAsync(TransactionPlan extended, long deadline)
     {
-        var held = plan.Keys.Count;
-        plan = TransactionRules.Extended(plan, _entries);
-        if (plan.Keys.Count == held) return _locked.Task;
-        Array.Resize(ref _entries, plan.Keys.Count);
-        Array.Resize(ref _locks, plan.Keys.Count);
-        (_missing, _locked) = (plan.Keys.Count - held, new(TaskCreationOptions.RunContinuationsAsynchronously));
-        for (var i = held; i < _locks.Length; i++) _locks[i] = LockAsync(i, take, deadline);
+        var held = group.Keys.Count;
+        group.Extend(extended);
+        if (group.Keys.Count == held) return _locked.Task;
+        Array.Resize(ref _entries, group.Keys.Count);
+        Array.Resize(ref _locks, group.Keys.Count);
+        (_missing, _locked) = (group.Keys.Count - held, new(TaskCreationOptions.RunContinuationsAsynchronously));
+        for (var i = held; i < _locks.Length; i++) _locks[i] = LockAsync(i, deadline);
         return _locked.Task;
     }
 
-    private async Task<Proposed> LockAsync(int index, LockStep.Take take, long deadline)
+    private async Task<Proposed> LockAsync(int index, long deadline)
     {
-        var proposed = await owners.StepAsync(plan.Keys[index], take, deadline, () => !_locked.Task.IsCompleted);
+        var take = new LockStep.Take(group.LockOf(index, slot.Attempt));
+        var proposed = await owners.StepAsync(group.Keys[index], take, deadline, () => !_locked.Task.IsCompleted);
         if (proposed is not { Result: WriteResult.Committed, Entry: { } entry } || entry.Lock != take.Lock)
             _locked.TrySetResult(new(FailureOf(proposed.Result), AttemptEnd.Aborted));
-        else if (Interlocked.Add(ref _bytes, entry.Value?.Bytes.Length ?? 0) > plan.MaxReadBytes)
-            _locked.TrySetResult(new(TransactionRules.TooMuchRead(plan), AttemptEnd.Aborted));
+        else if (Interlocked.Add(ref _bytes, entry.Value?.Bytes.Length ?? 0) > First.MaxReadBytes)
+            _locked.TrySetResult(new(TransactionRules.TooMuchRead(First), AttemptEnd.Aborted));
         else
         {
             _entries[index] = entry;
@@ -124,7 +135,7 @@ internal sealed class LockingAttempt(
         slots.GiveBack(slot, (await ReleaseAllAsync(writes)).All(isReleased => isReleased) ? revision : 0);
 
     private Task<bool[]> ReleaseAllAsync(Dictionary<Key, LockedWrite> writes) =>
-        Task.WhenAll(plan.Keys.Select((key, i) => ReleaseAsync(key, _locks[i], writes.GetValueOrDefault(key))));
+        Task.WhenAll(group.Keys.Select((key, i) => ReleaseAsync(key, _locks[i], writes.GetValueOrDefault(key))));
 
     /// <summary>A release withdraws a lock that waits. One that it has overtaken is released once more.</summary>
     private async Task<bool> ReleaseAsync(Key key, Task<Proposed> locking, LockedWrite? write)

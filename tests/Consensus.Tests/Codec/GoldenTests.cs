@@ -1,4 +1,6 @@
 using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Consensus.Tests.Codec;
 
@@ -33,6 +35,23 @@ public sealed class GoldenTests
         + "03" + "01010204" + "02FFFFFFFFFFFFFFFFFF010305EFBEADDE" + "040104058101";
 
     private const string DeadHex = "010500050000";
+
+    [Fact]
+    public void The_steps_of_a_group_have_its_span_and_all_its_changes()
+    {
+        var attempt = new SlotAttempt(NodeId.Parse("B"), 3, 9);
+        var write = new LockedWrite(null, 0, new(new(1, 3), 5, false, 0)) { Before = [new(new(1, 2), 4, true, 0)] };
+        Check(new LockStep.Take(new(attempt, 7) { Span = 2 }), "01" + "028309" + "07" + "02");
+        Check(new LockStep.Release(attempt, write), "02" + "020309" + "01" + "04" + "0101010204" + "00" + "00010305");
+
+        static void Check(LockStep step, string hex)
+        {
+            var to = new ByteWriter();
+            LockCodec.WriteStep(to, step);
+            var from = new ByteReader(to.Written);
+            Assert.Equal((hex, step), (Convert.ToHexString(to.Written), LockCodec.ReadStep(ref from)));
+        }
+    }
 
     public static TheoryData<Request, string> Requests() => new()
     {

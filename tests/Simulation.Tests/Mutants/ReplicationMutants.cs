@@ -19,6 +19,7 @@ internal static class ReplicationMutants
         .. TransactionMutants.ByScenarios,
         .. ChangeMutants.All,
         .. RetryMutants.All,
+        .. GroupMutants.All,
     ];
 
     private static IEnumerable<Mutant> Written =>

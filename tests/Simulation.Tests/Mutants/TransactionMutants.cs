@@ -32,7 +32,7 @@ internal static class TransactionMutants
     [
         Wrong("keys that are only compared are not locked", "ComparedKeysAreLocked",
             new(typeof(LockingAttempt), "LockAsync", "index], take,",
-                "index], plan.MayWrite.Contains(index) ? take : null,"),
+                "index], First.MayWrite.Contains(index) ? take : null,"),
             new(typeof(LockingAttempt), "LockAsync", "|| entry.Lock != take.Lock", "")),
         Wrong("a lock takes a revision", "ALockKeepsTheRevision",
             new Edit(typeof(Batch), "Take", "Entry.IsUnwritten ? 1 : 0", "1")),
@@ -103,7 +103,7 @@ internal static class TransactionMutants
         Wrong("a locked value is counted unread", "ALockedTombstoneIsAValue",
             new Edit(typeof(StoreExtensions), "HasValueIn", ", Lock: null", "")),
         Wrong("a locked row counts with its own revision", "ALockedRowCountsOneRevisionMore",
-            new Edit(typeof(Entry), "HighestRevision", "Revision + 1", "Revision")),
+            new Edit(typeof(Entry), "HighestRevision", "Revision + Lock.Span", "Revision")),
         Wrong("locks are left to the next client", "ALockDoesNotStay",
             new Edit(typeof(ChangedKey), "Of", "{ Lock: not null } ? 1", "{ Lock: not null } ? 0")),
         Wrong("keys are read once", "KeysAreReadTwice",

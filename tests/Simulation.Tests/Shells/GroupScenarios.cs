@@ -1,0 +1,135 @@
+using System.Globalization;
+using OrleansKv.Replication.Operations;
+using static OrleansKv.Simulation.Shells.TransactionScript;
+
+namespace OrleansKv.Simulation.Shells;
+
+/// <summary>Transactions that wait for each other commit together (rules R112 to R114).</summary>
+internal static class GroupScenarios
+{
+    public static readonly Dictionary<string, Action<TransactionScript>> All = new Action<TransactionScript>[]
+    {
+        EachMemberHasItsOwnRevisionAndReceipt, AGroupHasNoIdTwice, AClearReusesNoRevisionOfAGroup, AMemberFailsAlone,
+        ASlowMemberRunsAlone, AReaderWaitsForTheCommit, AnOverdueWriteIsNotSeen, ApplicationsHaveTheirOwnGroups,
+    }.ToDictionary(scenario => scenario.Method.Name);
+
+    /// <returns>Null if the scenario ends as it must.</returns>
+    public static string? CheckTheme(int seed, string name) =>
+        Play(TransactionScript.Plan with { Seed = seed, TransactionClients = 1 }, All[name]);
+
+    private static TransactionPlan On(this TransactionScript s, Func<KeyState, Task<KeyUpdate?>> decide) =>
+        new([s.X], new HashSet<int> { 0 }, async (states, _) => await decide(states[0]) is { } update
+            ? new([update], BitConverter.GetBytes(states[0].Revision + 1))
+            : TransactionDecision.None)
+        {
+            Identity = new(s.World.NewId(), null, default) { Fingerprint = 7 },
+        };
+
+    private static TransactionPlan Writes(this TransactionScript s, Func<KeyState, KeyUpdate?> decide) =>
+        s.On(state => Task.FromResult(decide(state)));
+
+    private static TransactionPlan Increment(this TransactionScript s) => s.Writes(state => new(0, Attempt.ValueOf(
+        int.Parse(TransactionHistory.TextOf(state.Value) ?? "0", CultureInfo.InvariantCulture) + 1)));
+
+    /// <summary>They arrive at A while another transaction holds X.</summary>
+    /// <returns>Their results; null for an exception.</returns>
+    private static WriteResult?[] Together(this TransactionScript s, params TransactionPlan[] plans)
+    {
+        s.Do(s.A, host => host.Cluster.RepeatLog.ReadAsync(host.Cluster.Deadline));
+        var ends = plans.Prepend(s.Writes(_ => null)).Select(plan => s.Begin(s.A, async host =>
+        {
+            try
+            {
+                return await host.Store.TransactAsync(plan, UnixTime.None, default);
+            }
+            catch (FormatException)
+            {
+                return null;
+            }
+        })).ToList();
+        return [.. ends.Skip(1).Select(end => end())];
+    }
+
+    private static void EachMemberHasItsOwnRevisionAndReceipt(TransactionScript s)
+    {
+        var (before, plans) = (s.Put(s.X, 0), Enumerable.Range(0, 40).Select(_ => s.Increment()).ToArray());
+        foreach (var result in s.Together(plans)) Expect(TransactionRules.Done, result, "a member");
+        Expect("40", s.Get(s.X), "the sum");
+        var repeats = s.Together([.. plans.Select(plan => plan with { Identity = plan.Identity with { Age = 900 } })]);
+        foreach (var (i, repeat) in repeats.Index())
+            Expect(new(BitConverter.GetBytes(before + i + 1), Value.Binary), (repeat as WriteResult.Committed)?.Value,
+                $"the receipt of member {i}");
+        Expect(4, s.World.Witness.Accepted(s.X).DistinctBy(entry => entry.Revision).Count(), "a put and three groups");
+    }
+
+    private static void AGroupHasNoIdTwice(TransactionScript s)
+    {
+        var plan = s.Increment();
+        s.Together(plan, plan);
+        Expect("1", s.Get(s.X), "the sum");
+    }
+
+    /// <summary>The store is cleared while the group holds its lock, so its writes are never released.</summary>
+    private static void AClearReusesNoRevisionOfAGroup(TransactionScript s)
+    {
+        var before = s.Put(s.X, 0);
+        var clears = s.On(async _ =>
+        {
+            await s.A.Host!.Store.ClearAsync(0, default);
+            return null;
+        });
+        Expect(TransactionRules.Done, s.Together([.. "12345".Select(_ => s.Increment()), clears])[4], "the fifth");
+        Expect(true, s.Put(s.X, 9) > before + 5, "the next revision is above the acknowledged ones");
+    }
+
+    /// <summary>One throws, one is too large, and two fit a record only one at a time.</summary>
+    private static void AMemberFailsAlone(TransactionScript s)
+    {
+        var results = s.Together(
+            Sized(1), s.Writes(_ => throw new FormatException()), Sized(Limits.ValueBytes), Sized(600_000),
+            Sized(600_000) with { Keys = [s.Y, s.X] }, Sized(1));
+        var kinds = string.Join(' ', results.Select(result => result?.GetType().Name ?? "-"));
+        Expect("Committed - TooLong Committed Committed Committed", kinds, "the results");
+
+        TransactionPlan Sized(int bytes) => s.Writes(_ => new(0, new(new byte[bytes], Value.Binary)));
+    }
+
+    /// <summary>It holds the locks for so long that every attempt with it is aborted.</summary>
+    private static void ASlowMemberRunsAlone(TransactionScript s)
+    {
+        var slow = s.On(async _ =>
+        {
+            await s.A.Host!.Store.ChangeAsync(s.X, Change.Increment(s.World.NewId(), 0), default);
+            return null;
+        });
+        Expect(TransactionRules.Done, s.Together(s.Increment(), slow)[0], "the member before it");
+    }
+
+    /// <summary>The first attempt is aborted, so the write that the reader saw in it never happened.</summary>
+    private static void AReaderWaitsForTheCommit(TransactionScript s)
+    {
+        var (seen, attempts) = ((string?)null, 0);
+        var reader = s.Writes(state => (seen = TransactionHistory.TextOf(state.Value)) is "" ? new(0, null) : null);
+        var aborts = s.On(async _ =>
+        {
+            if (attempts++ == 0) await s.A.Host!.Store.ChangeAsync(s.X, Change.Increment(s.World.NewId(), 10), default);
+            return null;
+        });
+        s.Together(s.Increment(), reader, aborts);
+        Expect("11", seen, "what the reader saw");
+    }
+
+    private static void AnOverdueWriteIsNotSeen(TransactionScript s)
+    {
+        s.Together(s.Writes(_ => new(0, Attempt.ValueOf(7), new(1))), s.Increment());
+        Expect("1", s.Get(s.X), "the sum");
+    }
+
+    private static void ApplicationsHaveTheirOwnGroups(TransactionScript s)
+    {
+        var (plain, other) = (s.Increment(), s.Increment() with { Keys = [Applications.Stored("shop", s.X)] });
+        var group = new TransactionGroup(new(plain, plain.Identity, 0));
+        Expect(false, group.TryAdd(new(other, other.Identity, 0)), "a key of an application joins");
+        Expect(true, group.TryAdd(new(other with { Keys = [s.Y] }, other.Identity, 0)), "an ordinary key joins");
+    }
+}
