@@ -6,12 +6,14 @@ namespace OrleansKv.Load;
 /// Transactions in place of single keys: a put compares two keys and writes both, and a get reads 16 at one instant.
 /// </summary>
 /// <param name="count">The keys that exist. The comparison is that they do, so it costs what any other does.</param>
-internal sealed class TransactionKeys(long count)
+/// <param name="sharesKey">Every put writes key 0, as it would a total or an index.</param>
+internal sealed class TransactionKeys(long count, bool sharesKey)
 {
     private const int Read = 16;
 
-    /// <summary>The key of the generator, and any other.</summary>
-    public long[] Written(long key) => [key, (key + Random.Shared.NextInt64(1, count)) % count];
+    /// <summary>The key of the generator, and another.</summary>
+    public long[] Written(long key) =>
+        sharesKey ? [Math.Max(key, 1), 0] : [key, (key + Random.Shared.NextInt64(1, count)) % count];
 
     /// <summary>The key of the generator, and others from all over the range.</summary>
     public IEnumerable<long> Reads(long key) =>

@@ -26,10 +26,11 @@ public abstract class Protocol
         new Tcp(() => new RedisPipeline(depth, keys, waitsForReplica, first, read));
 
     /// <inheritdoc cref="TransactionKeys"/>
-    public static Protocol Transactions(long keys) => new Tcp(() => new HttpTransactions(new(keys)));
+    public static Protocol Transactions(long keys, bool sharesKey = false) =>
+        new Tcp(() => new HttpTransactions(new(keys, sharesKey)));
 
     /// <inheritdoc cref="TransactionKeys"/>
-    public static Protocol EtcdTransactions(long keys) => new EtcdGrpc(new(keys));
+    public static Protocol EtcdTransactions(long keys, bool sharesKey = false) => new EtcdGrpc(new(keys, sharesKey));
 
     /// <summary>The key-value buckets of NATS JetStream.</summary>
     public static Protocol Nats { get; } = new Tcp(() => new NatsConnection());

@@ -116,8 +116,9 @@ public sealed class Batch
 
     /// <summary>The tombstone keeps its ids, so retries are still recognized (rule R116).</summary>
     private (WriteResult Result, Entry? After) Lift(long floor) =>
-        !Entry.IsTombstone || Entry.Revision >= floor ? (Unaltered, null)
+        Entry.Revision >= floor ? (Unaltered, null)
         : Entry.Lock is not null ? (Waits, null)
+        : !Entry.IsTombstone ? (Unaltered, null)
         : (Unaltered, Entry with { Revision = floor });
 
     /// <summary>A key without an entry takes the next revision, as it does for the identity (rule R89).</summary>

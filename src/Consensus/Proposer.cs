@@ -352,14 +352,17 @@ public sealed class Proposer(
         var size = Math.Min(_queue.Count, Limits.BatchChanges);
         var next = new Batch(start, remembered, size) { Counter = _ballot.Counter, DroppedIds = DroppedIds, Key = key };
         if (_steps > 0) AddReleases(next);
-        var changes = next.Entry.Revision - start.Revision;
+        var released = next.Entry.Revision - start.Revision;
+        var changes = released;
         foreach (var proposal in _queue)
         {
             if (proposal.Step is not null) continue;
             if (proposal.Change is not null && ++changes > Math.Min(remembered, Limits.BatchChanges)) break;
             if (!next.Add(proposal)) changes--;
         }
-        if (_steps > 0) AddLocks(next);
+        // If a group has taken the room of waiting changes, the next lock waits for them: or they would never get any.
+        var isCrowdedOut = released > 0 && changes > Math.Min(remembered, Limits.BatchChanges);
+        if (_steps > 0 && !isCrowdedOut) AddLocks(next);
         if (next.HasWaiters) _lockWait ??= new(timing, _effects);
         _lockWait?.After(next, now);
         return next;

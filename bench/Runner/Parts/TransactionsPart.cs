@@ -11,15 +11,20 @@ internal static class TransactionsPart
         using var store = new StoreCluster(options);
         using var etcd = Clusters.Make(Clusters.EtcdGrpc, options);
         var keys = options.ManyKeys / 10;
-        var (writes, reads) = (Workload.Puts(keys), Workload.Gets(keys));
-        var ours = new LoadTarget(store.Nodes, Protocol.Transactions(keys));
-        var theirs = new LoadTarget(etcd.Nodes, Protocol.EtcdTransactions(keys));
+        var writes = Workload.Puts(keys);
+        Turn[] loads =
+        [
+            .. Pair("two keys", writes, keys), .. Pair("16 keys read", Workload.Gets(keys), keys),
+            .. Pair("two of 8 keys", Workload.Puts(8), 8), .. Pair("one shared key", writes, keys, sharesKey: true),
+            .. Pair("the same, 512 clients", writes, keys, sharesKey: true, clients: 512),
+        ];
         await Comparison.RunAsync(
-            options, writes,
-            [
-                new("two keys compared and written", store, ours, writes), new("16 keys read", store, ours, reads),
-                new("etcd, two keys", etcd, theirs, writes), new("etcd, 16 keys", etcd, theirs, reads),
-            ],
-            [(0, 2), (1, 3)]);
+            options, writes, loads, [.. Enumerable.Range(0, loads.Length / 2).Select(i => (2 * i, (2 * i) + 1))]);
+
+        Turn[] Pair(string name, Workload load, long among, bool sharesKey = false, int clients = Comparison.Clients) =>
+        [
+            new(name, store, new(store.Nodes, Protocol.Transactions(among, sharesKey)), load, 1, clients),
+            new($"etcd, {name}", etcd, new(etcd.Nodes, Protocol.EtcdTransactions(among, sharesKey)), load, 1, clients),
+        ];
     }
 }

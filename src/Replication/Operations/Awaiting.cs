@@ -11,4 +11,8 @@ public static class Awaiting
     /// </summary>
     public static ConfiguredTaskAwaitable<T> OffScheduler<T>(this Task<T> task) =>
         task.ConfigureAwait(SynchronizationContext.Current is not null);
+
+    /// <inheritdoc cref="OffScheduler{T}"/>
+    public static ConfiguredTaskAwaitable OffScheduler(this Task task) =>
+        task.ConfigureAwait(SynchronizationContext.Current is not null);
 }

@@ -80,8 +80,8 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
         if (await quorum.Operations.WaitForClocksAsync(deadline) is not null && cluster.Now < deadline
             && await Slots.TakeAsync(deadline) is { } slot)
             await new LockingAttempt(cluster, owners, Slots, slot, group).RunAsync(deadline);
-        else if (cluster.Now < deadline)
-            members.ForEach(member => member.SetResult(OutOfTime()));
+        else
+            members.FindAll(member => member.Deadline <= deadline).ForEach(member => member.SetResult(OutOfTime()));
     }
 
     private WriteResult OutOfTime() => cluster.NoVote ?? (cluster.ReachesMajority ? Starved : cluster.NoMajority);

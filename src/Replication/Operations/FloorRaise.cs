@@ -94,7 +94,7 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
     /// <returns>Whether the key has a value, has no entry, or is at the floor by now.</returns>
     private async Task<bool> LiftAsync(Key key)
     {
-        if ((await keys.TryReadEntryAsync(key))?.Entry is { } entry)
+        if ((await keys.TryReadEntryAsync(key))?.Entry is { Lock: null } entry)
         {
             if (entry.Revision >= floor || !(entry.IsTombstone || cluster.IsDue(entry))) return true;
             // A read lets the overdue value expire.
@@ -103,7 +103,8 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
         }
         using var proposer = new KeyProposer(key, cluster);
         var lift = Change.Delete(cluster.Ids.Next(), revision: 0) with { LiftsTo = floor };
-        return (await proposer.ProposeAsync(lift, cluster.Deadline)).Result is WriteResult.Committed;
+        return await proposer.ProposeAsync(lift, cluster.Deadline) is (WriteResult.Committed, { } lifted)
+            && (lifted.Revision >= floor || !cluster.IsDue(lifted));
     }
 
     /// <summary>Waits for every replica that is up: a tombstone that only one has can still be adopted.</summary>

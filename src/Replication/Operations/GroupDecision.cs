@@ -42,7 +42,9 @@ internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup gro
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
-                member.SetException(e);
+                // The cause may be a write that is never committed.
+                if (Writes.Count > 0) member.IsAlone = true;
+                else member.SetException(e);
             }
             member.IsAlone |= cluster.Now - start > Budget;
         }

@@ -54,7 +54,7 @@ internal sealed class LockingAttempt(
         // One that only reads has no outcome to be in doubt about: it reads again.
         foreach (var member in decided)
             if (result is WriteResult.Committed || (result is not null && member.Plan.MayWrite.Count > 0))
-                member.SetResult(result);
+                member.Outcome = result;
     }
 
     /// <summary>In a group, the cause may be the key or the deadline of another member (rule R114).</summary>
@@ -64,8 +64,10 @@ internal sealed class LockingAttempt(
         if (setback.Result is not { } failure) return;
         var concernsAll = group.Members.Count == 1 || failure is WriteResult.InsufficientStorage
             || cluster.NoVote is not null || cluster.LacksMajority;
+        var naming = group.Members.FindAll(member => setback.Key is { } key && member.Plan.Keys.Contains(key));
         foreach (var member in group.Members)
-            if (concernsAll) member.TrySetResult(failure);
+            if (concernsAll || (naming.Count < group.Members.Count && naming.Contains(member)))
+                member.TrySetResult(failure);
             else member.IsAlone |= failure is WriteResult.TooLong;
     }
 
@@ -87,7 +89,7 @@ internal sealed class LockingAttempt(
         var take = new LockStep.Take(group.LockOf(index, slot.Attempt));
         var proposed = await owners.StepAsync(group.Keys[index], take, deadline, () => !_locked.Task.IsCompleted);
         if (proposed is not { Result: WriteResult.Committed, Entry: { } entry } || entry.Lock != take.Lock)
-            _locked.TrySetResult(new(FailureOf(proposed.Result), AttemptEnd.Aborted));
+            _locked.TrySetResult(new(FailureOf(proposed.Result), AttemptEnd.Aborted, group.Keys[index]));
         else if (Interlocked.Add(ref _bytes, entry.Value?.Bytes.Length ?? 0) > First.MaxReadBytes)
             _locked.TrySetResult(new(TransactionRules.TooMuchRead(First), AttemptEnd.Aborted));
         else
@@ -148,5 +150,6 @@ internal sealed class LockingAttempt(
     }
 
     /// <param name="Result">Of the transaction; null: another attempt follows.</param>
-    private sealed record Setback(WriteResult? Result, AttemptEnd End);
+    /// <param name="Key">The key that could not be locked, if that is the cause.</param>
+    private sealed record Setback(WriteResult? Result, AttemptEnd End, Key? Key = null);
 }

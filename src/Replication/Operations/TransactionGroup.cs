@@ -66,6 +66,9 @@ internal sealed class GroupMember(TransactionPlan plan, Change stamp, long deadl
 
     public long Deadline => deadline;
 
+    /// <summary>That of its commit. Its caller gets this once the keys are free for its next call.</summary>
+    public WriteResult? Outcome { get; set; }
+
     /// <summary>It shares no attempt with others.</summary>
     public bool IsAlone { get; set; }
 }

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
@@ -59,13 +61,16 @@ internal sealed class TransactionQueue(
             var running = attempt(group);
             // Otherwise a queue of transactions that all fail immediately would be worked off by recursion.
             if (running.IsCompleted) await Task.Yield();
-            await running;
+            await running.OffScheduler();
         }
         catch (Exception e)
         {
             foreach (var member in group.Members) member.TrySetException(e);
         }
-        Reschedule(group.Members.FindAll(member => !member.Task.IsCompleted), keys);
+        var committed = group.Members.FindAll(member => member.Outcome is not null);
+        Activity.Current = null; // the next groups are no part of this caller's trace
+        Reschedule(group.Members.FindAll(member => !member.Task.IsCompleted && member.Outcome is null), keys);
+        foreach (var member in committed) member.SetResult(member.Outcome);
     }
 
     /// <param name="unfinished">Of the group that has ended; null: a deadline has passed.</param>

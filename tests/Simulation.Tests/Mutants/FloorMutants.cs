@@ -18,7 +18,7 @@ internal static class FloorMutants
         Wrong("a raised floor lifts a locked tombstone", "ARaisedFloorWaitsForALock",
             new(typeof(Batch), "Lift", "Entry.Lock is not null", "floor < 0")),
         Wrong("a raised floor lifts a value", "ARaisedFloorWaitsForALock",
-            new(typeof(Batch), "Lift", "!Entry.IsTombstone ||", "")),
+            new(typeof(Batch), "Lift", "!Entry.IsTombstone", "floor < 0")),
         Wrong("a raised floor drops the ids of a tombstone", "ARaisedFloorKeepsIds",
             new(typeof(Batch), "Lift", "{ Revision = floor }", "{ Revision = floor, Applied = [] }")),
     ];

@@ -20,6 +20,8 @@ internal static class GroupMutants
         Wrong("a member does not see the earlier ones", "EachMemberHasItsOwnRevisionAndReceipt", IgnoresEarlierMembers),
         Wrong("a key keeps only the last id of a group", "EachMemberHasItsOwnRevisionAndReceipt",
             new(typeof(Batch), "Written", "in write.Before", "in write.Before.Take(0)")),
+        Wrong("full groups pass the lock on ahead of waiting changes", "FullGroupsDoNotStarveAPut",
+            new(typeof(Proposer), "NextBatch", "&& !isCrowdedOut", "")),
         Wrong("a repeat joins the group of its first attempt", "AGroupHasNoIdTwice",
             new(typeof(TransactionGroup), "TryAdd", "member.Stamp.Id == next.Stamp.Id", "false")),
         Wrong("the lock of a group counts one revision", "AClearReusesNoRevisionOfAGroup",

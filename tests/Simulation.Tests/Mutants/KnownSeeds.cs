@@ -69,7 +69,6 @@ internal static class KnownSeeds
         ["a listing shows system keys"] = 10,
         ["a row is overwritten unread although a higher ballot was promised"] = 10,
         ["a sweep erases system keys"] = 10,
-        ["among random transactions, a get ignores a lock"] = 10,
         ["a term is resumed although its last accept may not be chosen"] = 9,
         ["a change is repeated although a clear took the ids"] = 8,
         ["a retried increment adds again"] = 8,
@@ -96,6 +95,9 @@ internal static class KnownSeeds
         ["an erased row's promise is forgotten"] = 3,
         ["half a batch counts after a crash"] = 3,
         ["two proposers of one process draw one counter"] = 3,
+        ["among random transactions, a commit has no condition"] = 3,
+        ["among random transactions, a member does not see the earlier ones"] = 3,
+        ["a backup ignores locks"] = 3,
     };
 
     /// <summary>The seeds that may catch it, in the order in which they are tried.</summary>

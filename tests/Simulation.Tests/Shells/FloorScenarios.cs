@@ -70,7 +70,11 @@ internal static class FloorScenarios
     {
         var (_, _, write) = s.Committed(s.X, 1);
         s.Lock(s.Open(slot: 62), s.Y);
+        var deleted = s.World.Keys[2];
+        s.Put(deleted, 1);
+        s.Committed(deleted, null, slot: 61);
         Raise(s);
+        ExpectAbove(s, deleted);
         Expect(write.Change.Revision, (s.Read(s.X) as ReadResult.Found)?.Revision, "the committed write");
         ExpectAbove(s, s.Y);
     }

@@ -11,6 +11,7 @@ internal static class GroupScenarios
     {
         EachMemberHasItsOwnRevisionAndReceipt, AGroupHasNoIdTwice, AClearReusesNoRevisionOfAGroup, AMemberFailsAlone,
         ASlowMemberRunsAlone, AReaderWaitsForTheCommit, AnOverdueWriteIsNotSeen, ApplicationsHaveTheirOwnGroups,
+        FullGroupsDoNotStarveAPut,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -60,6 +61,15 @@ internal static class GroupScenarios
             Expect(new(BitConverter.GetBytes(before + i + 1), Value.Binary), (repeat as WriteResult.Committed)?.Value,
                 $"the receipt of member {i}");
         Expect(4, s.World.Witness.Accepted(s.X).DistinctBy(entry => entry.Revision).Count(), "a put and three groups");
+    }
+
+    private static void FullGroupsDoNotStarveAPut(TransactionScript s)
+    {
+        var ends = Enumerable.Range(0, 600).Select(i => s.Begin(s.World.Nodes[i % 3], host =>
+            host.Store.TransactAsync(s.Increment(), UnixTime.None, default).AsTask())).ToList();
+        s.Until("the groups are full", () => s.A.Disk.Content.Read(s.X)?.Entry?.Revision > 50);
+        Expect(true, s.Put(s.X, 0) < 200, "the put comes before most transactions");
+        foreach (var end in ends) Expect(TransactionRules.Done, end(), "a member");
     }
 
     private static void AGroupHasNoIdTwice(TransactionScript s)
