@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Silo.Telemetry;
@@ -19,6 +20,7 @@ internal sealed class MeasuredNode : IAsyncDisposable
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         _telemetry = NodeTelemetry.Start(builder.Services, node.Host.Replica.Store.Identity, "1.2.3")!;
+        builder.Services.AddSingleton(node.Engine);
         _app = builder.Build();
         _app.Run(_telemetry.WriteAsync);
         _telemetry.Measure(node.Host, new CompleteView(node), _app.Services);

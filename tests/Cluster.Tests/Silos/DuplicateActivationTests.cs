@@ -19,9 +19,11 @@ public sealed class DuplicateActivationTests(SiloCluster cluster) : SiloTest(clu
             node.View.Hide(Cluster.Nodes.Where(n => n != node).Select(n => n.Id));
         var history = new Chain();
 
+        // The stores would send all changes to one owner, so each node calls its own silo.
         await Task.WhenAll(Cluster.Nodes.Select(node => history.IncrementAsync(
             $"{node.Id}", Increments, () => node.ReadAsync(key),
-            (text, at) => node.SetAsync(key, text, at is 0 ? Condition.Absent : Condition.At(at)))));
+            (text, at) => node.Host.Store.Grains!.ChangeAsync(
+                Key.From(key), ConditionalSet(text, at), node.Host.Cluster.Deadline))));
 
         Assert.Equal(3, (await Cluster.ActivationsAsync(key)).Count);
         history.AssertHolds(await Cluster.Nodes[0].ReadAsync(key));
