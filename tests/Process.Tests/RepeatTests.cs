@@ -13,16 +13,16 @@ public sealed class RepeatTests(SharedCluster shared, ITestOutputHelper output) 
     {
         var cluster = await WholeAsync(shared);
         foreach (var node in cluster.Nodes)
-            await Poll.UntilAsync("it records times", async () => (await node.Client.GetAsync("/_/cluster"))
-                .MustBe(200).Json().GetProperty("featureLevel").GetInt32() >= 2);
+            await Poll.UntilAsync("it has a repeat log", async () => (await node.Client.GetAsync("/_/cluster"))
+                .MustBe(200).Json().GetProperty("featureLevel").GetInt32() >= 4);
         var id = Guid.NewGuid();
-        (await cluster.A.Client.IncrementAsync("counted", id)).MustBe(201);
+        var first = (await cluster.A.Client.IncrementAsync("counted", id)).MustBe(201);
         for (var i = 0; i < 16; i++) (await cluster.B.Client.IncrementAsync("counted", Guid.NewGuid())).MustBe(200);
 
-        var repeat = (await cluster.C.Client.IncrementAsync("counted", id, age: 1.5)).MustBe(500);
-        Assert.Contains("outcome-forgotten", repeat.Body, StringComparison.Ordinal);
+        var repeat = (await cluster.C.Client.IncrementAsync("counted", id, age: 1.5)).MustBe(201);
+        Assert.Equal(first.Body, repeat.Body);
         Assert.Equal("17", await cluster.A.Client.GetTextAsync("counted"));
-        // Another change of the busy key, also one that is repeated before it is forgotten, is not affected.
+        // Another change of the busy key, also one that is repeated while the entry has its id, is not affected.
         id = Guid.NewGuid();
         (await cluster.A.Client.IncrementAsync("counted", id)).MustBe(200);
         (await cluster.B.Client.IncrementAsync("counted", id, age: 0.5)).MustBe(200);

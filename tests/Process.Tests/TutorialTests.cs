@@ -24,8 +24,8 @@ public sealed class TutorialTests : IAsyncLifetime
             KV_HOME=$PWD/.kv KV_CONTEXT=local KV_NODE_DLL=$BUILT_NODE exec dotnet "$BUILT_KV" "$@"
             """);
         await OkAsync("""
-            (cd "$SOURCES" && tar -cf - --exclude bin --exclude obj src docs assets LICENSE pack.sh *.props *.json) |
-              tar -xf -
+            (cd "$SOURCES" && tar -cf - --exclude bin --exclude obj \
+              src docs assets LICENSE pack.sh .editorconfig *.props *.json) | tar -xf -
             chmod +x kv
             git init --quiet
             """);

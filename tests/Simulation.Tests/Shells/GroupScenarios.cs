@@ -1,4 +1,5 @@
 using System.Globalization;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 
@@ -63,13 +64,24 @@ internal static class GroupScenarios
         Expect(4, s.World.Witness.Accepted(s.X).DistinctBy(entry => entry.Revision).Count(), "a put and three groups");
     }
 
+    /// <summary>A put and the next group wait for a release that fills its accept.</summary>
     private static void FullGroupsDoNotStarveAPut(TransactionScript s)
     {
-        var ends = Enumerable.Range(0, 600).Select(i => s.Begin(s.World.Nodes[i % 3], host =>
-            host.Store.TransactAsync(s.Increment(), UnixTime.None, default).AsTask())).ToList();
-        s.Until("the groups are full", () => s.A.Disk.Content.Read(s.X)?.Entry?.Revision > 50);
-        Expect(true, s.Put(s.X, 0) < 200, "the put comes before most transactions");
-        foreach (var end in ends) Expect(TransactionRules.Done, end(), "a member");
+        var (holder, next) = (s.Open(), s.Open(slot: 62));
+        var locked = Lock(holder)();
+        var changes = Enumerable.Range(1, Limits.BatchChanges)
+            .Select(i => new AppliedChange(s.World.NewId(), locked.Revision + i, false, 0)).ToArray();
+        var write = new LockedWrite(Attempt.ValueOf(1), 0, changes[^1]) { Before = [.. changes[..^1]] };
+        s.BeginPut(s.X, 2);
+        var waiting = Lock(next);
+        s.Pass(50);
+        s.Commit(holder, s.X, write);
+        s.Release(holder, s.X, write);
+        Expect(Attempt.ValueOf(2), waiting().Value, "what the next group finds");
+
+        Func<Entry> Lock(SlotAttempt attempt) => s.Begin(s.B, async host => (await host.Store.Owners.StepAsync(
+            s.X, new LockStep.Take(new(attempt, s.World.EarliestClock) { Span = Limits.BatchChanges }),
+            host.Cluster.Deadline)).Entry!);
     }
 
     private static void AGroupHasNoIdTwice(TransactionScript s)
