@@ -184,18 +184,20 @@ public sealed class CommandTests : RespTest
     [InlineData("ZADD", " 1 m{0}", "ZSCAN", "ZREM")]
     [InlineData("HSET", " m{0} 1", "HSCAN", "HDEL")]
     [InlineData("SADD", " m{0}", "SSCAN", "SREM")]
-    public async Task A_large_collection_is_scanned_in_pages_at_any_node_while_it_shrinks(
+    public async Task Only_a_large_tag_of_the_output_cache_is_scanned_in_pages_at_any_node_while_it_shrinks(
         string add, string member, string scan, string remove)
     {
         var clients = await Task.WhenAll((await StartTwoAsync()).Select(ConnectAsync));
-        await clients[0].AskAsync(
-            $"{add} k" + string.Concat(Enumerable.Range(0, 1100).Select(i => string.Format(null, member, i))));
-        Assert.StartsWith("*2 $1 0 ", await clients[0].AskAsync($"{scan} k 0"));
+        const string tag = "__MSOCT_news";
+        var members = string.Concat(Enumerable.Range(0, 1100).Select(i => string.Format(null, member, i)));
+        foreach (var key in new[] { "k", tag }) await clients[0].AskAsync($"{add} {key}{members}");
+        Assert.StartsWith("*2 $1 0 ", await clients[0].AskAsync($"{scan} k 0 COUNT 400"));
         var (cursor, removed) = ("0", new List<string>());
         do
         {
-            var page = (await clients[removed.Count % 2].AskAsync($"{scan} k {cursor} COUNT 400")).Split(' ');
-            removed.Add(await clients[0].AskAsync($"{remove} k {string.Join(' ', page.Where(one => one[0] == 'm'))}"));
+            var page = (await clients[removed.Count % 2].AskAsync($"{scan} {tag} {cursor} COUNT 400")).Split(' ');
+            var found = string.Join(' ', page.Where(one => one[0] == 'm'));
+            removed.Add(await clients[0].AskAsync($"{remove} {tag} {found}"));
             cursor = page[2];
         }
         while (cursor != "0");

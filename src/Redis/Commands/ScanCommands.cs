@@ -15,6 +15,9 @@ internal static class ScanCommands
     /// <summary>Of a larger one: each page reads the whole collection.</summary>
     private const int SmallestPage = 100;
 
+    /// <summary>In the names of the tags of ASP.NET's output cache. Other clients may rely on a single page.</summary>
+    private const string OutputCacheTag = "__MSOCT";
+
     public static readonly RedisCommand[] All =
     [
         RedisCommand.Alone("scan", -2, Role.Read, ScanAsync),
@@ -31,13 +34,14 @@ internal static class ScanCommands
         RedisCall call, Func<KeyDraft, IEnumerable<string>> namesOf, Func<KeyDraft, string, RespReply>? valueOf)
     {
         var cursor = CursorOf(call, 2);
+        var hasPages = call.WholeText(1).Contains(OutputCacheTag, StringComparison.Ordinal);
         return new(key =>
         {
             var names = namesOf(key);
             if (!key.Exists) return RespReply.Array(RespReply.Bulk("0"), RespReply.Array());
             var (pattern, count, _, hasValues) = OptionsOf(call, 3);
             var next = 0L;
-            if (cursor != 0 || (count < names.Count() && names.Count() > SmallCollection))
+            if (hasPages && (cursor != 0 || (count < names.Count() && names.Count() > SmallCollection)))
                 (names, next) = PageOf(names, cursor, int.Max(count ?? int.MaxValue, SmallestPage));
             return RespReply.Array(RespReply.Bulk(next.ToString(CultureInfo.InvariantCulture)), RespReply.Array(
                 names.Where(name => pattern.Matches(CollectionJson.BytesOf(name))).SelectMany(name =>
