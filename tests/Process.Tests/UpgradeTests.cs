@@ -87,7 +87,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             await clients.StopAsync();
             output.WriteLine($"{clients.Count} operations, {clients.Failures.Count} errors");
             Assert.Empty(clients.Failures);
-            Assert.Contains("feature level 3", await Today.KvAsync(home, "status"));
+            Assert.Contains("feature level 4", await Today.KvAsync(home, "status"));
             await UseAsync(released, home, cluster.Nodes.Select(node => node.Http));
             await Today.KvAsync(home, "clear --yes");
             await Today.KvAsync(home, $"restore {home}/old.backup");
@@ -217,7 +217,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     private static async Task RaisedAsync(LocalCluster cluster)
     {
         foreach (var node in cluster.Nodes)
-            await Poll.UntilAsync($"{node.Name} has raised its level", async () => await LevelAsync(node) == 3);
+            await Poll.UntilAsync($"{node.Name} has raised its level", async () => await LevelAsync(node) == 4);
     }
 
     private static async Task<int> LevelAsync(Node node) =>
