@@ -34,6 +34,20 @@ public sealed class CarefulImports : IAsyncLifetime
         Assert.Equal(("old", "1"), (await GetAsync("a"), await GetAsync("b")));
     }
 
+    [Theory]
+    [InlineData("", "new", "like the others of Consul: 'a'")]
+    [InlineData("""{"key":"ours","value":1}""", "\"bmV3\"", "up to line 2 have no \"flags\" and were not decoded")]
+    public async Task A_line_without_flags_before_one_of_Consul_is_decoded_or_reported(
+        string between, string value, string said)
+    {
+        Assert.Contains(said, await ImportAsync($$"""
+            {"key":"a","value":"bmV3"}
+            {{between}}
+            {"Key":"b","Flags":0,"Value":"MQ=="}
+            """));
+        Assert.Equal(value, await GetAsync("a"));
+    }
+
     [Fact]
     public async Task A_dry_run_shows_the_entries_and_changes_neither_keys_nor_files()
     {

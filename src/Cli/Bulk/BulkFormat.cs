@@ -115,7 +115,7 @@ internal abstract partial record BulkFormat
     private sealed record Json : BulkFormat
     {
         public override IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes) =>
-            new DumpEntries(new(text));
+            new DumpEntries(new(text), notes);
     }
 
     private sealed record Properties : BulkFormat

@@ -2,10 +2,10 @@ namespace OrleansKv.Cli.Bulk;
 
 /// <summary>
 /// Gives each JSON entry the origin that its neighbors show. Alone, an entry of Consul without flags looks like one of
-/// ours, and an empty value of etcd like one that --keys-only has left out. Only arrays are read ahead: lines may come
-/// from a slow input.
+/// ours, and an empty value of etcd like one that --keys-only has left out. Lines are read ahead only as far as they
+/// have arrived, because the input may be slow.
 /// </summary>
-internal sealed class DumpEntries(JsonEntries entries) : IEntryReader
+internal sealed class DumpEntries(JsonEntries entries, TextWriter notes) : IEntryReader
 {
     /// <summary>Bounds the memory for entries whose origin is still unknown.</summary>
     private const int AheadBytes = 4 * 1024 * 1024;
@@ -18,7 +18,9 @@ internal sealed class DumpEntries(JsonEntries entries) : IEntryReader
     public async ValueTask<RawEntry?> NextAsync(CancellationToken cancellation)
     {
         if (_ahead.Count == 0) await ReadAheadAsync(cancellation);
-        return _ahead.TryDequeue(out var next) ? next.Entry with { Origin = next.Group.Origin } : null;
+        if (!_ahead.TryDequeue(out var next)) return null;
+        if (!next.Entry.Json.IsEmpty) next.Group.LastPassed = next.Entry.Line;
+        return next.Entry with { Origin = next.Group.Origin };
     }
 
     private async ValueTask ReadAheadAsync(CancellationToken cancellation)
@@ -27,23 +29,35 @@ internal sealed class DumpEntries(JsonEntries entries) : IEntryReader
         {
             if (entries.ArrayNumber != _group.ArrayNumber) _group = new(entries.ArrayNumber);
             if (MayShowOrigin(entry.Json.Span) && DumpEntry.OriginOf(entry.Json) is not DumpOrigin.Unknown and var seen)
-                _group.Origin = seen;
+                Learn(seen, entry.Line);
             _ahead.Enqueue((_group.IsOpen ? entry with { Json = entry.Json.ToArray() } : entry, _group));
-            if (!_group.IsOpen) return;
+            if (!_group.IsOpen || (_group.ArrayNumber == 0 && !entries.HasMore)) return;
             bytes += entry.Json.Length + EntryOverhead;
         }
     }
 
+    private void Learn(DumpOrigin origin, long line)
+    {
+        _group.Origin = origin;
+        if (origin == DumpOrigin.Consul && _group.LastPassed is { } passed)
+            notes.WriteLine(
+                $"Line {line} is from Consul, but the entries up to line {passed} have no \"flags\" and were not "
+                + "decoded from base64. If they are from Consul too, add \"flags\": 0 and import them again.");
+    }
+
     /// <summary>Saves parsing most entries twice.</summary>
-    private bool MayShowOrigin(ReadOnlySpan<byte> json) => _group.Origin is DumpOrigin.Unknown or DumpOrigin.Other
-        && (_group.IsOpen || json.IndexOf("\"flags\""u8) >= 0 || json.IndexOf("_revision\""u8) >= 0);
+    private bool MayShowOrigin(ReadOnlySpan<byte> json) => _group.IsOpen ? !json.IsEmpty
+        : _group.Origin == DumpOrigin.Other && (json.IndexOf("lags\""u8) >= 0 || json.IndexOf("_revision\""u8) >= 0);
 
     /// <summary>The entries of one array, or those between arrays.</summary>
     private sealed record Group(long ArrayNumber)
     {
         public DumpOrigin Origin { get; set; }
 
-        public bool IsOpen => ArrayNumber > 0 && Origin == DumpOrigin.Unknown;
+        /// <summary>The line of the last entry that has been handed on.</summary>
+        public long? LastPassed { get; set; }
+
+        public bool IsOpen => Origin == DumpOrigin.Unknown;
     }
 }
 

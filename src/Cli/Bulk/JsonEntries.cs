@@ -50,6 +50,9 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
     /// <summary>Which array of the stream the last entry was in, from 1; 0 if it was in none.</summary>
     public long ArrayNumber => _isInArray ? _arrays : 0;
 
+    /// <summary>Whether the next entry has begun to arrive.</summary>
+    public bool HasMore => Rest.ContainsAnyExcept(" \t\r\n"u8);
+
     private static ReadOnlySpan<byte> Mark => [0xEF, 0xBB, 0xBF];
 
     private ReadOnlySpan<byte> Rest => _buffer.AsSpan(_begin, _end - _begin);
