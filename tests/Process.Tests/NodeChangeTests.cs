@@ -67,6 +67,23 @@ public sealed class NodeChangeTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.Contains("warning: A was removed from its cluster", recovery.Error, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Adding_a_removed_node_that_still_runs_waits_for_its_new_process()
+    {
+        var (a, b) = (_cluster['A'], _cluster['B']);
+        await File.WriteAllTextAsync(_cluster.File, $$"""
+            { "nodes": { "A": { "http": "{{a.Http}}", "peer": "{{a.Peer}}" },
+                         "B": { "http": "{{b.Http}}", "peer": "{{b.Peer}}" } }, "disk": { "reserveMiB": 64 } }
+            """);
+        await _cluster.OkAsync("up --detach");
+        await _cluster.OkAsync("node remove B --detach");
+        await Poll.UntilAsync("B says that it was removed", async () =>
+            (await b.Client.GetAsync("/_/health/ready")).Body.Contains("was removed", StringComparison.Ordinal));
+        var said = await _cluster.OkAsync("node add B");
+        Assert.Contains("Waiting until B is connected", said, StringComparison.Ordinal);
+        Assert.EndsWith("The voters are A, B.", said, StringComparison.Ordinal);
+    }
+
     [LongFact]
     public async Task Clients_see_no_error_while_one_node_becomes_five_then_three_and_all_are_exchanged()
     {
