@@ -22,5 +22,11 @@ restore:
   file: "" # its path in the volume, readable by user or group 1654
   volume: {} # one that all pods can mount, such as persistentVolumeClaim: {claimName: backups}
 
+# Automatic backups (docs/backup.md). They are off without a volume.
+backup:
+  volume: {} # one that all pods can write as user 1654, such as persistentVolumeClaim: {claimName: backups}
+  intervalSeconds: 86400
+  keep: 7
+
 # Options of the nodes (docs/configuration.md), such as ORLEANSKV_LOG__FORMAT: json
 options: {}

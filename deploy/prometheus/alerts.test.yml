@@ -175,6 +175,12 @@ tests:
         values: '1x400'
       - series: 'orleanskv_verification_differences{job="orleanskv", instance="a:3000"}'
         values: '2x400'
+      - series: 'orleanskv_backup_failed{job="orleanskv", instance="a:3000"}'
+        values: '1x400'
+      - series: 'orleanskv_backup_overdue{job="orleanskv", instance="b:3000"}'
+        values: '1x400'
+      - series: 'orleanskv_backup_overdue{job="orleanskv", instance="c:3000"}'
+        values: '0x400'
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 390m
@@ -190,3 +196,4 @@ tests:
           - {labels: '{alertname="OrleansKvCertificateExpires"}', value: 1}
           - {labels: '{alertname="OrleansKvScrubFailed"}', value: 1}
           - {labels: '{alertname="OrleansKvReplicasDiffer"}', value: 1}
+          - {labels: '{alertname="OrleansKvBackupsStopped"}', value: 2}

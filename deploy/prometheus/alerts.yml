@@ -106,6 +106,14 @@ groups:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "Run './kv certs renew' and copy the files to the node, which does not start with an expired certificate: docs/operations.md, Certificates."
 
+      - alert: OrleansKvBackupsStopped
+        expr: orleanskv_backup_failed == 1 or orleanskv_backup_overdue == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backups of {{ $labels.instance }} fail or are overdue"
+          description: "'kv doctor' says why. See docs/backup.md, Monitoring."
+
       - alert: OrleansKvScrubFailed
         expr: orleanskv_scrub_failed == 1 or orleanskv_verification_failed == 1
         for: 6h

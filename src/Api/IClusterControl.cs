@@ -22,4 +22,7 @@ public interface IClusterControl
     /// </summary>
     /// <returns>Why not, for the operator; null when a comparison is in progress.</returns>
     string? Verify(long bytesPerSecond);
+
+    /// <summary>Notes that the caller has completed a backup of its application, or else of the store.</summary>
+    Task ReportBackupAsync(Caller caller, long keys) => Task.CompletedTask;
 }

@@ -38,6 +38,7 @@ public static class KeyValueApi
         services.AddSingleton<ReadEndpoint>();
         services.AddSingleton<WriteEndpoint>();
         services.AddSingleton<ListEndpoint>();
+        services.AddSingleton<FolderEndpoint>();
         services.AddSingleton<PushEndpoint>();
         services.AddSingleton<TakeEndpoint>();
         services.AddSingleton<BatchEndpoint>();

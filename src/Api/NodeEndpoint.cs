@@ -7,7 +7,7 @@ using OrleansKv.Api.Keys;
 namespace OrleansKv.Api;
 
 /// <summary>What the node reports about itself: the greeting, the cluster, its health.</summary>
-internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
+internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, StoreEngine engine)
 {
     public const string Live = "_/health/live";
 
@@ -26,6 +26,8 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
         POST   /_/txn            compare keys, then change several atomically
         POST   /clear            delete everything
         GET    /_/keys           list; ?prefix= &limit= &cursor= &values=true &from= &to= &reverse=true &count=true
+        GET    /_/folder         one level; ?prefix= &sizes=true, or &contains= to find keys
+        POST   /_/delete         delete by ?prefix= &from= &to=; repeat with &cursor=
         POST   /_/push           ?prefix=: store the body under the next numbered key
         POST   /_/take           ?prefix=: delete the first key, and return it with its value
         GET    /_/backup         entries as records; POST /_/restore takes them
@@ -63,7 +65,7 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
     /// <summary>The status names keys that are locked or differed: only those that the caller may read.</summary>
     private ClusterStatus StatusFor(Grant caller)
     {
-        var status = view.Status;
+        var status = view.Status with { BusyKeys = engine.Sampler.Busiest(caller) };
         if (status.StuckLock is not null && !caller.Allows(new(Role.Read, "")))
             status = status with { StuckLock = "A key stays locked; a token for all keys shows which" };
         return caller is { Prefixes.Count: > 0 } && status.Verification is { Found.Count: > 0 } last
@@ -103,6 +105,19 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control)
         if (await RequestBody.UnwantedAsync(context, Bodiless) is { } unwanted) return unwanted;
         if (control.Verify(rate * 1024L * 1024) is { } refusal) return Problems.NotVerified(refusal);
         context.Response.StatusCode = StatusCodes.Status204NoContent;
+        return null;
+    }
+
+    /// <summary>Only the client knows whether the pages of a backup have become a file.</summary>
+    public async ValueTask<Problem?> ReportBackupAsync(ApiRequest request)
+    {
+        const string Usage = "POST /_/backup?keys=N reports a backup of N keys as complete. It makes none.";
+        if (!request.Query.HasOnly("keys") || !long.TryParse(
+            request.Query.Find("keys").Value, NumberStyles.None, CultureInfo.InvariantCulture, out var keys))
+            return Problems.BadRequest(Usage);
+        if (await RequestBody.UnwantedAsync(request.Context, Usage) is { } unwanted) return unwanted;
+        await control.ReportBackupAsync(request.Caller, keys);
+        request.Context.Response.StatusCode = StatusCodes.Status204NoContent;
         return null;
     }
 

@@ -24,7 +24,7 @@ internal sealed class Routes
         KeyEndpoint keys, ListEndpoint listing, WatchEndpoint watch, NodeEndpoint node, WriteEndpoint writes,
         BatchEndpoint batches, BackupEndpoint backups, DocsEndpoint docs, ConsoleEndpoint console,
         TokenEndpoint tokens, MetricsEndpoint metrics, TakeEndpoint takes, PushEndpoint pushes,
-        TransactionEndpoint transactions)
+        TransactionEndpoint transactions, FolderEndpoint folders)
     {
         Route[] ofKeys =
         [
@@ -37,10 +37,13 @@ internal sealed class Routes
             new(Post, "_/batch", Role.Read, batches.AnswerAsync), // each operation needs what it would need alone
             new(Post, "_/txn", Role.Read, transactions.AnswerAsync), // likewise, those of both lists
             new(Get, "_/keys", Role.Read, listing.AnswerAsync, KeysIn.PrefixParameter),
+            new(Get, "_/folder", Role.Read, folders.ReadAsync, KeysIn.PrefixParameter),
+            new(Post, "_/delete", Role.Write, folders.DeleteAsync, KeysIn.PrefixParameter),
             new(Post, "_/push", Role.Write, pushes.AnswerAsync, KeysIn.PrefixParameter),
             new(Post, "_/take", Role.Write, takes.AnswerAsync, KeysIn.PrefixParameter),
             new(Get, "_/watch", Role.Read, watch.AnswerAsync, KeysIn.PrefixParameter) { IsAlwaysAdmitted = true },
             new(Get, "_/backup", Role.Read, backups.PageAsync, KeysIn.PrefixParameter),
+            new(Post, "_/backup", Role.Read, node.ReportBackupAsync, KeysIn.All),
             new(Post, "_/floor", Role.Admin, writes.RaiseFloorAsync) { ComesInRuns = true },
             new(Post, "_/restore", Role.Admin, backups.RestoreAsync) { ComesInRuns = true },
         ];

@@ -53,6 +53,9 @@ public static class FeatureLevel
     /// <summary>The repeat log, and its revisions in entries (rules R104 to R107).</summary>
     public const int RepeatLog = 4;
 
+    /// <summary>The time of the last backup is a system key.</summary>
+    public const int BackupTimes = 4;
+
     /// <summary>A value that a transaction returns is kept by its own key alone (rule R102).</summary>
     public const int SplitReceipts = 4;
 

@@ -25,9 +25,6 @@ internal static class Applications
     /// <summary>What the keys begin with that own the chunks of a large state. They sort after the states.</summary>
     public const string Generations = "~generations/";
 
-    /// <summary>The media type of a large grain state, whose chunks may be in other keys.</summary>
-    public const string StateHeadType = "application/vnd.orleanskv.state";
-
     public const string NameRule =
         "The name of an application has 1 to 63 ASCII letters, digits, hyphens, underscores and dots, and begins with "
         + "a letter or a digit.";

@@ -86,7 +86,33 @@ public sealed record ClusterStatus(
     /// Why the node that answers does not use its cluster file as it is now; null if nothing is wrong with the file.
     /// </summary>
     public string? FileProblem { get; init; }
+
+    /// <summary>Null if the node that answers was removed, or runs an older release.</summary>
+    public BackupStatus? Backup { get; init; }
+
+    /// <summary>
+    /// The keys that clients have used most at the node that answers, in the last ten seconds at most. Null unless the
+    /// caller is an admin.
+    /// </summary>
+    public IReadOnlyList<BusyKey>? BusyKeys { get; init; }
 }
+
+/// <summary>Whether the cluster is being backed up.</summary>
+/// <param name="Last">When the last backup of the whole store was completed, by a node or by hand; null: never.</param>
+/// <param name="Overdue">
+/// The node's backup folder has missed a whole interval; without one, the last backup is over eight days old.
+/// </param>
+/// <param name="Schedule">Null if the node that answers has no backup folder.</param>
+public sealed record BackupStatus(DateTimeOffset? Last, bool Overdue, BackupScheduleStatus? Schedule);
+
+/// <summary>The automatic backups in the folder of one node.</summary>
+/// <param name="Newest">When the newest of them began; null if the node has seen none.</param>
+/// <param name="Problem">Why the last attempt failed; null if it did not.</param>
+public sealed record BackupScheduleStatus(int IntervalSeconds, DateTimeOffset? Newest, string? Problem);
+
+/// <summary>A key with its rates, which are estimated from a sample.</summary>
+/// <param name="Application">Null for an ordinary key.</param>
+public sealed record BusyKey(string Key, string? Application, double ReadsPerSecond, double WritesPerSecond);
 
 /// <summary>A change of the voters. Until it ends, every operation needs a majority of both sets.</summary>
 /// <param name="To">The names of the voters after it, in order.</param>

@@ -27,6 +27,10 @@ public sealed class StoreEngine(
 
     public AccessControl Access { get; } = new(system, time);
 
+#pragma warning disable RS0030 // which calls are sampled decides nothing
+    public KeySampler Sampler { get; } = new(time, Random.Shared);
+#pragma warning restore RS0030
+
     /// <summary>For the operations of this project that name stored keys themselves.</summary>
     internal INodeStore Store => store;
 
@@ -48,7 +52,7 @@ public sealed class StoreEngine(
         Caller caller, Key key, Consistency consistency, CancellationToken cancellation) =>
         (caller.Lacks(Role.Read, key.Text) ?? RefusalOf(caller, key, mustExist: true)) is { } refusal
             ? refusal
-            : await store.GetAsync(Stored(caller, key), consistency, cancellation);
+            : await store.GetAsync(Sampled(caller, key, isWrite: false), consistency, cancellation);
 
     /// <param name="change">Without an id it gets a new one.</param>
     public ValueTask<Result<WriteResult>> ChangeAsync(
@@ -97,6 +101,7 @@ public sealed class StoreEngine(
             Identity = plan.Identity.Id == default ? plan.Identity with { Id = ids.Next() } : plan.Identity,
             MaxReadBytes = Math.Max(Options.MaxBatchAnswerBytes, Limits.ValueBytes),
         };
+        for (var i = 0; i < stored.Keys.Count; i++) Sampler.Count(stored.Keys[i], plan.MayWrite.Contains(i));
         return await store.TransactAsync(stored, caller.Deadline, cancellation);
     }
 
@@ -203,6 +208,14 @@ public sealed class StoreEngine(
             : Stored(caller, key)),
     ];
 
+    /// <returns>The stored key.</returns>
+    private Key Sampled(Caller caller, Key key, bool isWrite)
+    {
+        var stored = Stored(caller, key);
+        Sampler.Count(stored, isWrite);
+        return stored;
+    }
+
     /// <summary>Keys that a program has numbered by itself are not worth a second listing.</summary>
     private async ValueTask<bool> IsSequenceAsync(Caller caller, string prefix, CancellationToken cancellation) =>
         KeyOf(caller with { Rules = DoorRules.Default }, SequenceKeys.HeadOf(prefix), mustExist: false) is
@@ -230,7 +243,7 @@ public sealed class StoreEngine(
         if (place is not null) change = change.After(time.GetElapsedTime(arrived, started));
         try
         {
-            return await store.ChangeAsync(Stored(caller, key), change, caller.Deadline, cancellation);
+            return await store.ChangeAsync(Sampled(caller, key, isWrite: true), change, caller.Deadline, cancellation);
         }
         finally
         {

@@ -68,6 +68,7 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, ActiveNodes
     public async Task<KeyRead> GetAsync(CancellationToken cancellationToken)
     {
         CheckKey(mustExist: true);
+        engine.Sampler.Count(_key, isWrite: false);
         return KeyRead.From(await host.Store.GetAsync(_key, ProveAsync, cancellationToken));
     }
 
@@ -81,6 +82,7 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, ActiveNodes
         ArgumentNullException.ThrowIfNull(change);
         var valid = change.ToChange();
         CheckKey(mustExist: valid.IsDelete);
+        engine.Sampler.Count(_key, isWrite: true);
         cancellationToken.ThrowIfCancellationRequested();
         var deadline = new UnixTime(change.Deadline);
         return KeyWrite.From(await host.Store.ChangeAsync(_key, valid, deadline, ApplyAsync, cancellationToken));

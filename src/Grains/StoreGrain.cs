@@ -108,7 +108,7 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     }
 
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken) =>
-        Task.FromResult(view.Status);
+        Task.FromResult(view.Status with { BusyKeys = engine.Sampler.Busiest(Client.Grant) });
 
     private Key KeyOf(string key, bool mustExist)
     {

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using OrleansKv.Api;
 using OrleansKv.Consensus;
 using OrleansKv.Engine;
+using OrleansKv.Hosting.Backups;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
@@ -15,9 +16,13 @@ namespace OrleansKv.Hosting;
 /// </summary>
 internal sealed class HostedNode : IAsyncDisposable
 {
+    /// <summary>A backup folder that hangs, as a network share may, must not keep the node from stopping.</summary>
+    private static readonly TimeSpan BackupStop = TimeSpan.FromSeconds(2);
+
     private readonly NodeSetup _setup;
     private readonly CancellationTokenSource _stop = new();
     private CertificateMonitor? _certificates;
+    private Task _backingUp = Task.CompletedTask;
 
     private HostedNode(NodeSetup setup, IAcceptorStore disk, string? noVote)
     {
@@ -26,6 +31,7 @@ internal sealed class HostedNode : IAsyncDisposable
         Replica = NodeEnvironment.NewReplica(options, disk, setup.Logs, setup.Time, setup.Fatal, noVote);
         Engine = NodeEnvironment.NewEngine(Replica, setup.Limits, hasTokens: options.Certificates is not null);
         Engine.Access.TrustsNode = TrustsNode;
+        Backups = new(options, Replica, Engine, setup.Log);
         Http = setup.Hosts is { } hosts ? new(options, Replica, Engine, hosts, setup.Logs, setup.Log) : null;
     }
 
@@ -34,6 +40,8 @@ internal sealed class HostedNode : IAsyncDisposable
     public ReplicaHost Replica { get; }
 
     public StoreEngine Engine { get; }
+
+    public NodeBackups Backups { get; }
 
     /// <summary>Null if the node has no port for clients.</summary>
     public NodeHttp? Http { get; }
@@ -75,6 +83,7 @@ internal sealed class HostedNode : IAsyncDisposable
         if (options.Certificates is { } own) _certificates = new(options.Node, own, log, time);
         cancellation.ThrowIfCancellationRequested();
         await Replica.StartAsync();
+        _backingUp = Task.Run(() => Backups.RunAsync(_stop.Token), CancellationToken.None);
         if (Http is null) return;
         await Http.StartAsync(cancellation);
         if (_setup.FirstToken is { } token)
@@ -96,6 +105,7 @@ internal sealed class HostedNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
+        await _backingUp.WaitAsync(BackupStop, _setup.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _certificates?.Dispose();
         if (Http is not null) await Http.DisposeAsync();
         Engine.Dispose();

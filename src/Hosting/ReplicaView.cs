@@ -1,13 +1,14 @@
 using OrleansKv.Api;
 using OrleansKv.Consensus;
 using OrleansKv.Engine;
+using OrleansKv.Hosting.Backups;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Hosting;
 
 /// <summary>A node as the API shows and controls it. It is ready when its replica can serve.</summary>
-internal class ReplicaView(ReplicaHost host, StoreEngine engine) : IClusterView, IClusterControl
+internal class ReplicaView(ReplicaHost host, StoreEngine engine, NodeBackups backups) : IClusterView, IClusterControl
 {
     /// <summary>Shorter than clients wait for an answer.</summary>
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(3);
@@ -18,6 +19,7 @@ internal class ReplicaView(ReplicaHost host, StoreEngine engine) : IClusterView,
 
     public virtual ClusterStatus Status => host.Status with
     {
+        Backup = backups.Status,
         Process = new(
             Environment.ProcessId, engine.Time.GetElapsedTime(_start).TotalSeconds, Environment.WorkingSet,
             engine.Admission.Served, OwnedShare, host.Store.Grains?.Active),
@@ -38,6 +40,8 @@ internal class ReplicaView(ReplicaHost host, StoreEngine engine) : IClusterView,
     public async Task<string?> CancelChangeAsync() => (await host.CancelChangeAsync(ChangeTimeout)).Refusal;
 
     public string? Verify(long bytesPerSecond) => host.Verify(bytesPerSecond);
+
+    public Task ReportBackupAsync(Caller caller, long keys) => backups.ReportAsync(caller, keys);
 
     protected virtual void BeforeChange()
     {

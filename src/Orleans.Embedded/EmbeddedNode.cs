@@ -9,6 +9,7 @@ using OrleansKv.Client;
 using OrleansKv.Consensus;
 using OrleansKv.Engine;
 using OrleansKv.Hosting;
+using OrleansKv.Hosting.Backups;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Providers;
 using OrleansKv.Replication;
@@ -62,7 +63,9 @@ internal sealed class EmbeddedNode(
 
     public StoreEngine Engine => Node.Engine;
 
-    public ClusterStatus Status => Host.Status;
+    public NodeBackups Backups => Node.Backups;
+
+    public ClusterStatus Status => Host.Status with { Backup = Backups.Status };
 
     private HostedNode Node => _node ?? throw new InvalidOperationException(
         "The replica of this silo has not started: start the host before you use a provider or the client.");
@@ -219,7 +222,7 @@ internal sealed class EmbeddedNode(
         Log.Starting(_log, options.Node, peer.Text, Path.GetFullPath(options.DataFolder));
         if (options.Certificates is null && !IPAddress.IsLoopback(peer.EndPoint.Address))
             Log.WithoutTls(_log, options.Node, peer.Text);
-        var view = new ReplicaView(Host, Engine);
+        var view = new ReplicaView(Host, Engine, Backups);
         await _node.StartAsync(view, Measure, cancellation);
 
         void Measure()

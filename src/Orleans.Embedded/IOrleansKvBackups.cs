@@ -42,13 +42,20 @@ internal sealed class EmbeddedBackups(EmbeddedNode node) : IOrleansKvBackups
     public Task<OrleansKvBackup> WriteFileAsync(string path, CancellationToken cancellationToken)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
-        return Task.Run(() => BackUpAsync(path, cancellationToken), cancellationToken);
+        return Task.Run(() => ReportAsync(BackUpAsync(path, cancellationToken)), cancellationToken);
     }
 
     public Task<OrleansKvBackup> WriteAsync(Stream stream, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(stream);
-        return Task.Run(() => CopyAsync(stream, cancellationToken), cancellationToken);
+        return Task.Run(() => ReportAsync(CopyAsync(stream, cancellationToken)), cancellationToken);
+    }
+
+    private async Task<OrleansKvBackup> ReportAsync(Task<OrleansKvBackup> writing)
+    {
+        var backup = await writing;
+        await node.Backups.ReportAsync(Application, backup.Keys);
+        return backup;
     }
 
     /// <summary>Asynchronously, because the body of an HTTP response allows nothing else.</summary>
@@ -74,7 +81,8 @@ internal sealed class EmbeddedBackups(EmbeddedNode node) : IOrleansKvBackups
             throw new InvalidOperationException(
                 "This silo has no replica, or is leaving: write the backup in one that is a node, with a DataFolder.");
         var cluster = node.Host.ClusterId ?? throw new InvalidOperationException("The silo has not started yet.");
-        var header = await node.Engine.BackupAsync(Application, new PartFile(path), cluster, true, cancellation);
+        using var writer = new BackupWriter(path);
+        var header = await node.Engine.BackupAsync(Application, writer, cluster, true, cancellation);
         return new(header.Totals.Keys, header.Started, header.IsSnapshot);
     }
 }

@@ -120,7 +120,7 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         EventsAsync(Key.CheckPrefix(prefix), options.Checked(), cancellationToken);
 
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
-        Task.FromResult(node.Status);
+        Task.FromResult(node.Status with { BusyKeys = node.Engine.Sampler.Busiest(_caller.Grant) });
 
     private delegate ValueTask<Result<WriteResult>> Send(Change change, CancellationToken stop);
 

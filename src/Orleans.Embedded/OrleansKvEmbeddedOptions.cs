@@ -83,6 +83,17 @@ public sealed class OrleansKvEmbeddedOptions
     /// </summary>
     public string? RestoreFrom { get; set; }
 
+    /// <summary>
+    /// The folder for automatic backups: this node's own, or one that the nodes share. Null or empty: none are made.
+    /// </summary>
+    public string? BackupFolder { get; set; }
+
+    /// <summary>How often the folder gets a backup: whole seconds, up to 7 days. Default: daily.</summary>
+    public TimeSpan BackupInterval { get; set; } = TimeSpan.FromSeconds(new BackupOptions().IntervalSeconds);
+
+    /// <summary>How many backups stay in the folder: 1 to 10,000. Default 7.</summary>
+    public int BackupKeep { get; set; } = new BackupOptions().Keep;
+
     /// <summary>Null: as for any node.</summary>
     internal int? ReserveMiB { get; init; }
 
@@ -123,6 +134,10 @@ public sealed class OrleansKvEmbeddedOptions
             "Token and CertificateCluster are for TLS: set CertificateFolder as well.",
         { Token: { } token } when token.Length < 32 || token.AsSpan().ContainsAnyExceptInRange('!', '~') =>
             "Token must have at least 32 printable ASCII characters and no spaces.",
+        { BackupInterval.TotalSeconds: < 1 or > BackupOptions.LongestSeconds } =>
+            $"BackupInterval is {BackupInterval}: use 1 second to 7 days, such as 06:00:00.",
+        { BackupKeep: < 1 or > BackupOptions.MostKept } =>
+            $"BackupKeep is {BackupKeep}: keep 1 to {BackupOptions.MostKept} backups.",
         _ => null,
     };
 
@@ -151,12 +166,13 @@ public sealed class OrleansKvEmbeddedOptions
                 $"other machines could read and change everything at {address.Http}: set CertificateFolder, or "
                 + "Insecure in a network that you trust");
         var tls = CertificateFolder is { } folder ? new ClusterTls(CertificateCluster, folder) : null;
-        return new(self, DataFolder!, nodes, new(), new(ReserveMiB))
+        return new NodeOptions(self, DataFolder!, nodes, new(), new(ReserveMiB))
         {
             Certificates = tls?.Open(self),
             Restore = RestoreFrom is { Length: > 0 } ? RestoreFrom : null,
+            Backup = new(BackupFolder, (int)BackupInterval.TotalSeconds, BackupKeep),
             Advice = new("name it in the option Joining", "start this silo once with the option ReplaceLostDisk"),
-        };
+        }.Validated();
     }
 
     /// <summary>How a silo without a replica reaches the nodes.</summary>

@@ -151,6 +151,11 @@ internal sealed class StatusMetrics
 
     private void AddChecks()
     {
+        Gauge("orleanskv.backup.age", "s", "Time since the last backup of the cluster.", s => Age(s.Backup?.Last));
+        Gauge("orleanskv.backup.overdue", null, "1: backups have stopped.", s => Flag(s.Backup?.Overdue == true));
+        Gauge(
+            "orleanskv.backup.failed", null, "1: the last automatic backup of the node failed.",
+            s => Flag(s.Backup?.Schedule?.Problem is not null));
         Gauge("orleanskv.scrub.age", "s", "Time since the last scrub ended.", s => Age(s.Scrub?.LastEnd));
         Gauge(
             "orleanskv.scrub.failed", null, "1: the last scrub was not completed.",

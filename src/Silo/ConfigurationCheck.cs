@@ -139,6 +139,8 @@ internal static class OptionWarnings
         if (file.Timing.Grace < ShortGrace)
             yield return $"{given.Where("timing.grace")} is {file.Timing.Grace} ms: a request that a client repeats"
                 + " later may be applied twice";
+        if (file.Backup.Folder is null && (given["backup.intervalSeconds"] ?? given["backup.keep"]) is { } unused)
+            yield return $"{unused.Where} has no effect: a node makes backups only if it has backup.folder";
         if (file.Disk is { ScrubMiBPerSecond: 0 })
             yield return $"{given.Where("disk.scrubMiBPerSecond")} is 0: damage is found only when a client reads it";
         if (file.Disk is { VerifyMiBPerSecond: 0 })

@@ -109,7 +109,7 @@ internal static class NodeProgram
         await using var runner = new SiloRunner(replica, options, silo, logs, time, fatal);
         var refused = RedisPort.Add(http, setup, replica, settings);
         var file = new ClusterFileMonitor(options.Node, source.Started, source.Read, Use, log);
-        var view = new NodeView(replica, runner, node.Engine, refused, file);
+        var view = new NodeView(replica, runner, node.Engine, node.Backups, refused, file);
         using var telemetry = NodeTelemetry.Start(http.Builder.Services, node.Disk, Version);
         await node.StartAsync(view, () => telemetry?.Measure(replica, view, http.Services, refused), stop);
         RedisPort.Announce(options, log);

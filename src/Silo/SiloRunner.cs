@@ -8,6 +8,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Engine;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Hosting;
+using OrleansKv.Hosting.Backups;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Replication;
@@ -261,8 +262,8 @@ internal sealed class SiloFatalErrorHandler(TaskCompletionSource<string> dead) :
 
 /// <summary>A node with the state of its silo. While the silo is not up, the node proposes changes itself.</summary>
 internal sealed class NodeView(
-    ReplicaHost host, SiloRunner runner, StoreEngine engine, RefusedCommands? refused = null,
-    ClusterFileMonitor? file = null) : ReplicaView(host, engine)
+    ReplicaHost host, SiloRunner runner, StoreEngine engine, NodeBackups backups, RefusedCommands? refused = null,
+    ClusterFileMonitor? file = null) : ReplicaView(host, engine, backups)
 {
     public override ClusterStatus Status
     {

@@ -28,9 +28,6 @@ public enum DiskRoom
 /// <param name="ballast">Null: the reserve is not protected from other programs.</param>
 internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Ballast? ballast = null)
 {
-    private const long LargestDefault = 256 << 20;
-    private const int DefaultShare = 20; // of the disk: 5%
-
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
@@ -93,7 +90,7 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
 
     /// <summary>The reserve on a disk of this size.</summary>
     public static long Of(StoreOptions options, long diskBytes) =>
-        options.ReserveBytes ?? Math.Min(LargestDefault, diskBytes / DefaultShare);
+        options.ReserveBytes ?? StoreOptions.DefaultReserve(diskBytes);
 
     /// <summary>Counts what a commit wrote.</summary>
     public void Wrote(long bytes)

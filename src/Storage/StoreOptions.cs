@@ -96,4 +96,7 @@ public sealed record StoreOptions
 
     /// <summary>Whether damaged files and records are passed over, so that the rest can be read.</summary>
     internal bool IsSalvage { get; init; }
+
+    /// <summary>256 MiB, or 5% of a smaller disk.</summary>
+    public static long DefaultReserve(long diskBytes) => Math.Min(256 << 20, diskBytes / 20);
 }

@@ -31,6 +31,8 @@ public sealed class GenericClientTests : ApiTest
             if (call.Method == "POST" && call.Target.Split('?') is ["/_/cluster", .. var query]
                 && query is not (["add=D%2CE"] or ["add=D,E"] or ["remove=A"] or ["replace=C"]))
                 ends = [204, 400];
+            if (call.Target.StartsWith("/_/delete", StringComparison.Ordinal) && !call.Target.Contains("prefix="))
+                ends = [400];
             Assert.True(ends.Contains(answer.Status), $"{call}: {answer.Status} {answer.Text}");
             count++;
         }

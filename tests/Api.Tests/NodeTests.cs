@@ -18,7 +18,8 @@ public sealed class NodeTests : ApiTest
             + "'process':null,'scrub':null,'fill':null,'verification':null,"
             + "'mode':'orleans','certificateExpires':null,'featureLevel':null,'disk':null,'applicationKeys':null,"
             + "'refusedRedisCommands':null,'splitRedisCommands':null,'owners':null,"
-            + "'voters':null,'change':null,'stuckLock':null,'removed':false,'fileProblem':null}",
+            + "'voters':null,'change':null,'stuckLock':null,'removed':false,'fileProblem':null,"
+            + "'backup':null,'busyKeys':[]}",
             shown.Text.Replace('"', '\''));
     }
 

@@ -28,6 +28,7 @@ public sealed class OpenApiTests : ApiTest
         await ProvokePushesAsync();
         await ProvokeTakesAsync();
         await ProvokeFloorsAsync();
+        await ProvokeFoldersAsync();
         await ProvokeTransactionsAsync();
         await using var scripted = await Node.StartAsync(_script, View, Clock, metrics: new FixedMetrics());
         await scripted.SendAsync("GET", "/_/metrics");
@@ -281,6 +282,30 @@ public sealed class OpenApiTests : ApiTest
         store.Pages.Enqueue(new([], null, "x"));
         await using var node = await Node.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 2);
         while ((await node.SendAsync("POST", Floor)).Status != 429) store.Pages.Clear();
+    }
+
+    private async Task ProvokeFoldersAsync()
+    {
+        const string Folder = "/_/folder?sizes&prefix=f", Delete = "/_/delete?prefix=f";
+        var store = new ScriptedStore();
+        await using var node = await Node.StartAsync(store, View, Clock);
+        await using var strict = await Node.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 1);
+        await PutAsync("/f/1", "1");
+        foreach (var (method, target) in new[] { ("GET", Folder), ("POST", Delete), ("POST", "/_/backup?keys=1") })
+        {
+            foreach (var more in new[] { "", "&x", new string('x', 3000) }) await Node.SendAsync(method, target + more);
+            await Node.SendAsync(method, target, null, ("Origin", "null"));
+            store.Pages.Enqueue(new([], null, "x"));
+            foreach (var _ in new[] { 503, 500 }) await node.SendAsync(method, target);
+            do store.Pages.Clear();
+            while ((await strict.SendAsync(method, target)).Status != 429);
+        }
+        foreach (var end in new WriteResult[] { new WriteResult.Unknown(""), new WriteResult.InsufficientStorage("") })
+        {
+            store.Write = end;
+            store.Pages.Enqueue(new([new(Key.From("f"), new(Value.FromText(""), 1, null, true))], null));
+            await node.SendAsync("POST", Delete);
+        }
     }
 
     private async Task ProvokeTransactionsAsync()

@@ -28,6 +28,15 @@ public class Diagnoses
             Healthy("B") with { SplitRedisCommands = new Dictionary<string, long>() }, Healthy("C"))).Problem);
 
     [Fact]
+    public void Backups_that_fail_or_have_stopped_are_named()
+    {
+        Check(node => node with { Backup = new(Now, false, new(60, Now, "no room")) }, "A failed: no room", "retries");
+        Check(node => node with { Backup = new(Now, true, new(60, Now, null)) }, "since 2026-12-01", "majority");
+        Check(node => node with { Backup = new(Now.AddDays(-9), true, null) }, "at 2026-11-22", "kv backup");
+        Assert.Empty(Find(Healthy("A") with { Backup = new(null, false, null) }, Healthy("B"), Healthy("C")));
+    }
+
+    [Fact]
     public void A_healthy_cluster_has_no_findings()
     {
         Assert.Empty(Find(Healthy("A"), Healthy("B") with { Disk = new(50, 100, 3, 0.2, null) }, Healthy("C")));
@@ -44,7 +53,7 @@ public class Diagnoses
         Check(a => a with { CertificateExpires = Now.AddDays(3) }, "of A expires on 2026-12-04", "certs renew", true);
         Check(a => a with { CertificateExpires = Now.AddDays(20) }, "of A expires on 2026-12-21", "kv certs renew");
         Check(a => a with { StuckLock = "The key 'k' is locked" }, "The key 'k' is locked.", "cannot be changed", true);
-        Check(a => a with { Disk = new(5, 100, 0, 0, null) }, "The disk of A has 0 KiB left", "Free some space");
+        Check(a => a with { Disk = new(5, 100, 0, 0, null) }, "The disk of A has 5 B left", "Free some space");
         Check(a => a with { Disk = new(50, 100, 1, 1.5, null) }, "the last minute took 1.5 s", "a faster one");
         Check(a => a with { Disk = new(50, 100, 12, 0.2, null) }, "and 12 took over 100 ms", "a faster one");
         Check(a => a with { Scrub = new(null, Now, 1, 5, "a row is damaged") }, "a row is damaged", null);

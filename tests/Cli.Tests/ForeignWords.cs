@@ -8,7 +8,7 @@ public class ForeignWords
     [Theory]
     [InlineData("'put' is not a command: use 'kv set key value'.", "put", "k", "v")]
     [InlineData("'delete' is not a command: use 'kv del key'.", "DELETE", "k")]
-    [InlineData("'ls' is not a command: use 'kv keys'.", "ls")]
+    [InlineData("'list' is not a command: use 'kv keys'.", "list")]
     [InlineData("'rm' is not a command: use 'kv del key'.", "--json", "rm", "k")]
     [InlineData("'expire' is not a command: use 'kv touch key seconds'.", "expire", "k", "60")]
     [InlineData("'ping' is not a command: use 'kv status'.", "PING")]

@@ -1,9 +1,10 @@
 using OrleansKv.Cli.Tests.Support;
+using Xunit.Abstractions;
 
 namespace OrleansKv.Cli.Tests;
 
 /// <summary>docs/backup.md, Some of the keys.</summary>
-public sealed class PartialRestores : IAsyncLifetime
+public sealed class PartialRestores(ITestOutputHelper output) : IAsyncLifetime
 {
     private StoreCluster _cluster = null!;
 
@@ -86,9 +87,9 @@ public sealed class PartialRestores : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_application_gets_its_own_keys_but_no_state_without_its_chunks()
+    public async Task An_application_gets_its_own_keys_but_no_state_of_an_unknown_format()
     {
-        await _cluster.RunAsync("set", "u/large", "x", "--type", Applications.StateHeadType, "--application", "shop");
+        await _cluster.RunAsync("set", "u/large", "x", "--type", StateHead.MediaType, "--application", "shop");
         await _cluster.RunAsync("set", "u/small", "x", "--application", "shop");
         await _cluster.RunAsync("backup", File, "--force");
         await _cluster.RunAsync("clear", "--yes", "--application", "shop");
@@ -96,6 +97,36 @@ public sealed class PartialRestores : IAsyncLifetime
         Assert.Equal(1, code);
         Assert.StartsWith("refused  u/large", printed);
         Assert.Equal("u/small\n", $"{(await _cluster.RunAsync("keys", "--application", "shop")).Out}");
+    }
+
+    [Theory]
+    [InlineData("state", true, "created  state\n")]
+    [InlineData("_chunks/", true, "created  state\n")]
+    [InlineData("state", false, "refused  state: The backup lacks chunks of this state.\n")]
+    public async Task A_large_state_comes_back_whole_in_a_new_generation(string lost, bool isSaved, string printed)
+    {
+        using var shop = new HttpKeyValueClient(new() { Nodes = { _cluster.Url }, Application = "shop" });
+        var state = new byte[Limits.ValueBytes + 1];
+        new Random(1).NextBytes(state);
+        var (saved, chunks) = StateHead.Pack(state);
+        (await shop.TrySetAsync("state", saved.ToValue())).OrThrow("state");
+        foreach (var (i, chunk) in chunks.Index().Where(chunk => isSaved || chunk.Index != 1))
+            await shop.TrySetAsync(StateHead.ChunkKey(saved.Generation, i), new(chunk, Value.Binary));
+        await _cluster.RunAsync("backup", File, "--force");
+        await shop.DeleteRangeAsync(new() { Prefix = lost });
+        Assert.Equal((isSaved ? 0 : 1, printed), await RestoreAsync("--prefix s --application shop"));
+        if (!isSaved) return;
+        var found = (await shop.TryGetAsync("state")).OrThrow()!;
+        var head = StateHead.Of(found.Value)!;
+        Assert.NotEqual(saved.Generation, head.Generation);
+        Assert.Null(found.ExpiresAt);
+        var stored = await shop.ListAsync(StateHead.ChunksOf(head.Generation), values: true).ToListAsync();
+        Assert.Equal(state, head.Unpack(stored.Select(chunk => chunk.Value!.Bytes))?.ToArray());
+        var record = await shop.GetBytesAsync(StateHead.RecordKey(head.Generation));
+        Assert.Equal(
+            $$"""{"id":"{{head.Generation}}","state":"state","base":{{found.Revision - 1}},"chunks":3}""",
+            System.Text.Encoding.UTF8.GetString(record!.Value.Span));
+        Assert.Equal((0, ""), await RestoreAsync("--key state --application shop"));
     }
 
     private async Task<string> ScriptAsync(string lines)
@@ -108,7 +139,9 @@ public sealed class PartialRestores : IAsyncLifetime
     private async Task<(int, string)> RestoreAsync(string options)
     {
         var terminal = _cluster.Terminal();
-        return (await terminal.RunAsync(["restore", File, .. options.Split(' ')]), $"{terminal.Out}");
+        var code = await terminal.RunAsync(["restore", File, .. options.Split(' ')]);
+        output.WriteLine($"{terminal.Error}");
+        return (code, $"{terminal.Out}");
     }
 
     private async Task<string> KeysAsync() => string.Join(' ', (await _cluster.ListAsync())

@@ -27,7 +27,7 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         Assert.Equal("\"hello\"", await kv.OkAsync("get greetings/first --server C"));
 
         await OpenNodeAsync(page, "C");
-        await page.ClickAsync("button", "Delete");
+        await page.ClickAsync(".detail button", "Delete");
         await page.ClickAsync("dialog button", "Delete");
         await page.SeesAsync(".detail", "There is no such key.");
         Assert.Equal(2, (await kv.RunAsync("get greetings/first --server A")).Code);
@@ -62,9 +62,8 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         Assert.Equal("hello world", await kv.OkAsync("get typed/text"));
     }
 
-    /// <summary>The page reads fewer keys at a time where folders are large.</summary>
     [ChromiumFact]
-    public async Task Folders_of_every_size_are_listed()
+    public async Task Folders_are_listed_with_their_sizes_searched_and_deleted()
     {
         var lines = Enumerable.Range(0, 160).Select(i =>
             $"{{\"key\":\"t/{(i < 120 ? 'a' : 'b')}/{i}\",\"value\":1}}\n");
@@ -72,8 +71,18 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         await using var page = await Browser.OpenAsync(ConsoleOf("A"));
         await OpenViewAsync(page, "Keys");
         await page.ClickAsync("[role=treeitem] .row", "t/");
-        await page.SeesAsync("[role=treeitem] .row", "a/");
-        await page.SeesAsync("[role=treeitem] .row", "b/");
+        await page.SeesAsync("[role=treeitem] .row", "a/120 keys · 850 B");
+        await page.ClickAsync("[role=treeitem] .row", "b/40 keys");
+        await page.ClickAsync("button", "Delete keys");
+        await page.ClickAsync(".detail button", "Delete");
+        await page.ClickAsync("dialog button", "Delete");
+        await page.SeesAsync(".detail", "Deleted 40 keys.");
+        Assert.Equal("t/a/", await kv.OkAsync("ls t/"));
+        await page.ReplaceAsync("input[aria-label=Find]", "A/119");
+        await page.SeesAsync("[role=treeitem] .row", "t/a/119");
+        await kv.OkAsync($"backup {kv.Home}/console.backup");
+        await OpenViewAsync(page, "Cluster");
+        await page.SeesAsync(".backup", "Last backup: ");
     }
 
     /// <summary>A browser has six connections to a node, and each watch takes one.</summary>

@@ -52,6 +52,19 @@
 {{- $_ := set $node "env" (append $node.env (dict "name" "ORLEANSKV_RESTORE" "value" (clean (printf "/restore/%s" .file)))) }}
 {{- end }}
 {{- end }}
+{{- with (.Values.backup).volume }}
+{{- /* A pod that lists one claim as two volumes may never start. */ -}}
+{{- $name := "backups" }}
+{{- if and ($.Values.restore).file (deepEqual . ($.Values.restore).volume) }}
+{{- $name = "restore" }}
+{{- else }}
+{{- $_ := set $pod.spec "volumes" (append $pod.spec.volumes (merge (dict "name" $name) .)) }}
+{{- end }}
+{{- $_ := set $node "volumeMounts" (append $node.volumeMounts (dict "name" $name "mountPath" "/backups")) }}
+{{- range $option, $value := merge (dict "folder" "/backups") (omit $.Values.backup "volume") }}
+{{- $_ := set $node "env" (append $node.env (dict "name" (printf "ORLEANSKV_BACKUP__%s" (upper $option)) "value" (toJson $value | trimAll "\""))) }}
+{{- end }}
+{{- end }}
 {{- /* Running pods learn other nodes from the file. For any other change of it, they need an update. */ -}}
 {{- $_ := set $pod.metadata "annotations" (dict "orleanskv/config" (omit $config "nodes" | toJson | sha256sum)) }}
 {{- $disk := (first $nodes.spec.volumeClaimTemplates).spec }}

@@ -12,8 +12,8 @@ namespace OrleansKv.Api.Console;
 internal sealed class StatusRelay(
     IClusterView view, TimeProvider time, ClusterCertificates? certificates = null) : IDisposable
 {
-    /// <summary>A status has about 1 KiB.</summary>
-    private const int MaxBytes = 64 * 1024;
+    /// <summary>A status has about 1 KiB, and names some keys.</summary>
+    private const int MaxBytes = 256 * 1024;
 
     /// <summary>A healthy node answers in milliseconds, and the console waits with its picture.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);

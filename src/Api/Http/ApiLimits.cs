@@ -8,8 +8,8 @@ internal static class ApiLimits
     /// </summary>
     public const int EnvelopeBytes = 4 * 1024;
 
-    /// <summary>Longest decoded query value, in bytes: a cursor is a key in base64.</summary>
-    public const int QueryValueBytes = 2 * Limits.KeyBytes;
+    /// <summary>Longest decoded query value, in bytes: a cursor has up to two keys in base64.</summary>
+    public const int QueryValueBytes = 2 * ((Limits.KeyBytes * 4 / 3) + 2);
 
     /// <summary>Keys in a page of a listing if the client gives no limit.</summary>
     public const int DefaultPageKeys = 100;

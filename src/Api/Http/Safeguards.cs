@@ -28,11 +28,19 @@ internal static class Safeguards
     /// <summary>How Consul and etcd ask for more than one key.</summary>
     private static readonly string[] Ranges = ["recurse", "recursive", "keys", "prefix", "rangeEnd"];
 
+    /// <summary>How Consul, S3 and /_/folder ask for fewer entries than a listing has.</summary>
+    private static readonly string[] Levels = ["separator", "delimiter", "contains"];
+
     private static readonly string[] Revisions = ["rev", "revision", "startRevision"];
 
     /// <summary>For a read or a delete of one key.</summary>
     public static Problem? OfOneKey(QueryText query) => Unsupported(
-        query, Ranges, "this request is for one key; GET /_/keys?prefix=<prefix> lists the keys with a prefix");
+        query, Ranges,
+        "this request is for one key; GET /_/keys?prefix=<prefix> lists the keys with a prefix, and "
+        + "POST /_/delete?prefix=<prefix> deletes them");
+
+    public static Problem? OfListing(QueryText query) =>
+        OfRead(query) ?? Unsupported(query, Levels, "GET /_/folder lists one level, and finds keys");
 
     public static Problem? OfRead(QueryText query) =>
         Unsupported(query, Revisions, "only the newest revision of a key is kept");

@@ -2,11 +2,12 @@ using System.Text.Json;
 using OrleansKv.Backups;
 using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Store;
+using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Cli.Backups;
 
 /// <summary>'backup': every key with its value, media type, expiry and revision in one file.</summary>
-internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice servers, BackupOptions options)
+internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice servers, BackupRequest options)
 {
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
@@ -27,6 +28,7 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
         }
         if (to is null) RefuseToReplace(); // a file that came meanwhile
         Report(copy, header, writer.Complete(header, options.Replaces));
+        if (status.Backup is not null) await TellClusterAsync(copy.Keys, cancellation);
         if (copy.Keys == 0 && client.Access.Application is not null)
             terminal.Error.WriteLine(await new ApplicationKeys(client, servers).HasNoKeysAsync(cancellation));
         return ExitCode.Ok;
@@ -48,6 +50,20 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
         var reply = await client.SendAndCheckAsync(servers, new(HttpMethod.Get, "/_/cluster"), cancellation);
         return JsonSerializer.Deserialize(reply.Body.Span, StatusJson.Default.ClusterStatus)
             ?? throw new CliException(ExitCode.Internal, $"{reply.Server.Name} sent no status.");
+    }
+
+    /// <summary>The file is good even if this fails.</summary>
+    private async Task TellClusterAsync(long keys, CancellationToken cancellation)
+    {
+        try
+        {
+            var report = new KvRequest(HttpMethod.Post, $"/_/backup?keys={keys}") { RepeatedAs = Repetition.Read };
+            await client.SendAndCheckAsync(servers, report, cancellation);
+        }
+        catch (CliException e)
+        {
+            Print.Warning(terminal, $"The status of the cluster will not show this backup: {e.Message}", options.Json);
+        }
     }
 
     private void Report(BackupCopy copy, BackupHeader header, long bytes)
@@ -74,4 +90,4 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
 
 /// <param name="Rate">Keys a second, at most; null: what clients leave free.</param>
 /// <param name="Replaces">Whether an existing file is replaced.</param>
-internal sealed record BackupOptions(string File, double? Rate, bool Replaces, bool Json);
+internal sealed record BackupRequest(string File, double? Rate, bool Replaces, bool Json);

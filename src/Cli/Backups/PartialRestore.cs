@@ -19,6 +19,11 @@ internal sealed class PartialRestore(
     private const int RequestBytes = 256 * 1024;
 
     private readonly Dictionary<Fate, long> _counts = Enum.GetValues<Fate>().ToDictionary(fate => fate, _ => 0L);
+    private readonly LargeStateRestore _states = new(client, servers);
+
+    /// <summary>States whose chunks another pass over the file has to find.</summary>
+    private readonly List<Difference> _chunked = [];
+
     private bool _hasFloor;
 
     private enum Fate
@@ -49,6 +54,7 @@ internal sealed class PartialRestore(
             // Heads come first, so that no push takes the position of a saved entry.
             if (options.Contents.HasSequences) await RestoreAsync(Selected(heads: true), cancellation);
             await RestoreAsync(Selected(heads: false), cancellation);
+            if (_chunked.Count > 0) await RestoreChunkedAsync(cancellation);
         }
         catch (OperationCanceledException)
         {
@@ -70,10 +76,14 @@ internal sealed class PartialRestore(
 
     private static string Word(Fate fate) => $"{fate}".ToLowerInvariant();
 
-    private IEnumerable<ImportLine> Selected(bool heads) =>
+    private IEnumerable<BackupItem.Entry> Saved() =>
         from entry in reader.Entries()
         where Applications.NameOf(entry.Key) == options.Application && !entry.IsTransient
-        let key = Applications.Plain(entry.Key).Text
+        select options.Application is null ? entry : entry with { Key = Applications.Plain(entry.Key) };
+
+    private IEnumerable<ImportLine> Selected(bool heads) =>
+        from entry in Saved()
+        let key = entry.Key.Text
         where part.Contains(key) || (heads && part.NeedsHead(key))
         let expiry = DateTimeOffset.FromUnixTimeMilliseconds(entry.ExpiresAt)
         select new ImportLine(0, 0, new(key, entry.Value, entry.ExpiresAt == 0 ? null : expiry)) into line
@@ -85,7 +95,7 @@ internal sealed class PartialRestore(
         foreach (var lines in saved.Where(IsWritable).Chunk(Together))
         {
             var found = await Task.WhenAll(lines.Select(line => CompareAsync(line, cancellation)));
-            var (writes, bytes) = (new List<ImportLine>(), 0);
+            var (writes, bytes) = (new List<Difference>(), 0);
             foreach (var (line, (fate, unchanged)) in lines.Zip(found))
             {
                 if (part.IsDryRun || fate is Fate.Same or Fate.Expired || (fate is Fate.Changed && !part.Replaces))
@@ -93,20 +103,39 @@ internal sealed class PartialRestore(
                     if (fate != Fate.Same || part.Contains(line.Key)) Note(line.Key, fate);
                     continue;
                 }
-                writes.Add(new(writes.Count, 0, line.Entry with { Condition = unchanged }));
+                var isChunked = LargeStateRestore.HeadOf(line.Entry.Value) is not null;
+                (isChunked ? _chunked : writes).Add(new(line.Entry with { Condition = unchanged }, fate));
                 if ((bytes += line.ValueBytes) < RequestBytes) continue;
                 await WriteAsync(writes, cancellation);
                 (writes, bytes) = ([], 0);
             }
-            if (writes.Count > 0) await WriteAsync(writes, cancellation);
+            await WriteAsync(writes, cancellation);
         }
+    }
+
+    private async Task RestoreChunkedAsync(CancellationToken cancellation)
+    {
+        var left = _chunked.GroupBy(state => HeadOf(state).Generation).ToDictionary(same => same.Key);
+        foreach (var (generation, chunks) in LargeStateRestore.ChunksIn(Saved(), _chunked.Select(HeadOf)))
+        {
+            if (!_hasFloor) await RaiseFloorAsync(cancellation);
+            foreach (var state in left[generation])
+                if (await _states.PrepareAsync(state.Entry, chunks, cancellation) is { } head)
+                    await WriteAsync([state with { Entry = head }], cancellation);
+                else Note(state.Entry.Key, Fate.Conflict);
+            left.Remove(generation);
+        }
+        foreach (var state in left.Values.SelectMany(same => same))
+            Note(state.Entry.Key, Fate.Refused, "The backup lacks chunks of this state.");
+
+        static StateHead HeadOf(Difference state) => LargeStateRestore.HeadOf(state.Entry.Value)!;
     }
 
     private bool IsWritable(ImportLine line)
     {
         var why = !Key.TryCreate(line.Key, out _, out var error) ? error.Message()
-            : line.Entry.Value.ContentType == Applications.StateHeadType
-                ? "A grain state over 1 MiB is restored only with its whole application."
+            : line.Entry.Value.ContentType == StateHead.MediaType && StateHead.Of(line.Entry.Value) is null
+                ? "This large state has an unknown format."
                 : null;
         if (why is not null) Note(line.Key, Fate.Refused, why);
         return why is null;
@@ -122,17 +151,25 @@ internal sealed class PartialRestore(
         var unchanged = Condition.At(reply.Revision!.Value);
         if (line.IsHead)
             return (SequenceKeys.Advances(value, new(reply.Body, Value.Json)) ? Fate.Behind : Fate.Same, unchanged);
-        var isSame = reply.Body.Span.SequenceEqual(value.Bytes.Span) && reply.ContentType == value.ContentType
-            && reply.ExpiresAt == expiry;
-        return (isSame ? Fate.Same : Fate.Changed, unchanged);
+        var current = new Value(reply.Body, reply.ContentType ?? Value.Binary);
+        if (StateHead.IsPlaceholder(current)) return (Fate.Missing, unchanged);
+        var isSame = current.Equals(value);
+        if (LargeStateRestore.HeadOf(value) is { } saved && LargeStateRestore.HeadOf(current) is { } head
+            && (saved.Length, saved.Checksum) == (head.Length, head.Checksum))
+        {
+            if (!await _states.IsWholeAsync(head, cancellation)) return (Fate.Missing, unchanged);
+            isSame = true; // whatever its generation
+        }
+        return (isSame && reply.ExpiresAt == expiry ? Fate.Same : Fate.Changed, unchanged);
     }
 
-    /// <param name="lines">Numbered by their index.</param>
-    private async Task WriteAsync(List<ImportLine> lines, CancellationToken cancellation)
+    private async Task WriteAsync(List<Difference> writes, CancellationToken cancellation)
     {
+        if (writes.Count == 0) return;
         if (!_hasFloor) await RaiseFloorAsync(cancellation);
+        ImportLine[] lines = [.. writes.Select((write, index) => new ImportLine(index, 0, write.Entry))];
         await new LinePuts(client, failed => Note(failed.Key!, Fate.Refused, failed.Reason), terminal.Time)
-            .PutAsync(lines, servers, (index, end) => Ended(lines[(int)index], end), cancellation);
+            .PutAsync(lines, servers, (index, end) => Ended(writes[(int)index], end), cancellation);
     }
 
     /// <summary>Within one cluster, the revisions of a key never repeat.</summary>
@@ -146,15 +183,15 @@ internal sealed class PartialRestore(
         _hasFloor = true;
     }
 
-    private void Ended(ImportLine line, LineEnd end)
+    private void Ended(Difference write, LineEnd end)
     {
         if (end == LineEnd.Refused) return; // noted with its reason
-        Note(line.Key, end switch
+        Note(write.Entry.Key, end switch
         {
             LineEnd.Expired => Fate.Expired,
             LineEnd.Kept => Fate.Conflict,
-            _ when line.Entry.Condition == Condition.Absent => Fate.Created,
-            _ => line.IsHead ? Fate.Advanced : Fate.Replaced,
+            _ when write.Found == Fate.Missing => Fate.Created,
+            _ => write.Found == Fate.Behind ? Fate.Advanced : Fate.Replaced,
         });
     }
 
@@ -190,6 +227,9 @@ internal sealed class PartialRestore(
         if (_counts[Fate.Conflict] > 0)
             terminal.Error.WriteLine("Keys that clients wrote during this restore were kept.");
     }
+
+    /// <param name="Entry">With the condition that its key is as it was found.</param>
+    private sealed record Difference(BulkEntry Entry, Fate Found);
 }
 
 /// <param name="Text">A key or a prefix.</param>

@@ -35,7 +35,7 @@ internal static class BackupCommands
         command.Options.Add(NewApplication());
         command.SetAction(async (parsed, cancellation) =>
         {
-            var chosen = new BackupOptions(
+            var chosen = new BackupRequest(
                 parsed.GetRequiredValue(file), parsed.GetResult(rate) is null ? null : parsed.GetValue(rate),
                 parsed.GetValue(force), IsJson(parsed));
             var beside = Devices.KeepMessagesOut(terminal, chosen.File);

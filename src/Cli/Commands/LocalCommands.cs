@@ -132,7 +132,7 @@ internal static class LocalCommands
     private static Command Top(Terminal terminal)
     {
         var client = new ClientOptions();
-        var top = new Command("top", "Show the nodes of a cluster live: requests per second, lag, disks, memory.");
+        var top = new Command("top", "Show the nodes of a cluster and its busiest keys live.");
         client.AddTo(top);
         top.SetAction(async (parsed, cancellation) =>
         {

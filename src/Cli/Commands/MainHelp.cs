@@ -21,6 +21,7 @@ internal static partial class MainHelp
         ("One key", ["set", "get", "upd", "del", "getdel", "append", "incr", "decr"]),
         ("Expiry", ["ttl", "touch", "persist"]),
         ("Several keys", ["keys", "mget", "mset", "txn", "watch", "clear"]),
+        ("Folders", ["ls", "du", "find"]),
         ("Queues and locks", ["push", "take", "lock", "elect", "locks"]),
         ("Backups and files", ["backup", "restore", "recover", "import", "export"]),
         ("Running a cluster", ["status", "top", "doctor", "node", "verify", "config"]),

@@ -57,16 +57,19 @@ internal sealed class StoreCommandLine(Terminal terminal)
 
     private readonly Option<bool> _reverse = new("--reverse") { Description = "Begin with the highest key." };
 
+    private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask." };
+
     public IEnumerable<Command> All()
     {
         yield return Write("set", "Store a value.", OperationTable.Put);
         yield return Get();
         yield return Write("upd", "Replace a value that exists.", OperationTable.Put, Condition.Exists);
-        yield return Write("del", "Delete a key.", OperationTable.Delete);
+        yield return Delete();
         foreach (var row in OperationTable.All)
             if (row.Help is { } help)
                 yield return Write(row.Name, Sentence(help), row);
         yield return Keys();
+        foreach (var command in Folders()) yield return command;
         yield return Push();
         yield return Take();
         yield return Clear();
@@ -107,6 +110,68 @@ internal sealed class StoreCommandLine(Terminal terminal)
                 operation, parsed.GetRequiredValue(_key), condition, content, ttl: parsed.GetValue(_ttl));
             return write with { Raw = parsed.GetValue(_raw) };
         });
+    }
+
+    private Command Delete()
+    {
+        var key = new Argument<string?>("key") { Description = _key.Description, Arity = ArgumentArity.ZeroOrOne };
+        var prefix = new Option<string?>("--prefix")
+        {
+            Description = "All keys that begin with this, one by one: not atomically.",
+            HelpName = "prefix",
+        };
+        var command = new Command("del", "Delete a key, a prefix or a range.") { key, prefix, _from, _to, _yes };
+        foreach (var (_, option) in _conditions) command.Add(option);
+        return Make(command, async (parsed, cancellation) =>
+        {
+            var (one, condition) = (parsed.GetValue(key), await ConditionAsync(parsed, cancellation));
+            var (start, from, to) = (parsed.GetValue(prefix), parsed.GetValue(_from), parsed.GetValue(_to));
+            if ((one is null) == ((start ?? from ?? to) is null))
+                throw CliException.Usage("Name either one key, or several with --prefix, --from and --to.");
+            if (one is not null) return StoreCommand.Write.Of(OperationTable.Delete, one, condition ?? default);
+            if (condition is not null) throw CliException.Usage("A condition is for one key, not for a range.");
+            if (start is "" or "*") throw CliException.Usage("The prefix is empty. 'kv clear' deletes every key.");
+            var range = new KeyRange { Prefix = Prefix.Of(start ?? ""), From = from, To = to };
+            if (FolderWalk.ProblemOfDelete(range) is { } problem) throw CliException.Usage(problem);
+            var which = Clause("that begins with", range.Prefix) + Clause("from", from) + Clause("below", to);
+            await ConfirmDeleteAsync(parsed, $"every key{which}", cancellation);
+            return new StoreCommand.DeleteRange(range);
+        });
+
+        static string Clause(string words, string? key) => key is null or "" ? "" : $" {words} '{Print.Visible(key)}'";
+    }
+
+    private IEnumerable<Command> Folders()
+    {
+        var prefix = new Argument<string>("prefix")
+        {
+            Description = "A folder, such as users/.",
+            DefaultValueFactory = _ => "",
+        };
+        var separator = new Option<string?>("--separator")
+        {
+            Description = "What ends the name of a folder (default: a slash or a colon).",
+            HelpName = "char",
+        };
+        var text = new Argument<string>("text") { Description = "A part of the name, in any case; not a pattern." };
+        var limit = new Option<int?>("--limit")
+        {
+            Description = $"How many of the largest to show (default: {StoreCommand.Measure.Usual}).",
+            HelpName = "count",
+        };
+        limit.RequireRange(1, int.MaxValue, "entries");
+        yield return Make(new("ls", "List the keys and folders of one level.") { prefix, separator }, List);
+        yield return Make(new("find", "Find keys by a part of their name.") { text, prefix }, List);
+        yield return Make(
+            new("du", "Show the largest folders and keys.") { prefix, separator, limit },
+            (parsed, _) => Task.FromResult<StoreCommand>(
+                new StoreCommand.Measure(Query(parsed), parsed.GetValue(limit) ?? StoreCommand.Measure.Usual)));
+
+        Task<StoreCommand> List(ParseResult parsed, CancellationToken _) =>
+            Task.FromResult<StoreCommand>(new StoreCommand.Folder(Query(parsed)));
+
+        FolderQuery Query(ParseResult parsed) =>
+            FolderQuery.Of(Prefix.Of(parsed.GetValue(prefix) ?? ""), parsed.GetValue(separator), parsed.GetValue(text));
     }
 
     /// <returns>Null if no option gives one.</returns>
@@ -197,20 +262,21 @@ internal sealed class StoreCommandLine(Terminal terminal)
         Descending = parsed.GetValue(_reverse),
     };
 
-    private Command Clear()
+    private Command Clear() => Make(new("clear", "Delete every key, atomically.") { _yes }, async (parsed, stop) =>
     {
-        var yes = new Option<bool>("--yes", "-y") { Description = "Do not ask." };
-        const string does = "Delete every key, atomically.";
-        return Make(new("clear", does) { yes }, async (parsed, cancellation) =>
-        {
-            if (!parsed.GetValue(yes) && !terminal.Interactive)
-                throw CliException.Usage("This deletes every key: without a terminal, confirm it with --yes.");
-            var where = ClientOptions.ContextOf(parsed, terminal) is { } context ? $" in '{context}'" : "";
-            if (ClientOptions.ApplicationIn(parsed) is { } name) where = $" of the application {name}{where}";
-            if (!parsed.GetValue(yes) && !await terminal.ConfirmAsync($"Delete every key{where}?", cancellation))
-                throw CliException.Usage("Nothing was deleted.");
-            return new StoreCommand.Clear();
-        });
+        await ConfirmDeleteAsync(parsed, "every key", stop);
+        return new StoreCommand.Clear();
+    });
+
+    private async Task ConfirmDeleteAsync(ParseResult parsed, string keys, CancellationToken cancellation)
+    {
+        if (parsed.GetValue(_yes)) return;
+        if (!terminal.Interactive)
+            throw CliException.Usage($"This deletes {keys}: without a terminal, confirm it with --yes.");
+        var where = ClientOptions.ContextOf(parsed, terminal) is { } context ? $" in '{context}'" : "";
+        if (ClientOptions.ApplicationIn(parsed) is { } name) where = $" of the application {name}{where}";
+        if (!await terminal.ConfirmAsync($"Delete {keys}{where}?", cancellation))
+            throw CliException.Usage("Nothing was deleted.");
     }
 
     private Command Count(string name, string does, Func<long, long> sign)

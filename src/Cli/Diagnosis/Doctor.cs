@@ -58,6 +58,8 @@ internal sealed class Doctor(Terminal terminal, Connection connection, bool json
                 : $"{terminal.Paint("warning:", Yellow)} {finding.Problem}");
             if (finding.Advice is { } advice) terminal.Out.WriteLine($"  {advice}");
         }
+        if (examination.HasNoBackups)
+            terminal.Error.WriteLine("note: No backup is recorded. Run 'kv backup', or set 'backup.folder'.");
         if (findings.Count == 0)
         {
             terminal.Out.WriteLine($"{examination.Summary} No problems were found.");

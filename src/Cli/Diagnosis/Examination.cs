@@ -65,6 +65,10 @@ internal sealed partial class Examination(
         }
     }
 
+    /// <summary>It is no finding, because a cache or a test cluster needs none.</summary>
+    public bool HasNoBackups =>
+        _answers.Length > 0 && _answers.All(answer => answer.Backup is { Last: null, Schedule: null });
+
     /// <summary>Which node is on which machine; null if all are on one.</summary>
     public string? Machines
     {
@@ -206,12 +210,27 @@ internal sealed partial class Examination(
                 $"They were not atomic. If that matters, stay within {Limits.TransactionKeys} keys and the size in"
                 + " docs/redis.md, and set redisOversize to 'refuse'. The node's log names the clients.");
         foreach (var finding in Disk(node)) yield return finding;
+        if (Backups(node) is { } backups) yield return backups;
         if (node.CertificateExpires is { } expires && expires - now < CertificateWarning)
             yield return new(
                 $"The certificate of {name} expires on {expires.UtcDateTime:yyyy-MM-dd}.",
                 "Renew it with 'kv certs renew', and copy it to the node, which needs no restart.",
                 expires - now < CertificateAlarm);
     }
+
+    private Finding? Backups(ClusterStatus node) => node.Backup switch
+    {
+        { Schedule.Problem: { } problem } => new(
+            $"The automatic backup of {node.Node} failed: {problem}.",
+            "The node retries, and keeps the older backups. Its folder must be writable, with room for one more."),
+        { Overdue: true, Schedule: { } schedule } => new(
+            $"The backup folder of {node.Node} has no backup{(schedule.Newest is { } at ? $" since {at:u}" : "")}.",
+            "A backup needs a majority, a folder that does not hang, and less time than 'backup.intervalSeconds'.")
+        { IsTransient = HasNewNode },
+        { Overdue: true, Last: { } last } => new(
+            $"The last backup was completed at {last:u}.", "Run 'kv backup', or set the option 'backup.folder'."),
+        _ => null,
+    };
 
     private static IEnumerable<Finding> Disk(ClusterStatus node)
     {
@@ -231,7 +250,7 @@ internal sealed partial class Examination(
                 + " 'disk.quotaMiB'; the node then catches up.");
         if (!isFull && disk.FreeBytes < disk.TotalBytes * LittleSpace)
             yield return new(
-                $"The disk of {node.Node} has {Screens.Size(disk.FreeBytes)} left of {Screens.Size(disk.TotalBytes)}.",
+                $"The disk of {node.Node} has {Print.Size(disk.FreeBytes)} left of {Print.Size(disk.TotalBytes)}.",
                 "Free some space: the node refuses values before the disk is full.");
     }
 

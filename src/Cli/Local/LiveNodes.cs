@@ -96,6 +96,8 @@ internal sealed class LiveNodes(Terminal terminal, IReadOnlyList<NodeSampler> sa
         picture.WriteLine($"  {(actions is null ? ViewKeys : ActionKeys)}");
         picture.WriteLine();
         foreach (var line in Messages()) picture.WriteLine("  " + Print.Visible(line));
+        foreach (var line in Screens.BusyKeys(samplers.Select(sampler => sampler.Latest?.Report)))
+            console.WriteLine(line);
         terminal.Out.Write(Frame(picture.ToString(), terminal.Height));
     }
 

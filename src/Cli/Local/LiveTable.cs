@@ -35,9 +35,9 @@ internal static class LiveTable
             row.Doing ?? (report is null ? "..." : Screens.State(report)),
             report?.Pid?.ToString(CultureInfo.InvariantCulture) ?? "-", Duration(process?.UptimeSeconds),
             Percent(process?.OwnedShare), Screens.Number(self?.Keys), Screens.Number(process?.ActiveGrains),
-            report is null ? "-" : Screens.Lag(report), Screens.Size(self?.DiskBytes),
+            report is null ? "-" : Screens.Lag(report), Print.Size(self?.DiskBytes),
             row.Sample?.Rate?.ToString("N0", CultureInfo.InvariantCulture) ?? "-",
-            Screens.Size(process?.MemoryBytes),
+            Print.Size(process?.MemoryBytes),
         ];
     }
 

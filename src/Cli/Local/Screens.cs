@@ -50,9 +50,35 @@ internal static class Screens
         if (any.ChangeText() is { } change) terminal.Out.WriteLine(change);
         else if (any.Voters is { } voters && !voters.SequenceEqual(any.Nodes.Select(node => node.Node)))
             terminal.Out.WriteLine($"voters: {StatusVoters.Text(voters)}");
+        foreach (var line in Backups(reports, terminal.Time.GetUtcNow())) terminal.Out.WriteLine(line);
         var id = any.ClusterId ?? "not formed yet";
         var level = any.FeatureLevel is { } known ? $", feature level {known}" : "";
         terminal.Out.WriteLine($"cluster {id}, configuration {any.ConfigurationEpoch}{level}");
+    }
+
+    /// <summary>The busiest keys of all nodes together, below a heading; nothing if there are none.</summary>
+    public static IEnumerable<string> BusyKeys(IEnumerable<NodeReport?> reports)
+    {
+        const int Shown = 10;
+        var lines = (from busy in reports.SelectMany(report => report?.Status?.BusyKeys ?? [])
+                     group busy by (busy.Key, busy.Application) into key
+                     let reads = key.Sum(node => node.ReadsPerSecond)
+                     let writes = key.Sum(node => node.WritesPerSecond)
+                     let owner = key.Key.Application is { } name ? $" (application {name})" : ""
+                     orderby reads + writes descending
+                     select $"{reads,8:N0} {writes,9:N0}  {Print.Name(key.Key.Key)}{owner}").Take(Shown).ToArray();
+        return lines.Length == 0 ? [] : [" Reads/s  Writes/s  Busiest keys (sampled)", .. lines];
+    }
+
+    private static IEnumerable<string> Backups(IReadOnlyList<NodeReport> reports, DateTimeOffset now)
+    {
+        if (reports.All(report => report.Status?.Backup is null)) yield break;
+        yield return reports.Max(report => report.Status?.Backup?.Last) is { } last
+            ? $"last backup: {last:u}, {LiveTable.Duration(Math.Max(0, (now - last).TotalSeconds))} ago"
+            : "last backup: none";
+        foreach (var report in reports)
+            if (report.Status?.Backup?.Schedule?.Problem is { } problem)
+                yield return $"the automatic backup of {report.Node} failed: {problem}";
     }
 
     /// <summary>
@@ -77,7 +103,7 @@ internal static class Screens
         var self = report.Status?.Nodes.FirstOrDefault(n => n.Node == report.Node);
         Row(
             table, report.Node, report.Pid?.ToString(CultureInfo.InvariantCulture) ?? "-", State(report),
-            report.Url, Number(self?.Keys), Size(self?.DiskBytes), Lag(report));
+            report.Url, Number(self?.Keys), Print.Size(self?.DiskBytes), Lag(report));
     }
 
     // The largest lag behind any other node: a node reports, for each other node, how many changes it has not
@@ -93,14 +119,6 @@ internal static class Screens
         < 1_000_000 => value.Value.ToString("N0", CultureInfo.InvariantCulture),
         < 1_000_000_000 => $"{value / 1e6:0.0} M",
         _ => $"{value / 1e9:0.0} G",
-    };
-
-    public static string Size(long? bytes) => bytes switch
-    {
-        null => "-",
-        < 1024 * 1024 => $"{bytes / 1024.0:0} KiB",
-        < 1024L * 1024 * 1024 => $"{bytes / 1024.0 / 1024:0.0} MiB",
-        _ => $"{bytes / 1024.0 / 1024 / 1024:0.0} GiB",
     };
 
     private static Table NewTable(params string[] columns)

@@ -63,8 +63,14 @@ internal sealed class ServerCommands(Terminal terminal, Home home, bool json)
     /// <summary>'top': shows servers anywhere live, until the user quits.</summary>
     public async Task<int> TopAsync(IReadOnlyList<Server> servers, CancellationToken cancellation)
     {
-        if (json || !terminal.HasScreen) return await StatusOfAsync(servers, cancellation);
         using var nodes = new NodeClient(terminal.Time, home.Access);
+        if (json || !terminal.HasScreen)
+        {
+            var reports = await Task.WhenAll(servers.Select(server => ReportAsync(nodes, server, cancellation)));
+            var code = Show(terminal, reports, json);
+            foreach (var line in json ? [] : Screens.BusyKeys(reports)) terminal.Out.WriteLine(line);
+            return code;
+        }
         var samplers = servers.Select(server => new NodeSampler(
             server.Name, stop => ReportAsync(nodes, server, stop), terminal.Time));
         return await new LiveNodes(terminal, [.. samplers]).RunAsync(cancellation);

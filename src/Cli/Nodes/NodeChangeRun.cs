@@ -194,7 +194,8 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
     private string? Filling(string node, ClusterStatus cluster)
     {
         if (_cluster.Of(node)?.Fill is { Records: > 0, RecordsLeft: > 0 and var left } fill)
-            return $"{node} has copied {fill.Records:N0} records ({Screens.Size(fill.Bytes)}); about {left:N0} are left"
+            return $"{node} has copied {fill.Records:N0} records ({Shell.Print.Size(fill.Bytes)});"
+                + $" about {left:N0} are left"
                 + (fill.SecondsLeft is { } seconds ? $", {LiveTable.Duration(seconds)}." : ".");
         var isSilent = cluster.Nodes.Any(seen => seen.Node == node && seen.SilentSeconds is null or > 2);
         return isSilent && _cluster.Of(node) is null

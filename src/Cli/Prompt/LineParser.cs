@@ -104,6 +104,10 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
         ("MSET", { Length: > 0 } pairs) when pairs.Length % 2 == 0 => SetMany(pairs),
         ("TXN", [var json]) => StoreCommand.Transact.Of(ContentOf(json)),
         ("KEYS", { Length: < 2 }) => new StoreCommand.Keys(new() { Prefix = PrefixOf(rest) }, null),
+        ("LS", { Length: < 2 }) => new StoreCommand.Folder(new(PrefixOf(rest))),
+        ("DU", { Length: < 2 }) => new StoreCommand.Measure(new(PrefixOf(rest))),
+        ("FIND", [var text, .. { Length: < 2 } prefix]) =>
+            new StoreCommand.Folder(new(PrefixOf(prefix)) { Contains = text.Text }),
         ("WATCH", { Length: < 2 }) => new StoreCommand.Watch(PrefixOf(rest)),
         ("CLEAR", []) => new StoreCommand.Clear(),
         _ => OperationTable.Find(word.ToLowerInvariant()) is { Help: not null } row ? FromTable(row, rest) : null,

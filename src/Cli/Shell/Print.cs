@@ -65,6 +65,15 @@ internal static class Print
     /// <summary>"1 key", "1,000 keys".</summary>
     public static string Count(long count, string noun) => $"{count:N0} {noun}{(count == 1 ? "" : "s")}";
 
+    public static string Size(long? bytes) => bytes switch
+    {
+        null => "-",
+        < 1024 => $"{bytes} B",
+        < 1024 * 1024 => $"{bytes / 1024.0:0} KiB",
+        < 1024L * 1024 * 1024 => $"{bytes / 1024.0 / 1024:0.0} MiB",
+        _ => $"{bytes / 1024.0 / 1024 / 1024:0.0} GiB",
+    };
+
     /// <summary>An object as a node sent it, on one line.</summary>
     public static void Element(TextWriter output, JsonElement element) =>
         output.WriteLine(OneLine(element.GetRawText()));

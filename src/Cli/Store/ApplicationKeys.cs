@@ -3,7 +3,7 @@ using OrleansKv.Cli.Http;
 
 namespace OrleansKv.Cli.Store;
 
-/// <summary>What concerns applications as a whole: which ones exist, and deleting one.</summary>
+/// <summary>Which applications exist.</summary>
 internal sealed class ApplicationKeys(StoreClient client, ServerChoice servers)
 {
     /// <summary>The applications that have keys. A cluster with nodes that do not know any has none.</summary>
@@ -31,31 +31,4 @@ internal sealed class ApplicationKeys(StoreClient client, ServerChoice servers)
             return said; // the token may be limited to the application
         }
     }
-
-    /// <summary>Deletes the keys of the client's application page by page; it can be repeated.</summary>
-    public async Task DeleteAllAsync(CommandContext context, CancellationToken cancellation)
-    {
-        var deleted = 0L;
-        await foreach (var listed in client.PagesAsync(servers, new("", null, Limits.PageKeys), false, cancellation))
-        {
-            var page = KeyListing.EntriesOf(listed).ToList();
-            if (page.Count == 0) continue;
-            var request = BatchRequest.Request(
-                [.. page.Select(entry => new BatchOperation.Delete(KeyListing.Entry(entry).Key).Prepare())]);
-            var reply = await client.SendAndCheckAsync(servers, request, cancellation);
-            using var answer = BatchResults.Parse(reply.Body);
-            foreach (var result in BatchResults.ResultsIn(answer))
-            {
-                var status = result.GetProperty("status").GetInt32();
-                if (status < 300) deleted++;
-                else if (status != 404) throw Failed(status, ValueJson.Text(result, "detail"));
-            }
-        }
-        context.Out.WriteLine(
-            context.Json ? $"{{\"cleared\":true,\"deleted\":{deleted}}}" : $"deleted {Print.Count(deleted, "key")}");
-    }
-
-    private static CliException Failed(int status, string? detail) => new(
-        status is >= 500 or 429 ? ExitCode.Unavailable : StoreClient.ExitCodeOf(status, null),
-        $"Not all keys were deleted: {detail} Run the command again.");
 }

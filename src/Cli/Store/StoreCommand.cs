@@ -40,6 +40,16 @@ internal abstract record StoreCommand
 
     public sealed record CountKeys(KeyRange Range) : StoreCommand;
 
+    public sealed record Folder(FolderQuery Query) : StoreCommand;
+
+    /// <param name="Limit">The largest entries to show.</param>
+    public sealed record Measure(FolderQuery Query, int Limit = Measure.Usual) : StoreCommand
+    {
+        public const int Usual = 20;
+    }
+
+    public sealed record DeleteRange(KeyRange Range) : StoreCommand;
+
     /// <param name="Put">Its key is the prefix of the sequence.</param>
     public sealed record Push(Write Put) : StoreCommand;
 

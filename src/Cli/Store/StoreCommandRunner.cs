@@ -38,7 +38,7 @@ internal sealed class StoreCommandRunner(StoreClient client, Terminal terminal, 
         StoreCommand.Push push => new SingleKeyOperations(_context).PushAsync(push.Put, servers, cancellation),
         StoreCommand.Get get => new SingleKeyOperations(_context).GetAsync(get, servers, cancellation),
         StoreCommand.Clear when client.Access.Application is not null =>
-            new ApplicationKeys(client, servers).DeleteAllAsync(_context, cancellation),
+            new FolderOperations(_context, servers).ClearApplicationAsync(cancellation),
         StoreCommand.Clear => new SingleKeyOperations(_context).ClearAsync(servers, cancellation),
         StoreCommand.TimeToLive ttl =>
             new SingleKeyOperations(_context).ShowTimeToLiveAsync(ttl, servers, cancellation),
@@ -48,6 +48,9 @@ internal sealed class StoreCommandRunner(StoreClient client, Terminal terminal, 
         StoreCommand.Keys keys => new KeyListOperation(_context, Pages).RunAsync(keys, servers, cancellation),
         StoreCommand.CountKeys count => new KeyListOperation(_context, Pages).CountAsync(count, servers, cancellation),
         StoreCommand.Take take => new KeyListOperation(_context, Pages).TakeAsync(take, servers, cancellation),
+        StoreCommand.Folder folder => new FolderOperations(_context, servers).ListAsync(folder.Query, cancellation),
+        StoreCommand.Measure sizes => new FolderOperations(_context, servers).MeasureAsync(sizes, cancellation),
+        StoreCommand.DeleteRange keys => new FolderOperations(_context, servers).DeleteAsync(keys.Range, cancellation),
         StoreCommand.Watch watch =>
             new WatchOperation(terminal, client, json).RunAsync(watch, servers, cancellation),
         _ => throw new InvalidOperationException($"The command {command} is unknown."),

@@ -10,7 +10,7 @@ namespace OrleansKv.Client;
 /// opens connections when it needs them, and closes them when it is disposed.
 /// </summary>
 /// <inheritdoc cref="IKeyValueClient"/>
-public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IDisposable
+public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolderClient, IDisposable
 {
     private readonly NodePool _pool;
     private readonly OrleansKvHttpOptions _options;
@@ -150,6 +150,8 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IDispos
 
     Task<WriteResult> IChangeClient.ChangeAsync(BatchOperation operation, CancellationToken cancellationToken) =>
         ChangeAsync(operation, cancellationToken);
+
+    FolderWalk IFolderClient.NewWalk() => new HttpFolders((request, stop) => SendAsync("folder", request, null, stop));
 
     private static void CheckMediaType(Value? value)
     {

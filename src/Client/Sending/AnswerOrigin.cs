@@ -108,6 +108,8 @@ internal static class AnswerOrigin
             "/_/batch" => HasResults(reply.Body, request.Operations),
             "/_/txn" => Has(body, ("succeeded", JsonTokenType.None), ("results", JsonTokenType.StartArray)),
             "/_/keys" => Has(body, ("keys", JsonTokenType.StartArray), ("cursor", JsonTokenType.None)),
+            "/_/folder" => Has(body, ("entries", JsonTokenType.StartArray), ("cursor", JsonTokenType.None)),
+            "/_/delete" => Has(body, ("deleted", JsonTokenType.Number), ("cursor", JsonTokenType.None)),
             "/_/push" => Has(body, ("key", text), ("position", JsonTokenType.Number)),
             "/_/cluster" => Has(body, ("node", text), ("nodes", JsonTokenType.StartArray)),
             "/_/apps" => Has(body, ("applications", JsonTokenType.StartArray)),

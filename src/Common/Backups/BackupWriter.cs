@@ -27,6 +27,9 @@ public sealed class BackupWriter : IDisposable
         (_hashed, _body) = Begin();
     }
 
+    /// <summary>Gets the length of the next records, and throws if there is no room for them.</summary>
+    public Action<int>? BeforeWrite { get; init; }
+
     /// <summary>Discards all records.</summary>
     public void Restart()
     {
@@ -37,8 +40,11 @@ public sealed class BackupWriter : IDisposable
     }
 
     /// <param name="records">Whole records, as a node sent them.</param>
-    public ValueTask WriteAsync(ReadOnlyMemory<byte> records, CancellationToken cancellation) =>
-        _body.WriteAsync(records, cancellation);
+    public ValueTask WriteAsync(ReadOnlyMemory<byte> records, CancellationToken cancellation)
+    {
+        BeforeWrite?.Invoke(records.Length);
+        return _body.WriteAsync(records, cancellation);
+    }
 
     /// <summary>Ends the file, syncs it and renames it.</summary>
     /// <param name="header">Without the digest.</param>

@@ -34,15 +34,14 @@ public static class Snapshots
     }
 
     /// <summary>Writes the file that 'kv backup' would: of the caller's application, or of the whole store.</summary>
-    /// <param name="to">It is completed, and disposed of.</param>
+    /// <param name="writer">It is completed.</param>
     /// <param name="replace">Whether an older file of the name is replaced; otherwise it is an IOException.</param>
     /// <returns>The header, which says whether the backup is of one instant.</returns>
     /// <exception cref="IOException">The file cannot be written, or the store cannot be read.</exception>
     public static async Task<BackupHeader> BackupAsync(
-        this StoreEngine engine, Caller caller, PartFile to, Guid clusterId, bool replace,
+        this StoreEngine engine, Caller caller, BackupWriter writer, Guid clusterId, bool replace,
         CancellationToken cancellation)
     {
-        using var writer = new BackupWriter(to);
         var copy = new BackupCopy(new Source(engine, caller), writer, caller.Application, engine.Time);
         var header = await copy.RunAsync(clusterId, cancellation);
         writer.Complete(header, replace);

@@ -35,6 +35,18 @@ internal static partial class Log
         "{Node} does not restore {File}: {Reason}. A backup is restored only if all nodes start with empty folders")]
     public static partial void NotRestored(ILogger log, NodeId node, string file, string reason);
 
+    [LoggerMessage(146, LogLevel.Information, "{Node} wrote and verified a backup of {Keys} keys: {File}")]
+    public static partial void BackedUp(ILogger log, NodeId node, long keys, string file);
+
+    [LoggerMessage(147, LogLevel.Information, "A backup of {Keys} keys of {Scope} was completed by {Holder}")]
+    public static partial void BackupReported(ILogger log, long keys, string scope, string holder);
+
+    [LoggerMessage(148, LogLevel.Error, "The automatic backup of {Node} failed, and will be retried: {Reason}")]
+    public static partial void BackupFailed(ILogger log, NodeId node, string reason);
+
+    [LoggerMessage(149, LogLevel.Warning, "The backup {File} is not of one instant: it was read key by key")]
+    public static partial void NoSnapshot(ILogger log, string file);
+
     [LoggerMessage(116, LogLevel.Information, "The token '{Token}' was created from the configuration")]
     public static partial void FirstTokenCreated(ILogger log, string token);
 

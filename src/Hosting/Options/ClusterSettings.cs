@@ -23,6 +23,8 @@ public sealed record ClusterSettings(
     JsonElement? Limits = null, IReadOnlyList<string>? Hosts = null, LogLevel Level = LogLevel.Information,
     LogFormat Format = LogFormat.Text, DiskOptions? Disk = null, ClusterTls? Tls = null, bool Insecure = false)
 {
+    public BackupOptions Backup { get; init; } = new();
+
     /// <summary>On the Redis port only commands on the same key keep their order.</summary>
     public bool RedisOrdersByKey { get; init; }
 
@@ -56,6 +58,7 @@ public sealed record ClusterSettings(
             Enum.Parse<LogFormat>(given.Text("log.format") ?? new LogOptions().Format, ignoreCase: true),
             given.Section<DiskOptions>("disk"), tls, given["insecure"]?.Value.GetValue<bool>() ?? false)
         {
+            Backup = given.Section<BackupOptions>("backup") ?? new(),
             RedisOrdersByKey = "key".Equals(given.Text("redisOrder"), StringComparison.OrdinalIgnoreCase),
             RedisRefusesOversize = "refuse".Equals(given.Text("redisOversize"), StringComparison.OrdinalIgnoreCase),
         };

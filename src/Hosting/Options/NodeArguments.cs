@@ -35,7 +35,8 @@ public sealed record NodeArguments(ClusterSettings File, NodeId Node, string Dat
     /// <exception cref="StartException">The node cannot run with this file; the message says why.</exception>
     public NodeOptions Options()
     {
-        var options = new NodeOptions(Node, Data, File.Nodes, File.Timing, File.Disk).Validated();
+        var options = new NodeOptions(Node, Data, File.Nodes, File.Timing, File.Disk) { Backup = File.Backup }
+            .Validated();
         Exposure.Check(options, File);
         return options with { Certificates = File.Tls?.Open(Node), Restore = Restore };
     }

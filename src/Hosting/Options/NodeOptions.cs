@@ -18,6 +18,8 @@ public sealed record NodeOptions(
     /// <summary>The backup with which a new cluster begins; null: it begins empty.</summary>
     public string? Restore { get; init; }
 
+    public BackupOptions Backup { get; init; } = new();
+
     /// <inheritdoc cref="ReplicaOptions.Advice"/>
     public VoteAdvice? Advice { get; init; }
 
@@ -36,11 +38,11 @@ public sealed record NodeOptions(
         Advice = Advice,
     };
 
-    /// <exception cref="StartException">This node is not among the nodes.</exception>
+    /// <exception cref="StartException">This node is not among the nodes, or its folders overlap.</exception>
     public NodeOptions Validated()
     {
         if (!Nodes.ContainsKey(Node))
             throw new StartException($"the cluster file has no node {Node}, only {Names}");
-        return this;
+        return Backup.ProblemBeside(DataFolder) is { } problem ? throw new StartException(problem) : this;
     }
 }

@@ -49,6 +49,7 @@ public sealed class OptionTable(object? limits = null)
         .. Section("membership", new MembershipOptions("", "")),
         .. Section("timing", new ReplicationTiming()),
         .. Section("disk", new DiskOptions()),
+        .. Section("backup", new BackupOptions()),
         .. limits is null ? [new("limits", OptionKind.Section, "", "")] : Section("limits", limits),
     ];
 

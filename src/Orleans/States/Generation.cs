@@ -21,9 +21,7 @@ internal sealed record Generation(Guid Id, string State, long Base, int Chunks)
     private const int DeleteWindow = 32;
 
     [JsonIgnore]
-    public string Key => KeyOf(Id);
-
-    public static string ChunkKey(Guid generation, int number) => $"_chunks/{generation:N}/{number:d3}";
+    public string Key => StateHead.RecordKey(Id);
 
     /// <returns>Null if the key is the application's own.</returns>
     public static Generation? Of(KeyEntry entry)
@@ -43,8 +41,9 @@ internal sealed record Generation(Guid Id, string State, long Base, int Chunks)
     public static async Task DeleteAsync(ProviderStore store, Guid id, int chunks, CancellationToken cancellation)
     {
         foreach (var numbers in Enumerable.Range(0, chunks).Chunk(DeleteWindow))
-            await Task.WhenAll(numbers.Select(number => store.DeleteAsync(ChunkKey(id, number), null, cancellation)));
-        await store.DeleteAsync(KeyOf(id), null, cancellation);
+            await Task.WhenAll(
+                numbers.Select(number => store.DeleteAsync(StateHead.ChunkKey(id, number), null, cancellation)));
+        await store.DeleteAsync(StateHead.RecordKey(id), null, cancellation);
     }
 
     public Value ToValue() => new(JsonSerializer.SerializeToUtf8Bytes(this, JsonSerializerOptions.Web), Value.Json);
@@ -53,6 +52,4 @@ internal sealed record Generation(Guid Id, string State, long Base, int Chunks)
     /// <param name="current">What the key of the state holds; null: nothing.</param>
     public bool MayBeNamedBy(ReadResult.Found? current) =>
         current is { Value.ContentType: StateHead.MediaType } && (StateHead.Of(current.Value)?.Generation ?? Id) == Id;
-
-    private static string KeyOf(Guid id) => $"{Applications.Generations}{id:N}";
 }

@@ -14,9 +14,8 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
     /// <summary>A change begins again only after a placeholder or a fence, and neither comes often.</summary>
     private const int Attempts = 4;
 
-    /// <summary>A placeholder whose writer has died expires. It outlasts any write that makes progress.</summary>
     private static readonly WriteOptions ForPlaceholder =
-        WriteOptions.IfAbsent with { TimeToLive = TimeSpan.FromMinutes(10) };
+        WriteOptions.IfAbsent with { TimeToLive = StateHead.PlaceholderLife };
 
     /// <summary>A long write shows in this interval that it is alive: see <see cref="ChunkSweep"/>.</summary>
     private static readonly TimeSpan Renewal = TimeSpan.FromSeconds(5);
@@ -179,7 +178,7 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
                     if (touched is WriteResult.ConditionFailed) return false;
                 }
                 await Task.WhenAll(window.Select(chunk => store.SetAsync(
-                    Generation.ChunkKey(generation.Id, chunk.Index), new(chunk.Item, Value.Binary), null,
+                    StateHead.ChunkKey(generation.Id, chunk.Index), new(chunk.Item, Value.Binary), null,
                     cancellation)));
             }
             return true;
@@ -198,7 +197,7 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
         var chunks = new List<ReadOnlyMemory<byte>>(head.Chunks);
         foreach (var window in Enumerable.Range(0, head.Chunks).Chunk(Generation.Window))
         {
-            var reads = window.Select(number => Generation.ChunkKey(head.Generation, number))
+            var reads = window.Select(number => StateHead.ChunkKey(head.Generation, number))
                 .Select(chunk => store.GetAsync(chunk, cancellation));
             foreach (var found in await Task.WhenAll(reads))
                 if (found is null) return null;

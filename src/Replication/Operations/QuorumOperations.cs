@@ -54,6 +54,9 @@ public sealed class QuorumOperations
     public Task<WriteResult> ChangeAsync(Key key, Change change, long deadline) =>
         _operations.ChangeAsync(key, change, deadline);
 
+    /// <inheritdoc cref="SystemKeys.Peek"/>
+    internal Value? Peek(Key key) => _replica.TryReadRow(key, out var row) ? row?.Entry?.Value : null;
+
     /// <summary>Whether this node's replica has no row of the key.</summary>
     internal bool IsNew(Key key) => _replica.TryReadRow(key, out var row) && row is null;
 

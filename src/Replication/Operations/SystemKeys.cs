@@ -25,6 +25,9 @@ public sealed class SystemKeys : ISystemStore
     public Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken) =>
         _store.ReadAsync(KeyOf(name), _cluster.Deadline).WaitAsync(cancellationToken);
 
+    /// <summary>What this node's replica has, without asking others: it may be old, or never be chosen.</summary>
+    public Value? Peek(string name) => _store.Peek(KeyOf(name));
+
     /// <summary>Writes if the key still has this revision.</summary>
     /// <param name="revision">Null: only if the key does not exist.</param>
     /// <returns>

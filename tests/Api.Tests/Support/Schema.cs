@@ -36,6 +36,7 @@ internal static class Schema
                 : $"{at} is not among {rule.Value}: {value}",
             "pattern" => Regex.IsMatch(value.GetString()!, rule.Value.GetString()!) ? null : $"{at}: {value}",
             "minimum" => value.GetDouble() >= rule.Value.GetDouble() ? null : $"{at} is too small: {value}",
+            "items" or "required" when value.ValueKind == JsonValueKind.Null => null,
             "required" => rule.Value.EnumerateArray()
                 .Select(name => name.GetString()!)
                 .FirstOrDefault(name => !value.TryGetProperty(name, out _)) is { } missing
@@ -50,7 +51,6 @@ internal static class Schema
                 .Where(member => !schema.GetProperty("properties").TryGetProperty(member.Name, out _))
                 .Select(member => $"{at} has an undocumented {member.Name}")
                 .FirstOrDefault(),
-            "items" when value.ValueKind == JsonValueKind.Null => null,
             "items" => value.EnumerateArray()
                 .Select((item, i) => ErrorOf(root, rule.Value, item, $"{at}[{i}]"))
                 .FirstOrDefault(error => error is not null),

@@ -73,6 +73,21 @@ public sealed class HelmTests
     }
 
     [HelmFact]
+    public async Task Backups_go_to_a_writable_volume_that_a_restore_may_share()
+    {
+        const string Claim = "volume.persistentVolumeClaim.claimName=saved";
+        foreach (var more in new[] { "", $",restore.file=f,restore.{Claim}" })
+        {
+            var all = await RenderAsync("--set", $"backup.keep=3,backup.{Claim}{more}");
+            var node = PodIn(all).Containers.Single();
+            var volume = PodIn(all).Volumes.Single(v => v.PersistentVolumeClaim?.ClaimName == "saved");
+            var mount = node.VolumeMounts.Single(m => m.Name == volume.Name && m.ReadOnlyProperty != true);
+            Assert.Equal(mount.MountPath, node.Env.Single(e => e.Name == "ORLEANSKV_BACKUP__FOLDER").Value);
+            Assert.Contains("3 backups", Check(all));
+        }
+    }
+
+    [HelmFact]
     public async Task Numbers_and_lists_in_a_values_file_reach_the_node()
     {
         using var folder = new TempFolder();

@@ -133,7 +133,7 @@ public sealed class AbandonedSiloTests : IDisposable
             state == SiloState.Down ? TimeSpan.FromSeconds(3) : Poll.Patience))
         {
             var engine = NodeEnvironment.NewEngine(host, new());
-            runner.Start(engine, new NodeView(host, runner, engine));
+            runner.Start(engine, new NodeView(host, runner, engine, new(node, host, engine, NullLogger.Instance)));
             await Poll.UntilAsync($"the silo is {state}", () => runner.State == state);
             if (then is not null) await then(runner);
         }

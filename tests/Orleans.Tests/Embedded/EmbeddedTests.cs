@@ -133,6 +133,20 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         void Restoring(OrleansKvEmbeddedOptions o) => (o.DataFolder, o.RestoreFrom) = (_folder["new"], file);
     }
 
+    [Fact]
+    public async Task A_silo_makes_backups_by_itself_and_its_client_has_folders()
+    {
+        var silo = Build(0, 1, o => o.BackupFolder = _folder["backups"]);
+        await silo.StartAsync().Soon();
+        var store = silo.Services.GetRequiredService<EmbeddedNode>().ClientOf("shop");
+        await Poll.UntilAsync("it has a backup", async () => (await store.GetStatusAsync()).Backup!.Last is not null);
+        Assert.NotEmpty(Directory.GetFiles(_folder["backups"], "*.backup"));
+        foreach (var key in new[] { "d/1", "d/2" }) await store.SetStringAsync(key, "x");
+        Assert.Contains(new("d/", true, 2, 8), await store.ListFolderAsync(new() { Sizes = true }).ToListAsync());
+        Assert.Equal(2, await store.DeleteRangeAsync(new() { Prefix = "d/" }));
+        await silo.StopAsync().Soon();
+    }
+
     /// <summary>docs/orleans-apps.md, Migrating from Redis or ADO.NET.</summary>
     [Fact]
     public async Task Reminders_that_are_copied_into_a_running_silo_fire_after_its_restart()

@@ -62,8 +62,9 @@ public sealed class SnapshotHostTests
             cluster["B"].Store, cluster["B"].Watches, cluster["B"].Ids, new(), TimeProvider.System);
         foreach (var (application, keys) in new[] { (null, 2), ("shop", 1) })
         {
+            using var writer = new Backups.BackupWriter(folder["backup"]);
             var header = await engine.BackupAsync(
-                Admin with { Application = application }, new(folder["backup"]), Guid.Empty, replace: true, default);
+                Admin with { Application = application }, writer, Guid.Empty, replace: true, default);
             Assert.Equal((format, keys), (header.Version, (int)header.Totals.Keys));
             Assert.True(header.Totals.HighestRevision >= deleted.Revision);
         }

@@ -19,7 +19,8 @@ export class RequestError extends Error {
  * @throws {RequestError}
  */
 export async function send(method, path, { body, headers = {}, signal, seconds = 15 } = {}) {
-  if (application && /^\/_\/(keys?|watch)\?/.test(path)) path = `/_/apps/${encodeURIComponent(application)}${path}`;
+  if (application && /^\/_\/(keys?|watch|folder|delete)\?/.test(path))
+    path = `/_/apps/${encodeURIComponent(application)}${path}`;
   for (;;) {
     const sent = authorization();
     const response = await answer(method, path, { body, headers: { ...headers, ...sent }, signal, seconds });

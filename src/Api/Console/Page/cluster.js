@@ -5,7 +5,7 @@ import { el, setText, svg } from './dom.js';
 import { STATES, complaint, summaryOf } from './node.js';
 import { replaceDisk } from './replace.js';
 import { onStatus } from './status.js';
-import { NONE, bytes, count, duration, percent, rate, sentence } from './text.js';
+import { NONE, bytes, count, duration, keyCount, percent, rate, sentence, time, visible } from './text.js';
 
 const SHAPES = {
   disc: [['circle', { cx: 8, cy: 8, r: 6 }]],
@@ -19,8 +19,7 @@ const SHAPES = {
 const FIGURES = [
   ['Requests', node => node.rate == null ? NONE : `${rate(node.rate)} /s`, 'HTTP requests of clients to this node'],
   ['Lag', node => count(node.lag), 'Changes that this node has missed and not fetched yet'],
-  ['Keys', node => count(node.keys) + (node.applicationKeys ? ` + ${count(node.applicationKeys)}` : ''),
-    'Keys on its disk, plus those of applications'],
+  ['Keys', node => count(node.keys), 'Keys on its disk, outside the applications'],
   ['Disk', node => bytes(node.disk), 'Size of its store'],
   ['Memory', node => bytes(node.memory), 'Working set of its process'],
   ['Uptime', node => duration(node.uptime), 'Time since its process started'],
@@ -37,8 +36,9 @@ export function showCluster(main, _, signal) {
       sample => new Map([['', { latency: sample.latency }]]), 'latency'),
     chart('Lag in changes', count, sample => sample.nodes, 'lag'),
   ];
+  const [backup, busy] = [el('p', { class: 'backup' }), el('div', { class: 'busy' })];
   main.append(summary, cards, el('section', { class: 'charts', 'aria-label': 'The last 15 minutes' },
-    charts.map(one => one.element)), tools());
+    charts.map(one => one.element)), tools(backup, busy));
   let known = new Map();
   onStatus(status => {
     if (status.nodes.length === 0) {
@@ -56,6 +56,8 @@ export function showCluster(main, _, signal) {
     }
     for (const node of status.nodes) known.get(node.name).update(node, status);
     for (const one of charts) one.update(status.samples);
+    showBackup(backup, status.nodes);
+    showBusyKeys(busy, status.nodes);
   }, signal);
 }
 
@@ -70,6 +72,7 @@ function card(name) {
   const owned = el('meter', { min: 0, max: 1, 'aria-label': 'Share of all keys' });
   const share = el('span', { class: 'share' });
   const values = FIGURES.map(() => el('dd'));
+  const more = el('small', { title: 'Such as grain states. Choose an application at the top to see its keys.' });
   const problem = el('p', { class: 'problem', hidden: true });
   const replace = el('button', { hidden: true, onclick: () => replaceDisk(name) }, `Fill the new disk of ${name} …`);
   const where = el('small');
@@ -78,7 +81,7 @@ function card(name) {
     where,
     el('div', { class: 'owned', title: 'The share of all possible keys that this node owns' }, owned, share),
     el('dl', {}, FIGURES.map(([label, , title], i) => el('div', { title }, el('dt', {}, label), values[i]))),
-    problem, replace);
+    more, problem, replace);
   return { element, update };
 
   function update(node, { self, cluster }) {
@@ -92,6 +95,7 @@ function card(name) {
     owned.value = node.share ?? 0;
     setText(share, owns(node));
     FIGURES.forEach(([, read], i) => setText(values[i], read(node)));
+    setText(more, node.applicationKeys ? `Plus ${keyCount(node.applicationKeys)} of applications` : '');
     setText(problem, sentence(node.problem) || silence(node, cluster));
     problem.hidden = problem.textContent === '';
     replace.hidden = node.state !== 'mute';
@@ -111,9 +115,32 @@ const silence = ({ state, silent }, cluster) => state === 'down' || state === 's
     + (cluster.ready ? ' The other nodes serve its keys.' : '')
   : '';
 
-function tools() {
+function showBackup(place, nodes) {
+  const known = nodes.map(node => node.backup).filter(Boolean);
+  const last = Math.max(0, ...known.map(backup => Date.parse(backup.last) || 0));
+  const every = known.find(backup => backup.schedule)?.schedule.intervalSeconds;
+  const isLate = known.some(backup => backup.overdue);
+  setText(place, known.length === 0 ? '' : (last ? `Last backup: ${time(last)}. ` : 'No backup is recorded. ')
+    + (isLate ? 'The next is overdue.' : every ? `One is made every ${duration(every)}.` : 'None is scheduled.'));
+  place.dataset.tone = isLate ? 'bad' : 'none';
+}
+
+/** Only admins get them. */
+function showBusyKeys(place, nodes) {
+  const rates = new Map();
+  for (const { key, application, readsPerSecond, writesPerSecond } of nodes.flatMap(node => node.busyKeys ?? [])) {
+    const name = visible(key) + (application ? ` (application ${application})` : '');
+    rates.set(name, (rates.get(name) ?? 0) + readsPerSecond + writesPerSecond);
+  }
+  place.hidden = rates.size === 0;
+  place.replaceChildren(el('h2', {}, 'Busiest keys'), ...[...rates].sort((a, b) => b[1] - a[1]).slice(0, 10)
+    .map(([name, calls]) => el('p', {}, el('bdi', { class: 'key' }, name), ` about ${count(calls)} /s`)));
+}
+
+function tools(backup, busy) {
   return el('section', { class: 'tools', 'aria-label': 'More' },
-    el('div', {}, el('h2', {}, 'Backup'),
+    busy,
+    el('div', {}, el('h2', {}, 'Backup'), backup,
       el('p', {}, 'Save every key to a file: ', el('code', {}, './kv backup FILE'),
         '. Programs read the same records, page by page, at ', el('a', { href: 'docs#backup' }, '/_/backup'), '.')),
     el('div', {}, el('h2', {}, 'API'),

@@ -1,6 +1,7 @@
 // The view of the keys: the tree on the left, one key on the right. On a phone, one of the two.
 
 import { keyAddress } from './address.js';
+import { showDeletion } from './deletion.js';
 import { showCreation } from './editor.js';
 import { el } from './dom.js';
 import { showEntry } from './entry.js';
@@ -12,15 +13,17 @@ const TYPING = 250;
 export function showKeys(main, key, signal) {
   const tree = new Tree(open, signal);
   const detail = el('section', { class: 'detail', 'aria-label': 'Key' });
-  const prefix = el('input', {
-    type: 'search', placeholder: 'Prefix, for example orders/', 'aria-label': 'Prefix',
+  const search = (label, placeholder) => el('input', {
+    type: 'search', placeholder, 'aria-label': label,
     autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false', oninput: filter,
   });
+  const [prefix, part] = [search('Prefix', 'Prefix, for example orders/'), search('Find', 'Find a part of a name')];
   const add = el('button', { class: 'main', onclick: create }, 'New key');
   const view = el('div', { class: 'keys' },
     el('section', { class: 'browser', 'aria-label': 'Browse' },
-      el('div', { class: 'tools' }, prefix,
+      el('div', { class: 'tools' }, prefix, part,
         el('button', { onclick: () => tree.show(), title: 'List the keys again' }, 'Refresh'),
+        el('button', { onclick: remove }, 'Delete keys'),
         add),
       tree.element),
     detail);
@@ -49,7 +52,13 @@ export function showKeys(main, key, signal) {
 
   function filter() {
     clearTimeout(typing);
-    typing = setTimeout(() => tree.show(prefix.value), TYPING);
+    typing = setTimeout(() => tree.show({ prefix: prefix.value, contains: part.value }), TYPING);
+  }
+
+  function remove() {
+    view.dataset.shows = 'detail';
+    tree.select(null);
+    showDeletion(detail, tree.folder, () => tree.show(), () => update(shown));
   }
 
   function create() {

@@ -37,7 +37,10 @@ export function nodeOf(seen, report, rate, previous, cluster) {
     name: seen.node,
     http: seen.http,
     state: standingOf(seen, report, cluster) ?? stateOf(seen, report, others, lag, previous, cluster),
-    problem: report?.problem ?? damage(report?.scrub?.lastProblem) ?? ignored(report?.fileProblem),
+    problem: report?.problem ?? damage(report?.scrub?.lastProblem) ?? ignored(report?.fileProblem)
+      ?? unsaved(report?.backup?.schedule?.problem),
+    backup: report?.backup,
+    busyKeys: report?.busyKeys,
     silent: seen.silentSeconds,
     share: report?.process?.ownedShare ?? null,
     rate,
@@ -52,6 +55,8 @@ export function nodeOf(seen, report, rate, previous, cluster) {
 }
 
 const damage = problem => problem ? `Its disk could not be verified: ${problem}` : null;
+
+const unsaved = problem => problem ? `Its automatic backup failed: ${problem}` : null;
 
 const ignored = problem => problem ? `It ignores its cluster file: ${problem}` : null;
 

@@ -12,6 +12,8 @@ export const NONE = '–';
 /** @param number may be a BigInt. */
 export const count = number => number == null ? NONE : whole.format(number);
 
+export const keyCount = number => `${count(number)} ${number === 1 ? 'key' : 'keys'}`;
+
 export function bytes(number) {
   if (number == null) return NONE;
   const power = Math.min(UNITS.length - 1, Math.floor(Math.log2(Math.max(1, number)) / 10));

@@ -1,16 +1,25 @@
 // The tree of keys. Levels are loaded when they are opened, and long ones in parts.
 
 import { el } from './dom.js';
-import { foldersOf, listLevel } from './level.js';
-import { visible } from './text.js';
+import { Sizes, listLevel } from './level.js';
+import { bytes, keyCount, visible } from './text.js';
+
+/** Pages of sizes that are read unasked: opening the console must not read a large store. */
+const FREE_PAGES = 4;
 
 export class Tree {
   #opened = new Set();
-  #prefix = '';
+  #query = { prefix: '', contains: '' };
   #selected = null;
   #signal;
   #choose;
-  #turn = 0;
+  #listing = new AbortController();
+
+  /** A key whose folders are opened as they are listed. */
+  #sought = null;
+
+  /** The folder that the user has opened or closed last, or else the prefix. */
+  folder = '';
 
   /** @param choose is called with the key that the user has chosen. */
   constructor(choose, signal) {
@@ -23,14 +32,18 @@ export class Tree {
     });
   }
 
-  /** Lists everything again. The old rows stay until the new ones are there. */
-  async show(prefix = this.#prefix) {
-    const turn = ++this.#turn;
-    this.#prefix = prefix;
-    if (!this.element.firstChild) this.element.append(note('Loading …'));
-    const rows = await this.#rows(prefix, null, 1);
-    if (turn !== this.#turn) return;
-    if (rows.length === 0) rows.push(note(prefix ? 'No key begins with this.' : 'There are no keys yet.'));
+  /** Lists everything again. For the same query, the old rows stay until the new ones are there. */
+  async show(query = this.#query) {
+    this.#listing.abort();
+    const { signal } = this.#listing = new AbortController();
+    if (query !== this.#query) this.folder = query.prefix;
+    if (query !== this.#query || !this.element.firstChild) this.element.replaceChildren(note('Loading …'));
+    this.#query = query;
+    const rows = await this.#rows(query.prefix, null, 1);
+    if (signal.aborted) return;
+    this.#sought = null;
+    if (rows.length === 0) rows.push(note(
+      query.contains ? 'No key contains this.' : query.prefix ? 'No key begins with this.' : 'There are no keys yet.'));
     const focused = this.element.contains(document.activeElement) ? document.activeElement.dataset.path : null;
     this.element.replaceChildren(...rows);
     this.#mark();
@@ -40,42 +53,59 @@ export class Tree {
   /** Marks the key and opens the folders above it. */
   async select(key) {
     this.#selected = key;
-    let isNew = false;
-    for (const folder of foldersOf(key ?? '').filter(path => path.length > this.#prefix.length)) {
-      isNew ||= !this.#opened.has(folder);
-      this.#opened.add(folder);
-    }
-    if (isNew && key.startsWith(this.#prefix)) await this.show();
-    else this.#mark();
+    this.#mark();
+    if (!key?.startsWith(this.#query.prefix) || this.element.querySelector('[aria-selected]')) return;
+    this.#sought = key;
+    await this.show();
   }
 
   /** @returns list items; an error is one too, and activating it tries again. */
   async #rows(prefix, cursor, depth) {
+    const [query, signal] = [{ ...this.#query, prefix }, AbortSignal.any([this.#signal, this.#listing.signal])];
     try {
-      const level = await listLevel(prefix, cursor, this.#signal);
-      const rows = await Promise.all(level.rows.map(row => this.#row(row, depth)));
-      if (level.cursor) rows.push(this.#button('Show more …', prefix, level.cursor, depth));
+      const level = await listLevel(query, cursor, signal);
+      const rows = await Promise.all(level.rows.map(row => this.#row(row, depth > 1 ? prefix : '', depth)));
+      if (rows.length > 0 && !query.contains) rows.push(this.#measure(rows, query, cursor, depth, signal));
+      if (level.cursor) rows.push(this.#button('Show more …', depth, () => this.#rows(prefix, level.cursor, depth)));
       return rows;
     } catch (error) {
-      if (this.#signal.aborted) return [];
-      return [this.#button(`${error.message} Try again`, prefix, cursor, depth)];
+      if (signal.aborted) return [];
+      return [this.#button(`${error.message} Try again`, depth, () => this.#rows(prefix, cursor, depth))];
     }
   }
 
-  async #row({ path, name, isFolder }, depth) {
+  async #row({ name: path, folder }, parent, depth) {
     const item = el('li', {
-      role: 'treeitem', tabindex: -1, 'aria-level': depth, 'data-path': path, 'data-folder': isFolder,
-      'aria-expanded': isFolder ? 'false' : null,
-    }, el('span', { class: 'row', title: visible(path) }, el('bdi', {}, visible(name) || '(empty name)')));
-    if (isFolder && this.#opened.has(path)) await this.#open(item);
+      role: 'treeitem', tabindex: -1, 'aria-level': depth, 'data-path': path, 'data-folder': folder,
+      'aria-expanded': folder ? 'false' : null,
+    }, el('span', { class: 'row', title: visible(path) },
+      el('bdi', {}, visible(path.slice(parent.length)) || '(empty name)'), el('small')));
+    if (folder && (this.#opened.has(path) || this.#sought?.startsWith(path))) await this.#open(item);
     return item;
   }
 
-  #button(text, prefix, cursor, depth) {
+  /** Fills in the sizes of the rows. @returns an item that appears if that takes long or fails, to continue it. */
+  #measure(rows, query, cursor, depth, signal) {
+    const labels = new Map(rows.map(row => [row.dataset.path, row.querySelector('small')]));
+    const sizes = new Sizes(query, cursor, rows.at(-1).dataset.path, (entry, isFinal) => labels.get(entry.name)
+      ?.replaceChildren(isFinal ? '' : '≥ ', entry.folder ? `${keyCount(entry.keys)} · ` : '', bytes(entry.bytes)));
+    const item = this.#button('', depth);
+    item.load = async (pages = Infinity) => {
+      item.hidden = true;
+      const why = await sizes.count(pages, signal).then(() => '', error => `${error.message} `);
+      item.firstChild.textContent = `${why}Count the rest …`;
+      item.hidden = sizes.isDone || signal.aborted;
+    };
+    item.load(FREE_PAGES);
+    return item;
+  }
+
+  /** @param list returns the rows that take its place. */
+  #button(text, depth, list) {
     const item = el('li', { role: 'treeitem', tabindex: -1, 'aria-level': depth, class: 'more' },
       el('span', { class: 'row' }, text));
     item.load = async () => {
-      const rows = await this.#rows(prefix, cursor, depth);
+      const rows = await list();
       const hadFocus = item === document.activeElement;
       item.replaceWith(...rows);
       this.#mark();
@@ -102,6 +132,7 @@ export class Tree {
   async #activate(item) {
     if (!item) return;
     this.#focus(item);
+    if ('folder' in item.dataset) this.folder = item.dataset.path;
     if (item.load) await item.load();
     else if (!('folder' in item.dataset)) this.#choose(item.dataset.path);
     else if (item.ariaExpanded === 'true') this.#close(item);
@@ -131,7 +162,7 @@ export class Tree {
   }
 
   #items() {
-    return [...this.element.querySelectorAll('[role=treeitem]')];
+    return [...this.element.querySelectorAll('[role=treeitem]:not([hidden])')];
   }
 
   /** One item of the tree takes part in the order of the Tab key. */

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Compression;
 
-namespace OrleansKv.Providers.States;
+namespace OrleansKv;
 
 /// <summary>
 /// What the key of a state holds if the state is too large for a value: the compressed state, or where its chunks are.
@@ -15,7 +15,7 @@ namespace OrleansKv.Providers.States;
 internal sealed record StateHead(int Length, uint Checksum, Guid Generation, int Chunks, ReadOnlyMemory<byte> Inline)
 {
     /// <summary>No serializer's output gets this type, so a head is never mistaken for a state.</summary>
-    public const string MediaType = Applications.StateHeadType;
+    public const string MediaType = "application/vnd.orleanskv.state";
 
     /// <summary>The most bytes of any head's state, which bounds what a reader allocates.</summary>
     public const int LongestState = 256 * 1024 * 1024;
@@ -28,11 +28,20 @@ internal sealed record StateHead(int Length, uint Checksum, Guid Generation, int
     /// <summary>Brotli's fast mode, with its default window.</summary>
     private const int Quality = 1, Window = 22;
 
+    /// <summary>A placeholder whose writer has died expires. It outlasts any write that makes progress.</summary>
+    public static readonly TimeSpan PlaceholderLife = TimeSpan.FromMinutes(10);
+
     /// <summary>Takes the key of a state that has never been written, and reads as no state.</summary>
     public static Value Placeholder { get; } = new StateHead(0, 0, Guid.Empty, 0, default).ToValue();
 
     /// <summary>Neither JSON nor Orleans' binary format begins like this, so an older provider fails on it.</summary>
     private static ReadOnlySpan<byte> Magic => [0xFF, 0xFF, 0x4F, 0x4B, 0x56, 0x53, 0x54, 0x31];
+
+    public static string ChunksOf(Guid generation) => $"_chunks/{generation:N}/";
+
+    public static string ChunkKey(Guid generation, int number) => $"{ChunksOf(generation)}{number:d3}";
+
+    public static string RecordKey(Guid generation) => $"{Applications.Generations}{generation:N}";
 
     public static bool IsPlaceholder(Value value) => value.Equals(Placeholder);
 

@@ -1,0 +1,86 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using OrleansKv.Backups;
+using OrleansKv.Cli.Bulk;
+using OrleansKv.Cli.Http;
+
+namespace OrleansKv.Cli.Backups;
+
+/// <summary>
+/// Restores a grain state that has chunks as a silo writes one (docs/large-states.md). It gets a new generation,
+/// because a silo may still be deleting the chunks of the saved one.
+/// </summary>
+internal sealed class LargeStateRestore(StoreClient client, ServerChoice servers)
+{
+    /// <returns>Null unless the value names chunks.</returns>
+    public static StateHead? HeadOf(Value value) =>
+        value.ContentType == StateHead.MediaType && StateHead.Of(value) is { Chunks: > 0 } head ? head : null;
+
+    /// <summary>The chunks of these heads, one state at a time. A state that lacks one is left out.</summary>
+    /// <param name="entries">Of one application, in order, without its prefix.</param>
+    public static IEnumerable<(Guid Generation, List<Value> Chunks)> ChunksIn(
+        IEnumerable<BackupItem.Entry> entries, IEnumerable<StateHead> heads)
+    {
+        var byFirstChunk = heads.ToLookup(head => StateHead.ChunkKey(head.Generation, 0));
+        var (open, chunks) = ((StateHead?)null, new List<Value>());
+        foreach (var entry in entries)
+        {
+            if (byFirstChunk[entry.Key.Text].FirstOrDefault() is { } next) (open, chunks) = (next, []);
+            if (open is null || entry.Key.Text != StateHead.ChunkKey(open.Generation, chunks.Count)) continue;
+            chunks.Add(entry.Value);
+            if (chunks.Count < open.Chunks) continue;
+            yield return (open.Generation, chunks);
+            open = null;
+        }
+    }
+
+    /// <summary>Whether the cluster has all chunks that the head names.</summary>
+    public async Task<bool> IsWholeAsync(StateHead head, CancellationToken cancellation)
+    {
+        var query = new ListQuery(StateHead.ChunksOf(head.Generation), null, 1) { Mode = ListMode.Count };
+        var pages = client.PagesAsync(servers, query, values: false, cancellation);
+        return await pages.Select(KeyListing.CountOf).SumAsync(cancellation) == head.Chunks;
+    }
+
+    /// <summary>Stores everything but the head. If that is never written, the silos remove the rest.</summary>
+    /// <param name="state">The saved head, with the condition that its key is unchanged.</param>
+    /// <returns>The new head with its condition; null if a client has created the key.</returns>
+    public async Task<BulkEntry?> PrepareAsync(BulkEntry state, List<Value> chunks, CancellationToken cancellation)
+    {
+        var placeholder = WriteOptions.IfAbsent with { TimeToLive = StateHead.PlaceholderLife };
+        var basis = state.Condition == Condition.Absent
+            ? await PutAsync(state.Key, StateHead.Placeholder, placeholder)
+            : state.Condition.Revision;
+        if (basis is not { } revision) return null;
+#pragma warning disable RS0030 // it must differ from those of all silos
+        var head = HeadOf(state.Value)! with { Generation = Guid.NewGuid() };
+#pragma warning restore RS0030
+        var (recordKey, record) = (StateHead.RecordKey(head.Generation), RecordOf(head, state.Key, revision));
+        await PutAsync(recordKey, record);
+        foreach (var (number, chunk) in chunks.Index())
+        {
+            await PutAsync(StateHead.ChunkKey(head.Generation, number), chunk);
+            await PutAsync(recordKey, record); // shows the silos that the writer is alive
+        }
+        return state with { Value = head.ToValue(), Condition = Condition.At(revision) };
+
+        async Task<long?> PutAsync(string key, Value value, WriteOptions? how = null)
+        {
+            var put = KeyRequests.Change(new BatchOperation.Set(key, value, how).Prepare());
+            var reply = await client.SendAsync(servers, put, cancellation);
+            return reply.Succeeded ? reply.Revision : reply.Status == 412 ? null : throw StoreClient.FailureOf(reply);
+        }
+    }
+
+    private static Value RecordOf(StateHead head, string key, long revision)
+    {
+        var record = new JsonObject
+        {
+            ["id"] = head.Generation,
+            ["state"] = key,
+            ["base"] = revision,
+            ["chunks"] = head.Chunks,
+        };
+        return new(Encoding.UTF8.GetBytes(record.ToJsonString()), Value.Json);
+    }
+}

@@ -1,0 +1,68 @@
+namespace OrleansKv.Client;
+
+/// <summary>Lists, measures, searches and deletes folders of keys.</summary>
+/// <remarks>
+/// Over HTTP the nodes do the work. Other clients list the keys themselves, and for sizes fetch their values. Each step
+/// has the deadline of one operation.
+/// </remarks>
+public static class FolderCalls
+{
+    /// <summary>Lists one level, or the keys that a search finds, in byte order. It is not a snapshot.</summary>
+    /// <exception cref="ArgumentException">The query is not valid; thrown by the call itself.</exception>
+    /// <exception cref="StoreUnavailableException">No node answered a page in time.</exception>
+    public static IAsyncEnumerable<FolderEntry> ListFolderAsync(
+        this IKeyValueClient client, FolderQuery query, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentNullException.ThrowIfNull(query);
+        Key.CheckPrefix(query.Prefix);
+        if (query.Problem is { } problem) throw new ArgumentException(problem, nameof(query));
+        return WalkOf(client).EntriesAsync(query, cancellationToken);
+    }
+
+    /// <summary>
+    /// Deletes the keys of a range one by one, not atomically. A key that is written meanwhile may remain. The heads of
+    /// sequences are kept, unless the prefix begins with "_sequences/".
+    /// </summary>
+    /// <param name="range">It needs a prefix, or both bounds.</param>
+    /// <param name="progress">Gets the number of keys deleted so far.</param>
+    /// <returns>The number of deleted keys, without those whose answer was lost.</returns>
+    /// <exception cref="ArgumentException">The range is not valid.</exception>
+    /// <exception cref="KeyValueException">A step failed. Earlier ones have taken effect: repeat the call.</exception>
+    public static Task<long> DeleteRangeAsync(
+        this IKeyValueClient client, KeyRange range, IProgress<long>? progress = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentNullException.ThrowIfNull(range);
+        ListQuery.Of(range, 1).Checked();
+        if (FolderWalk.ProblemOfDelete(range) is { } problem) throw new ArgumentException(problem, nameof(range));
+        return WalkOf(client).DeleteAllAsync(range, deleted => progress?.Report(deleted), cancellationToken);
+    }
+
+    internal static (FolderEntry[], string?) KeysOf(EntryPage page) =>
+        ([.. page.Entries.Select(entry => FolderEntry.OfKey(entry.Key, entry.Value))], page.Cursor);
+
+    internal static WriteResult[] ResultsOf(IEnumerable<BatchResult> batch) =>
+        [.. batch.Select(one => one is BatchResult.Refused no ? throw no.Reason : ((BatchResult.Written)one).Result)];
+
+    private static FolderWalk WalkOf(IKeyValueClient client) =>
+        (client as IFolderClient)?.NewWalk() ?? new Walk(client);
+
+    private sealed class Walk(IKeyValueClient client) : FolderWalk
+    {
+        protected override async Task<(FolderEntry[] Keys, string? Next)> ListAsync(
+            ListQuery query, bool sizes, CancellationToken cancellation) =>
+            KeysOf(await client.ListPageAsync(query, sizes, cancellation).ConfigureAwait(false));
+
+        protected override async Task<WriteResult[]> SendDeletesAsync(string[] keys, CancellationToken cancellation) =>
+            ResultsOf(await client.BatchAsync([.. keys.Select(k => new BatchOperation.Delete(k))], null, cancellation)
+                .ConfigureAwait(false));
+    }
+}
+
+/// <summary>A client whose nodes walk the folders for it.</summary>
+internal interface IFolderClient
+{
+    FolderWalk NewWalk();
+}

@@ -1,0 +1,68 @@
+using System.Text.Json;
+using OrleansKv.Client.Retrying;
+
+namespace OrleansKv.Client;
+
+/// <summary>
+/// One walk over GET /_/folder or POST /_/delete, for the client and the command line. From the first node that lacks
+/// these paths, it continues with listings and batches.
+/// </summary>
+internal sealed class HttpFolders(Func<KvRequest, CancellationToken, Task<RetryResult<KvReply>>> send) : FolderWalk
+{
+    private bool _hasOlderNode;
+
+    public override async Task<(IReadOnlyList<FolderEntry> Entries, string? Cursor)> ReadAsync(
+        FolderQuery query, string? cursor, int limit, CancellationToken cancellation)
+    {
+        var target = $"/_/folder?cursor={cursor}&limit={limit}&sizes={query.Sizes}" + And("prefix", query.Prefix)
+            + And("separator", $"{query.Separator}") + And("contains", query.Contains);
+        if (await TrySendAsync(new(HttpMethod.Get, target), cancellation).ConfigureAwait(false) is not { } ended)
+            return await base.ReadAsync(query, cursor, limit, cancellation).ConfigureAwait(false);
+        using var page = JsonDocument.Parse(ReplyMap.Body(ended));
+        var entries = page.RootElement.GetProperty("entries"u8).EnumerateArray();
+        return ([.. entries.Select(FolderEntry.Read)], ValueJson.Text(page.RootElement, "cursor"));
+    }
+
+    public override async Task<(int Deleted, string? Cursor, WriteResult? Failure)> DeleteAsync(
+        KeyRange range, string? cursor, CancellationToken cancellation)
+    {
+        var keys = And("prefix", range.Prefix) + And("from", range.From) + And("to", range.To);
+        KvRequest request = new(HttpMethod.Post, $"/_/delete?cursor={cursor}{keys}")
+        {
+            RepeatedAs = Repetition.AtRevision, // as harmless: it deletes only what the caller still wants deleted
+        };
+        if (await TrySendAsync(request, cancellation).ConfigureAwait(false) is not { } ended)
+            return await base.DeleteAsync(range, cursor, cancellation).ConfigureAwait(false);
+        if (ended is not RetryResult<KvReply>.Answered({ Succeeded: true } reply, _))
+            return (0, cursor, ReplyMap.Write(ended, OperationTable.Delete));
+        using var step = JsonDocument.Parse(reply.Body);
+        return (step.RootElement.GetProperty("deleted"u8).GetInt32(), ValueJson.Text(step.RootElement, "cursor"), null);
+    }
+
+    protected override async Task<(FolderEntry[] Keys, string? Next)> ListAsync(
+        ListQuery query, bool sizes, CancellationToken cancellation) => FolderCalls.KeysOf(KeyListing.Read(
+            query, ReplyMap.Body(await send(KeyListing.Page(query, sizes), cancellation).ConfigureAwait(false))));
+
+    protected override async Task<WriteResult[]> SendDeletesAsync(string[] keys, CancellationToken cancellation)
+    {
+        var deletes = Array.ConvertAll(keys, key => new BatchOperation.Delete(key).Prepare());
+        var ended = await send(BatchRequest.Request(deletes), cancellation).ConfigureAwait(false);
+        return FolderCalls.ResultsOf(BatchResults.Of(deletes, ended));
+    }
+
+    private static string And(string name, string? value) =>
+        string.IsNullOrEmpty(value) ? "" : $"&{name}={Uri.EscapeDataString(value)}";
+
+    /// <summary>
+    /// Only an admin learns from an older node that a path is unknown; others get a 403. If that refusal is real, the
+    /// listing or the batch gets it too.
+    /// </summary>
+    /// <returns>Null if the node may not know the path.</returns>
+    private async Task<RetryResult<KvReply>?> TrySendAsync(KvRequest request, CancellationToken cancellation)
+    {
+        if (_hasOlderNode) return null;
+        var ended = await send(request, cancellation).ConfigureAwait(false);
+        _hasOlderNode = ended is RetryResult<KvReply>.Answered({ Status: 403 or 404 }, _);
+        return _hasOlderNode ? null : ended;
+    }
+}

@@ -1,0 +1,31 @@
+using System.Text;
+using System.Text.Json;
+
+namespace OrleansKv;
+
+/// <summary>A key, or a folder: the keys that share a prefix up to a separator.</summary>
+/// <param name="Name">The whole key, or the whole prefix with its separator.</param>
+/// <param name="IsFolder">False for a key, which may end with a separator too.</param>
+/// <param name="Keys">1 for a key; for a folder, the keys at any depth. Null unless sizes were requested.</param>
+/// <param name="Bytes">Of the names and values of these keys, without compression. Null likewise.</param>
+public sealed record FolderEntry(string Name, bool IsFolder, long? Keys = null, long? Bytes = null)
+{
+    internal static FolderEntry OfKey(string key, Value? value) => value is null
+        ? new(key, false)
+        : new(key, false, 1, Encoding.UTF8.GetByteCount(key) + value.Bytes.Length);
+
+    internal static FolderEntry Read(JsonElement json) => new(
+        json.GetProperty("name"u8).GetString()!, json.GetProperty("folder"u8).GetBoolean(),
+        json.TryGetProperty("keys"u8, out var keys) ? keys.GetInt64() : null,
+        json.TryGetProperty("bytes"u8, out var bytes) ? bytes.GetInt64() : null);
+
+    internal void WriteMembers(Utf8JsonWriter json)
+    {
+        json.WriteString("name"u8, Name);
+        json.WriteBoolean("folder"u8, IsFolder);
+        if (Keys is { } keys) json.WriteNumber("keys"u8, keys);
+        if (Bytes is { } bytes) json.WriteNumber("bytes"u8, bytes);
+    }
+
+    internal FolderEntry Plus(FolderEntry more) => this with { Keys = Keys + more.Keys, Bytes = Bytes + more.Bytes };
+}

@@ -1,0 +1,152 @@
+using System.Runtime.CompilerServices;
+
+namespace OrleansKv;
+
+/// <summary>
+/// Folders, made of flat listings and single deletes. The engine runs the steps for its doors. A client runs them
+/// itself where it has no such door.
+/// </summary>
+internal abstract class FolderWalk
+{
+    /// <summary>Keys in a listing after a large folder: the next one is probably large too.</summary>
+    private const int FewestKeys = 4;
+
+    /// <summary>Whether a step may read another page.</summary>
+    protected virtual bool HasTime => true;
+
+    /// <summary>What is missing or empty may be an unset variable, so it never widens a delete.</summary>
+    /// <returns>Null if the range may be deleted.</returns>
+    public static string? ProblemOfDelete(KeyRange range) => range switch
+    {
+        { From: "" } or { To: "" } => "A bound of the range is empty: name a key, or omit the bound.",
+        { Prefix: "" } and ({ From: null } or { To: null }) =>
+            "Name a prefix that is not empty, or both 'from' and 'to'. To delete every key, clear the store.",
+        _ => ListQuery.Of(range, 1).Problem,
+    };
+
+    /// <summary>All entries, each once and with its whole size.</summary>
+    public async IAsyncEnumerable<FolderEntry> EntriesAsync(
+        FolderQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        FolderEntry? open = null;
+        string? cursor = null;
+        do
+        {
+            (var entries, cursor) = await ReadAsync(query, cursor, Limits.PageKeys, cancellation).ConfigureAwait(false);
+            foreach (var entry in entries)
+            {
+                var continues = entry.Name == open?.Name;
+                if (open is not null && !continues) yield return open;
+                open = continues ? open!.Plus(entry) : entry;
+            }
+        }
+        while (cursor is not null);
+        if (open is not null) yield return open;
+    }
+
+    /// <param name="report">Gets the number of deleted keys after each step.</param>
+    /// <exception cref="KeyValueException">Some keys may be left.</exception>
+    public async Task<long> DeleteAllAsync(KeyRange range, Action<long> report, CancellationToken cancellation)
+    {
+        var (total, cursor) = (0L, (string?)null);
+        do
+        {
+            (var deleted, cursor, var failure) = await DeleteAsync(range, cursor, cancellation).ConfigureAwait(false);
+            failure?.OrThrow(range.Prefix);
+            report(total += deleted);
+        }
+        while (cursor is not null);
+        return total;
+    }
+
+    /// <summary>
+    /// One page. Without sizes it passes a folder in one step, however large. With them, the last folder may continue
+    /// as the first entry of the next page.
+    /// </summary>
+    /// <param name="cursor">Valid for <see cref="FolderCursor.Parse"/>.</param>
+    public virtual async Task<(IReadOnlyList<FolderEntry> Entries, string? Cursor)> ReadAsync(
+        FolderQuery query, string? cursor, int limit, CancellationToken cancellation)
+    {
+        var (entries, (after, from)) = (new List<FolderEntry>(), FolderCursor.Parse(cursor)!.Value);
+        var readsAll = query.Sizes || query.Contains is not null;
+        var wanted = readsAll ? Limits.PageKeys : FewestKeys;
+        do
+        {
+            var before = entries.Count;
+            var (keys, next) = await ListAsync(
+                new(query.Prefix, after, wanted) { From = from }, query.Sizes, cancellation).ConfigureAwait(false);
+            foreach (var key in keys)
+            {
+                if (!TryAdd(key)) return Page();
+                after = key.Name;
+            }
+            if ((after = next) is null) return (entries, null);
+            if (!readsAll) wanted = Math.Clamp(FewestKeys * (entries.Count - before), FewestKeys, Limits.PageKeys);
+        }
+        while (HasTime && entries.Count < limit);
+        return Page();
+
+        (IReadOnlyList<FolderEntry>, string?) Page() => (entries, new FolderCursor(after, from).ToString());
+
+        bool TryAdd(FolderEntry key)
+        {
+            if (!key.Name.Contains(query.Contains ?? "", StringComparison.OrdinalIgnoreCase)) return true;
+            if (entries is [.., { IsFolder: true } last] && key.Name.StartsWith(last.Name, StringComparison.Ordinal))
+            {
+                entries[^1] = last.Plus(key);
+                return true;
+            }
+            if (entries.Count == limit) return false;
+            var folder = query.FolderOf(key.Name);
+            entries.Add(folder is null ? key : key with { Name = folder, IsFolder = true });
+            if (folder is not null && !readsAll) from = folder[..^1] + (char)(folder[^1] + 1);
+            return true;
+        }
+    }
+
+    /// <summary>
+    /// Deletes one page of keys. The first step fixes the highest key, so a writer that appends cannot prolong the
+    /// delete forever. The cursor never passes a key whose delete has failed.
+    /// </summary>
+    /// <inheritdoc cref="ReadAsync" path="/param"/>
+    /// <returns>A failure only if nothing is known to be deleted; otherwise the next step meets it again.</returns>
+    public virtual async Task<(int Deleted, string? Cursor, WriteResult? Failure)> DeleteAsync(
+        KeyRange range, string? cursor, CancellationToken cancellation)
+    {
+        var (after, highest) = FolderCursor.Parse(cursor)!.Value;
+        var query = ListQuery.Of(range, Limits.PageKeys) with { After = after, Descending = false };
+        var (page, next) = await ListAsync(query, sizes: false, cancellation).ConfigureAwait(false);
+        if (next is not null && highest is null)
+        {
+            var backward = query with { After = null, Descending = true, Limit = 1 };
+            var (top, below) = await ListAsync(backward, sizes: false, cancellation).ConfigureAwait(false);
+            highest = top is [var last] ? last.Name : below ?? next;
+        }
+        // Without its head, a sequence would issue its positions again.
+        var keepsHeads = SequenceKeys.PrefixOfHead(range.Prefix) is null;
+        var keys = page.Select(key => key.Name).TakeWhile(IsWanted)
+            .Where(key => !keepsHeads || SequenceKeys.PrefixOfHead(key) is null).ToArray();
+        var (deleted, failure) = await DeleteEachAsync(keys, cancellation).ConfigureAwait(false);
+        if (failure is null && (next is null || !IsWanted(next))) return (deleted, null, null);
+        var rest = new FolderCursor(failure is null ? next : after, highest);
+        return (deleted, rest.ToString(), deleted == 0 ? failure : null);
+
+        bool IsWanted(string key) => highest is null || KeyOrder.Instance.Compare(key, highest) <= 0;
+    }
+
+    /// <returns>Of several failures, one whose outcome is unknown. A key that is gone already is none.</returns>
+    public async Task<(int Deleted, WriteResult? Failure)> DeleteEachAsync(
+        string[] keys, CancellationToken cancellation)
+    {
+        var results = keys.Length == 0 ? [] : await SendDeletesAsync(keys, cancellation).ConfigureAwait(false);
+        var failures = results.Where(result => result is not (WriteResult.Committed or WriteResult.ConditionFailed
+            or WriteResult.Unknown { RetryFailedCondition: true }));
+        return (results.Count(one => one is WriteResult.Committed), failures.MaxBy(one => one is WriteResult.Unknown));
+    }
+
+    /// <summary>A page of a flat listing, with its cursor. It throws if there is none.</summary>
+    protected abstract Task<(FolderEntry[] Keys, string? Next)> ListAsync(
+        ListQuery query, bool sizes, CancellationToken cancellation);
+
+    protected abstract Task<WriteResult[]> SendDeletesAsync(string[] keys, CancellationToken cancellation);
+}

@@ -1,0 +1,57 @@
+namespace OrleansKv.Engine;
+
+/// <summary>Finds the keys that clients use most at this node, from a random sample of their calls.</summary>
+public sealed class KeySampler(TimeProvider time, Random random)
+{
+    /// <summary>One call in so many is kept. The others cost a random number, and write no shared memory.</summary>
+    private const int OneIn = 16;
+
+    /// <summary>The newest samples. A key that has 1% of the calls is among them about 20 times.</summary>
+    private const int Kept = 2048;
+
+    /// <summary>Any key is sampled once or twice by chance.</summary>
+    private const int FewestSamples = 3;
+
+    private const int Shown = 10;
+
+    private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
+
+    private readonly Lock _gate = new();
+    private readonly Queue<Sample> _samples = [];
+
+    /// <param name="stored">With the prefix of its application.</param>
+    public void Count(Key stored, bool isWrite)
+    {
+        if (random.Next(OneIn) != 0) return;
+        lock (_gate)
+        {
+            if (_samples.Count == Kept) _samples.Dequeue();
+            _samples.Enqueue(new(stored, isWrite, time.GetTimestamp()));
+        }
+    }
+
+    /// <returns>Null unless the grant is an admin's: the names of keys may be secrets.</returns>
+    public IReadOnlyList<BusyKey>? Busiest(Grant grant)
+    {
+        if (!grant.Allows(new(Role.Admin, ""))) return null;
+        Sample[] recent;
+        lock (_gate)
+        {
+            while (_samples.TryPeek(out var oldest) && time.GetElapsedTime(oldest.At) > Window) _samples.Dequeue();
+            recent = [.. _samples];
+        }
+        var covered = recent.Length == Kept ? time.GetElapsedTime(recent[0].At) : Window;
+        var rate = OneIn / Math.Max(covered.TotalSeconds, 0.001);
+        return
+        [
+            .. from key in recent.CountBy(sample => sample.Key).OrderByDescending(key => key.Value).Take(Shown)
+               where key.Value >= FewestSamples
+               let writes = recent.Count(sample => sample.IsWrite && sample.Key == key.Key)
+               select new BusyKey(
+                   Applications.Plain(key.Key).Text, Applications.NameOf(key.Key),
+                   Math.Round((key.Value - writes) * rate), Math.Round(writes * rate)),
+        ];
+    }
+
+    private readonly record struct Sample(Key Key, bool IsWrite, long At);
+}

@@ -1,0 +1,70 @@
+namespace OrleansKv.Engine;
+
+/// <summary>The steps of <see cref="FolderWalk"/> for a door. Each is short, and any node can take the next.</summary>
+public static class Folders
+{
+    /// <summary>After this time a page ends: clients show progress, and none of them times out.</summary>
+    private static readonly TimeSpan PageTime = TimeSpan.FromMilliseconds(250);
+
+    /// <inheritdoc cref="FolderWalk.ReadAsync" path="/summary"/>
+    public static async Task<Result<(IReadOnlyList<FolderEntry> Entries, string? Cursor)>> ReadFolderAsync(
+        this StoreEngine engine, Caller caller, FolderQuery query, string? cursor, int limit,
+        CancellationToken cancellation) =>
+        RefusalOf(query.Problem, cursor)
+        ?? await ResultOfAsync(new Walk(engine, caller).ReadAsync(query, cursor, limit, cancellation));
+
+    /// <inheritdoc cref="FolderWalk.DeleteAsync"/>
+    public static async Task<Result<(int Deleted, string? Cursor, WriteResult? Failure)>> DeleteRangeAsync(
+        this StoreEngine engine, Caller caller, KeyRange range, string? cursor, CancellationToken cancellation)
+    {
+        if ((RefusalOf(FolderWalk.ProblemOfDelete(range), cursor) ?? caller.Lacks(Role.Write, range.Prefix)) is { } no)
+            return no;
+        // Another door may have stored longer keys than this one takes.
+        var walk = new Walk(engine, caller with { Rules = caller.Rules with { HasNodeLimits = false } });
+        return await ResultOfAsync(walk.DeleteAsync(range, cursor, cancellation));
+    }
+
+    private static Refusal.Invalid? RefusalOf(string? problem, string? cursor) => problem is not null ? new(problem)
+        : FolderCursor.Parse(cursor) is null ? new("The cursor is not valid: send the one from the previous answer.")
+        : null;
+
+    private static async Task<Result<T>> ResultOfAsync<T>(Task<T> step)
+    {
+        try
+        {
+            return await step;
+        }
+        catch (NoPageException e)
+        {
+            return e.Refusal;
+        }
+    }
+
+    private sealed class NoPageException(Refusal refusal) : KeyValueException(refusal.Message)
+    {
+        public Refusal Refusal => refusal;
+    }
+
+    private sealed class Walk(StoreEngine engine, Caller caller) : FolderWalk
+    {
+        private readonly long _began = engine.Time.GetTimestamp();
+
+        protected override bool HasTime => engine.Time.GetElapsedTime(_began) < PageTime;
+
+        protected override async Task<(FolderEntry[] Keys, string? Next)> ListAsync(
+            ListQuery query, bool sizes, CancellationToken cancellation)
+        {
+            var listed = await engine.ListAsync(caller, query, cancellation);
+            if (listed is not { Refusal: null, Value: (var keys, var next, null) })
+                throw new NoPageException(listed.Refusal ?? new Refusal.Unavailable(listed.Value.Error!));
+            return ([.. keys.Select(key => FolderEntry.OfKey(key.Key.Text, sizes ? key.Entry.Value : null))], next);
+        }
+
+        protected override async Task<WriteResult[]> SendDeletesAsync(string[] keys, CancellationToken cancellation)
+        {
+            var results = await new BatchRun(engine, caller, _ => 0).RunAsync(
+                [.. keys.Select(key => new KeyOperation(Key.Existing(key), Change.Delete(default)))], cancellation);
+            return [.. results.Select(one => one.Written ?? new WriteResult.NotApplied(one.Refusal!.Message))];
+        }
+    }
+}

@@ -1,0 +1,101 @@
+using System.Buffers.Binary;
+using Microsoft.Extensions.Logging;
+using OrleansKv.Consensus;
+using OrleansKv.Engine;
+using OrleansKv.Hosting.Network;
+using OrleansKv.Hosting.Options;
+using OrleansKv.Replication;
+
+namespace OrleansKv.Hosting.Backups;
+
+/// <summary>
+/// Runs the node's schedule, and knows when the cluster was last backed up in any way. That time is a system key, so
+/// all nodes show it, also after a restart.
+/// </summary>
+internal sealed class NodeBackups
+{
+    /// <summary>Holds Unix milliseconds, in 8 bytes, little-endian.</summary>
+    private const string LastKey = "membership/.backup";
+
+    private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
+
+    /// <summary>Without a schedule, backups are taken to have stopped when a weekly one is a day late.</summary>
+    private static readonly TimeSpan Forgotten = TimeSpan.FromSeconds(BackupOptions.LongestSeconds + (24 * 3600));
+
+    private readonly NodeOptions _options;
+    private readonly ReplicaHost _replica;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private readonly BackupSchedule? _schedule;
+
+    /// <summary>In Unix milliseconds, or 0: the time in the key, and one that is not there yet.</summary>
+    private long _stored, _unsaved;
+
+    public NodeBackups(NodeOptions options, ReplicaHost replica, StoreEngine engine, ILogger log)
+    {
+        (_options, _replica, _time, _log) = (options, replica, engine.Time, log);
+        if (options.Backup.Folder is { Length: > 0 }) _schedule = new(options, engine, log, RecordAsync);
+    }
+
+    /// <summary>Null on a node that was removed: it makes no backups, and hears of none.</summary>
+    public BackupStatus? Status => _replica.IsRemoved
+        ? null
+        : new(Last, _schedule?.IsOverdue ?? _time.GetUtcNow() - Last > Forgotten, _schedule?.Status);
+
+    private DateTimeOffset? Last => Math.Max(Volatile.Read(ref _stored), Volatile.Read(ref _unsaved)) is > 0 and var at
+        ? DateTimeOffset.FromUnixTimeMilliseconds(at)
+        : null;
+
+    /// <summary>Notes a backup that a client or the application has completed.</summary>
+    public Task ReportAsync(Caller caller, long keys)
+    {
+        var scope = caller.Application is { } name ? $"the application {name}" : "the store";
+        Log.BackupReported(_log, keys, scope, caller.Grant.Holder);
+        return caller.Application is null ? RecordAsync() : Task.CompletedTask;
+    }
+
+    /// <summary>Runs until it is canceled.</summary>
+    public Task RunAsync(CancellationToken stop) => Task.WhenAll(
+        RepeatAsync(ShareAsync, stop),
+        _schedule is null ? Task.CompletedTask : RepeatAsync(() => TickAsync(_schedule, stop), stop));
+
+    private async Task RepeatAsync(Func<Task> work, CancellationToken stop)
+    {
+        using var timer = new PeriodicTimer(Tick, _time);
+        do await Task.Run(work, stop);
+        while (await timer.WaitForNextTickAsync(stop));
+    }
+
+    private Task TickAsync(BackupSchedule schedule, CancellationToken stop)
+    {
+        if (_replica is not { IsReady: true, ClusterId: { } cluster }) return Task.CompletedTask;
+        var place = 1 + Array.IndexOf(_replica.Members.ToArray(), _options.Node);
+        var turn = TimeSpan.FromSeconds(place * Math.Min(0.5, _options.Backup.IntervalSeconds / 20.0));
+        return schedule.TickAsync(cluster, () => Task.Delay(turn, _time, stop), stop);
+    }
+
+    private Task RecordAsync()
+    {
+        Volatile.Write(ref _unsaved, _time.GetUtcNow().ToUnixTimeMilliseconds());
+        return ShareAsync();
+    }
+
+    private async Task ShareAsync()
+    {
+        var stored = _replica.SystemKeys.Peek(LastKey) is { Bytes: { Length: sizeof(long) } found }
+            ? BinaryPrimitives.ReadInt64LittleEndian(found.Span)
+            : 0;
+        Volatile.Write(ref _stored, stored);
+        var unsaved = Volatile.Read(ref _unsaved);
+        if (unsaved == 0 || _replica.Cluster.Level() < FeatureLevel.BackupTimes) return;
+        // A time in the future came from a wrong clock, and is replaced.
+        if (stored >= unsaved && (stored == unsaved || stored <= _time.GetUtcNow().ToUnixTimeMilliseconds()))
+        {
+            Interlocked.CompareExchange(ref _unsaved, 0, unsaved);
+            return;
+        }
+        var bytes = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(bytes, unsaved);
+        await _replica.SystemKeys.SetAsync(LastKey, new(bytes, Value.Binary), CancellationToken.None);
+    }
+}
