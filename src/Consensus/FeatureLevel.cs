@@ -62,6 +62,9 @@ public static class FeatureLevel
     /// <summary>One lock may stand for the changes of several transactions (rules R112 to R114).</summary>
     public const int Groups = 4;
 
+    /// <summary>Share terms cover the keys of applications (rule R122).</summary>
+    public const int ApplicationShares = 4;
+
     /// <summary>The highest level that this program knows.</summary>
     public const int Latest = 4;
 

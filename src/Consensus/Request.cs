@@ -44,7 +44,11 @@ public abstract record Request(long Epoch)
     /// <summary>Prepares a term for all keys without a value in the share of a node (rule R56).</summary>
     /// <param name="Ballot">The node of the ballot is the owner of the share; its seq is 0.</param>
     /// <param name="Voters">The nodes that share the keys.</param>
-    public sealed record PrepareShare(long Epoch, Ballot Ballot, NodeSet Voters) : Request(Epoch);
+    public sealed record PrepareShare(long Epoch, Ballot Ballot, NodeSet Voters) : Request(Epoch)
+    {
+        /// <summary>Its node will begin keys of applications under it too (rule R122).</summary>
+        public bool CoversApplications { get; init; }
+    }
 
     /// <summary>
     /// Promises a ballot for every key, and raises the revision floor (rule R75). It travels in the request for a page

@@ -22,9 +22,9 @@ public sealed class SharePromises : IEquatable<SharePromises>
 
     public Ballot Highest => Terms.DefaultIfEmpty().Max();
 
-    /// <summary>The share term under which the key may be created. No system key belongs to a share.</summary>
+    /// <summary>The share term under which the key may be created. No vital key has one (rule R122).</summary>
     public Ballot Of(Key key) =>
-        Terms.IsEmpty || key.IsSystem || Rendezvous.Owner(key.Text, _nodes) is not { } owner ? Ballot.None : Of(owner);
+        Terms.IsEmpty || key.IsVital || Rendezvous.Owner(key.Text, _nodes) is not { } owner ? Ballot.None : Of(owner);
 
     /// <summary>The newest term that is promised to this owner; none at first.</summary>
     public Ballot Of(NodeId owner)

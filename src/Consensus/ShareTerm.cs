@@ -23,6 +23,13 @@ public sealed class ShareTerm(Ballot term, NodeSet voters, long epoch, long conf
     private long _keys;
     private volatile bool _isInvalid;
 
+    /// <inheritdoc cref="Request.PrepareShare.CoversApplications"/>
+    public bool CoversApplications { get; init; }
+
+    /// <summary>The node that can begin the key under a term like this one; null if none can.</summary>
+    public NodeId? OwnerOf(Key key) =>
+        (CoversApplications ? key.IsVital : key.IsSystem) ? null : Rendezvous.Owner(key.Text, _voters);
+
     /// <summary>Whether new keys may still begin under it.</summary>
     public bool IsValid(ITermSource terms)
     {
@@ -37,9 +44,11 @@ public sealed class ShareTerm(Ballot term, NodeSet voters, long epoch, long conf
     /// <returns>Null if the key needs a prepare.</returns>
     public ShareClaim? TryClaim(Key key, ITermSource terms)
     {
-        if (key.IsSystem || !IsValid(terms) || Rendezvous.Owner(key.Text, _voters) != term.Node) return null;
+        if (!IsValid(terms) || OwnerOf(key) != term.Node) return null;
         lock (_claimed)
-            return _claimed.Add(key) ? new(this, key, term.TermOfKey(++_keys), epoch, configuration, revision) : null;
+            return _claimed.Add(key)
+                ? new(this, key, term.TermOfKey(++_keys), ClearEpochs.Of(key, epoch), configuration, revision)
+                : null;
     }
 
     /// <summary>Called once this replica has a row of the key on disk, or if nothing was sent.</summary>

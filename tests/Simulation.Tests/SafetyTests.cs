@@ -73,18 +73,26 @@ public sealed class ScenarioTests
         Assert.Null(MixedEpochs.Check(1));
 }
 
-/// <summary>New keys that need no prepare (rules R56 to R58), step by step.</summary>
+/// <summary>New keys that need no prepare (rules R56 to R58, and R122).</summary>
 public sealed class ShareTests
 {
-    [Fact]
-    public void No_order_of_steps_loses_a_key_that_began_under_a_share_term()
+    public static TheoryData<string> Scenarios => [.. Shells.ShareScenarios.All.Keys];
+
+    [Theory]
+    [MemberData(nameof(Scenarios))]
+    public void A_scenario_ends_as_the_rules_say(string name) => Assert.Null(Shells.ShareScenarios.CheckTheme(1, name));
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData(ShareWalk.Upgrade)]
+    public void No_order_of_steps_loses_a_key_that_began_under_a_share_term(string? theme)
     {
-        var (first, count) = Seeds.Asked(usually: 2000, inLongRuns: 100_000);
+        var (first, count) = Seeds.Asked(usually: 1000, inLongRuns: 100_000);
         var claims = 0L;
         for (var seed = first; seed < first + count; seed++)
         {
-            var walk = new ShareWalk(seed);
-            if (Record.Exception(walk.Run) is not null) Assert.Fail(ShareWalk.Check(seed));
+            var walk = new ShareWalk(seed, theme);
+            if (Record.Exception(walk.Run) is not null) Assert.Fail(ShareWalk.CheckTheme(seed, theme));
             claims += walk.Claims;
         }
         Report.Line($"walks from seed {first}: {count} seeds, {claims} keys that began without a prepare");

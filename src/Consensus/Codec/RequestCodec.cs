@@ -16,6 +16,7 @@ public static class RequestCodec
         Erase = 7,
         RaiseFloor = 8,
         PrepareShare = 9,
+        PrepareWholeShare = 10,
     }
 
     public static void Write(ByteWriter to, Request request)
@@ -50,7 +51,7 @@ public static class RequestCodec
                 to.Number(m.Revision);
                 break;
             case Request.PrepareShare m:
-                to.Byte((byte)Kind.PrepareShare);
+                to.Byte((byte)(m.CoversApplications ? Kind.PrepareWholeShare : Kind.PrepareShare));
                 to.Number(m.Epoch);
                 EntryCodec.Write(to, m.Ballot);
                 to.UInt32(m.Voters.Bits);
@@ -67,6 +68,7 @@ public static class RequestCodec
         if (kind == Kind.InstallEpoch) return new Request.InstallEpoch(from.Number());
         if (kind == Kind.RaiseFloor) return new Request.RaiseFloor(ReadFloor(ref from));
         if (kind == Kind.PrepareShare) return ReadPrepareShare(ref from);
+        if (kind == Kind.PrepareWholeShare) return ReadPrepareShare(ref from) with { CoversApplications = true };
         var (epoch, key) = (from.Number(), EntryCodec.ReadKey(ref from));
         var ballot = EntryCodec.ReadBallot(ref from);
         if (ballot.IsNone && kind is not (Kind.Read or Kind.Erase))

@@ -17,29 +17,43 @@ internal sealed class SharePreparer(ClusterContext cluster, PeerLinks peers, Cat
     {
         while (!cancellation.IsCancellationRequested)
         {
-            if (cluster.MayPropose() && IsPossible && catchUp.IsCaughtUp
-                && cluster.Share?.IsValid(cluster.Terms) != true)
+            if (cluster.MayPropose() && IsPossible && catchUp.IsCaughtUp && !IsPrepared)
+            {
+                cluster.Share = null; // the new promise ends a term that is still valid
                 cluster.Share = await TryPrepareAsync(cancellation);
+            }
             await cluster.PauseAsync(cluster.Timing.CatchUp, cancellation);
         }
     }
+
+    private bool CoversApplications => cluster.Level() >= FeatureLevel.ApplicationShares;
+
+    private bool IsPrepared =>
+        cluster.Share is { } share && share.IsValid(cluster.Terms) && share.CoversApplications == CoversApplications;
 
     /// <summary>Each attempt writes a promise to this disk.</summary>
     private bool IsPossible =>
         cluster.Quorum.IsMet(NodeSet.Of(peers.All.Where(CanPromise).Select(link => link.Node)).With(cluster.Self));
 
-    private static bool CanPromise(PeerLink link) => link.IsVoting && link.TakesShareTerms;
+    private bool CanPromise(PeerLink link) =>
+        link.IsVoting && link.TakesShareTerms && (!CoversApplications || link.Level >= FeatureLevel.ApplicationShares);
 
     private async Task<ShareTerm?> TryPrepareAsync(CancellationToken cancellation)
     {
         var (epoch, quorum, links) = (cluster.Terms.Epoch, cluster.Quorum, peers.All);
         if (quorum.IsJoint) return null;
-        var request = new Request.PrepareShare(epoch, cluster.Terms.NewTerm(), quorum.Members);
+        var request = new Request.PrepareShare(epoch, cluster.Terms.NewTerm(), quorum.Members)
+        {
+            CoversApplications = CoversApplications,
+        };
         if (!await PromisesAsync(cluster.Links[0], request)) return null;
         var floors = await Task.WhenAll(links.Select(link => SettleAsync(link, request, cancellation)));
         var settled = NodeSet.Of(links.Where((_, i) => floors[i] is not null).Select(link => link.Node));
         return quorum.IsMet(settled.With(cluster.Self))
             ? new(request.Ballot, quorum.Members, epoch, quorum.ConfigurationEpoch, floors.Max() ?? 0)
+            {
+                CoversApplications = request.CoversApplications,
+            }
             : null;
     }
 

@@ -64,7 +64,8 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
     {
         if (proposer == cluster.Self) return ChangeHereAsync(key, change, deadline);
         if (proposer is not { } peer) return quorum.ChangeAsync(key, change, deadline);
-        return _grains is null && change.Fence is { IsClosing: false } && writers.IsAlone(key, change.Id)
+        return _grains is null && change.Fence is { IsClosing: false }
+            && writers.ProposesItself(key, change, cluster.Share?.OwnerOf(key) == peer)
             ? ChangeAsGuestAsync(peer, key, change, deadline)
             : ForwardAsync(peer, key, change, deadline);
     }

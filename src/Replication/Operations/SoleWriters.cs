@@ -12,21 +12,27 @@ internal sealed class SoleWriters(Replica replica)
     /// <summary>Changes in a row after which this node takes a key back from its owner.</summary>
     private const int Streak = 4;
 
+    /// <summary>The hop to an owner copies the value once more, and a prepare does not.</summary>
+    private const int MaxForwardedBytes = 16 * 1024;
+
     /// <summary>A direct-mapped cache of this node's last changes of keys that another node proposes.</summary>
     private readonly LastChange?[] _last = new LastChange?[Limits.ActiveKeys];
 
     /// <summary>Called once for each change.</summary>
-    public bool IsAlone(Key key, OperationId id)
+    /// <param name="hasShareTerm">Whether the owner can probably begin the key without a prepare (rule R57).</param>
+    public bool ProposesItself(Key key, Change change, bool hasShareTerm)
     {
         if (!replica.TryReadRow(key, out var row) || row?.Entry?.Lock is not null) return false;
-        if (row?.Entry is not { } entry || row.Promised.Node == replica.Node) return true;
+        if (row is null) return !hasShareTerm || change.Value?.Bytes.Length > MaxForwardedBytes;
+        if (row.Entry is not { } entry || row.Promised.Node == replica.Node) return true;
+        if (change.IsDelete && row.Accepted.IsOfNewKey) return false; // a last change is not worth a term
         ref var slot = ref _last[Rendezvous.Weight(key, replica.Node) % (ulong)_last.Length];
         var last = slot is { } known && known.Key == key ? known : null;
         // Every lock takes a ballot, and every other change a revision.
         var wasAlone = row.Accepted == last?.Accepted.Next() && entry.Revision == last.Revision + 1
             && entry.Find(last.Id) is not null;
         var inARow = wasAlone ? last!.InARow + 1 : 0;
-        slot = new(key, id, row.Accepted, entry.Revision, inARow);
+        slot = new(key, change.Id, row.Accepted, entry.Revision, inARow);
         // At the first meeting, the other node is taken for the former writer.
         return last is null || inARow >= Streak;
     }

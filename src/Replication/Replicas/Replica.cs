@@ -314,10 +314,16 @@ public sealed class Replica : IDisposable
                 Runs.Storing(m.Key);
             if (request is Request.Accept accept) DroppedIds.Add(row, accept);
             // Another node has raised the level: from now on no older program may read this disk.
-            if (step.Row?.Entry?.Level is { } level && level > _store.Level) batch.Level = Math.Max(batch.Level, level);
+            if (LevelOf(request, step) is { } level && level > _store.Level) batch.Level = Math.Max(batch.Level, level);
             return step.Reply;
         }
     }
+
+    /// <summary>An older program would not keep a share promise for the keys of applications (rule R122).</summary>
+    private static int? LevelOf(Request request, Step step) =>
+        request is Request.PrepareShare { CoversApplications: true }
+            ? FeatureLevel.ApplicationShares
+            : step.Row?.Entry?.Level;
 
     private void Commit(StoreBatch batch)
     {

@@ -15,7 +15,7 @@ internal static class ReplicationMutants
             .Concat(TransactionMutants.BySeeds)
             .Concat(SnapshotMutants.All)
             .Select(mutant => mutant with { Check = typeof(Shells.ShellRun).FullName! }),
-        .. FloorMutants.All,
+        .. FloorMutants.All, .. ShareMutants.OfHosts,
         .. TransactionMutants.ByScenarios,
         .. ChangeMutants.All,
         .. RetryMutants.All,

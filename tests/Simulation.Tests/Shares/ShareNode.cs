@@ -41,7 +41,7 @@ internal sealed class ShareNode : ITermSource
 
     public long FloorRevision => _state.Floor.Revision;
 
-    private bool IsTidy => _rows.Values.All(held => held.Row.Entry is not { } entry || entry.Epoch == Epoch);
+    private bool IsTidy => _rows.All(held => held.Value.Row.Entry is not { } entry || entry.Epoch == EpochOf(held.Key));
 
     public Ballot NewTerm() => _terms.NewTerm();
 
@@ -54,7 +54,10 @@ internal sealed class ShareNode : ITermSource
     {
         var key = (request as Request.OfKey)?.Key;
         var row = key is { } asked ? Read(asked) : null;
-        var step = Acceptor.On(_state, row, request);
+        // An older version keeps no share promise for a system key.
+        var isExempt = key is { IsSystem: true } && !_walk.IsUpgraded;
+        var step = Acceptor.On(isExempt ? _state with { Shares = SharePromises.None } : _state, row, request);
+        if (isExempt) step = step with { State = step.State with { Shares = _state.Shares } };
         if (step.State != _state) _lastChange++;
         if (key is { } changed && step.Row != row) Store(changed, (_state, row), (step.State, step.Row));
         _state = step.State;
@@ -101,7 +104,7 @@ internal sealed class ShareNode : ITermSource
             if (_preparing?.Promises.ContainsKey(peer) == true) _preparing.Value.Promises[peer] = true;
             return;
         }
-        if (peer.Read(key) is { Entry: { } entry } row && entry.Epoch == Epoch && row.Accepted > Held(key))
+        if (peer.Read(key) is { Entry: { } entry } row && entry.Epoch == EpochOf(key) && row.Accepted > Held(key))
         {
             var reply = Handle(new Request.Accept(key, entry.Epoch, row.Accepted, entry));
             if (reply is Reply.Rejected rejected)
@@ -121,8 +124,10 @@ internal sealed class ShareNode : ITermSource
         if (proposer.IsIdle) proposer.Submit(null);
     }
 
+    private long EpochOf(Key key) => ClearEpochs.Of(key, Epoch);
+
     private Ballot Held(Key key) =>
-        Read(key) is { Entry: { } entry } row && entry.Epoch == Epoch ? row.Accepted : Ballot.None;
+        Read(key) is { Entry: { } entry } row && entry.Epoch == EpochOf(key) ? row.Accepted : Ballot.None;
 
     /// <summary>
     /// A tombstone once every replica was seen to hold exactly it; other rows without a value by this replica alone.
@@ -130,8 +135,8 @@ internal sealed class ShareNode : ITermSource
     public void Erase(Key key)
     {
         if (Read(key) is not { } row) return;
-        var request = new Request.Erase(key, Epoch, row.Accepted);
-        if (row.Entry is not { } entry || entry.Epoch < Epoch) Handle(request);
+        var request = new Request.Erase(key, EpochOf(key), row.Accepted);
+        if (row.Entry is not { } entry || entry.Epoch < EpochOf(key)) Handle(request);
         else if (entry.IsTombstone && _walk.Nodes.All(node => node.Held(key) == row.Accepted))
             foreach (var node in _walk.Nodes.Where(_ => !_walk.Dice.Chance(_walk.PartialErasing)))
                 _walk.Send(node, request, _ => { });
@@ -144,7 +149,10 @@ internal sealed class ShareNode : ITermSource
     {
         if (Share?.IsValid(this) == true && !_walk.Dice.Chance(0.1)) return;
         Observe(_state.Floor.Ballot);
-        var request = new Request.PrepareShare(Epoch, NewTerm(), _walk.Voters);
+        var request = new Request.PrepareShare(Epoch, NewTerm(), _walk.Voters)
+        {
+            CoversApplications = _walk.IsUpgraded,
+        };
         if (Handle(request) is not Reply.CurrentEpoch) return;
         var (boot, promises) = (Boot, new Dictionary<ShareNode, bool>());
         _preparing = (request, promises);
@@ -162,7 +170,10 @@ internal sealed class ShareNode : ITermSource
         foreach (var (peer, isCopied) in promises)
         {
             if (!isCopied || peer.Epoch != Epoch || !peer.IsTidy) continue;
-            Share = new(request.Ballot, _walk.Voters, Epoch, Quorum.ConfigurationEpoch, peer.FloorRevision);
+            Share = new(request.Ballot, _walk.Voters, Epoch, Quorum.ConfigurationEpoch, peer.FloorRevision)
+            {
+                CoversApplications = request.CoversApplications,
+            };
             _preparing = null;
             _walk.Note($"{Id} uses {request.Ballot}, which {peer.Id} has promised");
             return;

@@ -9,6 +9,9 @@ namespace OrleansKv.Simulation.Shares;
 /// </summary>
 internal sealed class ShareWalk
 {
+    /// <summary>The theme with a key of an application, whose nodes begin below feature level 4 (rule R122).</summary>
+    public const string Upgrade = "upgrade";
+
     private const int Steps = 1200;
     private readonly List<Message> _messages = [];
     private readonly List<string> _trace = [];
@@ -16,6 +19,7 @@ internal sealed class ShareWalk
     private ulong _ids;
 
     private readonly bool _isTraced;
+    private readonly int _upgradeAt;
 
     // How often what happens. Each walk draws its own: some faults only show where others are rare.
     private readonly double _loss;
@@ -25,7 +29,7 @@ internal sealed class ShareWalk
     private readonly double _clears;
     private readonly double _crashes;
 
-    public ShareWalk(int seed, bool isTraced = false)
+    public ShareWalk(int seed, string? theme = null, bool isTraced = false)
     {
         _isTraced = isTraced;
         Dice = new(seed);
@@ -36,6 +40,11 @@ internal sealed class ShareWalk
         (_clears, _crashes) = (Dice.Pick(0, 0.002, 0.01), Dice.Pick(0, 0.002, 0.005));
         Nodes = [.. Enumerable.Range(1, 3).Select(i => new ShareNode(this, new((byte)i)))];
         Keys = [.. SimulatedWorld.KeysOf(2, withSystemKey: false)];
+        if (theme == Upgrade)
+        {
+            Keys = [Keys[0], Applications.Stored("shop", Keys[1])];
+            _upgradeAt = Dice.Pick(0, Steps / 3, 2 * Steps / 3);
+        }
         Voters = NodeSet.Of(Nodes.Select(node => node.Id));
     }
 
@@ -58,25 +67,29 @@ internal sealed class ShareWalk
     /// <summary>In steps.</summary>
     public long Now { get; private set; }
 
+    public bool IsUpgraded => Now >= _upgradeAt;
+
     /// <summary>First accepts without a prepare that were sent.</summary>
     public int Claims { get; set; }
 
-    public static string? Check(int seed)
+    public static string? Check(int seed) => CheckTheme(seed, null);
+
+    public static string? CheckTheme(int seed, string? theme)
     {
         try
         {
-            new ShareWalk(seed).Run();
+            new ShareWalk(seed, theme).Run();
             return null;
         }
         catch (Violation)
         {
-            return Explain(seed);
+            return Explain(seed, theme);
         }
     }
 
-    private static string Explain(int seed)
+    private static string Explain(int seed, string? theme)
     {
-        var walk = new ShareWalk(seed, isTraced: true);
+        var walk = new ShareWalk(seed, theme, isTraced: true);
         try
         {
             walk.Run();
