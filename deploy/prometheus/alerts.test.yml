@@ -181,6 +181,10 @@ tests:
         values: '1x400'
       - series: 'orleanskv_backup_overdue{job="orleanskv", instance="c:3000"}'
         values: '0x400'
+      - series: 'orleanskv_stream_undelivered_age_seconds{job="shop", orleanskv_provider="events"}'
+        values: '0+60x400'
+      - series: 'orleanskv_stream_dead_letters{job="shop", orleanskv_provider="events"}'
+        values: '1x400'
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 390m
@@ -197,3 +201,5 @@ tests:
           - {labels: '{alertname="OrleansKvScrubFailed"}', value: 1}
           - {labels: '{alertname="OrleansKvReplicasDiffer"}', value: 1}
           - {labels: '{alertname="OrleansKvBackupsStopped"}', value: 2}
+          - {labels: '{alertname="OrleansKvStreamStuck"}', value: 1}
+          - {labels: '{alertname="OrleansKvDeadLetters"}', value: 1}

@@ -128,3 +128,21 @@ groups:
         annotations:
           summary: "{{ $value }} keys differed between the replicas"
           description: "Faulty memory or a bug altered an entry. See docs/operations.md, Comparing the replicas."
+
+  # These need the meter OrleansKv.Orleans of an application's silos: docs/streams.md, Monitoring.
+  - name: orleanskv-streams
+    rules:
+      - alert: OrleansKvStreamStuck
+        expr: orleanskv_stream_undelivered_age_seconds > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "An event of the stream provider {{ $labels.orleanskv_provider }} has waited for {{ $value | humanizeDuration }}"
+          description: "'kv doctor' and the log of {{ $labels.instance }} name the stream and its subscriber: docs/streams.md, Failing subscribers."
+
+      - alert: OrleansKvDeadLetters
+        expr: orleanskv_stream_dead_letters > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The stream provider {{ $labels.orleanskv_provider }} has {{ $value }} dead letters"
+          description: "Fix the subscriber, then send them again or delete them: docs/streams.md, Dead letters."

@@ -15,7 +15,16 @@ internal sealed record StoredEvents(
     [property: Id(0)] StreamId Stream, [property: Id(1)] int Count, [property: Id(2)] byte[] Events,
     [property: Id(3)] byte[]? Context)
 {
-    /// <summary>No less than it takes in an entry.</summary>
+    /// <summary>In Unix milliseconds, by the producer's clock; 0 from a producer of 0.4.</summary>
+    [Id(4)] public long SentAt { get; init; }
+
+    /// <summary>A dead letter that is sent again is for this subscription alone.</summary>
+    [Id(5)] public Guid? Recipient { get; init; }
+
+    /// <summary>The index of the one event that such a letter is limited to; 0: all events.</summary>
+    [Id(6)] public int Only { get; init; }
+
+    /// <summary>About what it takes in an entry.</summary>
     public int Bytes => Stream.FullKey.Length + Events.Length + (Context?.Length ?? 0) + 64;
 
     public static StoredEvents None(StreamId stream) => new(stream, 0, [], null);
@@ -48,16 +57,26 @@ internal sealed class EventBatch : IBatchContainer
 
     public StreamSequenceToken SequenceToken => new EventSequenceTokenV2(Sequence, Only);
 
-    /// <summary>For a consumer that resumes in the middle: its remaining events, each with its own token.</summary>
-    public IEnumerable<EventBatch> From(int index) => index <= 0 || Stored.Count == 1
-        ? [this]
-        : Enumerable.Range(index, Math.Max(0, Stored.Count - index + 1))
-            .Select(only => new EventBatch(_serializer) { Stored = Stored, Sequence = Sequence, Only = only });
+    public Place Place => new(Sequence, Only);
+
+    /// <summary>Why the request context could not be imported, which fails the delivery.</summary>
+    [field: NonSerialized] public string? ContextError { get; private set; }
+
+    /// <param name="index">A subscriber that resumes in the middle gets each remaining event by itself.</param>
+    public IEnumerable<EventBatch> For(Guid? subscription, int index)
+    {
+        if ((Stored.Recipient ?? subscription) != subscription) return [];
+        if (Stored.Only > 0) return index <= Stored.Only ? [Part(Stored.Only)] : [];
+        if (index <= 0 || Stored.Count == 1) return [this];
+        return Enumerable.Range(index, Math.Max(0, Stored.Count - index + 1)).Select(Part);
+
+        EventBatch Part(int only) => new(_serializer) { Stored = Stored, Sequence = Sequence, Only = only };
+    }
 
     /// <summary>As with Orleans' own providers, a consumer does not see events of other types.</summary>
     public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
     {
-        var events = Stored.Count == 0 ? [] : _serializer.Deserialize<object?[]>(Stored.Events)!;
+        var events = Stored.Count == 0 ? [] : Payloads.Read<object?[]>(_serializer, Stored.Events);
         for (var i = 0; i < events.Length; i++)
         {
             var index = events.Length == 1 ? 0 : i + 1;
@@ -69,7 +88,16 @@ internal sealed class EventBatch : IBatchContainer
     public bool ImportRequestContext()
     {
         if (Stored.Context is not { } context) return false;
-        RequestContextExtensions.Import(_serializer.Deserialize<Dictionary<string, object>>(context));
-        return true;
+        try
+        {
+            RequestContextExtensions.Import(Payloads.Read<Dictionary<string, object>>(_serializer, context));
+            return true;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The agent calls this before the delivery holds the cursor, so an exception would skip the batch.
+            ContextError = e.Message;
+            return false;
+        }
     }
 }

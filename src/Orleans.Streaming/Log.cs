@@ -18,9 +18,10 @@ internal static partial class Log
 
     [LoggerMessage(
         853, LogLevel.Error,
-        "A subscriber of the stream {Stream} kept failing at {Token}, so that event was skipped. Within the retention"
-        + " it can be read again from that token.")]
-    public static partial void EventSkipped(this ILogger logger, StreamId stream, object token);
+        "The subscriber {Subscriber} of the stream {Stream} kept failing at {Token}, so that event was skipped and kept"
+        + " as the dead letter {Id}. {Reason}")]
+    public static partial void EventSkipped(
+        this ILogger logger, GrainId subscriber, StreamId stream, object token, string id, string reason);
 
     [LoggerMessage(
         854, LogLevel.Information,
@@ -32,4 +33,26 @@ internal static partial class Log
         855, LogLevel.Warning,
         "A new subscriber of the stream {Stream} may get earlier events only with the next one. {Reason}")]
     public static partial void SubscriptionNotAnnounced(this ILogger logger, StreamId stream, string reason);
+
+    [LoggerMessage(
+        856, LogLevel.Warning,
+        "The subscriber {Subscriber} of the stream {Stream} failed at {Token}. That event is retried, and its later"
+        + " events wait.")]
+    public static partial void DeliveryFailed(
+        this ILogger logger, Exception error, GrainId subscriber, StreamId stream, object token);
+
+    [LoggerMessage(
+        857, LogLevel.Warning,
+        "The subscriber {Subscriber} resumes from {Token}, which is not from the stream {Stream} of this provider. The"
+        + " token is ignored, and the subscription continues with its next event.")]
+    public static partial void ForeignToken(this ILogger logger, GrainId subscriber, StreamId stream, object token);
+
+    [LoggerMessage(
+        858, LogLevel.Warning,
+        "The subscription {Subscription} of the stream {Stream} was behind and no longer exists: it was ended, or its"
+        + " grain class was renamed or removed. Its events can be replayed within the retention.")]
+    public static partial void SubscriptionGone(this ILogger logger, Guid subscription, StreamId stream);
+
+    [LoggerMessage(859, LogLevel.Error, "Deleted the {Count} oldest dead letters below {Prefix}, which is full.")]
+    public static partial void LettersDropped(this ILogger logger, int count, string prefix);
 }

@@ -3,8 +3,10 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Providers;
+using Orleans.Runtime.Providers;
 using Orleans.Serialization;
 using Orleans.Storage;
+using Orleans.Streams;
 using OrleansKv;
 using OrleansKv.Providers;
 using OrleansKv.Streaming;
@@ -40,8 +42,12 @@ public static class OrleansKvStreams
         if (!silo.Services.Any(s => s.ServiceType == typeof(IGrainStorage) && PubSubStore.Equals(s.ServiceKey)))
             AddPubSubStore(silo, name);
         silo.Services.TryAddKeyedSingleton(name, (s, _) => new StoredQueues(name, store(s), OptionsOf(s, name)));
-        return silo.AddPersistentStreams(
+        silo.Services.TryAddKeyedSingleton<IStreamDeadLetters>(name, (s, _) => new StreamDeadLetters(name, s));
+        AddSharedServices(silo.Services);
+        silo.AddPersistentStreams(
             name, (s, _) => new StreamAdapter(name, Queues(s), s), stream => configureStream?.Invoke(stream));
+        silo.Services.AddKeyedSingleton<IMessageDeliveryBackoffProvider, NoAgentRetries>(name);
+        return silo;
 
         GatheredQueues Queues(IServiceProvider s) =>
             new(name, s.GetRequiredKeyedService<StoredQueues>(name), s.GetRequiredService<IGrainFactory>());
@@ -57,6 +63,9 @@ public static class OrleansKvStreams
     {
         ArgumentNullException.ThrowIfNull(client);
         var store = AddOptions(client.Services, name, configure);
+        client.Services.TryAddEnumerable(
+            ServiceDescriptor.Singleton<ILifecycleParticipant<IClusterClientLifecycle>, ClientHeartbeat>(
+                s => new(name, s)));
         return client.AddPersistentStreams(name, (s, _) => new StreamAdapter(name, Queues(s), s), configureStream);
 
         IQueues Queues(IServiceProvider s) => OptionsOf(s, name) is var options && NamesStore(options)
@@ -72,6 +81,7 @@ public static class OrleansKvStreams
         if (name.Contains('/', StringComparison.Ordinal))
             throw new ArgumentException("The name of a stream provider must not contain '/'.", nameof(name));
         services.AddSerializer(serializer => serializer.AddAssembly(typeof(EventBatch).Assembly));
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<ITypeConverter, FormerTypeNames>());
         services.AddOptions<OrleansKvStreamOptions>(name)
             .Validate(
                 o => o.Retention >= TimeSpan.Zero && o.Retention <= Limits.TimeToLive,
@@ -82,6 +92,17 @@ public static class OrleansKvStreams
         return services.AddStore($"stream provider '{name}'", name, configure);
     }
 
+    private static void AddSharedServices(IServiceCollection services)
+    {
+        if (services.Any(service => service.ServiceType == typeof(AgentCalls))) return;
+        services.AddSingleton<AgentCalls>().AddSingleton<StreamMetrics>();
+        // As the first filter, it runs in the turn in which the agent makes the call.
+        services.Insert(
+            0, ServiceDescriptor.Singleton<IOutgoingGrainCallFilter>(s => s.GetRequiredService<AgentCalls>()));
+        services.PostConfigure<SystemTextJsonGrainStorageSerializerOptions>(
+            options => PubSubSerializer.MakeReadable(options.JsonSerializerOptions));
+    }
+
     /// <summary>The subscriptions are in the store that has the events.</summary>
     private static void AddPubSubStore(ISiloBuilder silo, string name) =>
         silo.AddOrleansKvGrainStorage(PubSubStore).Services.AddOptions<OrleansKvStorageOptions>(PubSubStore)
@@ -89,6 +110,9 @@ public static class OrleansKvStreams
             {
                 if (storage.Nodes.Count == 0 && OptionsOf(services, name) is var streams && NamesStore(streams))
                     (storage.Http, storage.GetClient) = (streams.Http, streams.GetClient);
+                if (storage.GrainStorageSerializer is SystemTextJsonGrainStorageSerializer json)
+                    storage.GrainStorageSerializer = new PubSubSerializer(
+                        json, ActivatorUtilities.CreateInstance<JsonGrainStorageSerializer>(services));
             });
 
     private static bool NamesStore(OrleansKvStreamOptions options) =>

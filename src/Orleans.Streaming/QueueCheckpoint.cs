@@ -1,10 +1,12 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace OrleansKv.Streaming;
 
-/// <summary>How far a queue has been delivered, and since when. It is stored as JSON, and only moves forward.</summary>
+/// <summary>How far a queue has been delivered, and since when. It is stored as JSON.</summary>
 /// <param name="Next">
-/// The first position that may not have reached all its subscribers: a new reader starts there.
+/// The first position that may not have reached all its subscribers. A reader of 0.4 starts there, and drops
+/// <see cref="Read"/> and <see cref="Lagging"/> when it writes.
 /// </param>
 /// <param name="Oldest">The entries below this position are deleted, or about to be.</param>
 /// <param name="Marks">Earlier values of <paramref name="Next"/> within the retention, the oldest first.</param>
@@ -13,14 +15,54 @@ internal sealed record QueueCheckpoint(long Next, long Oldest, QueueCheckpoint.M
     /// <summary>Marks in one retention: an entry is kept for up to a sixteenth longer.</summary>
     private const int Steps = 16;
 
+    /// <summary>For the lagging subscribers, about 5,000 of them: a value has at most 1 MiB.</summary>
+    private const int MaxBytes = 1_000_000;
+
+    /// <summary>How many of them are stored with their names and errors.</summary>
+    private const int Named = 100;
+
+    private static readonly JsonSerializerOptions Json =
+        new(JsonSerializerOptions.Web) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault };
+
     public static readonly QueueCheckpoint Start = new(1, 1, []);
+
+    /// <summary>A new reader starts here: only the lagging subscribers need earlier entries.</summary>
+    public long? Read { get; init; }
+
+    public Lag[]? Lagging { get; init; }
 
     /// <exception cref="JsonException">The value is not a checkpoint.</exception>
     public static QueueCheckpoint Parse(Value value) =>
-        JsonSerializer.Deserialize<QueueCheckpoint>(value.Bytes.Span, JsonSerializerOptions.Web) is
+        JsonSerializer.Deserialize<QueueCheckpoint>(value.Bytes.Span, Json) is
         { Next: >= 1, Oldest: >= 1, Marks: not null } valid
+        && Array.TrueForAll(valid.Lagging ?? [], lag => Lag.StreamOf(lag?.Stream) is not null)
             ? valid
             : throw new JsonException("The value is not a checkpoint.");
+
+    public Value ToValue() => new(JsonSerializer.SerializeToUtf8Bytes(this, Json), Value.Json);
+
+    /// <summary>Lists the subscribers that are furthest behind. Any others hold back the whole queue.</summary>
+    /// <param name="end">The position after the last entry that was read.</param>
+    /// <param name="recent">Subscribers from this position on are merely busy, and listed only if they are few.</param>
+    /// <returns>The same object if nothing has changed.</returns>
+    public QueueCheckpoint With(IEnumerable<Lag> lags, long end, long recent)
+    {
+        var (listed, bytes) = (new List<Lag>(), 0);
+        foreach (var lag in lags.OrderBy(lag => lag.Sequence))
+        {
+            var stored = listed.Count < Named ? lag : lag.Brief();
+            bytes += JsonSerializer.SerializeToUtf8Bytes(stored, Json).Length + 1;
+            if (bytes > MaxBytes || (listed.Count >= Named && lag.Position >= recent))
+            {
+                end = Math.Min(end, lag.Position);
+                break;
+            }
+            listed.Add(stored);
+        }
+        return end == Read && listed.SequenceEqual(Lagging ?? [])
+            ? this
+            : this with { Read = end, Lagging = [.. listed] };
+    }
 
     /// <param name="needed">
     /// The first position that a subscriber still needs. It is below <see cref="Next"/> while one reads old events.

@@ -1,6 +1,5 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
-using Orleans.Configuration;
 using Orleans.Serialization;
 using Orleans.Streams;
 using OrleansKv.Providers;
@@ -32,41 +31,65 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
 
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(10);
 
+    /// <summary>How long a stop waits for deliveries that are under way, and then for the last checkpoint.</summary>
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
+
     private readonly TimeProvider _time = RealTime.Clock;
-    private readonly CancellationTokenSource _ended = new();
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Countdown _overdue = new();
     private readonly Channel<bool> _signal =
         Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
-    private readonly QueueStore _store;
     private readonly Serializer _serializer;
-    private readonly ILogger _log;
-    private ITimer? _ticks;
-    private Task _upkeep = Task.CompletedTask;
+    private Task _saving = Task.CompletedTask;
+    private Task _trimming = Task.CompletedTask;
 
     /// <summary>The last position that the watch has reported.</summary>
     private long _watched;
     private long _head;
     private int _looksLeft;
-    private long _tickedAt;
     private long _heardAt;
+    private long _loadedAt;
     private long _loggedAt;
 
-    public QueueReader(
-        StoredQueues queues, int queue, StreamPullingAgentOptions agent, Serializer serializer, ILogger log)
+    /// <summary>The end of the cache when the previous checkpoint was taken.</summary>
+    private long _savedEnd;
+
+    /// <summary>No unread entry is older than this, in Unix milliseconds.</summary>
+    private long _readUntil;
+
+    public QueueReader(StoredQueues queues, int queue, RetryRules rules, Serializer serializer, ILogger log)
     {
-        (_store, _serializer, _log) = (new(queues, queue, serializer, log), serializer, log);
-        Cache = new(agent, Signal, _time, log);
+        (Store, Letters) = (new(queues, queue, serializer, log), new(queues, queue, serializer, log));
+        (Cache, Rules, Log, _serializer) = (new(Signal, _time, log), rules, log, serializer);
+        _readUntil = Cache.Now;
     }
 
     public QueueCache Cache { get; }
 
-    public bool HasEnded => _ended.IsCancellationRequested;
+    public QueueStore Store { get; }
+
+    public QueueLetters Letters { get; }
+
+    public RetryRules Rules { get; }
+
+    public ILogger Log { get; }
+
+    /// <summary>As of the last tick. Any thread may read it.</summary>
+    public Backlog Backlog { get; private set; } = new(0, 0, 0);
+
+    public CancellationToken Stopping => _stopping.Token;
+
+    /// <summary>The stop no longer waits for deliveries.</summary>
+    public CancellationToken Overdue => _overdue.Token;
+
+    public bool HasEnded => _stopping.IsCancellationRequested;
 
     private bool MayHaveNews => Cache.End <= _head || _looksLeft > 0;
 
     public Task Initialize(TimeSpan timeout)
     {
-        _ticks = _time.CreateTimer(_ => Signal(), null, Tick, Tick);
+        KeepUpAsync().Ignore();
         Task.Run(WatchAsync).Ignore();
         return Task.CompletedTask;
     }
@@ -77,20 +100,19 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
     /// <param name="maxCount">Not used: a page is bounded in bytes.</param>
     public async Task<IList<IBatchContainer>> GetQueueMessagesAsync(int maxCount, CancellationToken cancellationToken)
     {
-        Cache.Settle();
-        var (found, woken) = (new List<IBatchContainer>(), KeepUp());
+        var found = new List<IBatchContainer>();
         try
         {
-            if (woken.Count == 0 && (!Cache.HasStarted || (!MayHaveNews && Cache.Wanted() is null)))
+            if (!Cache.HasStarted || (!MayHaveNews && Cache.Wanted() is null))
                 await _signal.Reader.ReadAsync(cancellationToken);
             if (!await FindHeadAsync(cancellationToken)) return found;
             if (Cache.Wanted() is var (from, to))
-                woken.UnionWith(Cache.Restore(await _store.ReadAsync(from, to, looksAhead: false, cancellationToken)));
+                Cache.Restore(await Store.ReadAsync(from, to, looksAhead: false, cancellationToken));
             if (MayHaveNews) found.AddRange(await ReadNewsAsync(cancellationToken));
         }
         catch (Exception e) when (e is KeyValueException or OrleansException)
         {
-            if (MayLog()) _log.QueueNotRead(_store.Name, e.Message);
+            if (MayLog()) Log.QueueNotRead(Store.Name, e.Message);
             await Task.Delay(Pause, _time, CancellationToken.None);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -98,7 +120,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
             return found; // the agent shuts down, and would log the exception as an error
         }
         // The agent runs the subscribers of a stream only when it has read something of that stream.
-        found.AddRange(woken.Select(stream => new EventBatch(_serializer)
+        found.AddRange(Cache.TakeWoken().Select(stream => new EventBatch(_serializer)
         {
             Stored = StoredEvents.None(stream),
             Sequence = Cache.End * EventBatch.PerEntry,
@@ -111,19 +133,34 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
     /// </summary>
     public Task MessagesDeliveredAsync(IList<IBatchContainer> messages) => Task.CompletedTask;
 
+    /// <summary>The agent begins to shut down. It calls <see cref="Shutdown"/> once its calls have ended.</summary>
+    public void Stop()
+    {
+        Cache.IsClosed = true;
+        _overdue.Start(Grace);
+        _stopping.Cancel();
+    }
+
+    /// <summary>If the store is slow, the checkpoint is written while the silo deactivates its grains.</summary>
     public async Task Shutdown(TimeSpan timeout)
     {
         Dispose();
-        if (!Cache.HasStarted) return;
-        await _upkeep;
-        using var deadline = new CancellationTokenSource(timeout, _time);
-        await SaveAsync(Cache.Needed(), trims: false, deadline.Token);
+        if (Cache.HasStarted)
+            await SaveAsync().WaitAsync(Grace, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Stores the current places of the subscribers, or logs a failure. Callers share a write.</summary>
+    public async Task SaveAsync()
+    {
+        await _saving;
+        if (_saving.IsCompleted) StartSaving([.. Cache.Subscriptions.Lags]);
+        await _saving;
     }
 
     public void Dispose()
     {
-        _ticks?.Dispose();
-        _ended.Cancel();
+        Stop();
+        _overdue.Dispose();
     }
 
     private void Signal() => _signal.Writer.TryWrite(true);
@@ -131,26 +168,51 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
     private async Task<List<EventBatch>> ReadNewsAsync(CancellationToken cancellation)
     {
         _looksLeft = Math.Max(0, _looksLeft - 1);
-        var page = await _store.ReadAsync(Cache.End, Math.Max(Cache.End, _head + 1), looksAhead: true, cancellation);
+        var page = await Store.ReadAsync(Cache.End, Math.Max(Cache.End, _head + 1), looksAhead: true, cancellation);
         if (page.To == page.From) return [];
         (_head, _looksLeft) = (Math.Max(_head, page.To - 1), Looks);
-        Cache.Head = _head;
+        if (page.Batches is [.., { Stored.SentAt: var sent }]) _readUntil = sent > 0 ? sent : Cache.Now;
         return Cache.Offer(page);
     }
 
-    /// <summary>Once a tick: saves the checkpoint in the background.</summary>
-    /// <returns>
-    /// The streams whose subscribers are behind. The agent would drop them, with what they have not got yet, after its
-    /// StreamInactivityPeriod.
-    /// </returns>
-    private HashSet<StreamId> KeepUp()
+    private async Task KeepUpAsync()
     {
-        if (!Cache.HasStarted || _time.GetElapsedTime(_tickedAt) < Tick * 0.9) return [];
-        _tickedAt = _time.GetTimestamp();
-        Cache.Trim(_store.Checkpoint.Oldest);
-        var needed = Cache.Needed();
-        if (_upkeep.IsCompleted) _upkeep = Task.Run(() => SaveAsync(needed, trims: true, _ended.Token));
-        return Cache.StreamsBehind();
+        for (var tick = 0L; ; tick++)
+        {
+            await Task.Delay(Tick, _time, Stopping);
+            if (HasEnded) return;
+            Signal();
+            Lag[] lags = [.. Cache.Subscriptions.Lags];
+            var head = Math.Max(_head, Volatile.Read(ref _watched));
+            if (head == 0 || head < Cache.End) _readUntil = Cache.Now;
+            Backlog = Backlog.Of(lags, Cache, head, _readUntil);
+            if (!Cache.HasStarted) continue;
+            Cache.Trim(Store.Checkpoint.Oldest);
+            // Or the agent would drop them after its StreamInactivityPeriod, and never repeat a failed lookup.
+            foreach (var stream in Cache.Subscriptions.StreamsBehind) Cache.Wake(stream);
+            // A large checkpoint is written less often.
+            if (_saving.IsCompleted && tick % (1 + (Store.Checkpoint.Lagging?.Length ?? 0) / 1000) == 0)
+                StartSaving(lags);
+            if (_trimming.IsCompleted)
+                _trimming = InBackgroundAsync(
+                    () => Task.WhenAll(Store.TrimAsync(Stopping), Letters.TrimAsync(Stopping)));
+        }
+    }
+
+    private void StartSaving(Lag[] lags)
+    {
+        var (end, recent) = (Cache.End, HasEnded ? long.MaxValue : _savedEnd);
+        _savedEnd = end;
+        _saving = InBackgroundAsync(async () =>
+        {
+            // The previous reader of the queue may have written its last checkpoint late.
+            if (HasEnded || _time.GetElapsedTime(_loadedAt) >= Doubt)
+            {
+                await Store.LoadCheckpointAsync(CancellationToken.None).ConfigureAwait(false);
+                _loadedAt = _time.GetTimestamp();
+            }
+            await Store.SaveCheckpointAsync(lags, end, recent, CancellationToken.None).ConfigureAwait(false);
+        });
     }
 
     /// <summary>
@@ -164,18 +226,18 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
             (_head, _heardAt) = (watched, _time.GetTimestamp());
         if (_time.GetElapsedTime(_heardAt) >= Doubt)
         {
-            var head = await _store.ReadHeadAsync(cancellation);
+            var head = await Store.ReadHeadAsync(cancellation);
             _heardAt = _time.GetTimestamp();
             if (Cache.HasStarted && head + 1 < Cache.End)
                 throw new OrleansException(
                     $"It has been read up to position {Cache.End - 1}, but its head is at {head}. Set the key "
-                    + $"'{SequenceKeys.HeadOf(_store.Name)}' to the higher number.");
+                    + $"'{SequenceKeys.HeadOf(Store.Name)}' to the higher number.");
             _head = Math.Max(_head, head);
         }
-        Cache.Head = _head;
         if (Cache.HasStarted || _head == 0) return Cache.HasStarted;
-        await _store.LoadCheckpointAsync(cancellation);
-        Cache.Start(_store.Checkpoint);
+        await Store.LoadCheckpointAsync(cancellation);
+        Cache.Start(Store.Checkpoint);
+        _savedEnd = Cache.End;
         return true;
     }
 
@@ -185,7 +247,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
         {
             try
             {
-                await foreach (var head in _store.WatchHeadAsync(_ended.Token).ConfigureAwait(false))
+                await foreach (var head in Store.WatchHeadAsync(Stopping).ConfigureAwait(false))
                 {
                     Volatile.Write(ref _watched, head);
                     Signal();
@@ -193,26 +255,21 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
             }
             catch (KeyValueException e)
             {
-                if (!HasEnded && MayLog()) _log.QueueNotRead(_store.Name, e.Message);
+                if (!HasEnded && MayLog()) Log.QueueNotRead(Store.Name, e.Message);
             }
-            await Task.Delay(Pause, _time, _ended.Token).ConfigureAwait(false);
+            await Task.Delay(Pause, _time, Stopping).ConfigureAwait(false);
         }
     }
 
-    private async Task SaveAsync(long needed, bool trims, CancellationToken cancellation)
+    private async Task InBackgroundAsync(Func<Task> work)
     {
         try
         {
-            await _store.SaveCheckpointAsync(needed, cancellation).ConfigureAwait(false);
-            if (trims) await _store.TrimAsync(cancellation).ConfigureAwait(false);
+            await Task.Run(work, CancellationToken.None).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (trims)
+        catch (Exception e) when (e is not (OperationCanceledException or OutOfMemoryException))
         {
-            // The reader ends, and saves its last checkpoint.
-        }
-        catch (Exception e) when (e is KeyValueException or OrleansException or OperationCanceledException)
-        {
-            if (MayLog()) _log.CheckpointNotSaved(_store.Name, e.Message);
+            if (MayLog()) Log.CheckpointNotSaved(Store.Name, e.Message);
         }
     }
 

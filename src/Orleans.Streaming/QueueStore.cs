@@ -79,6 +79,15 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
         return new(from, Math.Max(next, page.Cursor is null ? to : Math.Min(to, from + 1)), batches);
     }
 
+    /// <summary>Whether the queue has reached a sequence number, and has a stream there or just before.</summary>
+    public async Task<bool> HasAsync(StreamId stream, long sequence, CancellationToken cancellation)
+    {
+        var position = sequence / EventBatch.PerEntry;
+        if (position > await ReadHeadAsync(cancellation).ConfigureAwait(false)) return false;
+        var entry = await ReadAsync(position, position + 1, looksAhead: false, cancellation).ConfigureAwait(false);
+        return entry.Batches.Exists(batch => batch.StreamId == stream && sequence - batch.Sequence is 0 or 1);
+    }
+
     public async Task LoadCheckpointAsync(CancellationToken cancellation)
     {
         var found = await _store.GetAsync(_checkpointKey, cancellation).ConfigureAwait(false);
@@ -94,14 +103,15 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
         }
     }
 
-    /// <param name="needed">The first position that a subscriber still needs.</param>
-    public async Task SaveCheckpointAsync(long needed, CancellationToken cancellation)
+    /// <inheritdoc cref="QueueCheckpoint.With" path="/param"/>
+    public async Task SaveCheckpointAsync(Lag[] lags, long end, long recent, CancellationToken cancellation)
     {
-        while (_checkpoint.Advance(needed, RealTime.Clock.GetUtcNow(), queues.Retention) is var moved
-            && !ReferenceEquals(moved, _checkpoint))
+        var needed = lags.Select(lag => lag.Position).Append(end).Min();
+        while (_checkpoint.Advance(needed, RealTime.Clock.GetUtcNow(), queues.Retention).With(lags, end, recent)
+            is var moved && !ReferenceEquals(moved, _checkpoint))
         {
             var unchanged = _revision == 0 ? WriteOptions.IfAbsent : WriteOptions.IfRevision(_revision);
-            var result = await _store.Client.TrySetAsync(_checkpointKey, Value.FromJson(moved), unchanged, cancellation)
+            var result = await _store.Client.TrySetAsync(_checkpointKey, moved.ToValue(), unchanged, cancellation)
                 .ConfigureAwait(false);
             if (result is WriteResult.ConditionFailed) await LoadCheckpointAsync(cancellation).ConfigureAwait(false);
             else (_revision, _checkpoint) = (result.OrThrow(_checkpointKey).Revision, moved);

@@ -21,6 +21,8 @@ internal sealed class StoredQueues(string name, ProviderStore store, OrleansKvSt
 
     public TimeSpan Retention => options.Retention;
 
+    public string DeadLetters => _prefix + "dead/";
+
     public string EntriesOf(int queue) => string.Create(CultureInfo.InvariantCulture, $"{_prefix}events/{queue}/");
 
     public string CheckpointOf(int queue) =>

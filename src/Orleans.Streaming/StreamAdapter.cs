@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Orleans.Configuration;
 using Orleans.Serialization;
 using Orleans.Streaming.Diagnostics;
 using Orleans.Streams;
+using OrleansKv.Providers;
 
 namespace OrleansKv.Streaming;
 
@@ -19,7 +19,7 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
     private readonly ConcurrentDictionary<QueueId, QueueReader> _readers = new();
     private HashRingBasedStreamQueueMapper? _mapper;
     private QueueWriter[] _writers = [];
-    private SubscriptionEvents? _subscriptions;
+    private AgentEvents? _events;
 
     public string Name => name;
 
@@ -35,8 +35,9 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
         var count = await queues.CountAsync(cancellationToken).ConfigureAwait(false);
         _writers = [.. Enumerable.Range(0, count).Select(queue => new QueueWriter(queues, queue, _serializer))];
         _mapper = new(new() { TotalQueueCount = count }, name);
-        if (services.GetService<ILocalSiloDetails>() is { } silo)
-            _subscriptions = new(name, silo.SiloAddress, OnSubscription);
+        if (services.GetService<ILocalSiloDetails>() is not { } silo) return this;
+        _events = new(name, silo.SiloAddress, OnEvent);
+        services.GetRequiredService<StreamMetrics>().Add(name, _readers);
         return this;
     }
 
@@ -46,7 +47,9 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
         _mapper ?? throw new InvalidOperationException($"The stream provider '{name}' has not started.");
 
     public Task<IStreamFailureHandler> GetDeliveryFailureHandler(QueueId queueId) => Task.FromResult(
-        services.GetKeyedService<IStreamFailureHandler>(name) ?? new NoOpStreamDeliveryFailureHandler());
+        services.GetKeyedService<IStreamFailureHandler>(name) is { } handler
+            ? new InterruptibleHandler(handler, () => _readers[queueId].Stopping)
+            : (IStreamFailureHandler)new NoOpStreamDeliveryFailureHandler());
 
     public Task QueueMessageBatchAsync<T>(
         StreamId streamId, IEnumerable<T> events, StreamSequenceToken? token,
@@ -58,8 +61,11 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
         object?[] all = [.. events.Select(e => (object?)e)];
         if (all.Length == 0) return Task.CompletedTask;
         var context = requestContext is { Count: > 0 } ? _serializer.SerializeToArray(requestContext) : null;
-        return WriterOf(streamId).AppendAsync(new(streamId, all.Length, _serializer.SerializeToArray(all), context));
+        return SendAsync(new(streamId, all.Length, _serializer.SerializeToArray(all), context));
     }
+
+    public Task SendAsync(StoredEvents events) => WriterOf(events.Stream)
+        .AppendAsync(events with { SentAt = RealTime.Clock.GetUtcNow().ToUnixTimeMilliseconds() });
 
     public IQueueCache CreateQueueCache(QueueId queueId) => ReaderOf(queueId).Cache;
 
@@ -67,7 +73,7 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
 
     public void Dispose()
     {
-        _subscriptions?.Dispose();
+        _events?.Dispose();
         foreach (var reader in _readers.Values) reader.Dispose();
     }
 
@@ -78,32 +84,40 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
     /// <summary>
     /// An agent asks for cache and receiver whenever it starts, and only after its last run has ended.
     /// </summary>
-    private QueueReader ReaderOf(QueueId queue) => _readers.TryGetValue(queue, out var reader) && !reader.HasEnded
-        ? reader
-        : _readers[queue] = new(
-            services.GetRequiredKeyedService<StoredQueues>(name), (int)queue.GetNumericId(),
-            services.GetOptionsByName<StreamPullingAgentOptions>(name), _serializer, _log);
+    private QueueReader ReaderOf(QueueId queue)
+    {
+        if (_readers.TryGetValue(queue, out var reader) && !reader.HasEnded) return reader;
+        reader = new(
+            services.GetRequiredKeyedService<StoredQueues>(name), (int)queue.GetNumericId(), new(name, services),
+            _serializer, _log);
+        var agent = services.GetRequiredService<IGrainContextAccessor>().GrainContext;
+        services.GetRequiredService<AgentCalls>().Add(agent, reader);
+        return _readers[queue] = reader;
+    }
 
-    /// <summary>All but the first kind are reported in a turn of the agent that owns the cache.</summary>
-    private void OnSubscription(StreamingEvents.StreamingEvent happened)
+    /// <summary>All but the first kind are reported in a turn of the agent that owns the queue.</summary>
+    private void OnEvent(StreamingEvents.StreamingEvent happened)
     {
         switch (happened)
         {
             case StreamingEvents.SubscriptionRegistered e:
                 AnnounceAsync(e.StreamId).Ignore();
                 break;
-            case StreamingEvents.SubscriptionAdded e:
-                CacheOf(e.StreamId)?.BeginHandshake(e.SubscriptionId);
+            case StreamingEvents.PullingAgentStreamRegistered e:
+                _readers[e.QueueId].Cache.Subscriptions.NoteLookup(e.StreamId, e.SubscriberCount);
                 break;
             case StreamingEvents.SubscriptionAttached e:
-                CacheOf(e.StreamId)?.EndHandshake(e.SubscriptionId);
+                var (reader, grains) = (_readers[QueueOf(e.StreamId)], services.GetRequiredService<IGrainFactory>());
+                if (reader.Cache.Subscriptions.Attach(e.StreamId, e.SubscriptionId) is { } cursor)
+                    cursor.Delivery = new(reader, cursor, new(grains, e.ConsumerGrainId, e.SubscriptionId));
                 break;
             case StreamingEvents.SubscriptionRemoved e:
-                CacheOf(e.StreamId)?.EndHandshake(e.SubscriptionId);
+                _readers[QueueOf(e.StreamId)].Cache.Subscriptions.Unsubscribe(e.StreamId, e.SubscriptionId);
+                break;
+            case StreamingEvents.PullingAgentStopped e:
+                _readers[e.QueueId].Stop();
                 break;
         }
-
-        QueueCache? CacheOf(StreamId stream) => _readers.GetValueOrDefault(QueueOf(stream))?.Cache;
     }
 
     /// <summary>
@@ -114,7 +128,7 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
     {
         try
         {
-            await WriterOf(stream).AppendAsync(StoredEvents.None(stream)).ConfigureAwait(false);
+            await SendAsync(StoredEvents.None(stream)).ConfigureAwait(false);
         }
         catch (OrleansException e)
         {

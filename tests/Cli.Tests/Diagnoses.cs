@@ -14,6 +14,24 @@ public class Diagnoses
     private static readonly DateTimeOffset Now = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
 
     [Fact]
+    public void Stuck_subscribers_are_named_with_their_streams()
+    {
+        var stored = Value.FromText("""
+            {"next":1,"lagging":[
+            {"stream":"a/1","subscriber":"cart/1","failure":{"since":70000,"error":"No paper."}},
+            {"stream":"a/2","subscriber":"cart/2","since":10000},
+            {"stream":"a/3","subscriber":"cart/3","since":99000,"failure":{"since":99000}},{"stream":"a/4"},null]}
+            """);
+        Assert.Equal(
+            [
+                "The subscriber cart/1 of the stream a/1 (events) has been failing for 30 s. No paper.",
+                "The subscriber cart/2 of the stream a/2 (events) is 90 s behind.",
+            ],
+            StreamChecks.Stuck("events", stored, DateTimeOffset.FromUnixTimeSeconds(100)).Select(each => each.Problem));
+        Assert.Empty(StreamChecks.Stuck("events", Value.FromText("other"), Now));
+    }
+
+    [Fact]
     public void Refused_Redis_commands_are_named() => Assert.EndsWith(
         "does not support: XADD (1,200).",
         Assert.Single(Find(

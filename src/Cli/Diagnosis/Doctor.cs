@@ -34,6 +34,11 @@ internal sealed class Doctor(Terminal terminal, Connection connection, bool json
             await Task.Delay(PollInterval, terminal.Time, cancellation);
             (examination, findings) = await ExamineAsync(cancellation);
         }
+        if (examination.Serves)
+        {
+            var streams = new StreamChecks(connection, terminal.Time.GetUtcNow());
+            findings = [.. findings, .. await streams.FindAsync(cancellation)];
+        }
         if (json) terminal.Out.WriteLine(JsonSerializer.Serialize([.. findings], FindingJson.Default.FindingArray));
         else Show(findings, examination);
         return findings.Count == 0 ? ExitCode.Ok : ExitCode.Unhealthy;

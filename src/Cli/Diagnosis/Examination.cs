@@ -42,6 +42,8 @@ internal sealed partial class Examination(
             .OrderBy(finding => !finding.IsUrgent),
     ];
 
+    public bool Serves => _answers.Any(answer => answer.Ready);
+
     /// <summary>How many nodes serve, and how many of them may fail.</summary>
     public string Summary
     {

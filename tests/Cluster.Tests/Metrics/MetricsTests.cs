@@ -24,6 +24,7 @@ public sealed partial class MetricsTests(SiloCluster cluster) : SiloTest(cluster
             .SelectMany(panel => panel.GetProperty("targets").EnumerateArray())
             .Select(target => target.GetProperty("expr").GetString()!)
             .Concat(File.ReadLines(Rules).Where(line => line.Contains("expr:", StringComparison.Ordinal)))
+            .Where(expression => !expression.Contains("orleanskv_stream_", StringComparison.Ordinal)) // of silos
             .ToArray();
         Assert.True(expressions.Length > 30);
         var used = expressions.SelectMany(expression => Name().Matches(Braces().Replace(expression, "")))

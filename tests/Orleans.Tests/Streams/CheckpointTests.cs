@@ -1,3 +1,4 @@
+using System.Text;
 using OrleansKv.Streaming;
 
 namespace OrleansKv.Providers.Tests.Streams;
@@ -40,6 +41,34 @@ public sealed class CheckpointTests
         Assert.Equal(
             (9, 3, new QueueCheckpoint.Mark(9, 1000)),
             (checkpoint.Next, checkpoint.Oldest, checkpoint.Marks[0]));
-        Assert.Equal(Value.FromText(Stored).Bytes.ToArray(), Value.FromJson(checkpoint).Bytes.ToArray());
+        Assert.Equal(Value.FromText(Stored).Bytes.ToArray(), checkpoint.ToValue().Bytes.ToArray());
+        var id = Guid.AllBitsSet;
+        var lag = new Lag("a/1", id, 9001, 2) { Since = 5, Subscriber = "b/1", Failure = new(9, 6, "No") };
+        Assert.Equal(
+            Stored[..^1] + $$""","read":12,"lagging":[{"stream":"a/1","subscription":"{{id}}","sequence":"""
+            + """9001,"index":2,"since":5,"subscriber":"b/1","failure":{"sequence":9,"since":6,"error":"No"}}]}""",
+            Encoding.UTF8.GetString(checkpoint.With([lag], 12, 0).ToValue().Bytes.Span));
+    }
+
+    [Theory, InlineData(0, 100, 100), InlineData(500, 499, 499), InlineData(long.MaxValue, 5000, 9000)]
+    public void Subscribers_that_are_not_listed_hold_back_the_queue(long recent, int least, int most)
+    {
+        var lags = Enumerable.Range(1, 10_000).Reverse().Select(n =>
+            new Lag($"orders/{n}", Guid.AllBitsSet, n * 1000, 0) { Failure = new(n * 1000, 1, new('x', 500)) });
+        var stored = QueueCheckpoint.Parse(QueueCheckpoint.Start.With(lags, 20_000, recent).ToValue());
+        Assert.InRange(stored.Lagging!.Length, least, most);
+        Assert.Equal(stored.Lagging.Length + 1, stored.Read);
+        Assert.Same(stored, stored.With(lags, 20_000, recent));
+    }
+
+    [Fact]
+    public void The_name_of_any_stream_can_be_reversed()
+    {
+        var (random, bytes) = (new Random(1), (byte[])[.. "/%+ a2F"u8, 0, 0xC3, 0xFF]);
+        for (var i = 0; i < 1000; i++)
+        {
+            var stream = StreamId.Create(random.GetItems(bytes, i % 5), random.GetItems(bytes, 1 + i % 7));
+            Assert.Equal(stream, Lag.StreamOf(Lag.NameOf(stream)));
+        }
     }
 }

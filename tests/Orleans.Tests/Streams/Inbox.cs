@@ -19,6 +19,11 @@ public sealed class Inbox : IAsyncObserver<string>
 
     public string Key { get; } = Guid.NewGuid().ToString("N");
 
+    /// <summary>The key of its explicit stream, which several subscribers may share.</summary>
+    public string Stream { get => field ?? Key; init; }
+
+    public Func<Task> Activate { get; init; } = () => Task.CompletedTask;
+
     /// <summary>Runs before an event counts as received: it may wait, or throw.</summary>
     public Func<string, Task> Handle { get; set; } = _ => Task.CompletedTask;
 
@@ -41,7 +46,7 @@ public sealed class Inbox : IAsyncObserver<string>
         client.GetStreamProvider(Provider).GetStream<string>(nameof(Listener), Key);
 
     public IAsyncStream<string> Explicit(IClusterClient client) =>
-        client.GetStreamProvider(Provider).GetStream<string>(nameof(Subscriber), Key);
+        client.GetStreamProvider(Provider).GetStream<string>(nameof(Subscriber), Stream);
 
     public StreamSequenceToken TokenOf(string item) => _received.First(received => received.Event == item).Token;
 
@@ -68,13 +73,15 @@ public sealed class Listener : Grain, IListener, IStreamSubscriptionObserver
 {
     private Inbox Inbox => Inbox.Of(this.GetPrimaryKeyString());
 
+    public override Task OnActivateAsync(CancellationToken cancellationToken) => Inbox.Activate();
+
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) =>
         handleFactory.Create<string>().ResumeAsync(Inbox, Inbox.Saved);
 }
 
 public interface ISubscriber : IGrainWithStringKey
 {
-    Task SubscribeAsync();
+    Task SubscribeAsync(bool replays = false);
 }
 
 public sealed class Subscriber : Grain, ISubscriber
@@ -82,9 +89,11 @@ public sealed class Subscriber : Grain, ISubscriber
     private Inbox Inbox => Inbox.Of(this.GetPrimaryKeyString());
 
     private IAsyncStream<string> Stream =>
-        this.GetStreamProvider(Inbox.Provider).GetStream<string>(nameof(Subscriber), Inbox.Key);
+        this.GetStreamProvider(Inbox.Provider).GetStream<string>(nameof(Subscriber), Inbox.Stream);
 
-    public Task SubscribeAsync() => Stream.SubscribeAsync(Inbox);
+    public Task SubscribeAsync(bool replays) => replays
+        ? Stream.SubscribeAsync(Inbox, StreamSubscriptionStartPosition.EarliestAvailable)
+        : Stream.SubscribeAsync(Inbox);
 
     public override async Task OnActivateAsync(CancellationToken cancellationToken)
     {

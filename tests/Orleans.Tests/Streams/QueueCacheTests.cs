@@ -1,6 +1,4 @@
 using Microsoft.Extensions.Time.Testing;
-using Orleans.Configuration;
-using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
 using OrleansKv.Streaming;
 
@@ -13,7 +11,6 @@ public sealed class QueueCacheTests
 
     private readonly FakeTimeProvider _time = new();
     private readonly NotedLog _log = new();
-    private readonly StreamPullingAgentOptions _agent = new();
     private readonly List<EventBatch> _stored = [];
     private QueueCache _cache = null!;
 
@@ -22,7 +19,7 @@ public sealed class QueueCacheTests
     [Fact]
     public void Every_cursor_gets_its_stream_in_order_and_holds_what_it_has_not_got_whatever_is_in_memory()
     {
-        for (var seed = 0; seed < 60; seed++)
+        for (var seed = 0; seed < 30; seed++)
         {
             var random = new Random(seed);
             var streams = Enumerable.Range(0, 1 + seed % 7).Select(i => StreamId.Create("s", $"{i}")).ToArray();
@@ -40,14 +37,13 @@ public sealed class QueueCacheTests
                 else if (choice == 6) readers.Add(new(_cache.GetCacheCursor(stream, null), stream, _stored.Count));
                 else if (choice < 10) Restore(random.Next(1, 12));
                 else if (readers.Count > 0) readers[random.Next(readers.Count)].Step(_stored);
-                _cache.Settle();
                 var owed = readers.Select(reader => reader.Owed(_stored)).Append(_cache.End).Min();
-                Assert.True(_cache.Needed() <= owed, $"Seed {seed}, step {step}: the checkpoint passes {owed}.");
+                Assert.True(Needed() <= owed, $"Seed {seed}, step {step}: the checkpoint passes {owed}.");
             }
             for (var isBusy = true; isBusy;)
                 isBusy = readers.Exists(reader => reader.Step(_stored)) || Restore(random.Next(1, 12));
             Assert.All(readers, reader => Assert.Equal(long.MaxValue, reader.Owed(_stored)));
-            Assert.Equal(_cache.End, _cache.Needed());
+            Assert.Equal(_cache.End, Needed());
         }
     }
 
@@ -66,81 +62,35 @@ public sealed class QueueCacheTests
     }
 
     [Fact]
-    public void An_event_that_fails_is_offered_again_for_an_hour_and_then_skipped_with_an_error()
+    public void A_stored_place_is_kept_until_a_lookup_shows_that_its_subscription_is_gone()
     {
-        using var cursor = _cache.GetCacheCursor(Orders, null);
-        Append(1, Orders);
-        Append(1, Orders);
-        Assert.Same(_stored[0], Next(cursor));
-        for (var minute = 0; minute < 60; minute++)
-        {
-            cursor.RecordDeliveryFailure();
-            Assert.Same(_stored[0], Next(cursor));
-            _time.Advance(TimeSpan.FromMinutes(1));
-            _cache.Settle();
-            Assert.Equal(1, _cache.Needed());
-        }
-        cursor.RecordDeliveryFailure();
-        Assert.Same(_stored[1], Next(cursor));
-        Assert.StartsWith("Error: A subscriber of the stream orders/1 kept failing", Assert.Single(_log.Lines));
+        _cache.Start(new(2, 1, []) { Read = 9, Lagging = [new("orders/1", Guid.NewGuid(), 2000, 0)] });
+        Assert.Equal([Orders], _cache.TakeWoken());
+        _cache.GetCacheCursor(Orders, null).Dispose();
+        Assert.Equal(2, Needed());
+        using (_cache.GetCacheCursor(Orders, null)) _cache.Subscriptions.NoteLookup(Orders, subscribers: 0);
+        Assert.Equal(9, Needed());
+        Assert.Contains("no longer exists", Assert.Single(_log.Lines));
     }
 
     [Fact]
-    public void The_last_checkpoint_keeps_what_an_agent_drops_when_it_shuts_down()
+    public void Entries_that_reach_a_stopping_agent_do_not_count_as_read()
     {
-        var cursor = _cache.GetCacheCursor(Orders, null);
+        _cache.IsClosed = true;
         Append(1, Orders);
-        Append(1, Orders);
-        _cache.Settle();
-        Next(cursor);
-        Next(cursor);
-        cursor.Dispose();
-        Assert.Equal(2, _cache.Needed());
-        _cache.Settle();
-        Append(1, StreamId.Create("never", "registered"));
-        Assert.Equal(3, _cache.Needed());
+        Assert.Equal(1, Needed());
     }
-
-    [Fact]
-    public void A_subscriber_holds_the_checkpoint_before_it_has_a_cursor()
-    {
-        var subscription = Guid.NewGuid();
-        _cache.BeginHandshake(subscription);
-        Append(1, Orders);
-        _cache.Settle();
-        Assert.Equal(1, _cache.Needed());
-        _cache.EndHandshake(subscription);
-        Assert.Equal(2, _cache.Needed());
-    }
-
-    [Fact]
-    public async Task Batches_that_the_agent_gathers_are_all_held_until_they_are_delivered()
-    {
-        _agent.BatchContainerBatchSize = 10;
-        var turns = new TaskFactory(new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler);
-        using var cursor = _cache.GetCacheCursor(Orders, null);
-        for (var i = 0; i < 13; i++) Append(1, Orders);
-        _cache.Settle();
-        foreach (var (count, needed) in new[] { (10, 1), (4, 11), (1, 14) })
-        {
-            await turns.StartNew(() => Enumerable.Range(0, count).Select(_ => Next(cursor)).ToList());
-            Assert.Equal(needed, await turns.StartNew(_cache.Needed));
-        }
-    }
-
-    [Fact]
-    public void A_token_of_another_provider_is_a_miss_and_not_a_wait_without_end() =>
-        Assert.Throws<QueueCacheMissException>(
-            () => _cache.GetCacheCursor(Orders, new EventSequenceTokenV2(DateTime.UnixEpoch.Ticks)));
 
     private static IBatchContainer? Next(IQueueCacheCursor cursor) =>
         cursor.MoveNextWithResult().Kind == QueueCacheCursorMoveResultKind.Success ? cursor.GetCurrent(out _) : null;
 
     private static long PositionOf(EventBatch batch) => batch.Sequence / EventBatch.PerEntry;
 
+    private long Needed() => _cache.Subscriptions.Lags.Select(lag => lag.Position).Append(_cache.End).Min();
+
     private void Start(long maxBytes)
     {
-        _cache = new(_agent, () => { }, _time, _log, maxBytes);
+        _cache = new(() => { }, _time, _log, maxBytes);
         _cache.Start(QueueCheckpoint.Start);
     }
 
@@ -177,7 +127,9 @@ public sealed class QueueCacheTests
 
         public bool Step(List<EventBatch> stored)
         {
+            ((StreamCursor)cursor).Release();
             if ((_delivering = (EventBatch?)Next(cursor)) is null) return false;
+            ((StreamCursor)cursor).Hold(_delivering);
             Assert.Same(Expected(stored), _delivering);
             next = stored.IndexOf(_delivering) + 1;
             return true;

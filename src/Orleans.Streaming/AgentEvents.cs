@@ -4,10 +4,10 @@ using Orleans.Streaming.Diagnostics;
 namespace OrleansKv.Streaming;
 
 /// <summary>
-/// Reports the subscriptions of one provider in one silo. Orleans has no other way for a provider to learn of them than
-/// its diagnostic events.
+/// Reports the subscriptions and pulling agents of one provider in one silo. Orleans has no other way for a provider to
+/// learn of them than its diagnostic events.
 /// </summary>
-internal sealed class SubscriptionEvents
+internal sealed class AgentEvents
     : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>, IDisposable
 {
     private readonly string _provider;
@@ -16,7 +16,7 @@ internal sealed class SubscriptionEvents
     private readonly IDisposable _listeners;
     private IDisposable? _events;
 
-    public SubscriptionEvents(string provider, SiloAddress silo, Action<StreamingEvents.StreamingEvent> report)
+    public AgentEvents(string provider, SiloAddress silo, Action<StreamingEvents.StreamingEvent> report)
     {
         (_provider, _silo, _report) = (provider, silo, report);
         _listeners = DiagnosticListener.AllListeners.Subscribe(this);
@@ -26,7 +26,8 @@ internal sealed class SubscriptionEvents
     public void OnNext(DiagnosticListener value)
     {
         if (value.Name == StreamingEvents.ListenerName)
-            _events = value.Subscribe(this, kind => kind.StartsWith("Subscription", StringComparison.Ordinal));
+            _events = value.Subscribe(this, kind => kind.StartsWith("Subscription", StringComparison.Ordinal)
+                || kind.StartsWith("PullingAgent", StringComparison.Ordinal));
     }
 
     /// <summary>The listener is static, so in a test it has the events of several silos.</summary>

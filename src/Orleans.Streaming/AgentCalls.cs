@@ -1,0 +1,101 @@
+using System.Runtime.CompilerServices;
+using Orleans.Streams;
+using OrleansKv.Providers;
+
+namespace OrleansKv.Streaming;
+
+/// <summary>
+/// Takes over the calls of the provider's pulling agents. On its own, an agent reads nothing until the subscribers of
+/// a new stream have answered, and a stopping silo waits for all its calls before it deactivates any grain.
+/// </summary>
+internal sealed class AgentCalls : IOutgoingGrainCallFilter, IDisposable
+{
+    /// <summary>From the beginning of the silo's stop.</summary>
+    private static readonly TimeSpan UnregisterTime = TimeSpan.FromSeconds(1);
+
+    private readonly ConditionalWeakTable<IGrainContext, QueueReader> _readers = [];
+
+    /// <summary>More calls would still be running when the grains write their last states.</summary>
+    private readonly SemaphoreSlim _unregistering = new(64);
+    private readonly Countdown _late = new();
+
+    public AgentCalls(SiloStop stop) => stop.Begun.Register(() => _late.Start(UnregisterTime));
+
+    public void Dispose() => _late.Dispose();
+
+    public void Add(IGrainContext agent, QueueReader reader) => _readers.AddOrUpdate(agent, reader);
+
+    public Task Invoke(IOutgoingGrainCallContext context) =>
+        context.SourceContext is SystemTarget agent && _readers.TryGetValue(agent, out var reader)
+        && context.InterfaceMethod.Module == Consumer.Extension.Module
+            ? InvokeAsync(context, reader)
+            : context.Invoke();
+
+    /// <param name="abandon">Ends the wait, but not the call.</param>
+    private static Task SendAsync(IOutgoingGrainCallContext call, CancellationToken abandon)
+    {
+        var sent = call.Invoke();
+        sent.Ignore();
+        return sent.WaitAsync(abandon);
+    }
+
+    private async Task InvokeAsync(IOutgoingGrainCallContext call, QueueReader reader)
+    {
+        var subscriptions = reader.Cache.Subscriptions;
+        StreamId? lookup = call.MethodName == "RegisterProducer" ? Argument<QualifiedStreamId>(0).StreamId : null;
+        try
+        {
+            // The delivery asks the subscriber later, when no other stream waits for the answer.
+            if (call.InterfaceMethod == Consumer.Handshake) call.Result = null;
+            else if (call.InterfaceMethod == Consumer.Deliver)
+                await subscriptions.Find(Argument<QualifiedStreamId>(1), Argument<GuidId>(0).Guid)!.Delivery!
+                    .RunAsync(call);
+            else if (call.MethodName == "UnregisterProducer") await UnregisterAsync(call);
+            else await SendAsync(call, reader.Stopping);
+        }
+        catch (Exception) when (reader.Stopping.IsCancellationRequested)
+        {
+            // The agent would report an exception to the subscriber, and might end the subscription.
+            call.Result = lookup is null ? null : new HashSet<PubSubSubscriptionState>();
+        }
+        catch (Exception e) when (lookup is { } stream)
+        {
+            subscriptions.NoteFailedLookup(stream, e, reader.Cache.Now);
+            throw;
+        }
+
+        T Argument<T>(int index) => (T)call.Request.GetArgument(index)!;
+    }
+
+    /// <summary>
+    /// A stopping agent causes a write for each of its streams. Those that are left out do no harm: the next agent
+    /// replaces the registration, as it does after a crash.
+    /// </summary>
+    private async Task UnregisterAsync(IOutgoingGrainCallContext call)
+    {
+        // Without an exception for each of perhaps 100,000 calls.
+        await _unregistering.WaitAsync(CancellationToken.None);
+        if (!_late.Token.IsCancellationRequested)
+            await SendAsync(call, _late.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _unregistering.Release();
+        call.Result = null;
+    }
+}
+
+/// <summary>The application's failure handler, for which a stopping agent does not wait.</summary>
+internal sealed class InterruptibleHandler(IStreamFailureHandler handler, Func<CancellationToken> stopping)
+    : IStreamFailureHandler
+{
+    public bool ShouldFaultSubsriptionOnError => handler.ShouldFaultSubsriptionOnError;
+
+    public Task OnDeliveryFailure(
+        GuidId subscriptionId, string streamProviderName, StreamId streamIdentity,
+        StreamSequenceToken? sequenceToken) =>
+        handler.OnDeliveryFailure(subscriptionId, streamProviderName, streamIdentity, sequenceToken)
+            .WaitAsync(stopping());
+
+    public Task OnSubscriptionFailure(
+        GuidId subscriptionId, string streamProviderName, StreamId streamIdentity,
+        StreamSequenceToken? sequenceToken) =>
+        handler.OnSubscriptionFailure(subscriptionId, streamProviderName, streamIdentity, sequenceToken);
+}

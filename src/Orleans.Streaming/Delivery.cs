@@ -1,0 +1,205 @@
+using Orleans.Providers.Streams.Common;
+using Orleans.Streams;
+using OrleansKv.Providers;
+
+namespace OrleansKv.Streaming;
+
+/// <summary>
+/// Gets the agent's batches to one subscriber: it retries, gives up, and moves the cursor where the subscriber asks.
+/// The agent sees only success, or a failure that it should report. Everything runs in its turns.
+/// </summary>
+internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer consumer)
+{
+    private const int StreamArgument = 1;
+    private const int BatchArgument = 2;
+    private const int TokenArgument = 3;
+
+    private Task _question = Task.CompletedTask;
+    private bool _hasAnswered;
+
+    /// <summary>A subscriber refuses deliveries until one repeats its last answer.</summary>
+    private object? _answer;
+
+    /// <summary>The sequence numbers that a replay needs, and the stored checkpoint may not cover.</summary>
+    private (long After, long Before) _replay;
+
+    private int _failures;
+    private long? _absentSince;
+
+    public GrainId Subscriber => consumer.Grain;
+
+    public bool IsAsking => !_question.IsCompleted && !_hasAnswered;
+
+    private long Now => queue.Cache.Now;
+
+    /// <summary>For a subscriber without events. Any other one gives its answer at its first delivery.</summary>
+    public void AskWhereToStart()
+    {
+        if (!_hasAnswered && _question.IsCompleted) _question = AskAsync();
+    }
+
+    /// <exception cref="OperationCanceledException">The agent stops; the cursor keeps the batch.</exception>
+    public async Task RunAsync(IOutgoingGrainCallContext call)
+    {
+        var (stream, sent) = (call.Request.GetArgument(StreamArgument)!, call.Request.GetArgument(BatchArgument)!);
+        var (token, isUsed) = (call.Request.GetArgument(TokenArgument), false);
+        EventBatch[] batches =
+            sent is IBatchContainerBatch many ? [.. many.BatchContainers.Cast<EventBatch>()] : [(EventBatch)sent];
+        cursor.Hold(batches[0]);
+        if (batches[0].Sequence > _replay.After && batches[0].Sequence < _replay.Before)
+        {
+            // With this batch the subscriber forgets that it has asked for a replay.
+            _replay = default;
+            await queue.SaveAsync().WaitAsync(queue.Stopping);
+        }
+        for (var began = Now; cursor.IsHeld;)
+        {
+            if (_failures > 0) await Task.Delay(Pause(), RealTime.Clock, queue.Stopping);
+            try
+            {
+                if (cursor.IsHeld) await AttemptAsync(SendAsync(), batches[0]);
+                (_failures, _absentSince) = (0, null);
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                queue.Stopping.ThrowIfCancellationRequested();
+                if (cursor.IsHeld && await NoteFailureAsync(batches, e, began)) throw;
+            }
+        }
+        call.Result = null;
+
+        async Task<object?> SendAsync()
+        {
+            if (batches[0].ContextError is { } unreadable) throw new OrleansException(unreadable);
+            // A grain in this silo clears the request that it has answered, so it cannot be sent twice.
+            if (isUsed || _answer is not null) return await consumer.DeliverAsync(stream, sent, _answer ?? token);
+            isUsed = true;
+            await call.Invoke();
+            return call.Result;
+        }
+    }
+
+    private TimeSpan Since(long time) => TimeSpan.FromMilliseconds(Math.Max(0, Now - time));
+
+    /// <summary>The last attempt is made just after the event's time has run out.</summary>
+    private TimeSpan Pause()
+    {
+        var (pause, left) =
+            (queue.Rules.PauseAfter(_failures), queue.Rules.GiveUp - Since(cursor.Failure?.Since ?? Now));
+        return left > TimeSpan.Zero && left < pause ? left + TimeSpan.FromMilliseconds(10) : pause;
+    }
+
+    private async Task AttemptAsync(Task<object?> sending, EventBatch first)
+    {
+        sending.Ignore();
+        if (await sending.WaitAsync(cursor.Failure is null ? queue.Overdue : queue.Stopping) is { } answer)
+            Follow(answer, await IsForeignAsync(answer));
+        else
+        {
+            (_answer, _hasAnswered) = (null, true);
+            Pass(first);
+        }
+    }
+
+    private void Pass(EventBatch batch)
+    {
+        if (batch.Sequence >= cursor.Failure?.Sequence) cursor.Failure = null;
+        cursor.Release();
+        _failures = 0;
+    }
+
+    /// <returns>Whether the agent is to report it. It ends the subscription of a client that is absent.</returns>
+    private async Task<bool> NoteFailureAsync(EventBatch[] batches, Exception error, long began)
+    {
+        _failures++;
+        if (error is ClientNotAvailableException) return Since(_absentSince ??= Now) >= queue.Rules.ClientAbsence;
+        _absentSince = null;
+        var (first, reason) = (batches[0], EventFailure.Describe(error));
+        if (cursor.Failure is not { } failure || failure.Sequence != first.Sequence)
+        {
+            // The token of a subscriber leads back to the events that were given up after it.
+            if (await queue.Letters.HasAllAsync(batches, consumer.Subscription, queue.Stopping))
+            {
+                Pass(first);
+                return false;
+            }
+            queue.Log.DeliveryFailed(error, Subscriber, cursor.Stream, first.SequenceToken);
+            failure = new(first.Sequence, began, null);
+        }
+        cursor.Failure = failure with { Error = reason };
+        var isDue = Since(began) >= queue.Rules.Report;
+        if (Since(failure.Since) < queue.Rules.GiveUp) return isDue;
+        foreach (var batch in batches) await queue.Letters.AddAsync(batch, consumer, reason, queue.Stopping);
+        Pass(first);
+        return true;
+    }
+
+    /// <summary>Leaves the question to a delivery that begins meanwhile.</summary>
+    private async Task AskAsync()
+    {
+        await Task.Yield(); // the agent may be about to deliver batches that it has gathered
+        for (var (began, failures) = (Now, 1); IsOpen(); failures++)
+        {
+            try
+            {
+                var answer = await consumer.ShakeHandsAsync();
+                var isForeign = answer is not null && IsOpen() && await IsForeignAsync(answer);
+                if (!IsOpen()) return;
+                if (answer is not null) Follow(answer, isForeign);
+                _hasAnswered = true;
+                queue.Cache.Wake(cursor.Stream);
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                _hasAnswered |= Since(began)
+                    >= (e is ClientNotAvailableException ? queue.Rules.ClientAbsence : queue.Rules.GiveUp);
+                await Task.Delay(queue.Rules.PauseAfter(failures), RealTime.Clock, CancellationToken.None);
+            }
+        }
+
+        bool IsOpen() => !_hasAnswered && !cursor.IsHeld && !queue.HasEnded
+            && queue.Cache.Subscriptions.Find(cursor.Stream, consumer.Subscription) == cursor;
+    }
+
+    /// <summary>A token may skip events only if the queue really has its stream at that position.</summary>
+    private async Task<bool> IsForeignAsync(object answer)
+    {
+        if (Consumer.Read(answer) is not ({ } token, var isDelivered, _)) return false;
+        if (token.GetType() != typeof(EventSequenceTokenV2) && token.GetType() != typeof(EventSequenceToken))
+            return true;
+        var position = token.SequenceNumber / EventBatch.PerEntry;
+        return position >= (isDelivered ? queue.Cache.End : cursor.Place.Position)
+            && !await queue.Store.HasAsync(cursor.Stream, token.SequenceNumber, queue.Stopping);
+    }
+
+    private void Follow(object answer, bool isForeign)
+    {
+        var (token, isDelivered, start) = Consumer.Read(answer);
+        var isFirst = !_hasAnswered && cursor.Failure is null;
+        (_answer, _hasAnswered) = (answer, true);
+        if (isForeign)
+        {
+            queue.Log.ForeignToken(Subscriber, cursor.Stream, token!);
+            consumer.ReportAsync(new QueueCacheMissException(
+                $"The token {token} is not from the stream {cursor.Stream} of this provider, and was ignored. The "
+                + "subscription continues with its next event.")).Ignore();
+        }
+        else if (token is not null)
+        {
+            var place = new Place(Math.Max(0, token.SequenceNumber), Math.Max(0, token.EventIndex));
+            if (!isDelivered && queue.Cache.Oldest > Math.Max(1, place.Position))
+                queue.Log.ResumedTooLate(cursor.Stream, token);
+            if (isDelivered || Consumer.IsImplicit(consumer.Subscription)) place = place.Next();
+            // At first, the subscriber knows best what the previous reader has delivered; later, the cursor does.
+            if (!isDelivered || isFirst || cursor.Place.IsBefore(place)) MoveTo(place, token.SequenceNumber);
+        }
+        else if (start != StreamSubscriptionStartPosition.Latest) MoveTo(Place.At(queue.Cache.Oldest), 0);
+        else if (cursor.Place.IsBefore(cursor.Joined)) MoveTo(cursor.Joined, 0);
+    }
+
+    private void MoveTo(Place place, long known)
+    {
+        _replay = (known, Math.Max(_replay.Before, cursor.Place.Sequence));
+        cursor.Seek(place);
+    }
+}

@@ -1,0 +1,26 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Orleans.Storage;
+
+namespace OrleansKv.Streaming;
+
+/// <summary>For the subscriptions in a silo that uses System.Text.Json.</summary>
+/// <param name="former">Orleans' default, for the states from before the silo changed its serializer.</param>
+internal sealed class PubSubSerializer(IGrainStorageSerializer json, IGrainStorageSerializer former)
+    : IGrainStorageSerializer
+{
+    /// <summary>Orleans' state of a producer has no constructor that System.Text.Json can use.</summary>
+    public static void MakeReadable(JsonSerializerOptions options) => options.TypeInfoResolver =
+        (options.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver()).WithAddedModifier(type =>
+        {
+            if (type is { Kind: JsonTypeInfoKind.Object, Type.FullName: "Orleans.Streams.PubSubPublisherState" })
+                type.CreateObject = () => RuntimeHelpers.GetUninitializedObject(type.Type);
+        });
+
+    public BinaryData Serialize<T>(T? input) => json.Serialize(input);
+
+    public T? Deserialize<T>(BinaryData input) =>
+        (input.ToMemory().Span.IndexOf("\"Orleans.Streams.PubSubGrainState,"u8) < 0 ? json : former)
+        .Deserialize<T>(input);
+}

@@ -1,0 +1,79 @@
+using System.Globalization;
+using Microsoft.Extensions.Logging;
+using Orleans.Serialization;
+using OrleansKv.Client;
+using OrleansKv.Providers;
+
+namespace OrleansKv.Streaming;
+
+[GenerateSerializer, Immutable, Alias("OrleansKv.StoredLetter")]
+internal sealed record StoredLetter(
+    [property: Id(0)] EventBatch Batch, [property: Id(1)] Guid Subscription, [property: Id(2)] GrainId Subscriber,
+    [property: Id(3)] DateTimeOffset At, [property: Id(4)] string Error);
+
+/// <summary>The dead letters of one queue, as its reader writes and bounds them.</summary>
+/// <param name="maxCount">With the bytes, keeps a subscriber that fails at every event from filling the disks.</param>
+internal sealed class QueueLetters(
+    StoredQueues queues, int queue, Serializer serializer, ILogger log, int maxCount = 10_000,
+    long maxBytes = 256 * 1024 * 1024)
+{
+    private readonly string _prefix = string.Create(CultureInfo.InvariantCulture, $"{queues.DeadLetters}{queue}/");
+
+    /// <summary>How many letters this reader has added, and how many of them were there at the last count.</summary>
+    private int _added;
+    private int _counted = -1;
+    private long _countedAt;
+
+    /// <summary>As of the last <see cref="TrimAsync"/>.</summary>
+    public int Count { get; private set; }
+
+    private bool IsEmpty => Volatile.Read(ref _counted) == Volatile.Read(ref _added) && Count == 0;
+
+    public async Task AddAsync(EventBatch batch, Consumer consumer, string error, CancellationToken cancellation)
+    {
+        var key = KeyOf(batch, consumer.Subscription);
+        var letter = new StoredLetter(batch, consumer.Subscription, consumer.Grain, RealTime.Clock.GetUtcNow(), error);
+        await queues.Store.SetAsync(key, new(serializer.SerializeToArray(letter), Value.Binary), null, cancellation)
+            .ConfigureAwait(false);
+        Interlocked.Increment(ref _added);
+        log.EventSkipped(consumer.Grain, batch.StreamId, batch.SequenceToken, key[queues.DeadLetters.Length..], error);
+    }
+
+    /// <returns>False also if the store does not answer.</returns>
+    public async Task<bool> HasAllAsync(EventBatch[] batches, Guid subscription, CancellationToken cancellation)
+    {
+        if (IsEmpty) return false;
+        foreach (var batch in batches)
+            if (await queues.Store.Client.TryGetAsync(KeyOf(batch, subscription), null, cancellation)
+                .ConfigureAwait(false) is not ReadResult.Found)
+                return false;
+        return true;
+    }
+
+    /// <summary>Counts the letters, and deletes the oldest beyond the bounds. Many are counted less often.</summary>
+    public async Task TrimAsync(CancellationToken cancellation)
+    {
+        if (IsEmpty || RealTime.Clock.GetElapsedTime(_countedAt).TotalSeconds < Count / 500) return;
+        _countedAt = RealTime.Clock.GetTimestamp();
+        var (added, kept, excess, bytes) = (Volatile.Read(ref _added), 0, new List<string>(), 0L);
+        var newestFirst = new KeyRange { Prefix = _prefix, Descending = true };
+        await foreach (var entry in queues.Store.Client.ListRangeAsync(newestFirst, values: false, null, cancellation)
+            .ConfigureAwait(false))
+        {
+            bytes += int.TryParse(entry.Key.Split('-')[^1], CultureInfo.InvariantCulture, out var size) ? size : 0;
+            if (kept < maxCount && bytes <= maxBytes) kept++;
+            else excess.Add(entry.Key);
+        }
+        Count = kept;
+        Volatile.Write(ref _counted, added);
+        foreach (var keys in excess.Chunk(100))
+            await Task.WhenAll(keys.Select(key => queues.Store.DeleteAsync(key, null, cancellation)))
+                .ConfigureAwait(false);
+        if (excess.Count > 0) log.LettersDropped(excess.Count, _prefix);
+    }
+
+    /// <summary>The same at every attempt, in the order of the queue, and with the size for the bound.</summary>
+    private string KeyOf(EventBatch batch, Guid subscription) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"{_prefix}{batch.Sequence:D19}-{batch.Only:D6}-{subscription:N}-{batch.Stored.Bytes}");
+}

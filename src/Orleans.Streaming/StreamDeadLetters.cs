@@ -1,0 +1,69 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Serialization;
+using Orleans.Streams;
+using Orleans.Streams.Core;
+
+namespace OrleansKv.Streaming;
+
+/// <summary>The dead letters of all queues of a provider, as the application uses them.</summary>
+internal sealed class StreamDeadLetters(string provider, IServiceProvider services) : IStreamDeadLetters
+{
+    private readonly StoredQueues _queues = services.GetRequiredKeyedService<StoredQueues>(provider);
+    private readonly Serializer _serializer = services.GetRequiredService<Serializer>();
+
+    public IAsyncEnumerable<StreamDeadLetter> ListAsync(CancellationToken cancellationToken = default) =>
+        _queues.Store.ListAsync(_queues.DeadLetters, cancellationToken).Select(entry =>
+        {
+            var letter = Decode(entry.Key, entry.Value!);
+            return new StreamDeadLetter(
+                entry.Key[_queues.DeadLetters.Length..], letter.Batch, letter.Subscriber, letter.At, letter.Error);
+        });
+
+    public async Task<bool> ResendAsync(
+        string id, bool toAllSubscribers = false, CancellationToken cancellationToken = default)
+    {
+        if (await _queues.Store.GetAsync(KeyOf(id), cancellationToken) is not { } found) return false;
+        var letter = Decode(KeyOf(id), found.Value);
+        if (!toAllSubscribers && !await IsSubscribedAsync(letter))
+            throw new InvalidOperationException(
+                $"The subscription of {letter.Subscriber} to the stream {letter.Batch.StreamId} no longer exists. Send "
+                + $"the dead letter with {nameof(toAllSubscribers)}, or delete it.");
+        var adapter = (StreamAdapter)services.GetRequiredKeyedService<IQueueAdapterFactory>(provider);
+        Guid? recipient = toAllSubscribers ? null : letter.Subscription;
+        await adapter.SendAsync(letter.Batch.Stored with { Recipient = recipient, Only = letter.Batch.Only });
+        await DeleteAsync(id, cancellationToken);
+        return true;
+    }
+
+    public Task<bool> DeleteAsync(string id, CancellationToken cancellationToken = default) =>
+        _queues.Store.DeleteAsync(KeyOf(id), null, cancellationToken);
+
+    private string KeyOf(string id)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(id);
+        return _queues.DeadLetters + id;
+    }
+
+    private StoredLetter Decode(string key, Value value)
+    {
+        try
+        {
+            return _serializer.Deserialize<StoredLetter>(value.Bytes.Span) ?? throw new InvalidDataException();
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            throw new OrleansException($"The key '{key}' is not a dead letter: delete it. {e.Message}");
+        }
+    }
+
+    private async Task<bool> IsSubscribedAsync(StoredLetter letter)
+    {
+        if (Consumer.IsImplicit(letter.Subscription))
+            return services.GetRequiredService<IClusterManifestProvider>().Current.AllGrainManifests
+                .Any(silo => silo.Grains.ContainsKey(letter.Subscriber.Type));
+        var streams = (IStreamSubscriptionManagerRetriever)services.GetRequiredKeyedService<IStreamProvider>(provider);
+        return streams.GetStreamSubscriptionManager() is { } manager
+            && (await manager.GetSubscriptions(provider, letter.Batch.StreamId))
+                .Any(each => each.SubscriptionId == letter.Subscription);
+    }
+}

@@ -1,0 +1,50 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+using Orleans.Streams;
+
+namespace OrleansKv.Streaming;
+
+/// <summary>The gauges of the queues that this silo reads.</summary>
+internal sealed class StreamMetrics
+{
+    private readonly ConcurrentDictionary<string, IReadOnlyDictionary<QueueId, QueueReader>> _providers = new();
+
+    public StreamMetrics(IMeterFactory meters)
+    {
+        var meter = meters.Create("OrleansKv.Orleans");
+        Gauge("backlog", "{entry}", "Entries from the oldest undelivered one on.", queue => queue.Backlog.Entries);
+        Gauge("undelivered.age", "s", "How long the oldest undelivered event has waited.", queue => queue.Backlog.Age);
+        Gauge("failing", "{subscription}", "Subscriptions whose next event fails.", queue => queue.Backlog.Failing);
+        Gauge("dead_letters", "{letter}", "Events that were given up and are kept.", queue => queue.Letters.Count);
+
+        void Gauge(string name, string unit, string description, Func<QueueReader, double> read) =>
+            meter.CreateObservableGauge($"orleanskv.stream.{name}", () => Observe(read), unit, description);
+    }
+
+    public void Add(string provider, IReadOnlyDictionary<QueueId, QueueReader> readers) =>
+        _providers[provider] = readers;
+
+    private IEnumerable<Measurement<double>> Observe(Func<QueueReader, double> read) =>
+        from provider in _providers
+        from queue in provider.Value
+        where !queue.Value.HasEnded
+        select new Measurement<double>(
+            read(queue.Value), new("orleanskv.provider", provider.Key),
+            new("orleanskv.queue", (int)queue.Key.GetNumericId()));
+}
+
+/// <param name="Age">Of the oldest undelivered event, in seconds.</param>
+internal sealed record Backlog(long Entries, double Age, int Failing)
+{
+    /// <param name="unreadSince">Since when the entries from the end of the cache to the head have waited.</param>
+    public static Backlog Of(Lag[] lags, QueueCache cache, long head, long unreadSince)
+    {
+        var needed = Math.Max(cache.Oldest, lags.Select(lag => lag.Position).Append(cache.End).Min());
+        var entries = Math.Max(0, head + 1 - Math.Max(1, needed));
+        var since = lags.Select(lag => lag.Since > 0 ? lag.Since : lag.Failure?.Since ?? long.MaxValue)
+            .Append(unreadSince).Min();
+        return new(
+            entries, entries == 0 ? 0 : Math.Max(0, cache.Now - since) / 1000.0,
+            lags.Count(lag => lag.Failure is not null));
+    }
+}

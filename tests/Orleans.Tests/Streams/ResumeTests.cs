@@ -1,0 +1,134 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
+using Orleans.Providers.Streams.Common;
+using Orleans.Streams;
+
+namespace OrleansKv.Providers.Tests.Streams;
+
+/// <remarks>docs/streams.md, Resuming and Orleans clients.</remarks>
+public sealed class ResumeTests(StoreCluster cluster) : StreamTest(cluster)
+{
+    [Fact]
+    public async Task A_token_of_another_provider_is_reported_and_skips_no_event()
+    {
+        await RestartAsync();
+        // The first one names the entry of the first event, but a batch that it does not have.
+        foreach (var token in new EventSequenceTokenV2[] { new(1051), new(2702051), new(long.MaxValue), new Other() })
+        {
+            var (grain, client) = (new Inbox { Saved = token }, new Inbox());
+            await grain.Implicit(Grains).OnNextAsync("1");
+            await grain.UntilAsync("1");
+            await Poll.UntilAsync("it is reported", () => grain.Errors.Any(e => e is QueueCacheMissException));
+            await UntilLoggedAsync($"{grain.Key} resumes from");
+            await client.Explicit(Grains).SubscribeAsync(client, token);
+            if (token.SequenceNumber != 1051) await Poll.UntilAsync("no event is needed", () => !client.Errors.IsEmpty);
+            await client.Explicit(Grains).OnNextAsync("1");
+            await client.UntilAsync("1");
+        }
+    }
+
+    [Fact]
+    public async Task A_replay_is_stored_before_its_first_event_and_continues_after_a_restart()
+    {
+        await RestartAsync();
+        var (inbox, stored) = (new Inbox(), 0);
+        inbox.Handle = async item =>
+        {
+            if (item == "1") stored = (await CheckpointAsync()).Lagging!.Length;
+            if (item == "59") throw new IOException();
+        };
+        await Task.WhenAll(Inbox.Numbers(1, 150).Select(number => inbox.Explicit(Grains).OnNextAsync(number)));
+        var entries = (await KeysAsync($"streams/{Inbox.Provider}/events/")).Count;
+        await Poll.UntilAsync("all are read", async () => (await CheckpointAsync()).Next > entries);
+        await SubscribeAsync(inbox, replays: true);
+        await inbox.UntilAsync("58");
+        await Running.StopAsync().Soon();
+        inbox.Handle = _ => Task.CompletedTask;
+        await RestartAsync();
+        await inbox.UntilAsync("150");
+        Assert.Equal(Inbox.Numbers(1, 150), inbox.Events);
+        Assert.Equal(1, stored);
+    }
+
+    [Fact, Tier(2)]
+    public async Task The_part_of_a_checkpoint_that_version_0_4_keeps_covers_a_failing_subscriber()
+    {
+        await RestartAsync();
+        var inbox = FailingAt("2");
+        foreach (var number in Inbox.Numbers(1, 3)) await inbox.Implicit(Grains).OnNextAsync(number);
+        await inbox.UntilAsync("1");
+        await Running.StopAsync().Soon();
+        await StoreAsync(await CheckpointAsync() with { Read = null, Lagging = null });
+        inbox.Handle = _ => Task.CompletedTask;
+        await RestartAsync();
+        await inbox.UntilAsync("3");
+        Assert.Equal(Inbox.Numbers(1, 3), inbox.Events);
+    }
+
+    [Fact, Tier(2)]
+    public async Task With_System_Text_Json_subscriptions_of_both_serializers_are_read()
+    {
+        var inbox = new Inbox();
+        foreach (var number in Inbox.Numbers(1, 3))
+        {
+            await RestartAsync(silo =>
+            {
+                if (number != "1") silo.UseSystemTextJsonGrainStorageSerializer();
+                // The state keeps its producer, as after a crash.
+                silo.AddOutgoingGrainCallFilter(
+                    call => call.MethodName == "UnregisterProducer" ? throw new IOException() : call.Invoke());
+            });
+            if (number == "1") await SubscribeAsync(inbox);
+            await inbox.Explicit(Grains).OnNextAsync(number);
+            await inbox.UntilAsync(number);
+        }
+        await Grains.GetGrain<IManagementGrain>(0).ForceActivationCollection(TimeSpan.Zero);
+        var second = new Inbox { Stream = inbox.Key };
+        await SubscribeAsync(second);
+        await inbox.Explicit(Grains).OnNextAsync("4");
+        await Task.WhenAll(inbox.UntilAsync("4"), second.UntilAsync("4"));
+    }
+
+    [Theory, Tier(2), InlineData(false), InlineData(true)]
+    public async Task A_client_that_only_listens_gets_all_events_after_it_has_lost_all_gateways(bool isDropped)
+    {
+        await RestartAsync();
+        var host = await StartAsync(builder => builder.UseOrleansClient(client => client
+            .UseOrleansKvClustering(o => Connect(o.Http)).AddOrleansKvStreams(Inbox.Provider)
+            .Configure<TypeManagementOptions>(o => o.TypeMapRefreshInterval = TimeSpan.FromHours(1))));
+        var inbox = new Inbox();
+        var stream = inbox.Explicit(host.Services.GetRequiredService<IClusterClient>());
+        var handle = await stream.SubscribeAsync(inbox);
+        await inbox.Explicit(Grains).OnNextAsync("1");
+        await inbox.UntilAsync("1");
+        // This silo has no gateway.
+        await RestartAsync(silo => silo.Configure<EndpointOptions>(o => o.GatewayPort = 0)
+            .Configure<SiloMessagingOptions>(o => o.ClientDropTimeout = TimeSpan.FromSeconds(isDropped ? 1 : 600)));
+        await inbox.Explicit(Grains).OnNextAsync("2");
+        await Poll.UntilAsync(
+            "the client was missed",
+            async () => await CheckpointAsync() is { Read: 4 } read && read.Lagging!.Length == (isDropped ? 0 : 1));
+        await RestartAsync();
+        if (isDropped) await Poll.UntilAsync("it has subscribed again", RenewAsync);
+        await inbox.UntilAsync("2");
+        Assert.Equal(isDropped ? ["1", "1", "2"] : ["1", "2"], inbox.Events);
+
+        async Task<bool> RenewAsync()
+        {
+            try
+            {
+                if (!(await stream.GetAllSubscriptionHandles()).Contains(handle))
+                    handle = await stream.SubscribeAsync(inbox, inbox.TokenOf("1"));
+                return true;
+            }
+            catch (Exception e) when (e is OrleansException or TimeoutException)
+            {
+                return false;
+            }
+        }
+    }
+
+    [GenerateSerializer]
+    internal sealed class Other : EventSequenceTokenV2;
+}
