@@ -92,7 +92,7 @@ public sealed class FailingSubscriberTests(StoreCluster cluster) : StreamTest(cl
         await RestartAsync(silo => silo.Services.AddKeyedSingleton<IStreamFailureHandler>(Inbox.Provider, handler));
         await SubscribeAsync(failing);
         foreach (var number in Inbox.Numbers(1, 2)) await failing.Explicit(Grains).OnNextAsync(number);
-        await Poll.UntilAsync("nothing is held", async () => await CheckpointAsync() is { Next: 4, Lagging: [] });
+        await UntilAllAreReadAsync(lagging: 0);
         Assert.IsType<FaultedSubscriptionException>(failing.Errors.Last());
 
         var letters = Running.Services.GetRequiredKeyedService<IStreamDeadLetters>(Inbox.Provider);

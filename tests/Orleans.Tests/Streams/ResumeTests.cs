@@ -39,8 +39,7 @@ public sealed class ResumeTests(StoreCluster cluster) : StreamTest(cluster)
             if (item == "59") throw new IOException();
         };
         await Task.WhenAll(Inbox.Numbers(1, 150).Select(number => inbox.Explicit(Grains).OnNextAsync(number)));
-        var entries = (await KeysAsync($"streams/{Inbox.Provider}/events/")).Count;
-        await Poll.UntilAsync("all are read", async () => (await CheckpointAsync()).Next > entries);
+        await UntilAllAreReadAsync(lagging: 0);
         await SubscribeAsync(inbox, replays: true);
         await inbox.UntilAsync("58");
         await Running.StopAsync().Soon();
@@ -106,9 +105,7 @@ public sealed class ResumeTests(StoreCluster cluster) : StreamTest(cluster)
         await RestartAsync(silo => silo.Configure<EndpointOptions>(o => o.GatewayPort = 0)
             .Configure<SiloMessagingOptions>(o => o.ClientDropTimeout = TimeSpan.FromSeconds(isDropped ? 1 : 600)));
         await inbox.Explicit(Grains).OnNextAsync("2");
-        await Poll.UntilAsync(
-            "the client was missed",
-            async () => await CheckpointAsync() is { Read: 4 } read && read.Lagging!.Length == (isDropped ? 0 : 1));
+        await UntilAllAreReadAsync(lagging: isDropped ? 0 : 1);
         await RestartAsync();
         if (isDropped) await Poll.UntilAsync("it has subscribed again", RenewAsync);
         await inbox.UntilAsync("2");

@@ -46,6 +46,10 @@ public abstract class StreamTest(StoreCluster cluster) : ProviderTest(cluster)
         $"'{text}' is logged", () => Log.Lines.Any(line => line.Contains(text)),
         state: () => string.Join('\n', Log.Lines));
 
+    protected Task UntilAllAreReadAsync(int lagging) => Poll.UntilAsync($"all are read, and {lagging} lag", async () =>
+        await CheckpointAsync() is var stored && stored.Lagging?.Length == lagging
+        && stored.Read > (await KeysAsync($"streams/{Inbox.Provider}/events/")).Count);
+
     private protected async Task<QueueCheckpoint> CheckpointAsync() =>
         await KeysAsync($"streams/{Inbox.Provider}/checkpoints/") is [var stored]
             ? QueueCheckpoint.Parse(stored.Value!)
