@@ -65,13 +65,15 @@ public static class KeyValueApi
     }
 
     /// <summary>For a node whose store is not open yet: it is alive, and answers everything else with a 503.</summary>
-    /// <param name="reason">For anyone: the tokens are in the store.</param>
-    public static void MapNotReady(this IApplicationBuilder app, Func<string> reason) => app.Run(async context =>
-    {
-        if (context.Request is { Path.Value: "/" + NodeEndpoint.Live, Method: "GET" or "HEAD" })
-            await NodeEndpoint.HealthyAsync(context, "live");
-        else await ResultMap.NotReady(reason()).WriteAsync(context);
-    });
+    /// <param name="state">For anyone: the tokens are in the store.</param>
+    public static void MapNotReady(this IApplicationBuilder app, Func<(string Text, string Code, int Percent)> state) =>
+        app.Run(async context =>
+        {
+            var (text, code, percent) = state();
+            if (context.Request is { Path.Value: "/" + NodeEndpoint.Live, Method: "GET" or "HEAD" })
+                await NodeEndpoint.HealthyAsync(context, "live");
+            else await ResultMap.NotReady(text, code, percent).WriteAsync(context);
+        });
 }
 
 /// <summary>The limits enforced by the server, before a request reaches the endpoints.</summary>

@@ -132,8 +132,8 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, S
     public static ValueTask<Problem?> LiveAsync(ApiRequest request) => HealthyAsync(request.Context, "live");
 
     public ValueTask<Problem?> ReadyAsync(ApiRequest request) =>
-        !view.IsReady && view.Status is { Ready: false, Problem: var reason }
-            ? new(ResultMap.NotReady(reason))
+        !view.IsReady && view.Status is { Ready: false } status
+            ? new(ResultMap.NotReady(status.Problem, status.ProblemCode))
             : HealthyAsync(request.Context, "ready");
 
     public static async ValueTask<Problem?> HealthyAsync(HttpContext context, string status)

@@ -141,7 +141,7 @@ internal sealed class GrainKeyValueClient : IChangeClient
         return ended;
     }
 
-    private void NoteFailure(string operation, string target, string reason)
+    private void NoteFailure(string operation, string target, string reason, FailureCause cause)
     {
         ClientTelemetry.Failed(operation, Transport);
         _logger.AttemptFailed(operation, reason);

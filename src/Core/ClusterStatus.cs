@@ -31,6 +31,17 @@ public sealed record ClusterStatus(
     /// <summary>"standalone" if <see cref="Silo"/> is "none", otherwise "orleans".</summary>
     public string Mode => Silo is "none" ? "standalone" : "orleans";
 
+    /// <summary>
+    /// The kind of <see cref="Problem"/>, such as "no-vote" or "no-majority". The text may be reworded; codes are only
+    /// added. Null if nothing is wrong. Of a node up to 0.4, only "no-vote" and "filling" are known.
+    /// </summary>
+    public string? ProblemCode { get => field ?? ReleasedTexts.CodeOfProblem(Node, Problem); init; }
+
+    /// <summary>A status shows only the first problem that it is given.</summary>
+    /// <param name="text">Null if the node does not have this problem.</param>
+    internal ClusterStatus OrProblem(string code, string? text) =>
+        Problem is null && text is not null ? this with { Problem = text, ProblemCode = code } : this;
+
     /// <summary>When the certificate of the node that answers expires; null without TLS.</summary>
     public DateTimeOffset? CertificateExpires { get; init; }
 

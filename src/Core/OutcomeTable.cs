@@ -80,7 +80,7 @@ internal static class OutcomeTable
 
     /// <summary>
     /// Not a 504: clients and proxies repeat those, and this change must not be repeated. It shares its numbers with
-    /// the row above: peers recognize it by its reason, grains by a flag.
+    /// the row above: peers recognize it by a fixed reason, grains by a flag.
     /// </summary>
     private static readonly OutcomeInfo OfForgotten = new(
         Wire: 5, Grain: 4, Status: 500, "outcome-forgotten", Carries.Reason,

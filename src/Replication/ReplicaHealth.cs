@@ -88,7 +88,8 @@ internal sealed class ReplicaHealth(
         }
         catch (StoreException e)
         {
-            return status with { Problem = e.Message.TrimEnd('.') }; // its folder is gone: the next commit stops it
+            // Its folder is gone: the next commit stops it.
+            return status with { Problem = e.Message.TrimEnd('.'), ProblemCode = ProblemCodes.DiskFailed };
         }
     }
 
@@ -98,14 +99,14 @@ internal sealed class ReplicaHealth(
         var (configuration, change) = (voters.Configuration, background.Driver.Status);
         var nodes = (voters.Listed | change.Current | change.Next).ToArray()
             .Select(node => node == options.Node ? Self() : Peer(node)).ToArray();
-        return new(
-            options.Node.ToString(), "none", isReady,
-            Problem(isReady, isStopping, hangsFor) ?? cluster.NoRoom?.Reason ?? Waiting(change)
-                ?? Unlisted ?? background.Verifier.Alarm,
+        var problem = WhyNotReady(isReady, isStopping, hangsFor);
+        var status = new ClusterStatus(
+            options.Node.ToString(), "none", isReady, problem?.Text,
             configuration?.ClusterId.ToString("N"), configuration?.ConfigurationEpoch ?? 0, disk.State.Epoch, nodes,
             Scrub: background.Scrubber?.Status, Fill: background.CatchUp.Fill,
             Verification: background.Verifier.Status)
         {
+            ProblemCode = problem?.Code,
             CertificateExpires = machine.CertificateExpires,
             FeatureLevel = disk.Level,
             StuckLock = background.StuckLock,
@@ -116,30 +117,39 @@ internal sealed class ReplicaHealth(
             Removed = change.Standing == Standing.Removed,
             ApplicationKeys = disk.ApplicationKeys,
         };
+        return status.OrProblem(ProblemCodes.DisksFull, cluster.NoRoom?.Reason)
+            .OrProblem(ProblemCodes.VoterChangeWaiting, Waiting(change))
+            .OrProblem(ProblemCodes.NoAddress, Unlisted)
+            .OrProblem(ProblemCodes.ReplicasDiffer, background.Verifier.Alarm);
     }
 
-    private string? Problem(bool isReady, bool isStopping, TimeSpan? hangsFor)
+    private (string Code, string Text)? WhyNotReady(bool isReady, bool isStopping, TimeSpan? hangsFor)
     {
         var node = options.Node;
-        if (voters.NoVoteReason is { } reason) return $"{node} has no vote: {reason}";
+        // Programs up to 0.4 recognize the first two by their opening words.
+        if (voters.NoVoteReason is { } reason) return (ProblemCodes.NoVote, $"{node} has no vote: {reason}");
         if (IsFilling)
-            return $"the new disk of {node} is being filled{(disk.Room >= DiskRoom.Full ? ", but it is full" : "")}";
+            return (ProblemCodes.Filling,
+                $"the new disk of {node} is being filled{(disk.Room >= DiskRoom.Full ? ", but it is full" : "")}");
         if (isReady) return null;
-        if (isStopping) return $"{node} is stopping";
+        if (isStopping) return (ProblemCodes.Stopping, $"{node} is stopping");
         if (hangsFor is { } time)
-            return $"the disk of {node} hangs: a commit has not completed for {time.TotalSeconds:0.0} s";
+            return (ProblemCodes.DiskHangs,
+                $"the disk of {node} hangs: a commit has not completed for {time.TotalSeconds:0.0} s");
         if (voters.Configuration is not { } configuration)
-            return voters.Listed.Count > Limits.Voters
+            return (ProblemCodes.NotFormed, voters.Listed.Count > Limits.Voters
                 ? $"{node} has found no cluster among {voters.Listed}, and at most {Limits.Voters} nodes can form one"
-                : voters.Disagreement ?? $"{node} has not met all of {voters.Listed} yet to form the cluster";
+                : voters.Disagreement ?? $"{node} has not met all of {voters.Listed} yet to form the cluster");
         var names = configuration.Current == configuration.Target
             ? configuration.Names
             : $"both {configuration.Current} and {configuration.Target}";
         if (!cluster.Quorum.IsMet(cluster.Where(link => link.IsReachable).With(node)))
-            return $"{node} does not reach a majority of {names}{(Unlisted is { } missing ? $": {missing}" : "")}";
+            return (ProblemCodes.NoMajority,
+                $"{node} does not reach a majority of {names}{(Unlisted is { } missing ? $": {missing}" : "")}");
         return voters.HasVote
-            ? $"{node} reaches a majority of {names}, but too few of them have a vote yet"
-            : $"{node} is waiting for the other nodes to confirm that its disk is current";
+            ? (ProblemCodes.NoMajority, $"{node} reaches a majority of {names}, but too few of them have a vote yet")
+            : (ProblemCodes.DiskUnconfirmed,
+                $"{node} is waiting for the other nodes to confirm that its disk is current");
     }
 
     private string? Unlisted => cluster.Quorum.Members - voters.Listed is { IsEmpty: false } missing

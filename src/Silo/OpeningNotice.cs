@@ -30,7 +30,7 @@ internal sealed class OpeningNotice(NodeOptions options, ILogger log, Cancellati
     private volatile int _percent;
     private volatile bool _isRestoring;
 
-    /// <summary>The command line recognizes its first words.</summary>
+    /// <summary>Up to 0.4, the command line recognizes its first words.</summary>
     private string Text => _isRestoring
         ? $"{options.Node} is restoring, {_percent} %: it loads a backup. It serves when that is done."
         : $"{options.Node} is converting, {_percent} %: its store has an older format. It serves when that is done.";
@@ -96,7 +96,7 @@ internal sealed class OpeningNotice(NodeOptions options, ILogger log, Cancellati
             options.Self.HttpListener.Listen(kestrel);
         });
         _app = builder.Build();
-        _app.MapNotReady(() => Text);
+        _app.MapNotReady(() => (Text, _isRestoring ? ProblemCodes.Restoring : ProblemCodes.Converting, _percent));
         try
         {
             _app.Start();

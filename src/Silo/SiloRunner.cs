@@ -269,11 +269,10 @@ internal sealed class NodeView(
     {
         get
         {
-            var replica = runner.AddTo(base.Status);
+            var replica = runner.AddTo(base.Status).OrProblem(ProblemCodes.SiloRefused, runner.Problem);
             return replica with
             {
                 Silo = Name(runner.State),
-                Problem = replica.Problem ?? runner.Problem,
                 RefusedRedisCommands = refused?.Counts,
                 SplitRedisCommands = refused?.Splits,
                 FileProblem = file?.Problem,

@@ -15,8 +15,8 @@ public sealed class NodeTests : ApiTest
             + "'nodes':[{'node':'A','state':'self','voter':true,'http':'127.0.0.1:3000',"
             + "'lag':0,'caughtUp':true,'keys':5,'diskBytes':4096,'silentSeconds':null,'diskFull':null,"
             + "'clockOffsetSeconds':null,'gateway':null}],"
-            + "'process':null,'scrub':null,'fill':null,'verification':null,"
-            + "'mode':'orleans','certificateExpires':null,'featureLevel':null,'disk':null,'applicationKeys':null,"
+            + "'process':null,'scrub':null,'fill':null,'verification':null,'mode':'orleans','problemCode':null,"
+            + "'certificateExpires':null,'featureLevel':null,'disk':null,'applicationKeys':null,"
             + "'refusedRedisCommands':null,'splitRedisCommands':null,'owners':null,"
             + "'voters':null,'change':null,'stuckLock':null,'removed':false,'fileProblem':null,"
             + "'backup':null,'busyKeys':[]}",
@@ -78,10 +78,11 @@ public sealed class NodeTests : ApiTest
     [Fact]
     public async Task A_node_is_live_before_it_is_ready()
     {
-        View.Status = View.Status with { Ready = false, Problem = "Met 1 of 3 voters." };
+        View.Status = View.Status with { Ready = false, Problem = "Met 1 of 3 voters.", ProblemCode = "not-formed" };
         Assert.Equal("""{"status":"live"}""", (await GetAsync("/_/health/live")).Is(200).Text);
         var waiting = await GetAsync("/_/health/ready");
         Assert.Contains("Met 1 of 3 voters.", waiting.IsProblem(503, "not-ready"));
+        Assert.Equal("not-formed", waiting.Json.GetProperty("problemCode").GetString());
         Assert.Equal("1", waiting.Header("Retry-After"));
         View.Status = View.Status with { Ready = true, Problem = null };
         Assert.Equal("""{"status":"ready"}""", (await GetAsync("/_/health/ready")).Is(200).Text);

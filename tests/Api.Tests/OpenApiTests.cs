@@ -460,6 +460,12 @@ public sealed class OpenApiTests : ApiTest
     }
 
     [Fact]
+    public async Task Every_problem_code_is_listed() => Assert.Equal(
+        typeof(ProblemCodes).GetFields().Select(code => (string?)code.GetRawConstantValue()).Order(),
+        (await GetAsync("/_/openapi.json")).Json.GetProperty("components").GetProperty("schemas")
+            .GetProperty("ProblemCode").GetProperty("examples").EnumerateArray().Select(c => c.GetString()).Order());
+
+    [Fact]
     public async Task The_schema_of_the_cluster_has_every_member()
     {
         var cluster = (await GetAsync("/_/openapi.json")).Json.GetProperty("components").GetProperty("schemas")

@@ -10,20 +10,20 @@ namespace OrleansKv.Cli.Tests;
 public sealed class Conversions
 {
     [Theory]
-    [InlineData("status")]
-    [InlineData("doctor")]
-    public async Task Its_progress_is_shown_instead_of_the_advice_to_start_it(string command)
+    [InlineData("status", "(?s)converting.*Please wait")]
+    [InlineData("doctor", "is converting, 40 %")]
+    public async Task Its_progress_is_shown_instead_of_the_advice_to_start_it(string command, string shown)
     {
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
         await using var node = builder.Build();
-        node.MapNotReady(() => "A is converting, 40 %: its store has an older format.");
+        node.MapNotReady(() => ("Please wait.", "converting", 40));
         await node.StartAsync();
         await using var cluster = await FakeCluster.StartAsync();
         var terminal = cluster.Terminal();
         Assert.NotEqual(0, await terminal.RunAsync(command, "--server", node.Urls.Single()));
         var said = terminal.Out.ToString();
-        Assert.Contains("is converting, 40 %", said, StringComparison.Ordinal);
+        Assert.Matches(shown, said);
         Assert.DoesNotMatch("down|no answer|not answer|Start it", said);
         using var http = new HttpClient();
         Assert.Contains("live", await http.GetStringAsync(new Uri($"{node.Urls.Single()}/_/health/live")));

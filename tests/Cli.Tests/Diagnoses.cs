@@ -3,6 +3,7 @@ using OrleansKv.Cli.Diagnosis;
 using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Local;
 using OrleansKv.Cli.Tests.Support;
+using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Cli.Tests;
 
@@ -10,6 +11,8 @@ namespace OrleansKv.Cli.Tests;
 public class Diagnoses
 {
     private static readonly Dictionary<string, string> NoLogs = [];
+
+    private static readonly Silence Down = new(SilenceKind.Down, "nothing listens");
 
     private static readonly DateTimeOffset Now = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
 
@@ -88,7 +91,10 @@ public class Diagnoses
             "A has not met all.", "A new cluster is formed as soon as", true);
         Check(
             a => a with { Ready = false, Problem = "A has no vote: kv node replace A", ClusterId = null },
-            "A has no vote", null, true);
+            "A has no vote", null, true); // as 0.4 says it
+        Check(
+            a => a with { Ready = false, Problem = "reworded", ProblemCode = "no-vote", ClusterId = null },
+            "Reworded", null, true);
         Check(a => a with { Problem = "the clock of B is 3 s ahead" }, "The clock of B is 3 s ahead.", null);
         Check(
             Peer(b => b with { State = "unreachable" }), "A cannot reach B, which does answer", "peer port of B", true);
@@ -104,7 +110,7 @@ public class Diagnoses
             a => a with { Voters = ["A"], Change = new(["A", "B", "C"], ["B", "C"], "filling", 0.4) },
             "The voters are changing from A to A, B, C: filling, 40 %.", "kv node cancel");
         var two = Healthy("A") with { Voters = ["A", "B"] };
-        var down = new NodeReport("C", "http://x", null, null, null, "connection refused");
+        var down = new NodeReport("C", "http://x", null, null, null, Down);
         var examination = new Examination([Report(two), Report(two with { Node = "B" }), down], NoLogs, Now);
         Assert.Equal(
             [
@@ -130,14 +136,13 @@ public class Diagnoses
         };
     }
 
-    [Theory]
-    [InlineData("Send a token: Authorization: Bearer <token>. 'kv token create' creates one.")]
-    [InlineData("The token does not exist, or was revoked; the request was not carried out.")]
-    public void A_node_that_refuses_the_caller_is_not_called_silent(string answer)
+    [Fact]
+    public void A_node_that_refuses_the_caller_is_not_called_silent()
     {
-        var examination = new Examination([new NodeReport("A", "https://a", null, null, null, answer)], NoLogs, Now);
+        var report = new NodeReport("A", "https://a", null, null, null, new(SilenceKind.RefusesCaller, "Sign in"));
+        var examination = new Examination([report], NoLogs, Now);
         var finding = Assert.Single(examination.Findings);
-        Assert.Equal($"A runs, but refuses this caller: {answer}", finding.Problem);
+        Assert.Equal("A runs, but refuses this caller: Sign in.", finding.Problem);
         Assert.Contains("KV_TOKEN_FILE", finding.Advice, StringComparison.Ordinal);
         Assert.Equal("No node shows its state to this caller.", examination.Summary);
     }
@@ -145,19 +150,19 @@ public class Diagnoses
     [Fact]
     public void A_node_that_does_not_answer_is_named_with_the_reason()
     {
-        var hangs = Silent("no answer within 2 s");
+        var hangs = Silent(Silence.Of(new Attempt<KvReply>.Lost("no answer within 2 s")));
         Assert.Equal("C does not answer at http://c: no answer within 2 s.", hangs.Problem);
         Assert.Contains("overloaded or suspended, or a firewall", hangs.Advice, StringComparison.Ordinal);
-        var expired = Silent("The remote certificate is invalid because of errors in the chain: NotTimeValid");
+        var expired = Silent(Silence.Of(new Attempt<KvReply>.Refused("errors in the chain: NotTimeValid")));
         Assert.Contains("kv certs renew", expired.Advice, StringComparison.Ordinal);
-        var alone = Silent("No majority of the nodes answers; the request was not carried out.");
+        var alone = Silent(new(SilenceKind.CannotCheckToken, "The request was not carried out."));
         Assert.EndsWith("was not carried out.", alone.Problem, StringComparison.Ordinal);
         Assert.Contains("Start the other nodes", alone.Advice, StringComparison.Ordinal);
-        var elsewhere = Silent(FailoverNotices.Down);
+        var elsewhere = Silent(Down);
         Assert.Equal("C is down: nothing listens at http://c.", elsewhere.Problem);
         Assert.StartsWith("Start it on its machine", elsewhere.Advice, StringComparison.Ordinal);
 
-        static Finding Silent(string why)
+        static Finding Silent(Silence why)
         {
             var silent = new NodeReport("C", "http://c", null, null, null, why);
             var examination = new Examination(
@@ -243,7 +248,7 @@ public class Diagnoses
     private static string Summary(int serving, int down) => new Examination(
         [
             .. "ABC".Take(serving).Select(name => Report(Healthy($"{name}"))),
-            .. Enumerable.Repeat(new NodeReport("X", "http://x", null, null, null, "connection refused"), down),
+            .. Enumerable.Repeat(new NodeReport("X", "http://x", null, null, null, Down), down),
         ],
         NoLogs, Now).Summary;
 

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Net.Http.Headers;
 
@@ -32,23 +33,26 @@ internal sealed class StatusRelay(
     })
     { MaxResponseContentBufferSize = MaxBytes };
 
-    /// <summary>The answer is <c>null</c> if the node does not answer.</summary>
+    /// <summary>
+    /// Answers in the form of this version, which the console expects, or with <c>null</c> if the node sends no status.
+    /// </summary>
     public async ValueTask<Problem?> AnswerAsync(HttpContext context, string node)
     {
         if (view.Status.Nodes.FirstOrDefault(known => known.Node == node) is not { Http: { } address })
             return Problems.Reserved($"_/ui/nodes/{node}");
-        var status = await AskAsync(context, address) ?? "null"u8.ToArray();
-        context.Response.ContentType = "application/json";
-        context.Response.ContentLength = status.Length;
+        var status = await AskAsync(context, address);
         context.Response.Headers.CacheControl = "no-store";
-        if (context.Request.Method == "GET") await SlowClients.SendAsync(context, status);
+        var body = JsonBody.Rent();
+        if (status is null) body.Writer.WriteNullValue();
+        else JsonSerializer.Serialize(body.Writer, status, StatusJson.Default.ClusterStatus);
+        await body.SendAsync(context);
         return null;
     }
 
     public void Dispose() => _client.Dispose();
 
     /// <summary>The other node decides by the credentials of the user: this one adds none.</summary>
-    private async Task<byte[]?> AskAsync(HttpContext context, string address)
+    private async Task<ClusterStatus?> AskAsync(HttpContext context, string address)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, $"{context.Request.Scheme}://{address}/_/cluster");
         if (context.Request.Headers.Authorization is [{ } credentials])
@@ -58,9 +62,12 @@ internal sealed class StatusRelay(
         try
         {
             using var answer = await _client.SendAsync(request, either.Token);
-            return answer.IsSuccessStatusCode ? await answer.Content.ReadAsByteArrayAsync(either.Token) : null;
+            if (!answer.IsSuccessStatusCode) return null;
+            var json = await answer.Content.ReadAsByteArrayAsync(either.Token);
+            return JsonSerializer.Deserialize(json, StatusJson.Default.ClusterStatus);
         }
-        catch (Exception error) when (error is HttpRequestException or SocketException or OperationCanceledException)
+        catch (Exception error)
+            when (error is HttpRequestException or SocketException or OperationCanceledException or JsonException)
         {
             context.RequestAborted.ThrowIfCancellationRequested();
             return null;

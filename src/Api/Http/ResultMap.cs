@@ -50,8 +50,15 @@ internal static class ResultMap
     public static Problem CannotWatch(string reason) =>
         Transient("unavailable", "The node cannot accept a watch now", reason);
 
-    public static Problem NotReady(string? reason) =>
-        Transient("not-ready", "The node is not ready", reason ?? "The node has not reached a majority yet.");
+    public static Problem NotReady(string? reason, string? code, int? percent = null) =>
+        Transient("not-ready", "The node is not ready", reason ?? "The node has not reached a majority yet.") with
+        {
+            Extension = json =>
+            {
+                json.WriteString("problemCode"u8, code);
+                if (percent is { } done) json.WriteNumber("percent"u8, done);
+            },
+        };
 
     private static Problem Transient(string name, string title, string detail) =>
         new(StatusCodes.Status503ServiceUnavailable, name, title, detail) { IsTransient = true };

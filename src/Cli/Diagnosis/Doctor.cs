@@ -92,7 +92,7 @@ internal sealed class Doctor(Terminal terminal, Connection connection, bool json
     {
         var answers = await Task.WhenAll(servers.Select(server => _nodes.AnswerAsync(server, cancellation)));
         return [.. servers.Zip(answers, (server, answer) => new NodeReport(
-            answer.Status?.Node ?? server.Name, server.Address, null, null, answer.Status, answer.NoAnswer))];
+            answer.Status?.Node ?? server.Name, server.Address, null, null, answer.Status, answer.Silence))];
     }
 
     /// <summary>How the logs end of nodes of this machine that do not answer.</summary>

@@ -1,4 +1,3 @@
-using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 using OrleansKv.Cli.Http;
@@ -104,11 +103,11 @@ internal sealed partial class Examination(
             return new(
                 $"{node.Node} is in the cluster file, but is not a voter and does not answer.",
                 $"Take it out of the file; or start it with an empty folder, and run 'kv node add {node.Node}'.");
-        if (NodeClient.ConversionIn(node.NoAnswer) is { } conversion)
+        if (node.Silence?.Conversion is { } conversion)
             return new(
                 $"{node.Node} is {conversion}: its store has an older format.",
                 "Wait: it serves when that is done. A restart would begin the conversion again.");
-        if (node.NoAnswer is { } answer && ForeignAnswer.IsMeant(answer))
+        if (node.Silence is { Kind: SilenceKind.NotANode, Reason: var answer })
             return new(
                 $"{answer}.",
                 "Stop the program that has its address, or correct the address in the cluster file.", true);
@@ -116,10 +115,10 @@ internal sealed partial class Examination(
             return new(
                 $"{node.Node} runs, but refuses this caller: {node.NoAnswer!.TrimEnd('.')}.",
                 "Set KV_TOKEN_FILE to a valid token. Certificates of a new CA are accepted within 10 s.", true);
-        if (node.NoAnswer != FailoverNotices.Down)
+        if (node.Silence?.Kind != SilenceKind.Down)
             return new(
                 $"{node.Node} does not answer at {node.Url}: {node.NoAnswer?.TrimEnd('.')}.",
-                AdviceForSilence(node.NoAnswer ?? ""), true);
+                AdviceForSilence(node.Silence?.Kind), true);
         var down = $"{node.Node} is down: nothing listens at {node.Url}.";
         return logs.TryGetValue(node.Node, out var end)
             ? new(down, $"Start it with 'kv server start {node.Node}'. Its log ends with: {end}", true)
@@ -127,20 +126,17 @@ internal sealed partial class Examination(
                 + " ended.", true);
     }
 
-    /// <summary>By the texts of the two answers with status 401.</summary>
-    private static bool RefusesCaller(NodeReport node) =>
-        node.NoAnswer is { } answer && (answer.Contains("Send a token", StringComparison.Ordinal)
-            || answer.StartsWith("The token does not exist", StringComparison.Ordinal));
+    private static bool RefusesCaller(NodeReport node) => node.Silence?.Kind == SilenceKind.RefusesCaller;
 
-    private static string AdviceForSilence(string reason)
+    private static string AdviceForSilence(SilenceKind? kind) => kind switch
     {
-        if (reason.Contains(nameof(X509ChainStatusFlags.NotTimeValid), StringComparison.Ordinal))
-            return "Its certificate has expired, or a clock is wrong. Run 'kv certs renew', copy the files to the node,"
-                + " and start it if it has stopped.";
-        return reason.StartsWith("No majority", StringComparison.Ordinal)
-            ? "It runs, but cannot check the token without a majority. Start the other nodes, or repair the network."
-            : "If its machine is up, the node may be overloaded or suspended, or a firewall drops the packets.";
-    }
+        SilenceKind.CertificateExpired =>
+            "Its certificate has expired, or a clock is wrong. Run 'kv certs renew', copy the files to the node,"
+            + " and start it if it has stopped.",
+        SilenceKind.CannotCheckToken =>
+            "It runs, but cannot check the token without a majority. Start the other nodes, or repair the network.",
+        _ => "If its machine is up, the node may be overloaded or suspended, or a firewall drops the packets.",
+    };
 
     private IEnumerable<Finding> DifferentClusters()
     {
@@ -270,7 +266,7 @@ internal sealed partial class Examination(
             + " with 'kv node replace'.",
         { Ready: true } or { Fill: not null } or { Removed: true } => null,
         // An emptied disk belongs to no cluster either, but its problem says what to do.
-        { Problem: { } problem } when problem.Contains("kv node ", StringComparison.Ordinal) => null,
+        { ProblemCode: ProblemCodes.NoVote } => null,
         { ClusterId: null } =>
             "A new cluster is formed as soon as all its nodes run and reach each other's peer ports, by default 3100."
             + " Their logs say which nodes they are waiting for.",

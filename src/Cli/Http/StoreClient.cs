@@ -20,12 +20,11 @@ internal sealed class StoreClient : IDisposable
             new(policy, time, random)
             {
                 Answered = notices.Answered,
-                Failed = (_, server, why) =>
+                Failed = (_, server, why, cause) =>
                 {
-                    notices.Failed(server, why, serves: true);
+                    notices.Failed(server, why, cause);
                     more?.Failed(server);
                 },
-                Refused = (server, why) => notices.Failed(server, why, serves: false),
             },
             new(time, access: Access));
     }
@@ -166,23 +165,14 @@ internal static class CliRetries
 /// <summary>Reports that another server answered, once until the missing one is back.</summary>
 internal sealed class FailoverNotices(TextWriter output)
 {
-    /// <summary>The reason of an attempt whose connection was refused: only then is a server called down.</summary>
-    public const string Down = "connection refused";
-
     private readonly Lock _gate = new();
     private readonly HashSet<string> _missing = [];
-    private readonly Dictionary<string, string> _states = [];
+    private readonly Dictionary<string, (string Why, FailureCause Cause)> _failures = [];
 
     /// <summary>Records a failed attempt.</summary>
-    /// <param name="serves">False if the server answered that it cannot serve, with a reason.</param>
-    public void Failed(Server server, string why, bool serves)
+    public void Failed(Server server, string why, FailureCause cause)
     {
-        var reason = NodeMessage.WithoutName(server.Name, why.TrimEnd('.'));
-        lock (_gate)
-            _states[server.Name] = !serves ? $"does not serve ({reason})"
-                : why == Down ? "is down"
-                : ForeignAnswer.IsMeant(why) ? reason["it ".Length..]
-                : $"did not answer ({reason})";
+        lock (_gate) _failures[server.Name] = (why.TrimEnd('.'), cause);
     }
 
     public void Answered(IReadOnlyList<Server> asked, Server answered)
@@ -190,7 +180,7 @@ internal sealed class FailoverNotices(TextWriter output)
         var silent = asked.TakeWhile(s => s != answered).Select(s => s.Name).ToArray();
         lock (_gate)
         {
-            _states.Remove(answered.Name);
+            _failures.Remove(answered.Name);
             _missing.Remove(answered.Name);
             if (silent.All(_missing.Contains)) return;
             _missing.UnionWith(silent);
@@ -201,9 +191,16 @@ internal sealed class FailoverNotices(TextWriter output)
     /// <summary>"A and B are down", "C does not serve (it reaches no majority)".</summary>
     private IEnumerable<string> States(string[] silent)
     {
-        string StateOf(string server) => _states.GetValueOrDefault(server, "did not answer");
-        var down = silent.Where(s => StateOf(s) == "is down").ToArray();
+        var down = silent.Where(s => _failures.GetValueOrDefault(s).Cause == FailureCause.ConnectionRefused).ToArray();
         if (down.Length > 0) yield return $"{string.Join(" and ", down)} {(down.Length > 1 ? "are" : "is")} down";
-        foreach (var server in silent.Except(down)) yield return $"{server} {StateOf(server)}";
+        foreach (var server in silent.Except(down)) yield return StateOf(server);
     }
+
+    private string StateOf(string server) => _failures.GetValueOrDefault(server) switch
+    {
+        (null, _) => $"{server} did not answer",
+        (var why, FailureCause.ForeignServer or FailureCause.Proxy) => NodeMessage.WithName(server, why),
+        (var why, FailureCause.NotServing) => $"{server} does not serve ({NodeMessage.WithoutName(server, why)})",
+        var (why, _) => $"{server} did not answer ({NodeMessage.WithoutName(server, why)})",
+    };
 }

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using System.Text.Json.Serialization;
 using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Http;
-using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Cli.Local;
 
@@ -100,17 +100,17 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
     public async Task<NotReady?> WaitReadyAsync(
         Started node, TimeSpan maxWait, CancellationToken cancellation, TextWriter? progress = null)
     {
-        var (start, told) = (time.GetTimestamp(), "");
+        var (start, told) = (time.GetTimestamp(), -1);
         while (true)
         {
             if (Pid(node.Node) is null)
                 return new(false, NodeLog.WhyItEnded(Home.LogPath(node.Node), node.Node, node.LogFrom));
             if (await _nodes.IsReadyAsync(Server(node.Node), cancellation)) return null;
             var answer = await _nodes.AnswerAsync(Server(node.Node), cancellation);
-            if (answer.Conversion is { } conversion)
+            if (answer.Silence is { Conversion: { } conversion, Percent: var percent })
             {
                 Volatile.Write(ref _converting, time.GetTimestamp());
-                var tens = conversion[..^"0 %".Length];
+                var tens = percent / 10;
                 if (tens != told) progress?.WriteLine($"{node.Node} is {conversion}");
                 told = tens;
             }
@@ -119,7 +119,7 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
             if (time.GetElapsedTime(start) > maxWait) return new(true, Reason(status));
             // It will not change without the operator.
             if (status?.IsOutside() == true) return new(true, Reason(status)) { IsOutside = true };
-            if (status?.Problem is { } problem && NodeMessage.SaysNoVote(node.Node, problem)) return new(true, problem);
+            if (status?.ProblemCode == ProblemCodes.NoVote) return new(true, Reason(status));
             await Task.Delay(PollInterval, time, cancellation);
         }
     }
@@ -150,7 +150,7 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
     {
         var answer = await _nodes.AnswerAsync(Server(node), cancellation);
         return new(
-            node, Server(node).Address, Pid(node), Home.DataFolder(node), answer.Status, answer.NoAnswer);
+            node, Server(node).Address, Pid(node), Home.DataFolder(node), answer.Status, answer.Silence);
     }
 
     public void Dispose() => _nodes.Dispose();
@@ -205,10 +205,13 @@ internal enum Stopped
 /// One node's process, and its status; the status is null if the node does not answer.
 /// </summary>
 /// <param name="Pid">Null also for a node outside this home; so is its data folder.</param>
-/// <param name="NoAnswer">Why there is no status.</param>
 internal sealed record NodeReport(
-    string Node, string Url, int? Pid, string? Data, ClusterStatus? Status, string? NoAnswer = null)
+    string Node, string Url, int? Pid, string? Data, ClusterStatus? Status,
+    [property: JsonIgnore] Silence? Silence = null)
 {
+    /// <summary>Why there is no status.</summary>
+    public string? NoAnswer => Silence?.Reason;
+
     /// <inheritdoc cref="Screens.State"/>
     public string State => Screens.State(this);
 }

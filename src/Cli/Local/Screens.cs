@@ -90,8 +90,8 @@ internal static class Screens
         { Status.Ready: true } => "ready",
         { Status.Removed: true } => "removed",
         { Status: { } status } => status.IsOutside() ? "not added" : "not ready",
-        { Pid: null, NoAnswer: null or FailoverNotices.Down } => "down",
-        _ when NodeClient.ConversionIn(report.NoAnswer) is not null => "converting",
+        { Pid: null, Silence: null or { Kind: SilenceKind.Down } } => "down",
+        { Silence.Conversion: not null } => "converting",
         _ => "no answer",
     };
 

@@ -97,7 +97,7 @@ internal sealed class ServerCommands(Terminal terminal, Home home, bool json)
         var answer = await nodes.AnswerAsync(server, cancellation);
         return new(
             answer.Status?.Node ?? server.Name, server.Address, answer.Status?.Process?.Pid, null, answer.Status,
-            answer.NoAnswer);
+            answer.Silence);
     }
 
     /// <exception cref="CliException">A node makes no progress.</exception>

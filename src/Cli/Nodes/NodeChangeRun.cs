@@ -1,7 +1,6 @@
 using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Local;
-using OrleansKv.Client.Retrying;
 using static OrleansKv.Cli.Local.StatusVoters;
 
 namespace OrleansKv.Cli.Nodes;
@@ -174,8 +173,8 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
     }
 
     /// <summary>After a replacement, the other nodes may need a moment to see that the new disk votes.</summary>
-    private bool MayJoin(NodeChange change) => change.Replace is { } node && _cluster.Of(node) is { } own
-        && !NodeMessage.SaysNoVote(node, own.Problem ?? "");
+    private bool MayJoin(NodeChange change) =>
+        change.Replace is { } node && _cluster.Of(node) is { ProblemCode: not ProblemCodes.NoVote };
 
     private string? Progress(NodeChange change, ClusterStatus? status)
     {

@@ -38,7 +38,7 @@ internal sealed class NodePool : IDisposable
             {
                 Transport = Transport,
                 Answered = NoteAnswer,
-                Failed = NoteFailure,
+                Failed = (operation, server, reason, _) => NoteFailure(operation, server, reason),
                 Found = () => _found.Task,
             },
             new(time, options.CreateHandler?.Invoke(), access));

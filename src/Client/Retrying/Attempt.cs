@@ -7,6 +7,8 @@ internal abstract record Attempt<TReply>
     {
     }
 
+    public FailureCause Cause { get; init; }
+
     /// <summary>A final answer.</summary>
     /// <param name="Succeeded">
     /// False for a refusal, which concerns only this attempt: the outcome of earlier attempts stays open.
@@ -17,14 +19,14 @@ internal abstract record Attempt<TReply>
     }
 
     /// <summary>No node received the request: there was no connection, or only a read was sent.</summary>
-    public sealed record Refused(string Reason) : Attempt<TReply>
-    {
-        /// <summary>Something answered that is not a node.</summary>
-        public bool IsForeign { get; init; }
-    }
+    public sealed record Refused(string Reason) : Attempt<TReply>;
 
     /// <summary>The node answered that it did nothing, and that a retry may succeed.</summary>
-    public sealed record Busy(string Reason, TimeSpan? RetryAfter) : Attempt<TReply>;
+    public sealed record Busy(string Reason, TimeSpan? RetryAfter) : Attempt<TReply>
+    {
+        /// <summary>The answer, if it came over HTTP.</summary>
+        public TReply? Reply { get; init; }
+    }
 
     /// <summary>Sent, with no answer or the answer "outcome unknown": a change may have taken effect.</summary>
     /// <param name="RetryAfter">How long to wait before the next round; null: as usual.</param>
@@ -38,10 +40,25 @@ internal abstract record Attempt<TReply>
         /// gateway that has closed: together these count as one lost answer.
         /// </summary>
         public bool IsOfGateway { get; init; }
-
-        /// <inheritdoc cref="Refused.IsForeign"/>
-        public bool IsForeign { get; init; }
     }
+}
+
+/// <summary>Why an attempt failed, where a program acts on it. The reason of an attempt is only for people.</summary>
+internal enum FailureCause
+{
+    Other,
+
+    /// <summary>Nothing listens at the address.</summary>
+    ConnectionRefused,
+
+    /// <summary>The node answered that it cannot serve.</summary>
+    NotServing,
+
+    /// <summary>Something answered that is not a node.</summary>
+    ForeignServer,
+
+    /// <summary>A proxy answered in place of the node, which it may reach later.</summary>
+    Proxy,
 }
 
 /// <summary>What the retry loop must know about an operation.</summary>

@@ -32,13 +32,14 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
     public RetryResult<TReply>? Settle(string target, Attempt<TReply> attempt, bool isCut)
     {
         IsBegun = true;
+        var isForeign = attempt.Cause == FailureCause.ForeignServer;
+        _metForeignServer |= isForeign;
         switch (attempt)
         {
             case Attempt<TReply>.Answered answered:
                 return Check(answered);
             case Attempt<TReply>.Refused refused:
                 _reasons[target] = refused.Reason;
-                _metForeignServer |= refused.IsForeign;
                 return null;
             case Attempt<TReply>.Busy busy:
                 OnlyRefused = false;
@@ -46,8 +47,7 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
                 WaitFor(busy.RetryAfter);
                 return null;
             case Attempt<TReply>.Lost lost:
-                OnlyRefused &= lost.IsForeign;
-                _metForeignServer |= lost.IsForeign;
+                OnlyRefused &= isForeign;
                 WaitFor(lost.RetryAfter);
                 return NoteLoss(target, lost, isCut);
             default:
@@ -107,10 +107,6 @@ internal static class NodeMessage
         IsNamed(node, text) ? "it" + text[node.Length..]
         : text.StartsWith($"{node}: ", StringComparison.Ordinal) ? text[(node.Length + 2)..]
         : text;
-
-    /// <summary>The disk of the node has lost its vote, or never had one.</summary>
-    public static bool SaysNoVote(string node, string text) =>
-        text.StartsWith($"{node} has no vote: ", StringComparison.Ordinal);
 
     private static bool IsNamed(string node, string text) =>
         text.StartsWith(node + " ", StringComparison.Ordinal);

@@ -24,10 +24,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     public Action<IReadOnlyList<TTarget>, TTarget>? Answered { get; init; }
 
     /// <summary>Called with the operation, the node and the reason when an attempt did not complete it.</summary>
-    public Action<string, TTarget, string>? Failed { get; init; }
-
-    /// <summary>Called with a node that answered that it cannot serve, and the reason.</summary>
-    public Action<TTarget, string>? Refused { get; init; }
+    public Action<string, TTarget, string, FailureCause>? Failed { get; init; }
 
     /// <summary>Returns a task that completes when another target is found, which ends a pause.</summary>
     public Func<Task>? Found { get; init; }
@@ -108,15 +105,14 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
                 break;
             case Attempt<TReply>.Refused refused:
                 _suspected.Add(target);
-                Failed?.Invoke(operation.Name, target, refused.Reason);
+                Failed?.Invoke(operation.Name, target, refused.Reason, refused.Cause);
                 break;
             case Attempt<TReply>.Lost lost:
                 _suspected.Add(target);
-                Failed?.Invoke(operation.Name, target, lost.Reason);
+                Failed?.Invoke(operation.Name, target, lost.Reason, lost.Cause);
                 break;
             case Attempt<TReply>.Busy busy:
-                Failed?.Invoke(operation.Name, target, busy.Reason);
-                Refused?.Invoke(target, busy.Reason);
+                Failed?.Invoke(operation.Name, target, busy.Reason, busy.Cause);
                 break;
         }
     }

@@ -179,14 +179,10 @@ internal static partial class ForeignAnswer
     /// <summary>Titles are at the beginning of a page.</summary>
     private const int Searched = 16 * 1024;
 
-    private const string Verdict = " sent a response that is not from an OrleansKv node ";
-
     /// <summary>Names the address and what was answered there; a redirect with its target.</summary>
     public static string Describe(KvReply reply) =>
-        $"{reply.Server.Name}{Verdict}({reply.Server.Address} {AnswerOf(reply)})";
-
-    /// <summary>Whether the reason of a failed attempt is such a description.</summary>
-    public static bool IsMeant(string reason) => reason.Contains(Verdict, StringComparison.Ordinal);
+        $"{reply.Server.Name} sent a response that is not from an OrleansKv node"
+        + $" ({reply.Server.Address} {AnswerOf(reply)})";
 
     private static string AnswerOf(KvReply reply)
     {

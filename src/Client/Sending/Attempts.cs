@@ -101,7 +101,11 @@ internal sealed class Attempts : IDisposable
     /// <param name="reply">From a node.</param>
     private static Attempt<KvReply> Classify(KvReply reply) => reply.Status switch
     {
-        503 or 429 => new Attempt<KvReply>.Busy(ProblemText.Describe(reply), reply.RetryAfter),
+        503 or 429 => new Attempt<KvReply>.Busy(ProblemText.Describe(reply), reply.RetryAfter)
+        {
+            Cause = FailureCause.NotServing,
+            Reply = reply,
+        },
         504 => new Attempt<KvReply>.Lost(ProblemText.Describe(reply)) { Received = reply.Received },
         _ => new Attempt<KvReply>.Answered(reply, reply.Succeeded) { FailedCondition = reply.Status is 404 or 412 },
     };
@@ -112,10 +116,10 @@ internal sealed class Attempts : IDisposable
         var reason = ForeignAnswer.Describe(reply);
         // From a proxy, which may need a moment to find a node that answers.
         if (reply.Status is >= 502 and <= 504 or 429)
-            return new Attempt<KvReply>.Lost(reason, reply.RetryAfter ?? ProxyPause);
+            return new Attempt<KvReply>.Lost(reason, reply.RetryAfter ?? ProxyPause) { Cause = FailureCause.Proxy };
         return request.Repetition == Repetition.Read
-            ? new Attempt<KvReply>.Refused(reason) { IsForeign = true }
-            : new Attempt<KvReply>.Lost(reason) { IsForeign = true };
+            ? new Attempt<KvReply>.Refused(reason) { Cause = FailureCause.ForeignServer }
+            : new Attempt<KvReply>.Lost(reason) { Cause = FailureCause.ForeignServer };
     }
 
     public async Task<KvReply> ReadAsync(
@@ -147,7 +151,12 @@ internal sealed class Attempts : IDisposable
     /// <param name="isRedirected">A handler followed a redirect: the request was sent, if only to get it.</param>
     private Attempt<KvReply> FailureOf(Exception e, bool isRedirected) => e switch
     {
-        HttpRequestException http when NeverSent(http) && !isRedirected => new Attempt<KvReply>.Refused(ReasonOf(http)),
+        HttpRequestException http when NeverSent(http) && !isRedirected => new Attempt<KvReply>.Refused(ReasonOf(http))
+        {
+            Cause = http.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused }
+                ? FailureCause.ConnectionRefused
+                : FailureCause.Other,
+        },
         // The same exception means in any other handler that an answer took too long.
         OperationCanceledException { InnerException: TimeoutException } when _isOwnHandler =>
             new Attempt<KvReply>.Refused("no connection within 2 s"),

@@ -19,9 +19,8 @@ internal sealed class ClockCheck(NodeId self, StoreTime time, ILogger log)
     public ClusterStatus AddTo(ClusterStatus status)
     {
         var offsets = Offsets().ToDictionary(o => o.Node.ToString(), o => o.Lead / 1000.0);
-        return status with
+        return status.OrProblem(ProblemCodes.ClocksDiffer, Find()?.Text) with
         {
-            Problem = status.Problem ?? Find()?.Text,
             Nodes = [.. status.Nodes.Select(node => node with
             {
                 ClockOffsetSeconds = offsets.TryGetValue(node.Node, out var seconds) ? seconds : null,

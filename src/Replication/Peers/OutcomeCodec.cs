@@ -39,6 +39,7 @@ internal static class OutcomeCodec
             return;
         }
         var (outcome, revision, reason) = OutcomeTable.Describe(result);
+        if (result is WriteResult.Unknown { IsForgotten: true }) reason = ReleasedTexts.Forgotten;
         to.Byte(outcome.Wire);
         if (outcome.Carries == Carries.Revision) to.Number(revision ?? 0);
         if (outcome.Carries == Carries.Reason) to.Reason(reason);
@@ -61,16 +62,13 @@ internal static class OutcomeCodec
 
     public static IdHorizon ReadHorizon(ref ByteReader from) => new(from.Number(), new(from.Number()));
 
-    /// <summary>A forgotten id is recognized by its reason, which all versions send.</summary>
     private static WriteResult ReadFailure(ref ByteReader from, byte kind)
     {
         var outcome = OutcomeTable.FromWire(kind) ?? throw new CodecException($"Write result kind {kind} is unknown.");
         var result = outcome.ToResult(
             outcome.Carries == Carries.Revision ? from.Number() : null,
             outcome.Carries == Carries.Reason ? from.Reason() : null);
-        return result is WriteResult.Unknown(var reason) && reason == OutcomeTable.Forgotten.Reason
-            ? OutcomeTable.Forgotten
-            : result;
+        return result is WriteResult.Unknown(ReleasedTexts.Forgotten) ? OutcomeTable.Forgotten : result;
     }
 
     public static void Write(ByteWriter to, ReadResult result)

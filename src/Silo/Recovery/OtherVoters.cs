@@ -59,15 +59,14 @@ internal static class OtherVoters
     }
 
     /// <summary>
-    /// A node that has reached no majority yet says that it has no vote; only a disk that was lost has a reason for it.
+    /// A node that has reached no majority yet does not show itself as a voter, so only the code of its problem tells
+    /// that its disk is lost or new. With any other code, even an unknown one, it may vote.
     /// </summary>
-    private static bool MayVote(ClusterStatus? status, Guid? cluster)
+    internal static bool MayVote(ClusterStatus? status, Guid? cluster)
     {
         if (status?.ClusterId is not { } id || (cluster is { } mine && id != mine.ToString("N"))) return false;
         if (status.Removed || status.Voters?.Contains(status.Node) == false) return false;
-        var isLost = status.Problem?.StartsWith($"{status.Node} has no vote", StringComparison.Ordinal) == true;
-        var isNew = status.Problem?.StartsWith($"the new disk of {status.Node}", StringComparison.Ordinal) == true;
-        return !isLost && !isNew;
+        return status.ProblemCode is not (ProblemCodes.NoVote or ProblemCodes.Filling);
     }
 
     /// <returns>Null when nothing accepts connections at the address of the node.</returns>

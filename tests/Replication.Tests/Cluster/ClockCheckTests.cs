@@ -30,6 +30,7 @@ public sealed class ClockCheckTests
         var status = _check.AddTo(Status(null));
         if (problem is null) Assert.Null(status.Problem);
         else Assert.StartsWith(problem, status.Problem);
+        Assert.Equal(problem is null ? null : "clocks-differ", status.ProblemCode);
         Assert.Equal(offsets, string.Join(' ', status.Nodes.Select(n => n.ClockOffsetSeconds?.ToString() ?? "?")));
     }
 

@@ -24,6 +24,7 @@ public sealed class HandoverTests
         Assert.All(Names, name => Assert.Equal(NodeSet.Of([Node("C")]), cluster[name].Yielding));
         Assert.False(cluster["C"].IsReady);
         Assert.Equal("C is stopping", cluster["C"].Status.Problem);
+        Assert.Equal("stopping", cluster["C"].Status.ProblemCode);
         Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("C", "k", "v"));
         Assert.Equal("v", await cluster.GetAsync("C", "k"));
 
@@ -50,6 +51,7 @@ public sealed class HandoverTests
             "all know that C's disk hangs", () => Names.All(name => cluster[name].Yielding.Contains(Node("C"))));
         Assert.False(cluster["C"].IsReady);
         Assert.StartsWith("the disk of C hangs: ", cluster["C"].Status.Problem, StringComparison.Ordinal);
+        Assert.Equal("disk-hangs", cluster["C"].Status.ProblemCode);
         foreach (var at in Names)
         {
             Assert.IsType<WriteResult.Committed>(await cluster.SetAsync(at, "k", at));

@@ -37,6 +37,7 @@ public sealed class VerificationTests
         var found = Assert.Single(result.Found);
         Assert.Equal(("k0777", "C"), (found.Key, string.Concat(found.Nodes)));
         Assert.Contains("check memory and disk", cluster["A"].Status.Problem, StringComparison.Ordinal);
+        Assert.Equal("replicas-differ", cluster["A"].Status.ProblemCode);
         foreach (var node in new[] { "A", "B", "C" })
             Assert.Equal("right", await cluster.GetAsync(node, "k0777", Consistency.Local));
         Assert.Equal(0, (await VerifyAsync(cluster, "A")).Different);

@@ -125,6 +125,15 @@ public sealed class PeerCodecTests
             Assert.Equal(read, Assert.IsType<PeerReply.Shown>(Through(new PeerReply.Shown(read))).Result);
     }
 
+    [Theory]
+    [InlineData("reworded", true)]
+    [InlineData("An earlier attempt may have been applied; the entry no longer has its id.", false)]
+    public void A_forgotten_outcome_is_recognized_in_any_wording_and_as_0_4_sends_it(string reason, bool isMarked)
+    {
+        var sent = new PeerReply.Written(new WriteResult.Unknown(reason) { IsForgotten = isMarked });
+        Assert.Equal(OutcomeTable.Forgotten, Assert.IsType<PeerReply.Written>(Through(sent)).Result);
+    }
+
     [Fact]
     public void A_reason_that_is_too_long_for_the_reader_is_cut_by_the_writer()
     {

@@ -72,7 +72,7 @@ function standingOf(seen, report, cluster) {
 function stateOf(seen, report, others, lag, previous, { change }) {
   if (seen.state === 'joining') return 'joining';
   // The others refuse a disk that they do not know, so its node is unreachable for them: it has to say so itself.
-  if (seen.state === 'not a voter' || report?.problem?.includes('has no vote:')) return 'mute';
+  if (seen.state === 'not a voter' || report?.problemCode === 'no-vote') return 'mute';
   if (report && !report.ready) return isAlone(report) ? 'alone' : 'starting';
   if (seen.state === 'suspected') return 'suspected';
   if (seen.state === 'unreachable') return report ? 'suspected' : 'down';

@@ -1,0 +1,31 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+
+namespace OrleansKv;
+
+/// <summary>
+/// The messages that nodes up to 0.4 send in place of a code. These copies never change, however the messages of this
+/// version are worded.
+/// </summary>
+internal static partial class ReleasedTexts
+{
+    /// <summary>Between peers, this reason marks an unknown outcome as forgotten.</summary>
+    public const string Forgotten = "An earlier attempt may have been applied; the entry no longer has its id.";
+
+    /// <returns>Null unless it is one of the problems that programs act on.</returns>
+    public static string? CodeOfProblem(string node, string? problem) =>
+        problem is null ? null
+        : problem.StartsWith($"{node} has no vote: ", StringComparison.Ordinal) ? ProblemCodes.NoVote
+        : problem.StartsWith($"the new disk of {node} ", StringComparison.Ordinal) ? ProblemCodes.Filling
+        : null;
+
+    /// <param name="detail">Of a "not-ready" answer.</param>
+    /// <returns>No code unless the node is opening its store.</returns>
+    public static (string? Code, int Percent) OpeningIn(string detail) =>
+        Opening().Match(detail) is { Success: true, Groups: var found }
+            ? (found["code"].Value, int.Parse(found["percent"].ValueSpan, CultureInfo.InvariantCulture))
+            : default;
+
+    [GeneratedRegex("^[A-Z] is (?<code>converting|restoring), (?<percent>[0-9]{1,3}) %")]
+    private static partial Regex Opening();
+}
