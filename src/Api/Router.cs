@@ -44,9 +44,23 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
         var grant = await gate.AdmitAsync(context, route, path, query, application);
         if (grant.Problem is { } refusal) return refusal;
         var room = route.IsAlwaysAdmitted ? default : engine.Admission.Enter(context);
-        if (room.Problem is { } noRoom) return noRoom;
         var caller = new Caller(grant.Value!, Rules) { Application = application, Reservation = room.Value };
+        if (route.Role == Role.Admin && context.Request.Method is not ("GET" or "HEAD"))
+            caller = Audited(caller, context, route);
+        if (room.Problem is { } noRoom) return noRoom;
         return new ApiRequest(context, route, path, query, caller);
+    }
+
+    /// <summary>
+    /// Records the request as it was sent. That includes changes of the voters and comparisons of the replicas, which
+    /// do not pass through the engine.
+    /// </summary>
+    private Caller Audited(Caller caller, HttpContext context, Route route)
+    {
+        var (address, method) = (context.Connection.RemoteIpAddress, context.Request.Method);
+        var target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
+        return engine.Audit.Record(
+            caller, (log, holder) => Log.Requested(log, holder, address, method, target), route.ComesInRuns);
     }
 
     /// <summary>

@@ -1,4 +1,6 @@
 using System.Text;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace OrleansKv.Engine;
 
@@ -9,9 +11,10 @@ namespace OrleansKv.Engine;
 /// <remarks>A canceled change may have taken effect.</remarks>
 /// <param name="time">The time of day is that of the store (rule R46).</param>
 /// <param name="system">Has the tokens; null, as in a cluster without TLS: everything is allowed.</param>
+/// <param name="audit">Gets the lines of the <see cref="AuditLog"/>.</param>
 public sealed class StoreEngine(
     INodeStore store, IWatchable watches, OperationIdAllocator ids, LimitOptions options, TimeProvider time,
-    ISystemStore? system = null) : IDisposable
+    ISystemStore? system = null, ILogger? audit = null) : IDisposable
 {
     private static readonly Refusal Overloaded = new Refusal.Overloaded();
 
@@ -25,7 +28,9 @@ public sealed class StoreEngine(
 
     public Admission Admission { get; } = new(options, time);
 
-    public AccessControl Access { get; } = new(system, time);
+    public AccessControl Access { get; } = new(system, time, new(audit ?? NullLogger.Instance, time));
+
+    public AuditLog Audit => Access.Audit;
 
 #pragma warning disable RS0030 // which calls are sampled decides nothing
     public KeySampler Sampler { get; } = new(time, Random.Shared);
@@ -108,7 +113,7 @@ public sealed class StoreEngine(
     /// <inheritdoc cref="IKeyValueStore.ClearAsync"/>
     public async ValueTask<Result<WriteResult>> ClearAsync(
         Caller caller, long revisionFloor, CancellationToken cancellation) =>
-        RefusalOfClear(caller) is { } refusal ? refusal : await store.ClearAsync(revisionFloor, cancellation);
+        AdmitClear(caller) is { } refusal ? refusal : await store.ClearAsync(revisionFloor, cancellation);
 
     /// <inheritdoc cref="INodeStore.BeginClearAsync"/>
     public async ValueTask<Result<WriteResult>> BeginClearAsync(Caller caller, CancellationToken cancellation) =>
@@ -117,7 +122,7 @@ public sealed class StoreEngine(
     /// <inheritdoc cref="INodeStore.ClearEpochAsync"/>
     public async ValueTask<Result<WriteResult>> ClearEpochAsync(
         Caller caller, long epoch, CancellationToken cancellation) =>
-        RefusalOfClear(caller) is { } refusal ? refusal : await store.ClearEpochAsync(epoch, cancellation);
+        AdmitClear(caller) is { } refusal ? refusal : await store.ClearEpochAsync(epoch, cancellation);
 
     /// <summary>One page, as the store returns it.</summary>
     public async ValueTask<Result<ListResult>> ListAsync(Caller caller, ListQuery query, CancellationToken cancellation)
@@ -171,6 +176,13 @@ public sealed class StoreEngine(
         ?? (prefix.Length == 0 || Key.TryCreateExisting(prefix, out _, out var error)
             ? null
             : new Refusal.NotAPrefix(error));
+
+    private Refusal? AdmitClear(Caller caller)
+    {
+        if (RefusalOfClear(caller) is { } refusal) return refusal;
+        Audit.Record(caller, Log.ClearRequested);
+        return null;
+    }
 
     private static Refusal? RefusalOfClear(Caller caller) =>
         caller.Lacks(Role.Admin) ?? (caller.Application is null ? null : new Refusal.Invalid(Applications.NoClear));

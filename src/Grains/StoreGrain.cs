@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Runtime;
@@ -13,7 +12,7 @@ namespace OrleansKv.Grains;
 [StatelessWorker(1), Reentrant]
 [GrainDirectory(ComputedDirectory.Name)]
 [GrainType(TypeName)]
-internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, IClusterView view, ILoggerFactory logs)
+internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, IClusterView view)
     : Grain, IStoreGrain, ITransactionGrain
 {
     public static readonly GrainType Type = GrainType.Create(TypeName);
@@ -24,7 +23,6 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     private const string TypeName = "store";
 
     private readonly SequenceWriter _sequences = new(engine);
-    private readonly ILogger _audit = logs.CreateLogger(AuditLog.Category);
 
     public async Task<KeyRead> GetAsync(string key, CancellationToken cancellationToken)
     {
@@ -75,7 +73,6 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     public async Task<KeyWrite> ClearAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        Log.ClearRequested(_audit, Client.Grant.Holder);
         return KeyWrite.From((await engine.ClearAsync(Client, 0, cancellationToken)).OrThrow());
     }
 
@@ -86,7 +83,6 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     {
         if (epoch < 0) throw new ArgumentException("An epoch is not negative.", nameof(epoch));
         cancellationToken.ThrowIfCancellationRequested();
-        Log.ClearRequested(_audit, Client.Grant.Holder);
         return KeyWrite.From((await engine.ClearEpochAsync(Client, epoch, cancellationToken)).OrThrow());
     }
 

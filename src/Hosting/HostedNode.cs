@@ -29,7 +29,9 @@ internal sealed class HostedNode : IAsyncDisposable
         var options = setup.Options;
         (_setup, Disk) = (setup, disk.Identity);
         Replica = NodeEnvironment.NewReplica(options, disk, setup.Logs, setup.Time, setup.Fatal, noVote);
-        Engine = NodeEnvironment.NewEngine(Replica, setup.Limits, hasTokens: options.Certificates is not null);
+        Engine = NodeEnvironment.NewEngine(
+            Replica, setup.Limits, setup.Logs.CreateLogger(AuditLog.Category),
+            hasTokens: options.Certificates is not null);
         Engine.Access.TrustsNode = TrustsNode;
         Backups = new(options, Replica, Engine, setup.Log);
         Http = setup.Hosts is { } hosts ? new(options, Replica, Engine, hosts, setup.Logs, setup.Log) : null;

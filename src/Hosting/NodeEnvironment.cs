@@ -27,9 +27,10 @@ public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
 #pragma warning restore RS0030
 
     /// <param name="hasTokens">Clients need a token or a certificate of the cluster.</param>
-    public static StoreEngine NewEngine(ReplicaHost replica, LimitOptions limits, bool hasTokens = false) => new(
+    public static StoreEngine NewEngine(
+        ReplicaHost replica, LimitOptions limits, ILogger? audit = null, bool hasTokens = false) => new(
         replica.Store, replica.Watches, replica.Ids, limits, replica.Cluster.StoreTime,
-        hasTokens ? replica.SystemKeys : null);
+        hasTokens ? replica.SystemKeys : null, audit);
 
     IWriterThread INodeEnvironment.Thread(string name) => new WriterThread(name);
 

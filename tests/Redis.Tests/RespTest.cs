@@ -76,7 +76,7 @@ public abstract class RespTest : IAsyncLifetime
             kestrel.Listen(IPAddress.Loopback, 0);
         });
         builder.Logging.AddProvider(log);
-        var engine = TestEngine.Over(store ?? new MemoryStore(time), time, Limits, watch ?? Watch, system);
+        var engine = TestEngine.Over(store ?? new MemoryStore(time), time, Limits, watch ?? Watch, system, log);
         var peer = new MemoryPeer($"{(char)('A' + _nodes.Count)}", _nodes);
         var view = new FixedView();
         view.Status = view.Status with { Node = peer.Name };

@@ -1,6 +1,4 @@
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
-using Microsoft.Extensions.Logging;
 
 namespace OrleansKv.Api.Security;
 
@@ -8,15 +6,11 @@ namespace OrleansKv.Api.Security;
 /// Finds the grant of a request, by the certificate of its connection or by its token. A request that the engine would
 /// forbid is refused here already, before it takes room or its body is read.
 /// </summary>
-internal sealed class Gate(StoreEngine engine, ILoggerFactory logs)
+internal sealed class Gate(StoreEngine engine)
 {
     private const string Scheme = "Bearer ";
 
-    private static readonly TimeSpan RunPause = TimeSpan.FromMinutes(1);
     private static readonly Grant Public = new("anyone", Role.None, []);
-
-    private readonly ILogger _log = logs.CreateLogger(AuditLog.Category);
-    private long _runAudited;
 
     /// <param name="application">The one whose path precedes <paramref name="path"/>; null: none.</param>
     public async ValueTask<Parsed<Grant>> AdmitAsync(
@@ -36,7 +30,6 @@ internal sealed class Gate(StoreEngine engine, ILoggerFactory logs)
             var need = new Need(route.Role, keys.Value, application);
             if (!grant.Allows(need)) return Problems.Of(new Refusal.Forbidden(need, grant));
         }
-        if (route.Role == Role.Admin) Audit(context, route, grant);
         return grant;
     }
 
@@ -97,21 +90,5 @@ internal sealed class Gate(StoreEngine engine, ILoggerFactory logs)
     {
         var owner = context.Features.Get<CertificateOwner>();
         return engine.Access.WithoutToken(owner?.ToString(), owner?.Node);
-    }
-
-    /// <summary>Logs who changes the cluster itself, before it is done. The target is logged as it was sent.</summary>
-    private void Audit(HttpContext context, Route route, Grant grant)
-    {
-        var method = context.Request.Method;
-        if (method is "GET" or "HEAD" || (route.ComesInRuns && !IsNewRun())) return;
-        var target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
-        Log.Requested(_log, grant.Holder, context.Connection.RemoteIpAddress, method, target);
-    }
-
-    private bool IsNewRun()
-    {
-        var (now, last) = (engine.Time.GetTimestamp(), Interlocked.Read(ref _runAudited));
-        if (last != 0 && engine.Time.GetElapsedTime(last, now) < RunPause) return false;
-        return Interlocked.CompareExchange(ref _runAudited, now, last) == last;
     }
 }

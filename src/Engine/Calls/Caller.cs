@@ -15,6 +15,9 @@ public sealed record Caller(Grant Grant, DoorRules Rules)
     /// </summary>
     public UnixTime Deadline { get; init; }
 
+    /// <summary>The <see cref="AuditLog"/> has recorded its request.</summary>
+    internal bool IsAudited { get; init; }
+
     /// <param name="keys">A key, or the prefix of all keys that the call concerns; null: none.</param>
     /// <returns>Null if the grant allows it.</returns>
     public Refusal? Lacks(Role role, string? keys = null) =>

@@ -64,6 +64,7 @@ public static class Listings
         this StoreEngine engine, Caller caller, long floor, string? cursor, CancellationToken cancellation)
     {
         if ((caller with { Application = null }).Lacks(Role.Admin, "") is { } refusal) return refusal;
+        engine.Audit.Record(caller, "raise the revision floor", comesInRuns: true);
         var prefix = caller.Application is { } name ? Applications.PrefixOf(name) : "";
         if (cursor is not null
             && !(cursor.StartsWith(prefix, StringComparison.Ordinal) && Key.TryCreateAny(cursor, out _, out _)))

@@ -16,6 +16,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         IReadOnlyList<BackupItem.Entry> entries, CancellationToken cancellation)
     {
         if (caller.Lacks(Role.Admin) is { } forbidden) return forbidden;
+        engine.Audit.Record(caller, "restore", comesInRuns: true);
         var unlimited = caller with { Rules = DoorRules.Default };
         foreach (var entry in entries)
             if (engine.RefusalOf(unlimited, entry.Key, mustExist: true) is { } refusal)

@@ -2,7 +2,7 @@ namespace OrleansKv.Engine;
 
 /// <summary>Turns what a client presents into a grant, and keeps the tokens of the cluster.</summary>
 /// <param name="store">Null: everything is allowed.</param>
-public sealed class AccessControl(ISystemStore? store, TimeProvider time)
+public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditLog audit)
 {
     /// <summary>How often a door has to ask again for a request that stays open.</summary>
     public static readonly TimeSpan RecheckInterval = TokenCache.RefreshAge;
@@ -15,6 +15,8 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time)
     private readonly TokenCache? _cache = store is null ? null : new(store, time);
 
     public bool HasTokens => store is not null;
+
+    internal AuditLog Audit => audit;
 
     /// <summary>Whether the certificate of a node has the rights of one. A removed node loses them.</summary>
     public Func<NodeId, bool> TrustsNode { get; set; } = _ => true;
@@ -42,7 +44,7 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time)
     {
         if (draft.Problem() is { } problem) return new(new Refusal.Invalid(problem));
         var token = draft.ToToken(time.GetUtcNow());
-        return ChangeAsync(caller, With, cancellation);
+        return ChangeAsync(caller, $"create the token {token.Name}", With, cancellation);
 
         Result<TokenTable> With(TokenTable table) => table.Tokens switch
         {
@@ -55,7 +57,7 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time)
 
     public ValueTask<Result<WriteResult>> RevokeAsync(Caller caller, string name, CancellationToken cancellation) =>
         ChangeAsync(
-            caller,
+            caller, $"revoke the token {Uri.EscapeDataString(name)}",
             table => table.Tokens.Any(token => token.Name == name)
                 ? new TokenTable([.. table.Tokens.Where(token => token.Name != name)])
                 : new Refusal.NoSuchToken(name),
@@ -72,8 +74,9 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time)
     }
 
     private async ValueTask<Result<WriteResult>> ChangeAsync(
-        Caller caller, Func<TokenTable, Result<TokenTable>> change, CancellationToken cancellation)
+        Caller caller, string action, Func<TokenTable, Result<TokenTable>> change, CancellationToken cancellation)
     {
+        audit.Record(caller, action);
         for (var attempt = 1; ; attempt++)
         {
             var read = await ReadAsync(caller, cancellation);

@@ -136,7 +136,9 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     /// <summary>Makes it the EXEC of these commands.</summary>
     public void Execute(QueuedCommands queued) => (Queued, Keys, Writes) = (queued, queued.Keys, queued.Writes);
 
-    public void Audit() => Log.Requested(node.Audit, Caller.Grant.Holder, session.Address, command.Name);
+    /// <summary>Records the command with the client's address, once for all the calls that it makes.</summary>
+    public void Audit() => _caller = node.Engine.Audit.Record(
+        Caller, (log, holder) => Log.Requested(log, holder, session.Address, command.Name));
 
     /// <summary>Carries it out by itself.</summary>
     /// <returns>The reply, which may be an error.</returns>

@@ -68,7 +68,5 @@ internal sealed class RedisNode(
 
     public ILogger Log { get; } = logs.CreateLogger("OrleansKv.Redis");
 
-    public ILogger Audit { get; } = logs.CreateLogger(AuditLog.Category);
-
     public Random NewRandom() => new(engine.Ids.Next().GetHashCode());
 }

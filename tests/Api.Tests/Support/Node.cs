@@ -13,9 +13,9 @@ public sealed class Node : IAsyncDisposable
     private readonly WebApplication _app;
     private readonly HttpClient _client = new();
 
-    private Node(WebApplication app) => _app = app;
+    private Node(WebApplication app, NodeLog log) => (_app, Log) = (app, log);
 
-    public NodeLog Log { get; } = new();
+    public NodeLog Log { get; }
 
     /// <summary>One for each request that has arrived so far.</summary>
     public SemaphoreSlim Begun { get; } = new(0);
@@ -32,14 +32,14 @@ public sealed class Node : IAsyncDisposable
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
-        var limits = new LimitOptions();
+        var (limits, log) = (new LimitOptions(), new NodeLog());
         configure?.Invoke(limits);
-        builder.Services.AddEngine(TestEngine.Over(store, clock, limits, watches, system)).AddKeyValueApi(hosts);
+        builder.Services.AddEngine(TestEngine.Over(store, clock, limits, watches, system, log)).AddKeyValueApi(hosts);
         builder.Services.AddSingleton(view).AddSingleton(control ?? new ScriptedControl());
         if (metrics is not null) builder.Services.AddSingleton(metrics);
         builder.Logging.ClearProviders();
         var app = builder.Build();
-        var node = new Node(app);
+        var node = new Node(app, log);
         app.Services.GetRequiredService<ILoggerFactory>().AddProvider(node.Log);
         app.Use(node.CountAsync);
         app.MapKeyValueApi();

@@ -33,7 +33,7 @@ public sealed class SiloCluster : IAsyncLifetime
     public SiloCluster()
     {
         var addresses = SiloNode.NewAddresses();
-        Nodes = [.. addresses.Keys.Order().Select(id => new SiloNode(id, addresses, _folder[id.ToString()]))];
+        Nodes = [.. addresses.Keys.Order().Select(id => new SiloNode(id, addresses, _folder[id.ToString()], Log))];
     }
 
     public IReadOnlyList<SiloNode> Nodes { get; }

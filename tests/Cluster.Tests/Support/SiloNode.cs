@@ -7,14 +7,15 @@ using OrleansKv.Hosting;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
 using OrleansKv.Storage;
+using OrleansKv.TestKit.Memory;
 
 namespace OrleansKv.Cluster.Tests.Support;
 
 /// <summary>
 /// One node in this process: a replica on its own disk and peer port, and the silo around it.
 /// </summary>
-public sealed class SiloNode(NodeId id, IReadOnlyDictionary<NodeId, NodeAddress> nodes, string folder)
-    : IClusterView
+public sealed class SiloNode(
+    NodeId id, IReadOnlyDictionary<NodeId, NodeAddress> nodes, string folder, NodeLog? log = null) : IClusterView
 {
     private RocksStore? _disk;
     private ReplicaHost? _host;
@@ -62,7 +63,7 @@ public sealed class SiloNode(NodeId id, IReadOnlyDictionary<NodeId, NodeAddress>
         _disk = RocksStore.Open(folder, id);
         var options = new NodeOptions(id, folder, nodes, Patient.Timing);
         _host = NodeEnvironment.NewReplica(options, _disk, NullLoggerFactory.Instance, Steady, OnFatal);
-        _engine = NodeEnvironment.NewEngine(_host, new());
+        _engine = NodeEnvironment.NewEngine(_host, new(), log?.CreateLogger(AuditLog.Category));
         await _host.StartAsync();
     }
 

@@ -9,9 +9,9 @@ public static class TestEngine
 {
     public static StoreEngine Over(
         IKeyValueStore store, TimeProvider time, LimitOptions? limits = null, IWatchable? watches = null,
-        ISystemStore? system = null) => new(
+        ISystemStore? system = null, NodeLog? log = null) => new(
         new Adapter(store), watches ?? new ScriptedWatch(), new(NodeId.Parse("A"), Guid.NewGuid()), limits ?? new(),
-        time, system);
+        time, system, log?.CreateLogger(AuditLog.Category));
 
     /// <summary>The container disposes it.</summary>
     public static IServiceCollection AddEngine(this IServiceCollection services, StoreEngine engine) =>
