@@ -45,7 +45,7 @@ internal sealed class EmbeddedNode(
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _closing = new();
     private IKeyValueClient? _client;
-    private RequestedChange? _change;
+    private RequestedVoterChange? _change;
     private Task _changing = Task.CompletedTask;
     private HostedNode? _node;
     private Exception? _failure;
@@ -251,7 +251,7 @@ internal sealed class EmbeddedNode(
     }
 
     /// <summary>A silo that has no other way to the store cannot outlive the removal of its node.</summary>
-    private async Task ChangeAsync(RequestedChange change, CancellationToken cancellation)
+    private async Task ChangeAsync(RequestedVoterChange change, CancellationToken cancellation)
     {
         try
         {
@@ -269,7 +269,7 @@ internal sealed class EmbeddedNode(
             + "again, empty its DataFolder and name it in Joining."));
     }
 
-    private async Task<string?> AskReplicaAsync(RequestedChange change)
+    private async Task<string?> AskReplicaAsync(RequestedVoterChange change)
     {
         if (Volatile.Read(ref _failure) is { } failure) throw new StartException(failure.Message, failure);
         if (change.Missing is { } missing) return Host.NoVoteReason is null ? missing + Absent() : missing;

@@ -122,7 +122,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     }
 
     /// <summary>For tests.</summary>
-    internal ChangeDriver Driver => _background.Driver;
+    internal VoterChangeDriver Driver => _background.Driver;
 
     /// <summary>What answers the peers.</summary>
     internal LocalNode Local { get; }

@@ -57,11 +57,11 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
     [MemberData(nameof(Scenarios))]
     public void A_change_of_the_voters_keeps_every_promise_in_the_scenario(string name)
     {
-        var broken = ChangeScenarios.CheckTheme(1, name);
+        var broken = VoterChangeScenarios.CheckTheme(1, name);
         Assert.True(broken is null, broken);
     }
 
-    public static TheoryData<string> Scenarios => [.. ChangeScenarios.All.Keys];
+    public static TheoryData<string> Scenarios => [.. VoterChangeScenarios.All.Keys];
 
     [Fact]
     public void Whole_hosts_keep_every_revision_above_the_floor_of_a_clear() =>

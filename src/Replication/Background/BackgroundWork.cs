@@ -56,7 +56,7 @@ internal sealed class BackgroundWork
 
     public CatchUpService CatchUp { get; }
 
-    public ChangeDriver Driver { get; }
+    public VoterChangeDriver Driver { get; }
 
     /// <summary>Null if the disk is not scrubbed.</summary>
     public Scrubber? Scrubber { get; }

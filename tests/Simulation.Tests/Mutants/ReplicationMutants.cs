@@ -17,7 +17,7 @@ internal static class ReplicationMutants
             .Select(mutant => mutant with { Check = typeof(Shells.ShellRun).FullName! }),
         .. FloorMutants.All, .. ShareMutants.OfHosts,
         .. TransactionMutants.ByScenarios,
-        .. ChangeMutants.All,
+        .. VoterChangeMutants.All,
         .. RetryMutants.All,
         .. GroupMutants.All,
     ];

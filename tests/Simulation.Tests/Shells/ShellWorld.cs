@@ -38,7 +38,7 @@ internal sealed class ShellWorld : SimulatedWorld
 
     public TransactionHistory Transactions { get; }
     public ShellBackups Backups { get; }
-    public ShellChanger Changer { get; }
+    public ShellVoterChanger Changer { get; }
     public IReadOnlyList<ShellNode> Nodes => _nodes;
     public override int NodeCount => _nodes.Count;
 

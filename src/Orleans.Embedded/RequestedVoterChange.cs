@@ -18,7 +18,7 @@ namespace OrleansKv.Embedded;
 /// </remarks>
 /// <param name="store">Through this node.</param>
 /// <param name="cluster">What the keys of the cluster begin with.</param>
-internal sealed class RequestedChange(
+internal sealed class RequestedVoterChange(
     ReplicaHost host, OrleansKvEmbeddedOptions options, IKeyValueClient store, string cluster, ILogger log,
     TimeProvider time)
 {

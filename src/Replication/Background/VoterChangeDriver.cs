@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Background;
 /// Ends a change of the voters, whichever node has begun it: completes a decision that was interrupted (rule R72), runs
 /// the handover once the new disks are filled, and cancels a change whose new voters are gone (rule R76).
 /// </summary>
-internal sealed class ChangeDriver(
+internal sealed class VoterChangeDriver(
     ClusterContext cluster, Voters voters, PeerLinks links, Replica replica, NodeStore store,
     CatchUpService catchUp, ILogger log)
 {

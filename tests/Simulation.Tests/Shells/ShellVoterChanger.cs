@@ -9,7 +9,7 @@ namespace OrleansKv.Simulation.Shells;
 /// A careless operator: asks any node for any set of voters, again and again, asks for another set meanwhile, cancels
 /// changes, and does not always empty the folder of a removed node before adding it again.
 /// </summary>
-internal sealed class ShellChanger(ShellWorld world)
+internal sealed class ShellVoterChanger(ShellWorld world)
 {
     private const int MaxAttempts = 12;
 

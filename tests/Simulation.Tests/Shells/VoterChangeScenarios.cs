@@ -10,7 +10,7 @@ namespace OrleansKv.Simulation.Shells;
 /// What random trouble finds too rarely, or catch-up usually hides, of the rules by which voters are changed (R71 to
 /// R78). Each scenario passes with the rules as they are; the negative controls name those that they fail.
 /// </summary>
-internal static class ChangeScenarios
+internal static class VoterChangeScenarios
 {
     public static readonly IReadOnlyDictionary<string, (int Voters, Action<Stage> Play)> All =
         new Dictionary<string, (int, Action<Stage>)>

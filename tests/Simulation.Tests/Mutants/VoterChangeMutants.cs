@@ -7,7 +7,7 @@ using OrleansKv.Simulation.Shells;
 namespace OrleansKv.Simulation.Mutants;
 
 /// <summary>Wrong readings of the rules by which voters are changed (R71 to R78); simulated as whole hosts.</summary>
-internal static class ChangeMutants
+internal static class VoterChangeMutants
 {
     private const string BothSets = "Old.HasMajority(yes) && New.HasMajority(yes)";
 
@@ -68,13 +68,13 @@ internal static class ChangeMutants
         In("without-catch-up", "the old voters alone prove a key", new(
             typeof(Handover), "IsProven", "_quorum.IsMet(holders)", "_quorum.Old.HasMajority(holders)")),
         In("without-catch-up", "a handover resumes where an earlier one has stopped", new(
-            typeof(ChangeDriver), "Restart", "= (mine, null, null,", "= (mine, _handover, null,")),
+            typeof(VoterChangeDriver), "Restart", "= (mine, null, null,", "= (mine, _handover, null,")),
         In("busy-nodes-leave", "nodes are removed while changes of their clients are open", new(
-            typeof(ChangeDriver), "HandOverAsync", "if (!_isDrained)", "if (_isDrained)")),
+            typeof(VoterChangeDriver), "HandOverAsync", "if (!_isDrained)", "if (_isDrained)")),
         In("erase-then-cancel", "tombstones are erased while the voters are changed", new(
             typeof(TombstoneEraser), "EraseAsync", "quorum.IsJoint ||", "")),
     ];
 
     private static Mutant In(string scenario, string name, Edit edit) =>
-        new(name, 1, edit) { Check = typeof(ChangeScenarios).FullName!, Theme = scenario };
+        new(name, 1, edit) { Check = typeof(VoterChangeScenarios).FullName!, Theme = scenario };
 }
