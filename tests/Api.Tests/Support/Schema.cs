@@ -7,7 +7,10 @@ namespace OrleansKv.Api.Tests.Support;
 internal static class Schema
 {
     private static readonly string[] Remarks =
-        ["description", "format", "default", "minLength", "maxLength", "exclusiveMinimum", "maxItems", "readOnly"];
+    [
+        "description", "examples", "format", "default", "minLength", "maxLength", "exclusiveMinimum", "maxItems",
+        "readOnly",
+    ];
 
     public static JsonElement Resolve(JsonElement root, JsonElement element)
     {
