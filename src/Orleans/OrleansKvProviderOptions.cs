@@ -49,6 +49,12 @@ public sealed class OrleansKvStorageOptions : OrleansKvProviderOptions, IStorage
     /// still active then gets an InconsistentStateException from its next write.
     /// </summary>
     public TimeSpan? TimeToLive { get; set; }
+
+    /// <summary>
+    /// The name of the grain storage that the application is migrating from. A state that is absent here is copied
+    /// from there when it is first read, and never again. That storage is only read. Null, the default: none.
+    /// </summary>
+    public string? FormerStorage { get; set; }
 }
 
 /// <summary>Options of a transactional state storage provider, under the name of the provider.</summary>
@@ -56,4 +62,7 @@ public sealed class OrleansKvTransactionalStateOptions : OrleansKvProviderOption
 {
     /// <inheritdoc cref="OrleansKvStorageOptions.GrainStorageSerializer"/>
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
+
+    /// <inheritdoc cref="OrleansKvStorageOptions.FormerStorage"/>
+    public string? FormerStorage { get; set; }
 }

@@ -33,6 +33,9 @@ internal static class ProviderKeys
 
     public static string State(GrainId grain, string stateName) => $"state/{Of(grain)}/{Part(stateName)}";
 
+    /// <summary>The marker of a state. It sorts after the states, so a restore creates the state first.</summary>
+    public static string Migrated(string state) => $"~migrated/{state}";
+
     public static string StatesOf(GrainType type) => $"state/{Part(type.AsSpan())}/";
 
     /// <summary>Whether a part cannot be turned back into what it stands for.</summary>

@@ -120,6 +120,28 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
     public async Task<long?> SetAsync(string key, Value value, WriteOptions? options, CancellationToken cancellation) =>
         Known(key, await TryChangeAsync(key, value, options, cancellation).ConfigureAwait(false))?.Revision;
 
+    /// <summary>Sets two keys in one transaction, if the conditions of both hold.</summary>
+    /// <returns>Committed with the revision of the first, or ConditionFailed.</returns>
+    /// <exception cref="OrleansException">The transaction was not applied, or its outcome is unknown.</exception>
+    public async Task<WriteResult> SetBothAsync(
+        BatchOperation.Set first, BatchOperation.Set second, CancellationToken cancellation)
+    {
+        try
+        {
+            var done = await _client.Value.TransactAsync(new Transaction().Then(first, second), cancellation)
+                .ConfigureAwait(false);
+            return ((BatchResult.Written)done.Results[0]).Result;
+        }
+        catch (ConditionFailedException)
+        {
+            return new WriteResult.ConditionFailed(null);
+        }
+        catch (KeyValueException e)
+        {
+            throw Failed("change", first.Key, e);
+        }
+    }
+
     /// <param name="revision">Null: whatever the key holds.</param>
     /// <returns>False if the key has another revision, or does not exist.</returns>
     /// <exception cref="OrleansException">The change was not applied, or its outcome is unknown.</exception>

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
+using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Redis.Tests;
 

@@ -73,6 +73,7 @@ public static class OrleansKvProviders
             o => o.TimeToLive is not { } time || (time >= TimeSpan.FromMilliseconds(1) && time <= Limits.TimeToLive),
             $"TimeToLive of the OrleansKv grain storage '{name}' must be from 1 ms to 100 years, or null for never.");
         silo.Services.AddGrainStorage(name, (s, _) => NewStorage(s)).AddChunkSweep(store);
+        silo.Services.AddSingleton<IConfigurationValidator>(s => new StartCheck(() => NewStorage(s)));
         silo.Services.AddKeyedSingleton<IStoredGrains>(
             name, (s, _) => Create<StoredGrains>(s, store(s), NewStorage(s)));
         if (name == Default) silo.Services.TryAddSingleton(s => s.GetRequiredKeyedService<IStoredGrains>(name));
@@ -83,7 +84,10 @@ public static class OrleansKvProviders
             var options = s.GetOptionsByName<OrleansKvStorageOptions>(name);
             return new(
                 store(s), options.GrainStorageSerializer, s.GetRequiredService<IActivatorProvider>(),
-                options.TimeToLive);
+                options.TimeToLive)
+            {
+                Former = FormerStorage.Named(options.FormerStorage, s),
+            };
         }
     }
 
@@ -103,15 +107,21 @@ public static class OrleansKvProviders
         var store = silo.Services.AddStore($"transactional state storage '{name}'", name, configure);
         silo.Services.AddDefaultSerializer<OrleansKvTransactionalStateOptions>();
         silo.Services.AddChunkSweep(store);
-        silo.Services.AddKeyedSingleton<ITransactionalStateStorageFactory>(name, (s, _) =>
-        {
-            var serializer = s.GetOptionsByName<OrleansKvTransactionalStateOptions>(name).GrainStorageSerializer;
-            var activators = s.GetRequiredService<IActivatorProvider>();
-            return new TransactionalStates(new(store(s), serializer, activators, timeToLive: null));
-        });
+        silo.Services.AddSingleton<IConfigurationValidator>(s => new StartCheck(() => NewStorage(s)));
+        silo.Services.AddKeyedSingleton<ITransactionalStateStorageFactory>(
+            name, (s, _) => new TransactionalStates(NewStorage(s)));
         if (name == Default)
             silo.Services.TryAddSingleton(s => s.GetRequiredKeyedService<ITransactionalStateStorageFactory>(name));
         return silo;
+
+        KeyValueGrainStorage NewStorage(IServiceProvider s)
+        {
+            var options = s.GetOptionsByName<OrleansKvTransactionalStateOptions>(name);
+            return new(store(s), options.GrainStorageSerializer, s.GetRequiredService<IActivatorProvider>(), null)
+            {
+                Former = FormerStorage.Named(options.FormerStorage, s),
+            };
+        }
     }
 
     /// <summary>Adds the reminder service, with its table in the store.</summary>
@@ -172,4 +182,10 @@ public static class OrleansKvProviders
 
     private static T Create<T>(IServiceProvider services, params object[] arguments) =>
         ActivatorUtilities.CreateInstance<T>(services, arguments);
+
+    /// <summary>Orleans creates a storage for the first grain that needs it: too late for a wrong option.</summary>
+    private sealed class StartCheck(Action create) : IConfigurationValidator
+    {
+        public void ValidateConfiguration() => create();
+    }
 }

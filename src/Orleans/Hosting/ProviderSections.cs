@@ -111,10 +111,11 @@ internal sealed class StorageSection : IProviderBuilder<ISiloBuilder>
 {
     public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection) =>
         builder.AddOrleansKvGrainStorage(name!).Services
-            .Read<OrleansKvStorageOptions>(name, configurationSection, "TimeToLive", "SerializerKey")
+            .Read<OrleansKvStorageOptions>(name, configurationSection, "TimeToLive", "SerializerKey", "FormerStorage")
             .Configure<IServiceProvider>((options, services) =>
             {
                 options.TimeToLive = configurationSection.GetValue<TimeSpan?>("TimeToLive");
+                options.FormerStorage = configurationSection["FormerStorage"] ?? options.FormerStorage;
                 if (configurationSection["SerializerKey"] is { Length: > 0 } key)
                     options.GrainStorageSerializer = services.GetRequiredKeyedService<IGrainStorageSerializer>(key);
             });

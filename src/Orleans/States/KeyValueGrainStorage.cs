@@ -18,6 +18,9 @@ internal sealed class KeyValueGrainStorage(
 
     public StoredStates States { get; } = new(store, timeToLive);
 
+    /// <summary>Has the states that are absent here and have no marker. Null: there is none.</summary>
+    public FormerStorage? Former { get; init; }
+
     public T Deserialize<T>(StoredState state) => serializer.Deserialize<T>(new BinaryData(state.Bytes)) ?? Create<T>();
 
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
@@ -35,7 +38,10 @@ internal sealed class KeyValueGrainStorage(
         var key = ProviderKeys.State(grainId, stateName);
         try
         {
-            if (await States.ReadAsync(key, cancellationToken) is not { } found)
+            var stored = await States.ReadAsync(key, cancellationToken);
+            if (stored is null && Former is not null)
+                stored = await MigrateAsync<T>(Former, new(stateName, grainId, null), cancellationToken);
+            if (stored is not { } found)
             {
                 Reset(grainState);
                 return;
@@ -60,6 +66,25 @@ internal sealed class KeyValueGrainStorage(
     /// <summary>Conflicts and cancellations are part of normal operation.</summary>
     private static bool IsFault(Exception e) => e is not (InconsistentStateException or OperationCanceledException);
 
+    /// <summary>
+    /// Copies a state from the former storage, at most once: a marker is created with the copy, and outlasts it. So the
+    /// state does not come back, however it ends.
+    /// </summary>
+    /// <returns>What is stored afterward, by this call or another.</returns>
+    private async Task<StoredState?> MigrateAsync<T>(FormerStorage former, Row row, CancellationToken cancellation)
+    {
+        while (await store.GetAsync(row.Marker, cancellation) is null)
+        {
+            var old = new GrainState<T>(Create<T>());
+            if (!await former.ReadAsync(row.Name, row.Grain, old, cancellation)) return null;
+            var bytes = Serialize(row, old);
+            _ = Deserialize<T>(new(bytes, "")); // an unreadable copy must not take the place of the original
+            await States.ChangeAsync(row.Key, null, Condition.Absent, bytes, row.Marker, cancellation);
+            if (await States.ReadAsync(row.Key, cancellation) is { } copy) return copy;
+        }
+        return await States.ReadAsync(row.Key, cancellation);
+    }
+
     private async Task ChangeAsync<T>(Row row, IGrainState<T> state, bool isClear, CancellationToken cancellation)
     {
         Exception? failure = null;
@@ -82,23 +107,39 @@ internal sealed class KeyValueGrainStorage(
 
     private async Task WriteAsync<T>(Row row, IGrainState<T> state, CancellationToken cancellation)
     {
-        var bytes = serializer.Serialize(state.State).ToMemory();
-        if (bytes.Length > StateBytes && LimitOf(typeof(T)) is var limit && bytes.Length > limit)
-            throw new OrleansException(
-                $"The {row} has {bytes.Length} bytes, and the limit is {limit}. Nothing was written. "
-                + "Split it into several states or grains, or use a more compact serializer.");
-        var (result, etag) = await States.ChangeAsync(row.Key, row.ETag, row.Condition, bytes, cancellation);
+        var bytes = Serialize(row, state);
+        var (result, etag) = await States.ChangeAsync(row.Key, row.ETag, row.Condition, bytes, null, cancellation);
         row.Check(result);
         (state.ETag, state.RecordExists) = (etag, true);
     }
 
     private async Task ClearAsync<T>(Row row, IGrainState<T> state, CancellationToken cancellation)
     {
+        // A state that was not copied has no marker yet. With a wrong ETag, the marker must not hide the former state.
+        if (Former is not null && await store.GetAsync(row.Marker, cancellation) is null
+            && (row.Condition == Condition.Absent || await RevisionAsync(row, cancellation) is not null))
+            await store.SetAsync(row.Marker, StoredStates.Marker, null, cancellation);
         if (row.Condition != Condition.Absent)
-            row.Check((await States.ChangeAsync(row.Key, row.ETag, row.Condition, null, cancellation)).Result);
-        else if (await store.GetAsync(row.Key, cancellation) is { } found && !StateHead.IsPlaceholder(found.Value))
-            throw row.Conflict(found.Revision);
+            row.Check((await States.ChangeAsync(row.Key, row.ETag, row.Condition, null, null, cancellation)).Result);
+        else if (await RevisionAsync(row, cancellation) is { } revision)
+            throw row.Conflict(revision);
         Reset(state);
+    }
+
+    /// <returns>Null if no state is stored here.</returns>
+    private async Task<long?> RevisionAsync(Row row, CancellationToken cancellation) =>
+        await store.GetAsync(row.Key, cancellation) is { } found && !StateHead.IsPlaceholder(found.Value)
+            ? found.Revision
+            : null;
+
+    private ReadOnlyMemory<byte> Serialize<T>(Row row, IGrainState<T> state)
+    {
+        var bytes = serializer.Serialize(state.State).ToMemory();
+        if (bytes.Length > StateBytes && LimitOf(typeof(T)) is var limit && bytes.Length > limit)
+            throw new OrleansException(
+                $"The {row} has {bytes.Length} bytes, and the limit is {limit}. Nothing was written. "
+                + "Split it into several states or grains, or use a more compact serializer.");
+        return bytes;
     }
 
     /// <summary>The record of a transactional state holds the prepared states beside the committed one.</summary>
@@ -116,6 +157,8 @@ internal sealed class KeyValueGrainStorage(
     private readonly record struct Row(string Name, GrainId Grain, string? ETag)
     {
         public string Key { get; } = ProviderKeys.State(Grain, Name);
+
+        public string Marker => ProviderKeys.Migrated(Key);
 
         public Condition Condition => string.IsNullOrEmpty(ETag)
             ? Condition.Absent

@@ -14,6 +14,9 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
     /// <summary>A change begins again only after a placeholder or a fence, and neither comes often.</summary>
     private const int Attempts = 4;
 
+    /// <summary>A transaction holds no more than a value does, including two keys.</summary>
+    private const int BytesBesideMarker = Limits.ValueBytes - (4 * Limits.KeyBytes);
+
     private static readonly WriteOptions ForPlaceholder =
         WriteOptions.IfAbsent with { TimeToLive = StateHead.PlaceholderLife };
 
@@ -25,6 +28,9 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
     /// replaces without a read. If the ETag is a copy, the chunks are left to the sweep.
     /// </summary>
     private readonly ConditionalWeakTable<string, Replaced> _chunks = [];
+
+    /// <summary>The value of a marker: only its existence matters.</summary>
+    public static Value Marker { get; } = Value.FromText("");
 
     /// <returns>Null if there is no state.</returns>
     public async Task<StoredState?> ReadAsync(string key, CancellationToken cancellation) =>
@@ -54,24 +60,27 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
 
     /// <param name="etag">What the caller last read or wrote; <paramref name="expected"/> says the same.</param>
     /// <param name="state">Null deletes it.</param>
+    /// <param name="marker">A key that must be absent, and is created together with the state; null: none.</param>
     /// <returns>Committed with the new ETag, ConditionFailed or Unknown.</returns>
     /// <exception cref="OrleansException">The state was definitely not changed.</exception>
     public async Task<(WriteResult Result, string? ETag)> ChangeAsync(
-        string key, string? etag, Condition expected, ReadOnlyMemory<byte>? state, CancellationToken cancellation)
+        string key, string? etag, Condition expected, ReadOnlyMemory<byte>? state, string? marker,
+        CancellationToken cancellation)
     {
-        var (head, chunks) = state is { Length: > Limits.ValueBytes } large ? StateHead.Pack(large.Span) : default;
+        var room = marker is null ? Limits.ValueBytes : BytesBesideMarker;
+        var (head, chunks) = state?.Length > room ? StateHead.Pack(state.Value.Span) : default;
         for (var attempt = 1; ; attempt++)
         {
             WriteResult result;
             if (head is { Chunks: > 0 })
             {
                 head = head with { Generation = NewGeneration() };
-                (result, expected) = await WriteChunkedAsync(key, expected, head, chunks, cancellation);
+                (result, expected) = await WriteChunkedAsync(key, expected, head, chunks, marker, cancellation);
             }
             else
             {
                 var value = head?.ToValue() ?? (state is { } small ? ValueOf(small) : null);
-                result = await SwapAsync(key, expected, value, cancellation);
+                result = await SwapAsync(key, expected, value, marker, cancellation);
             }
             if (result is WriteResult.Committed committed)
             {
@@ -119,9 +128,14 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
     private static Guid NewGeneration() => Guid.NewGuid();
 #pragma warning restore RS0030
 
-    private Task<WriteResult> SwapAsync(string key, Condition expected, Value? value, CancellationToken cancellation) =>
-        store.TryChangeAsync(
-            key, value, new() { Condition = expected, TimeToLive = value is null ? null : timeToLive }, cancellation);
+    private Task<WriteResult> SwapAsync(
+        string key, Condition expected, Value? value, string? marker, CancellationToken cancellation)
+    {
+        var options = new WriteOptions { Condition = expected, TimeToLive = value is null ? null : timeToLive };
+        return marker is null
+            ? store.TryChangeAsync(key, value, options, cancellation)
+            : store.SetBothAsync(new(key, value!, options), new(marker, Marker, WriteOptions.IfAbsent), cancellation);
+    }
 
     /// <summary>A condition may have failed although the state is still the one that the caller knows.</summary>
     /// <returns>The condition that stands for that state now; null if it has changed.</returns>
@@ -140,7 +154,7 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
 
     /// <returns>The result, and the condition that it is about.</returns>
     private async Task<(WriteResult, Condition)> WriteChunkedAsync(
-        string key, Condition expected, StateHead head, IReadOnlyList<ReadOnlyMemory<byte>> chunks,
+        string key, Condition expected, StateHead head, IReadOnlyList<ReadOnlyMemory<byte>> chunks, string? marker,
         CancellationToken cancellation)
     {
         // "Absent" can become true again, so a write that depends on it could never be ruled out.
@@ -152,7 +166,7 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
         }
         var generation = new Generation(head.Generation, key, expected.Revision, chunks.Count);
         var result = await WriteChunksAsync(generation, chunks, cancellation)
-            ? await SwapAsync(key, expected, head.ToValue(), cancellation)
+            ? await SwapAsync(key, expected, head.ToValue(), marker, cancellation)
             : await ConflictAsync();
         if (result is WriteResult.ConditionFailed) await TryDeleteAsync(generation.Id, generation.Chunks, cancellation);
         return (result, expected);

@@ -1,10 +1,9 @@
 using System.Diagnostics;
-using OrleansKv.TestKit.Processes;
 
-namespace OrleansKv.Redis.Tests;
+namespace OrleansKv.TestKit.Processes;
 
 /// <summary>A process of redis-server on a free port of the loopback.</summary>
-internal sealed class RealRedis : IDisposable
+public sealed class RealRedis : IDisposable
 {
     private readonly TempFolder _folder = new();
     private readonly int _port = FreePorts.Next();
@@ -20,10 +19,12 @@ internal sealed class RealRedis : IDisposable
         _ready = ReadyAsync();
     }
 
+    public string Address => $"127.0.0.1:{_port}";
+
     public async Task<RespClient> ConnectAsync()
     {
         await _ready.Soon();
-        return await RespClient.ConnectAsync($"127.0.0.1:{_port}");
+        return await RespClient.ConnectAsync(Address);
     }
 
     public void Dispose()

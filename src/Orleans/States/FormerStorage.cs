@@ -1,0 +1,53 @@
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
+using Orleans.Storage;
+
+namespace OrleansKv.Providers.States;
+
+/// <summary>The grain storage that an application is migrating from. It is only read.</summary>
+internal sealed class FormerStorage(string name, IGrainStorage storage, Meter? meter)
+{
+    private readonly Counter<long>? _reads = meter?.CreateCounter<long>(
+        "orleanskv.storage.former.reads", "{read}", "Reads of a former grain storage, by their outcome.");
+
+    /// <param name="name">The value of the option.</param>
+    /// <returns>Null if the option is not set.</returns>
+    /// <exception cref="OrleansConfigurationException">The name is not valid.</exception>
+    public static FormerStorage? Named(string? name, IServiceProvider services)
+    {
+        if (string.IsNullOrEmpty(name)) return null;
+        if (!string.IsNullOrEmpty(services.GetOptionsByName<OrleansKvStorageOptions>(name).FormerStorage))
+            throw Invalid("an OrleansKv storage that has a FormerStorage itself");
+        var storage = services.GetKeyedService<IGrainStorage>(name) ?? throw Invalid("no grain storage of this silo");
+        return new(name, storage, services.GetService<IMeterFactory>()?.Create("OrleansKv.Orleans"));
+
+        OrleansConfigurationException Invalid(string what) => new(
+            $"The option FormerStorage is '{name}', which names {what}. Register the former provider under a name of "
+            + "its own, as in AddRedisGrainStorage(\"former\", ...), and set the option to that name.");
+    }
+
+    /// <returns>Whether it has the state.</returns>
+    /// <exception cref="OrleansException">
+    /// It has failed. Its own exception is not attached, because Orleans may be unable to send it to the caller.
+    /// </exception>
+    public async Task<bool> ReadAsync<T>(string stateName, GrainId grain, IGrainState<T> state, CancellationToken stop)
+    {
+        try
+        {
+            await storage.ReadStateAsync(stateName, grain, state, stop).WaitAsync(stop);
+        }
+        catch (Exception e) when (!(e is OperationCanceledException && stop.IsCancellationRequested))
+        {
+            Count("failed");
+            throw new OrleansException(
+                $"The former grain storage '{name}' failed to read the state '{stateName}' of grain {grain}. "
+                + $"{e.GetType().Name}: {e.Message}");
+        }
+        Count(state.RecordExists ? "found" : "absent");
+        return state.RecordExists;
+    }
+
+    private void Count(string outcome) =>
+        _reads?.Add(1, new("orleanskv.storage", name), new("orleanskv.outcome", outcome));
+}
