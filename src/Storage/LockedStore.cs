@@ -28,6 +28,7 @@ public sealed class LockedStore : IDisposable
     /// </exception>
     public static LockedStore Lock(string folder, StoreOptions? options = null)
     {
+        RocksNative.Load();
         options ??= StoreOptions.Default;
         // No process can use a folder without the lock file. It is read first: if it is refused, it gets no such file.
         if (!StoreFolder.WasLocked(folder)) _ = Read(Path.GetFullPath(folder), options);

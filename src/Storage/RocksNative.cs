@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
@@ -18,8 +17,11 @@ internal static partial class RocksNative
 {
     private const string Library = "rocksdb";
 
-    /// <summary>To be called before anything else: the package names the library for musl differently.</summary>
-    public static void Load() => NativeLibrary.SetDllImportResolver(typeof(RocksNative).Assembly, Resolve);
+    private static readonly Lazy<nint> Loaded = new(Open);
+
+    /// <summary>To be called before anything else, any number of times.</summary>
+    /// <exception cref="StoreException">The library is missing, or does not run on this system.</exception>
+    public static void Load() => _ = Loaded.Value;
 
     /// <summary>For this thread. By default RocksDB counts every comparison of keys.</summary>
     public static void StopCounting() => rocksdb_set_perf_level(1);
@@ -387,11 +389,21 @@ internal static partial class RocksNative
     [LibraryImport(Library)]
     public static partial void rocksdb_cache_destroy(nint cache);
 
-    private static nint Resolve(string name, Assembly assembly, DllImportSearchPath? path)
+    /// <summary>The package names the library for musl differently.</summary>
+    private static nint Open()
     {
-        var isMusl = name == Library
-            && RuntimeInformation.RuntimeIdentifier.StartsWith("linux-musl", StringComparison.Ordinal);
-        return isMusl ? NativeLibrary.Load($"{Library}-musl", assembly, path) : 0;
+        var isMusl = RuntimeInformation.RuntimeIdentifier.StartsWith("linux-musl", StringComparison.Ordinal);
+        var assembly = typeof(RocksNative).Assembly;
+        try
+        {
+            var handle = NativeLibrary.Load(isMusl ? $"{Library}-musl" : Library, assembly, null);
+            NativeLibrary.SetDllImportResolver(assembly, (name, _, _) => name == Library ? handle : 0);
+            return handle;
+        }
+        catch (Exception e) when (e is DllNotFoundException or BadImageFormatException)
+        {
+            throw StoreErrors.NoLibrary(RuntimeInformation.RuntimeIdentifier, e.Message);
+        }
     }
 }
 

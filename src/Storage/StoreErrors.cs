@@ -12,6 +12,17 @@ internal static class StoreErrors
     public static StoreException Locked(string folder) => new(
         $"{folder} is in use by a running node: stop that node, or name another data folder.");
 
+    /// <param name="failure">The runtime's message. On Unix it has a line for each path that was tried.</param>
+    public static StoreException NoLibrary(string platform, string failure)
+    {
+        var lines = failure.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var reason = lines.Skip(lines.Length > 1 ? 1 : 0).FirstOrDefault(line =>
+            !(Has(line, "rocksdb") && line.Contains("no such file", StringComparison.OrdinalIgnoreCase)));
+        return Lasting(
+            $"RocksDB cannot be loaded on {platform} ({OneLine(reason ?? "its library was not found")}). It needs "
+            + "Linux with glibc 2.34 or later or with musl, or macOS, on x64 or Arm64; or Windows on x64.");
+    }
+
     public static StoreException NotWritable(string folder, Exception why) => new(
         $"{folder} cannot be written ({OneLine(why.Message)}): " +
         "give this user write access, or name another data folder.",

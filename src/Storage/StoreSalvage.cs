@@ -61,6 +61,7 @@ public sealed class StoreSalvage : IDisposable
     /// <exception cref="StoreException">A process uses the folder, or it has no store that can be read.</exception>
     public static StoreSalvage Open(string folder)
     {
+        RocksNative.Load();
         folder = Path.GetFullPath(folder);
         if (!Directory.Exists(StoreFolder.DatabaseIn(folder))) throw StoreErrors.NoStore(folder);
         var held = StoreFolder.LockForReading(folder);

@@ -111,14 +111,20 @@ public sealed class PackageTests(InstalledTool tool) : IClassFixture<InstalledTo
         Assert.True(File.Exists(Path.ChangeExtension(package, "snupkg")), $"{name} has no symbols.");
     }
 
-    private void WriteProgram(string folder, string project = Project, string program = Program)
+    internal static void WriteSources(string folder, string packages)
     {
         var restored = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
             ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
+        File.WriteAllText(Path.Combine(folder, "nuget.config"), Sources
+            .Replace("FOLDER", packages, StringComparison.Ordinal)
+            .Replace("RESTORED", restored, StringComparison.Ordinal));
+    }
+
+    private void WriteProgram(string folder, string project = Project, string program = Program)
+    {
         void Write(string name, string text) => File.WriteAllText(Path.Combine(folder, name), text);
         Write("consumer.csproj", project.Replace("VERSION", InstalledTool.Version, StringComparison.Ordinal));
         Write("Program.cs", program);
-        Write("nuget.config", Sources.Replace("FOLDER", tool.Packages, StringComparison.Ordinal)
-            .Replace("RESTORED", restored, StringComparison.Ordinal));
+        WriteSources(folder, tool.Packages);
     }
 }

@@ -16,10 +16,12 @@ internal sealed record ReleasedProgram(string Node, string Command, string HttpS
         Repository.Node, Repository.Command, Repository.Sample("HttpClient", "OrleansKv.HttpSample.dll"),
         Repository.Sample("OrleansClient", "OrleansKv.OrleansClient.dll"));
 
+    public static string SourcesOf(string commit) => Path.Combine(Repository.Root, "obj", "released", commit);
+
     /// <summary>Builds the commit in obj/released, unless an earlier run has.</summary>
     public static async Task<ReleasedProgram> BuildAsync(string commit)
     {
-        var sources = Path.Combine(Repository.Root, "obj", "released", commit);
+        var sources = SourcesOf(commit);
         if (!File.Exists(Path.Combine(sources, "built"))) await BuildAsync(commit, sources);
         string Built(int project, string file) => Path.Combine(sources, Projects[project], "bin/Debug/net10.0", file);
         return new(
