@@ -50,6 +50,8 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
                 : null;
         Span<NodeId> able = stackalloc NodeId[NodeId.Last];
         var (count, yielding) = (0, cluster.Yielding());
+        // Embedded nodes that stop together still write the last states of their grains, under their share terms.
+        if (_grains is null && yielding == cluster.Quorum.Members) yielding = default;
         if (cluster.MayPropose() && !yielding.Contains(cluster.Self)) able[count++] = cluster.Self;
         foreach (var link in links.All)
             if (link.IsVoting && !(yielding | failed).Contains(link.Node))
