@@ -16,6 +16,12 @@ namespace OrleansKv.Streaming;
 internal sealed class QueueCache(Action onWanted, TimeProvider time, ILogger log, long maxBytes = 16 * 1024 * 1024)
     : IQueueCache
 {
+    /// <summary>
+    /// Woken streams that the agent looks up together. After a restart with thousands of lagging subscribers, more
+    /// would overload the store, and new events would wait for all of them.
+    /// </summary>
+    private const int Lookups = 32;
+
     private readonly Segments _segments = new(maxBytes);
 
     /// <summary>The cursors that wait for the store, served in turn.</summary>
@@ -55,8 +61,10 @@ internal sealed class QueueCache(Action onWanted, TimeProvider time, ILogger log
 
     public StreamId[] TakeWoken()
     {
-        StreamId[] woken = [.. _woken];
-        _woken.Clear();
+        var isKnown = _woken.ToLookup(stream => Subscriptions.CursorsOf(stream).Count > 0);
+        StreamId[] woken = [.. isKnown[true], .. isKnown[false].Take(Lookups)];
+        _woken.ExceptWith(woken);
+        if (_woken.Count > 0) onWanted();
         return woken;
     }
 

@@ -74,6 +74,14 @@ public sealed class QueueCacheTests
     }
 
     [Fact]
+    public void Many_lagging_streams_are_looked_up_a_few_at_a_time()
+    {
+        Lag[] lags = [.. Enumerable.Range(0, 70).Select(n => new Lag($"orders/{n}", null, 1000, 0))];
+        _cache.Start(QueueCheckpoint.Start with { Lagging = lags });
+        Assert.Equal([32, 32, 6, 0], Enumerable.Range(0, 4).Select(_ => _cache.TakeWoken().Length).ToArray());
+    }
+
+    [Fact]
     public void Entries_that_reach_a_stopping_agent_do_not_count_as_read()
     {
         _cache.IsClosed = true;
