@@ -33,6 +33,27 @@ public sealed class DoctorTests(ITestOutputHelper output) : ClusterTest(output)
         await cluster.DiagnoseAsync("error: A does not reach a majority of A,B,C.", "No node serves");
     }
 
+    [Fact]
+    public async Task Stuck_subscribers_and_dead_letters_of_all_stream_providers_are_found()
+    {
+        var kv = new CommandLine();
+        try
+        {
+            await kv.InitializeAsync();
+            await kv.OkAsync("set --application shop streams/audit/dead/0/1 letter");
+            await kv.OkAsync(
+                "set --application shop streams/events/checkpoints/0 @-",
+                """{"lagging":[{"stream":"orders/7","subscriber":"cart/7","failure":{"since":1}}]}""");
+            var found = (await kv.RunAsync("doctor")).Output;
+            Assert.Contains("The stream provider audit of shop has 1 dead letter.", found, StringComparison.Ordinal);
+            Assert.Contains("cart/7 of the stream orders/7 (provider events of shop)", found, StringComparison.Ordinal);
+        }
+        finally
+        {
+            await kv.DisposeAsync();
+        }
+    }
+
     /// <summary>Nodes that have just started still look for changes that they missed, and their silos meet.</summary>
     [Fact]
     public async Task A_cluster_that_has_just_been_started_is_healthy()

@@ -34,9 +34,9 @@ internal sealed class Doctor(Terminal terminal, Connection connection, bool json
             await Task.Delay(PollInterval, terminal.Time, cancellation);
             (examination, findings) = await ExamineAsync(cancellation);
         }
-        if (examination.Serves)
+        if (examination.Serving is [_, ..] serving)
         {
-            var streams = new StreamChecks(connection, terminal.Time.GetUtcNow());
+            var streams = new StreamChecks(connection.Client, new(serving, Failover: true), terminal.Time.GetUtcNow());
             findings = [.. findings, .. await streams.FindAsync(cancellation)];
         }
         if (json) terminal.Out.WriteLine(JsonSerializer.Serialize([.. findings], FindingJson.Default.FindingArray));

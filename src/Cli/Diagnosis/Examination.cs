@@ -41,7 +41,8 @@ internal sealed partial class Examination(
             .OrderBy(finding => !finding.IsUrgent),
     ];
 
-    public bool Serves => _answers.Any(answer => answer.Ready);
+    public IReadOnlyList<Server> Serving =>
+        [.. nodes.Where(node => node.Status is { Ready: true }).Select(node => new Server(node.Node, node.Url))];
 
     /// <summary>How many nodes serve, and how many of them may fail.</summary>
     public string Summary

@@ -1,13 +1,12 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Diagnosis;
 
 /// <summary>Finds stuck subscribers and dead letters in the keys of the applications' stream providers.</summary>
-internal sealed class StreamChecks(Connection connection, DateTimeOffset now)
+internal sealed class StreamChecks(StoreClient store, ServerChoice servers, DateTimeOffset now)
 {
     /// <summary>Of one queue. If more are stuck, they probably have one cause.</summary>
     private const int Named = 10;
@@ -27,9 +26,9 @@ internal sealed class StreamChecks(Connection connection, DateTimeOffset now)
         var findings = new List<Finding>();
         try
         {
-            var names = connection.Client.Access.Application is { } chosen
+            var names = store.Access.Application is { } chosen
                 ? [chosen]
-                : await new ApplicationKeys(connection.Client, connection.Servers).NamesAsync(cancellation);
+                : await new ApplicationKeys(store, servers).NamesAsync(cancellation);
             foreach (var name in names) await ExamineAsync(name, findings, cancellation);
         }
         catch (CliException e)
@@ -70,7 +69,7 @@ internal sealed class StreamChecks(Connection connection, DateTimeOffset now)
 
     private async Task ExamineAsync(string application, List<Finding> findings, CancellationToken cancellation)
     {
-        using var client = connection.Client.For(application);
+        using var client = store.For(application);
         var rest = new ListQuery(Applications.Streams, null, 1);
         while (await List(rest, values: false).FirstOrDefaultAsync(cancellation) is { } first
             && first.Key.Split('/') is [_, var name, "checkpoints" or "dead" or "events" or "queues", ..])
@@ -88,7 +87,7 @@ internal sealed class StreamChecks(Connection connection, DateTimeOffset now)
         }
 
         IAsyncEnumerable<KeyEntry> List(ListQuery query, bool values) =>
-            client.PagesAsync(connection.Servers, query, values, cancellation)
+            client.PagesAsync(servers, query, values, cancellation)
                 .SelectMany(page => KeyListing.EntriesOf(page).Select(KeyListing.Entry));
     }
 
