@@ -85,7 +85,7 @@ public sealed class Folders : IAsyncLifetime
             return Task.FromResult(isSecond);
         };
         Assert.Equal(130, await terminal.RunAsync("del", "--prefix", "w/", "-y"));
-        Assert.Contains("Deleted at least 1,000 keys; run the command again", $"{terminal.Error}");
+        Assert.Matches("Deleted at least [1-9][0-9,]* keys?; run the command again", $"{terminal.Error}");
     }
 
     [Fact]

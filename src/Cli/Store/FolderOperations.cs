@@ -62,7 +62,7 @@ internal sealed class FolderOperations(CommandContext context, ServerChoice serv
         {
             await foreach (var page in pages)
             {
-                var (deleted, failure) = await walk.DeleteEachAsync(
+                var (deleted, _, failure) = await walk.DeleteEachAsync(
                     [.. KeyListing.EntriesOf(page).Select(entry => KeyListing.Entry(entry).Key)], cancellation);
                 _deleted += deleted;
                 failure?.OrThrow("");

@@ -109,7 +109,7 @@ internal abstract class FolderWalk
     /// delete forever. The cursor never passes a key whose delete has failed.
     /// </summary>
     /// <inheritdoc cref="ReadAsync" path="/param"/>
-    /// <returns>A failure only if nothing is known to be deleted; otherwise the next step meets it again.</returns>
+    /// <returns>A failure only if the step made no progress; otherwise the next step meets it again.</returns>
     public virtual async Task<(int Deleted, string? Cursor, WriteResult? Failure)> DeleteAsync(
         KeyRange range, string? cursor, CancellationToken cancellation)
     {
@@ -126,22 +126,27 @@ internal abstract class FolderWalk
         var keepsHeads = SequenceKeys.PrefixOfHead(range.Prefix) is null;
         var keys = page.Select(key => key.Name).TakeWhile(IsWanted)
             .Where(key => !keepsHeads || SequenceKeys.PrefixOfHead(key) is null).ToArray();
-        var (deleted, failure) = await DeleteEachAsync(keys, cancellation).ConfigureAwait(false);
+        var (deleted, done, failure) = await DeleteEachAsync(keys, cancellation).ConfigureAwait(false);
         if (failure is null && (next is null || !IsWanted(next))) return (deleted, null, null);
-        var rest = new FolderCursor(failure is null ? next : after, highest);
-        return (deleted, rest.ToString(), deleted == 0 ? failure : null);
+        var rest = new FolderCursor(failure is null ? next : done > 0 ? keys[done - 1] : after, highest);
+        return (deleted, rest.ToString(), deleted + done == 0 ? failure : null);
 
         bool IsWanted(string key) => highest is null || KeyOrder.Instance.Compare(key, highest) <= 0;
     }
 
-    /// <returns>Of several failures, one whose outcome is unknown. A key that is gone already is none.</returns>
-    public async Task<(int Deleted, WriteResult? Failure)> DeleteEachAsync(
+    /// <returns>
+    /// Done: how many keys precede the first failure. Of several failures, one whose outcome is unknown.
+    /// </returns>
+    public async Task<(int Deleted, int Done, WriteResult? Failure)> DeleteEachAsync(
         string[] keys, CancellationToken cancellation)
     {
         var results = keys.Length == 0 ? [] : await SendDeletesAsync(keys, cancellation).ConfigureAwait(false);
-        var failures = results.Where(result => result is not (WriteResult.Committed or WriteResult.ConditionFailed
-            or WriteResult.Unknown { RetryFailedCondition: true }));
-        return (results.Count(one => one is WriteResult.Committed), failures.MaxBy(one => one is WriteResult.Unknown));
+        return (
+            results.Count(one => one is WriteResult.Committed), results.TakeWhile(IsGone).Count(),
+            results.Where(one => !IsGone(one)).MaxBy(one => one is WriteResult.Unknown));
+
+        static bool IsGone(WriteResult result) => result is WriteResult.Committed
+            or WriteResult.ConditionFailed or WriteResult.Unknown { RetryFailedCondition: true };
     }
 
     /// <summary>A page of a flat listing, with its cursor. It throws if there is none.</summary>

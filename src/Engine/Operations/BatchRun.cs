@@ -11,6 +11,9 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
     private readonly long _arrived = engine.Time.GetTimestamp();
     private long _answerBytes;
 
+    /// <summary>After this time it starts no more operations.</summary>
+    public TimeSpan Within { get; init; } = EngineLimits.BatchTime;
+
     private bool IsFull => Interlocked.Read(ref _answerBytes) >= _maxAnswerBytes;
 
     /// <remarks>Only writes are bulk: what other operations return is bounded by how many run at a time.</remarks>
@@ -21,7 +24,7 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
         return isBulk ? engine.Admission.InBulkAsync(ScheduleAsync) : ScheduleAsync(BatchSchedule.Concurrent);
 
         Task<OperationResult[]> ScheduleAsync(int concurrent) => BatchSchedule.RunAsync(
-            operations, operation => operation.Key, EngineLimits.BatchTime, engine.Time,
+            operations, operation => operation.Key, Within, engine.Time,
             (operation, _, stop) => Forbidden(operation) is { } refusal ? new(new OperationResult(refusal))
                 : operation.Change is { } change ? ChangeAsync(operation.Key, Prepared(change), stop)
                 : ReadAsync(operation.Key, stop),

@@ -6,6 +6,9 @@ public static class Folders
     /// <summary>After this time a page ends: clients show progress, and none of them times out.</summary>
     private static readonly TimeSpan PageTime = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Likewise for deletes on a slow cluster. The next step lists the rest again.</summary>
+    private static readonly TimeSpan DeleteTime = TimeSpan.FromSeconds(1);
+
     /// <inheritdoc cref="FolderWalk.ReadAsync" path="/summary"/>
     public static async Task<Result<(IReadOnlyList<FolderEntry> Entries, string? Cursor)>> ReadFolderAsync(
         this StoreEngine engine, Caller caller, FolderQuery query, string? cursor, int limit,
@@ -62,7 +65,7 @@ public static class Folders
 
         protected override async Task<WriteResult[]> SendDeletesAsync(string[] keys, CancellationToken cancellation)
         {
-            var results = await new BatchRun(engine, caller, _ => 0).RunAsync(
+            var results = await new BatchRun(engine, caller, _ => 0) { Within = DeleteTime }.RunAsync(
                 [.. keys.Select(key => new KeyOperation(Key.Existing(key), Change.Delete(default)))], cancellation);
             return [.. results.Select(one => one.Written ?? new WriteResult.NotApplied(one.Refusal!.Message))];
         }

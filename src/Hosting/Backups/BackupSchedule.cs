@@ -12,11 +12,7 @@ namespace OrleansKv.Hosting.Backups;
 /// <param name="completed">Called after each backup.</param>
 internal sealed class BackupSchedule(NodeOptions node, StoreEngine engine, ILogger log, Func<Task> completed)
 {
-    /// <summary>After a failure it pauses for so many seconds, plus so many times as long as it tried.</summary>
-    private const int Backoff = 10;
-
     private static readonly Caller Self = new(Grant.Everything("the backup schedule"), DoorRules.Default);
-    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     private readonly TimeProvider _time = engine.Time;
     private readonly long _started = engine.Time.GetTimestamp();
@@ -52,7 +48,7 @@ internal sealed class BackupSchedule(NodeOptions node, StoreEngine engine, ILogg
             var problem = e.Message.TrimEnd('.');
             if (problem != _status.Problem) Log.BackupFailed(log, node.Node, problem);
             _status = _status with { Problem = problem };
-            _retryAt = Uptime + (Backoff * (Second + Uptime - began));
+            _retryAt = Uptime + PauseAfter(Uptime - began);
         }
 
         bool IsDone() => _status.Newest >= due && _status.Newest < due + _interval;
@@ -60,11 +56,15 @@ internal sealed class BackupSchedule(NodeOptions node, StoreEngine engine, ILogg
         bool Needs(BackupFolder folder)
         {
             var isBusy = folder.IsBusy; // first: the other node may finish in between
-            _status = _status with { Newest = folder.Before(due + _interval).FirstOrDefault()?.Started };
+            if (folder.Before(due + _interval) is [var newest, ..]) _status = _status with { Newest = newest.Started };
             if (IsDone()) _status = _status with { Problem = null };
             return !IsDone() && !isBusy;
         }
     }
+
+    /// <summary>An attempt that fails late, as on a disk that is too small, must not keep the cluster busy.</summary>
+    private static TimeSpan PauseAfter(TimeSpan attempt) =>
+        TimeSpan.FromSeconds(Math.Clamp(5 * attempt.TotalSeconds, 10, 600));
 
     private async Task BackUpAsync(BackupFolder folder, Guid cluster, DateTimeOffset due, CancellationToken stop)
     {

@@ -95,7 +95,7 @@ function card(name) {
     owned.value = node.share ?? 0;
     setText(share, owns(node));
     FIGURES.forEach(([, read], i) => setText(values[i], read(node)));
-    setText(more, node.applicationKeys ? `Plus ${keyCount(node.applicationKeys)} of applications` : '');
+    setText(more, node.applicationKeys ? `Applications have ${keyCount(node.applicationKeys)} in addition.` : '');
     setText(problem, sentence(node.problem) || silence(node, cluster));
     problem.hidden = problem.textContent === '';
     replace.hidden = node.state !== 'mute';
@@ -121,7 +121,7 @@ function showBackup(place, nodes) {
   const every = known.find(backup => backup.schedule)?.schedule.intervalSeconds;
   const isLate = known.some(backup => backup.overdue);
   setText(place, known.length === 0 ? '' : (last ? `Last backup: ${time(last)}. ` : 'No backup is recorded. ')
-    + (isLate ? 'The next is overdue.' : every ? `One is made every ${duration(every)}.` : 'None is scheduled.'));
+    + (isLate ? 'The next is overdue.' : every ? `Interval: ${duration(every)}.` : 'None is scheduled.'));
   place.dataset.tone = isLate ? 'bad' : 'none';
 }
 
