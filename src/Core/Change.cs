@@ -77,8 +77,8 @@ public sealed partial record Change
     internal bool IsRepeat => !FirstSentAfter.IsNone;
 
     /// <summary>
-    /// It is one of many, as in an import, and its key is unlikely to change again soon. A hint: if the key is new, its
-    /// owner does not keep a proposer for it.
+    /// It is one of many, as in an import, and its key is unlikely to change again soon. A hint: if the key is new, or
+    /// is deleted while idle, its owner does not keep a proposer for it.
     /// </summary>
     internal bool IsBulk { get; init; }
 

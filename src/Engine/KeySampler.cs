@@ -19,6 +19,9 @@ public sealed class KeySampler(TimeProvider time, Random random)
     private readonly Lock _gate = new();
     private readonly Queue<Sample> _samples = [];
 
+    /// <summary>Every client polls the status, and ranking a full sample takes as long as ten reads.</summary>
+    private volatile Ranking? _last;
+
     /// <param name="stored">With the prefix of its application.</param>
     public void Count(Key stored, bool isWrite)
     {
@@ -34,6 +37,7 @@ public sealed class KeySampler(TimeProvider time, Random random)
     public IReadOnlyList<BusyKey>? Busiest(Grant grant)
     {
         if (!grant.Allows(new(Role.Admin, ""))) return null;
+        if (_last is { } last && time.GetElapsedTime(last.At) < Window / 10) return last.Keys;
         Sample[] recent;
         lock (_gate)
         {
@@ -42,7 +46,7 @@ public sealed class KeySampler(TimeProvider time, Random random)
         }
         var covered = recent.Length == Kept ? time.GetElapsedTime(recent[0].At) : Window;
         var rate = OneIn / Math.Max(covered.TotalSeconds, 0.001);
-        return
+        BusyKey[] busiest =
         [
             .. from key in recent.CountBy(sample => sample.Key).OrderByDescending(key => key.Value).Take(Shown)
                where key.Value >= FewestSamples
@@ -51,7 +55,11 @@ public sealed class KeySampler(TimeProvider time, Random random)
                    Applications.Plain(key.Key).Text, Applications.NameOf(key.Key),
                    Math.Round((key.Value - writes) * rate), Math.Round(writes * rate)),
         ];
+        if (recent.Length == Kept) _last = new(busiest, time.GetTimestamp());
+        return busiest;
     }
 
     private readonly record struct Sample(Key Key, bool IsWrite, long At);
+
+    private sealed record Ranking(BusyKey[] Keys, long At);
 }

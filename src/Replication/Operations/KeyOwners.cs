@@ -180,7 +180,8 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
     /// </summary>
     private Task<WriteResult> ChangeHereAsync(Key key, Change change, long deadline) =>
         _grains is not { } grains || grains.OwnerOf(key) != cluster.Self ? quorum.ChangeAsync(key, change, deadline)
-        : change.IsBulk && quorum.IsNew(key) ? quorum.ChangeOnceAsync(key, change, deadline)
+        : change.IsBulk && (change.IsDelete ? quorum.IsIdle(key) : quorum.IsNew(key))
+            ? quorum.ChangeOnceAsync(key, change, deadline)
         : grains.ChangeAsync(key, change, deadline);
 
     private async Task<ReadResult> ReadHereAsync(Key key, long deadline)

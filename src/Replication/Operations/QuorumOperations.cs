@@ -60,6 +60,10 @@ public sealed class QuorumOperations
     /// <summary>Whether this node's replica has no row of the key.</summary>
     internal bool IsNew(Key key) => _replica.TryReadRow(key, out var row) && row is null;
 
+    /// <summary>Whether a new proposer would probably not have to compete with the key's grain.</summary>
+    internal bool IsIdle(Key key) => _replica.TryReadRow(key, out var row)
+        && (row is null || !_cluster.Parked.MayBeInUse(row.Accepted, _cluster.Self));
+
     /// <summary>
     /// Proposes without a grain, whose activation would cost more than the change. The proposer resumes a parked term,
     /// and parks its own; if the grain is active and holds the term, the proposer takes it over.

@@ -52,6 +52,21 @@ public sealed class NodeStoreTests
         Assert.Equal(Committed, await ChangeAsync(a, Set(a) with { IsBulk = true }));
     }
 
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task A_bulk_delete_skips_the_grain_unless_a_proposer_holds_the_term(bool isHeld)
+    {
+        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Fences);
+        var (b, grains) = (cluster["B"], new FakeGrains(B));
+        using var proposer = new KeyProposer(K, b.Cluster, b.Replica);
+        await proposer.ProposeAsync(Set(b), b.Cluster.Deadline);
+        if (!isHeld) proposer.Dispose();
+        await Poll.UntilAsync("the owner has stored it", () => b.Replica.Store.Read(K)?.Entry?.Value is not null);
+        b.Store.Grains = grains;
+        grains.Result.SetResult(Committed);
+        Assert.Equal(isHeld, await ChangeAsync(b, Change.Delete(b.Ids.Next()) with { IsBulk = true }) == Committed);
+    }
+
     [Fact]
     public async Task A_change_of_a_key_of_another_node_goes_to_its_grain_there()
     {
