@@ -29,6 +29,16 @@ public sealed class AuditLog(ILogger log, TimeProvider time)
     internal void Record(Caller caller, string action, bool comesInRuns = false) =>
         Record(caller, (to, holder) => Log.Requested(to, holder, action), comesInRuns);
 
+    /// <summary>It needs no admin, but can delete as much as a clear. Keys may contain line breaks.</summary>
+    internal void RecordDelete(Caller caller, KeyRange range)
+    {
+        var action = "a delete with" + Part("prefix", range.Prefix) + Part("from", range.From) + Part("to", range.To)
+            + Part("application", caller.Application);
+        Log.Requested(log, caller.Grant.Holder, action);
+
+        static string Part(string name, string? key) => key is null or "" ? "" : $" {name}={Uri.EscapeDataString(key)}";
+    }
+
     private bool IsNewRun()
     {
         var (now, last) = (time.GetTimestamp(), Interlocked.Read(ref _runRecorded));

@@ -17,6 +17,7 @@ public sealed class FolderTests : SecuredTest
         Assert.NotEqual(200, (await SendAsync("admin", "POST", "/_/delete?prefix=_/apps/")).Status);
         Assert.Equal(0, await DeleteAsync("admin", "prefix=_"));
         Assert.Equal(1, await DeleteAsync("app-writer", "prefix=app/&from=A&to=z"));
+        Assert.Contains("Requested by token app-writer: a delete with prefix=app%2F from=A to=z", Node.Log.Audit);
         foreach (var key in new[] { "/b", "/_/apps/shop/app/1" }) (await SendAsync("admin", "GET", key)).Is(200);
     }
 
