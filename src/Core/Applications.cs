@@ -25,6 +25,9 @@ internal static class Applications
     /// <summary>What the keys begin with that own the chunks of a large state. They sort after the states.</summary>
     public const string Generations = "~generations/";
 
+    /// <summary>The prefix of the markers of migrated states. A restore creates them after the states.</summary>
+    public const string Migrated = "~migrated/";
+
     public const string NameRule =
         "The name of an application has 1 to 63 ASCII letters, digits, hyphens, underscores and dots, and begins with "
         + "a letter or a digit.";

@@ -33,8 +33,8 @@ internal static class ProviderKeys
 
     public static string State(GrainId grain, string stateName) => $"state/{Of(grain)}/{Part(stateName)}";
 
-    /// <summary>The marker of a state. It sorts after the states, so a restore creates the state first.</summary>
-    public static string Migrated(string state) => $"~migrated/{state}";
+    /// <summary>The marker that keeps a state from being copied from a former storage again.</summary>
+    public static string Migrated(string state) => Applications.Migrated + state;
 
     public static string StatesOf(GrainType type) => $"state/{Part(type.AsSpan())}/";
 

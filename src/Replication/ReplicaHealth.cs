@@ -70,7 +70,10 @@ internal sealed class ReplicaHealth(
             var timeout = TimeSpan.FromMilliseconds(options.Timing.Round);
             var news = new PeerRequest.News(options.Node, OwnStatus);
             if (!link.TrySend(news, _ => known.TrySetResult(), timeout)) return;
-            await Task.WhenAny(known.Task, cluster.PauseAsync(options.Timing.Round, cancellation));
+            await Task.WhenAny(KnownAsync(), cluster.PauseAsync(options.Timing.Round, cancellation));
+
+            // On the task itself, WhenAny would continue on the thread pool, which a simulated node does not have.
+            async Task KnownAsync() => await known.Task;
         }
     }
 

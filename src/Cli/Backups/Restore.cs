@@ -102,7 +102,8 @@ internal sealed class Restore(
         var isHead = Has(SequenceKeys.Heads);
         if (isHead && _progress!.HasHeadsFirst && !(isOfApplication && Has(SequenceKeys.Heads + Applications.Streams)))
             return Stage.Heads;
-        return isOfApplication && (isHead || Has(Applications.Reminders) || Has(Applications.Generations))
+        return isOfApplication
+            && (isHead || Has(Applications.Reminders) || Has(Applications.Generations) || Has(Applications.Migrated))
             ? Stage.Triggers
             : Stage.Values;
 

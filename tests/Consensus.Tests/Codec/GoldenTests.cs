@@ -66,7 +66,7 @@ public sealed class GoldenTests
         { new Request.PrepareShare(1, Second, NodeSet.Of([new(1), new(2)])), "09" + "01" + BallotHex + "06000000" },
         {
             new Request.PrepareShare(1, Second, NodeSet.First(2)) { CoversApplications = true },
-            "0a" + "01" + BallotHex + "06000000"
+            "0A" + "01" + BallotHex + "06000000"
         },
         { new Request.Erase(Name, 1, Second), "07" + "01" + KeyHex + BallotHex },
         { new Request.Erase(Name, 1, default), "07" + "01" + KeyHex + NoBallotHex },

@@ -9,7 +9,7 @@ internal static class ShareScenarios
     public static readonly Dictionary<string, Action<TransactionScript>> All = new Action<TransactionScript>[]
     {
         AnApplicationsKeyNeedsNoPrepare, AnApplicationsKeyOutlastsAClear, AnErasedKeyBeginsAboveItsTombstone,
-        AGuestTakesOverWithItsSecondWrite, AWholeShareRaisesTheLevel,
+        AGuestTakesOverWithItsSecondWrite, NodesThatStopTogetherKeepTheirKeys, AWholeShareRaisesTheLevel,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -72,6 +72,14 @@ internal static class ShareScenarios
         foreach (var key in keys) Put(s, key, 1);
         Expect((s.A.Id, false), Put(s, keys[0], 2), "a second write");
         Expect((s.B.Id, true), Put(s, keys[1], null), "a delete");
+    }
+
+    private static void NodesThatStopTogetherKeepTheirKeys(TransactionScript s)
+    {
+        var key = KeysOf(s, s.B)[0];
+        foreach (var node in s.World.Nodes) node.Process!.Run(() => _ = node.Host!.PrepareToStopAsync());
+        s.Until("all are stopping", () => s.A.Host!.Yielding == s.World.Voters);
+        Expect((s.B.Id, true), Put(s, key, 1), "a first write");
     }
 
     private static void AWholeShareRaisesTheLevel(TransactionScript s)
