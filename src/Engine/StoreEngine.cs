@@ -36,6 +36,9 @@ public sealed class StoreEngine(
     public KeySampler Sampler { get; } = new(time, Random.Shared);
 #pragma warning restore RS0030
 
+    /// <summary>One for all doors, so that their pushes onto a sequence share its transactions.</summary>
+    public SequenceWriter Sequences => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
+
     /// <summary>For the operations of this project that name stored keys themselves.</summary>
     internal INodeStore Store => store;
 

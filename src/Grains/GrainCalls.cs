@@ -35,30 +35,22 @@ internal sealed class GrainCalls(
 
     public NodeId? OwnerOf(Key key) => nodes.Owner(key.Text);
 
-    public async Task<WriteResult> ChangeAsync(Key key, Change change, long deadline)
+    public async Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline)
     {
         PassTrace();
         var (grain, node, time) = (GrainOf(key), host.Cluster.Self.Number, host.Cluster.Time);
+        var end = deadline.Milliseconds;
         if (host.Cluster.Level() < FeatureLevel.OwnedWrites)
-            return (await grain.ChangeAsync(change, deadline, node, Cluster).WaitAsync(MaxWait, time)).ToResult();
-        var begun = await grain.ProposeAsync(change, deadline, node, Cluster).AsTask().WaitAsync(MaxWait, time);
+            return (await grain.ChangeAsync(change, end, node, Cluster).WaitAsync(MaxWait, time)).ToResult();
+        var begun = await grain.ProposeAsync(change, end, node, Cluster).AsTask().WaitAsync(MaxWait, time);
         return await begun.Result;
     }
 
-    public async Task<ReadResult> ReadAsync(Key key, long deadline)
+    public async Task<ReadResult> ReadAsync(Key key, Deadline deadline)
     {
         PassTrace();
-        var call = GrainOf(key).ReadAsync(deadline, host.Cluster.Self.Number, Cluster);
+        var call = GrainOf(key).ReadAsync(deadline.Milliseconds, host.Cluster.Self.Number, Cluster);
         return (await call.WaitAsync(MaxWait, host.Cluster.Time)).ToResult();
-    }
-
-    public async Task<Proposed> StepAsync(Key key, LockStep? lockStep, long deadline)
-    {
-        PassTrace();
-        var call = GrainOf(key).StepAsync(new(lockStep), deadline, host.Cluster.Self.Number, Cluster);
-        return (await call.AsTask().WaitAsync(MaxWait, host.Cluster.Time)).Result is { } result
-            ? await result
-            : new(new WriteResult.NotApplied("The key's grain has moved to another node."), null);
     }
 
     public void Participate(ISiloLifecycle lifecycle) =>

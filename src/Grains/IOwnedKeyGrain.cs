@@ -28,11 +28,6 @@ internal interface IOwnedKeyGrain : IGrainWithStringKey
     [AlwaysInterleave]
     [Alias("Read")]
     Task<KeyRead> ReadAsync(long deadline, int node, Guid cluster);
-
-    /// <summary>A step of a transaction, which only a grain of the calling node carries out.</summary>
-    [AlwaysInterleave]
-    [Alias("Step")]
-    ValueTask<OwnedStep> StepAsync(OwnedStep asked, long deadline, int node, Guid cluster);
 }
 
 /// <summary>

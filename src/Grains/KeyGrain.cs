@@ -33,7 +33,7 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, ActiveNodes
         "The call came from a node of another cluster with the same membership table, or of an older version.";
 
     private Key _key;
-    private KeyProposer? _proposer;
+    private HeldProposer? _held;
     private KeyOperations? _operations;
     private ActiveKeys.Place? _place;
 
@@ -44,9 +44,9 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, ActiveNodes
     {
         var text = this.GetPrimaryKeyString();
         if (!Applications.IsStoredKey(text) || !Key.TryCreateAny(text, out _key, out _)) _key = Key.Existing(text);
-        _proposer = new(_key, host.Cluster, host.Replica);
-        _operations = new(host.Cluster, _proposer);
         _place = active.Enter(_key, Deactivate);
+        _held = host.Store.Proposers.Hold(_key, _place.SetBytes);
+        _operations = new(host.Cluster, _held.Proposer);
         return Task.CompletedTask;
     }
 
@@ -61,7 +61,7 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, ActiveNodes
 
     public void Dispose()
     {
-        _proposer?.Dispose();
+        _held?.Dispose();
         _place?.Dispose();
     }
 
@@ -100,35 +100,19 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, ActiveNodes
     public async Task<KeyWrite> ChangeAsync(Change change, long deadline, int node, Guid cluster) =>
         KeyWrite.From(await (await ProposeAsync(change, deadline, node, cluster)).Result);
 
-    public ValueTask<OwnedStep> StepAsync(OwnedStep asked, long deadline, int node, Guid cluster)
-    {
-        if (cluster != host.ClusterId || node != host.Cluster.Self.Number) return default;
-        var stepping = StepAsync(asked.Step, deadline);
-        _lastChange = stepping;
-        return new(asked with { Result = stepping });
-    }
-
-    private async Task<Proposed> StepAsync(LockStep? step, long deadline)
-    {
-        using var span = BeginCall();
-        var proposed = await _operations!.StepAsync(_key, step, deadline).OffScheduler();
-        _place!.SetBytes(_proposer!.HeldBytes);
-        return proposed;
-    }
-
-    private async Task<ReadResult> ProveAsync(Key key, long deadline)
+    private async Task<ReadResult> ProveAsync(Key key, Deadline deadline)
     {
         using var span = BeginCall();
         var read = await _operations!.ReadAsync(key, deadline).OffScheduler();
-        _place!.SetBytes(_proposer!.HeldBytes);
+        _place!.SetBytes(_held!.Proposer.HeldBytes);
         return read;
     }
 
-    private async Task<WriteResult> ApplyAsync(Key key, Change change, long deadline)
+    private async Task<WriteResult> ApplyAsync(Key key, Change change, Deadline deadline)
     {
         using var span = BeginCall();
         var write = await _operations!.ChangeAsync(key, change, deadline).OffScheduler();
-        _place!.SetBytes(_proposer!.HeldBytes);
+        _place!.SetBytes(_held!.Proposer.HeldBytes);
         return write;
     }
 
@@ -145,8 +129,8 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, ActiveNodes
             : null;
     }
 
-    private long LocalDeadline(long deadline, int node) =>
-        node == host.Cluster.Self.Number ? deadline : host.Cluster.Deadline;
+    private Deadline LocalDeadline(long deadline, int node) =>
+        node == host.Cluster.Self.Number ? new(deadline) : host.Cluster.Deadline;
 
     /// <summary>On a thread of the pool, where an exception would end the process.</summary>
     private void Deactivate()

@@ -22,8 +22,6 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
 
     private const string TypeName = "store";
 
-    private readonly SequenceWriter _sequences = new(engine);
-
     public async Task<KeyRead> GetAsync(string key, CancellationToken cancellationToken)
     {
         var read = await engine.GetAsync(Client, KeyOf(key, true), Consistency.Linearizable, cancellationToken);
@@ -43,9 +41,9 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     {
         ArgumentNullException.ThrowIfNull(prefix);
         ArgumentNullException.ThrowIfNull(put);
-        var (key, caller) = (_sequences.KeyOf(Client, prefix), Client with { Deadline = new(put.Deadline) });
+        var (key, caller) = (engine.Sequences.KeyOf(Client, prefix), Client with { Deadline = new(put.Deadline) });
         cancellationToken.ThrowIfCancellationRequested();
-        var pushed = await _sequences.PushAsync(caller, key.OrThrow(nameof(prefix)), put.ToChange());
+        var pushed = await engine.Sequences.PushAsync(caller, key.OrThrow(nameof(prefix)), put.ToChange());
         return KeyWrite.From(pushed.OrThrow(nameof(put)));
     }
 

@@ -26,7 +26,6 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         new(Grant.Everything("the application"), DoorRules.Default) { Application = application };
 
     /// <summary>Created with the first push: the engine exists only once the node has started.</summary>
-    private SequenceWriter? _sequences;
 
     public JsonSerializerOptions Json => JsonSerializerOptions.Web;
 
@@ -58,7 +57,7 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         string prefix, Value value, WriteOptions? options = null, CancellationToken cancellationToken = default)
     {
         var put = SequenceCalls.Prepare(prefix, value, options);
-        var sequences = LazyInitializer.EnsureInitialized(ref _sequences, () => new(node.Engine));
+        var sequences = node.Engine.Sequences;
         var key = sequences.KeyOf(_caller, prefix).OrThrow(nameof(prefix));
         return SendAsync(
             "push", put, (change, stop) => new(sequences.PushAsync(_caller, key, change).WaitAsync(stop)),

@@ -17,12 +17,16 @@ internal sealed class QueueWriter(IQueues queues, int queue, Serializer serializ
     /// <summary>Bounds the memory of producers that do not wait.</summary>
     private const long MaxWaitingBytes = 64 * 1024 * 1024;
 
+    private readonly Lanes<int, Waiter> _lane = new((entry, next) =>
+        entry.Count < EventBatch.PerEntry && next.End - entry[0].End + entry[0].Events.Bytes <= EntryBytes);
+
     private readonly Lock _gate = new();
 
-    /// <summary>Guarded by the lock, as the next two are.</summary>
-    private readonly Queue<Waiter> _waiting = new();
-    private long _waitingBytes;
-    private bool _isWriting;
+    /// <summary>The bytes of all events so far. Guarded by the lock.</summary>
+    private long _added;
+
+    /// <summary>Those of them that no longer wait.</summary>
+    private long _taken;
 
     public Task AppendAsync(StoredEvents events)
     {
@@ -30,75 +34,56 @@ internal sealed class QueueWriter(IQueues queues, int queue, Serializer serializ
             throw new OrleansException(
                 $"The events for the stream {events.Stream} take {events.Bytes:N0} bytes, and one call may send at "
                 + $"most {MaxBatchBytes:N0}: send smaller batches, or store the data elsewhere and send its key.");
-        var waiter = new Waiter(events);
+        Waiter waiter;
         lock (_gate)
         {
-            if (_waitingBytes + events.Bytes > MaxWaitingBytes)
+            if (_added - Volatile.Read(ref _taken) is var waiting && waiting + events.Bytes > MaxWaitingBytes)
                 throw new OrleansException(
-                    $"The event for the stream {events.Stream} was not stored: {_waitingBytes:N0} bytes of events are "
+                    $"The event for the stream {events.Stream} was not stored: {waiting:N0} bytes of events are "
                     + "waiting for the store. Await OnNextAsync before you send more.");
-            _waiting.Enqueue(waiter);
-            _waitingBytes += events.Bytes;
-            if (_isWriting) return waiter.Task;
-            _isWriting = true;
+            waiter = new(events, _added += events.Bytes);
+            if (!_lane.Add(queue, waiter)) return waiter.Task;
         }
         // The request context of this producer must not travel with the events of others.
-        using (ExecutionContext.SuppressFlow()) Task.Run(WriteAsync).Ignore();
+        using (ExecutionContext.SuppressFlow()) Task.Run(() => _lane.RunAsync(queue, WriteAsync)).Ignore();
         return waiter.Task;
     }
 
-    private async Task WriteAsync()
+    private async Task WriteAsync(List<Waiter> entry)
     {
-        while (TakeEntry() is { Count: > 0 } entry)
+        Volatile.Write(ref _taken, entry[^1].End);
+        try
         {
-            try
-            {
-                var bytes = serializer.SerializeToArray(entry.Select(waiter => waiter.Events).ToArray());
-                await queues.AppendAsync(queue, bytes, Providers.ProviderStore.NewId()).ConfigureAwait(false);
-                foreach (var waiter in entry) waiter.SetResult();
-                // Lets those producers send their next events first, or they would miss every second entry.
-                await Task.Yield();
-            }
-            catch (Exception e) when (e is not OutOfMemoryException)
-            {
-                FailWaiting(e);
-                foreach (var waiter in entry) waiter.SetException(new OrleansException(e.Message));
-            }
+            var bytes = serializer.SerializeToArray(entry.Select(waiter => waiter.Events).ToArray());
+            await queues.AppendAsync(queue, bytes, Providers.ProviderStore.NewId()).ConfigureAwait(false);
+            foreach (var waiter in entry) waiter.SetResult();
+            // Lets those producers send their next events first, or they would miss every second entry.
+            await Task.Yield();
         }
-    }
-
-    /// <returns>Empty if nothing waits; the next event then starts a new writer.</returns>
-    private List<Waiter> TakeEntry()
-    {
-        var (entry, bytes) = (new List<Waiter>(), 0);
-        lock (_gate)
+        catch (Exception e) when (e is not OutOfMemoryException)
         {
-            while (entry.Count < EventBatch.PerEntry && _waiting.TryPeek(out var next)
-                && (entry.Count == 0 || bytes + next.Events.Bytes <= EntryBytes))
-            {
-                entry.Add(_waiting.Dequeue());
-                bytes += next.Events.Bytes;
-            }
-            (_waitingBytes, _isWriting) = (_waitingBytes - bytes, entry.Count > 0);
+            FailWaiting(e);
+            foreach (var waiter in entry) waiter.SetException(new OrleansException(e.Message));
         }
-        return entry;
     }
 
     /// <summary>They would overtake the failed events, which their producers are about to send again.</summary>
     private void FailWaiting(Exception failure)
     {
-        lock (_gate)
+        foreach (var waiter in _lane.TakeWaiting(queue))
         {
-            while (_waiting.TryDequeue(out var waiter))
-                waiter.SetException(new OrleansException(
-                    $"The event was not stored, because the one before it failed. {failure.Message}"));
-            _waitingBytes = 0;
+            Volatile.Write(ref _taken, waiter.End);
+            waiter.SetException(new OrleansException(
+                $"The event was not stored, because the one before it failed. {failure.Message}"));
         }
     }
 
-    private sealed class Waiter(StoredEvents events)
-        : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
+    private sealed class Waiter(StoredEvents events, long end)
+        : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), IWaiter
     {
         public StoredEvents Events => events;
+
+        /// <summary>The bytes of all events up to and including these.</summary>
+        public long End => end;
     }
 }

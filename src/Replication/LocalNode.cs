@@ -52,11 +52,10 @@ internal sealed class LocalNode(
         if (RefusalOf(request) is { } refusal) reply(refusal);
         else if (request is PeerRequest.Ping) reply(new PeerReply.Pong(health.OwnStatus));
         else if (request is PeerRequest.News announced) Answer(announced, reply);
-        else if (request is PeerRequest.Forward forward) Answer(forward, reply);
+        else if (request is PeerRequest.ForOwner forward) Answer(forward, reply);
         else if (request is PeerRequest.Reconfigure) reply(UpgradeFirst);
         else if (request is PeerRequest.ChangeVoters change) _ = AnswerAsync(change, reply);
         else if (request is PeerRequest.Drain drain) _ = AnswerAsync(drain, reply);
-        else if (request is PeerRequest.ForwardStep step) _ = store.Owners.AnswerStepAsync(step, reply);
         else if (request is PeerRequest.Message message) _ = store.Messages.AnswerAsync(message, reply);
         else if (request is PeerRequest.Wound wound) reply(Wound(wound.Attempt));
         else if (request is PeerRequest.Cut cut) store.Snapshots.Chain.Answer(cut, reply);
@@ -114,11 +113,10 @@ internal sealed class LocalNode(
     }
 
     /// <summary>Without a vote the operation is not started, and the reply says so.</summary>
-    private void Answer(PeerRequest.Forward request, Action<PeerReply> reply)
+    private void Answer(PeerRequest.ForOwner request, Action<PeerReply> reply)
     {
         const string Starting = "The owner of the key is starting, or its disk has no vote.";
         if (voters.HasVote) _ = store.Owners.AnswerAsync(request, reply);
-        else if (request.Change is null) reply(new PeerReply.Shown(new ReadResult.Unavailable(Starting)));
-        else reply(new PeerReply.Written(new WriteResult.NotApplied(Starting)));
+        else reply(KeyOwners.Refusal(request, Starting));
     }
 }

@@ -5,18 +5,16 @@ namespace OrleansKv.Api.Keys;
 /// <summary>POST /_/push: stores a value under the next key of a sequence.</summary>
 internal sealed class PushEndpoint(StoreEngine engine)
 {
-    private readonly SequenceWriter _sequences = new(engine);
-
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request)
     {
         var given = request.Query.Find("prefix");
         if (given.Problem is { } noPrefix) return noPrefix;
         if (given.Value is not { } prefix) return Problems.BadRequest("Name the sequence, as in ?prefix=jobs/.");
-        var key = _sequences.KeyOf(request.Caller, prefix);
+        var key = engine.Sequences.KeyOf(request.Caller, prefix);
         if (key.Refusal is { } noKey) return Problems.Of(noKey);
         var parsed = await ChangeRequest.ReadAsync(request, key.Value, OperationTable.Put, engine);
         if (parsed.Problem is { } problem) return problem;
-        var pushed = await _sequences.PushAsync(request.Caller, key.Value, parsed.Value.Change);
+        var pushed = await engine.Sequences.PushAsync(request.Caller, key.Value, parsed.Value.Change);
         if (pushed.Refusal is { } refusal) return Problems.Of(refusal);
         if (pushed.Value is not WriteResult.Committed { Number: { } position })
             return ResultMap.ProblemOf(pushed.Value);

@@ -128,7 +128,7 @@ internal sealed class BackgroundWork
             await _cluster.PauseAsync(TickInterval, _stop);
             _commits.Report();
             CatchUp.Tick();
-            _cluster.RepeatLog.Tick();
+            _cluster.RecordClears();
             _replica.Snapshots.Tick();
             Clocks.Report();
             if (storing.IsCompleted) storing = StoreSeenAsync(); // on a disk that hangs it does not complete

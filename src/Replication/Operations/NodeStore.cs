@@ -17,9 +17,6 @@ public sealed class NodeStore : INodeStore
     private const int LevelPause = 20;
 
     /// <summary>A change that was stuck in the queues of a paused node must not be applied after the pause.</summary>
-    public static readonly WriteResult TooLate = new WriteResult.NotApplied("It arrived after its deadline.");
-
-    /// <summary>The same for one that a client has sent to it.</summary>
     public static readonly WriteResult.NotApplied Resumed =
         new("This node has just resumed after a pause, and the request may have waited since before it.");
 
@@ -28,23 +25,17 @@ public sealed class NodeStore : INodeStore
         "The keys of applications need feature level 2, which begins once all nodes are up and run a program that "
         + "knows it.");
 
-    internal static readonly WriteResult.NotApplied NoLegacyKeys = new(
-        "Keys that begin with '_/' need feature level 2, which begins once all nodes are up and run a program that "
-        + "knows it.");
-
     private static readonly WriteResult NoTransactions = new WriteResult.NotApplied(
         "Transactions need feature level 3, which begins once all nodes are up and run a program that knows it.");
 
     private static readonly ReadResult Failed = new ReadResult.Unavailable("The disk of this node cannot be read.");
 
-    internal static readonly ReadResult TooLateToRead = new ReadResult.Unavailable("It arrived after its deadline.");
-
     private readonly ClusterContext _cluster;
     private readonly Replica _replica;
-    private readonly Func<Key, Change, long, Task<WriteResult>> _attempts;
-    private readonly Func<Key, long, Task<ReadResult>> _read;
-    private readonly Func<Key, long, Task<ReadResult>> _readLocal;
-    private readonly Func<Key, long, Task<ReadResult>> _readAtOwner;
+    private readonly Func<Key, Change, Deadline, Task<WriteResult>> _attempts;
+    private readonly Func<Key, Deadline, Task<ReadResult>> _read;
+    private readonly Func<Key, Deadline, Task<ReadResult>> _readLocal;
+    private readonly Func<Key, Deadline, Task<ReadResult>> _readAtOwner;
 
     internal NodeStore(ClusterContext cluster, Replica replica, PeerLinks links)
     {
@@ -67,6 +58,9 @@ public sealed class NodeStore : INodeStore
         get => Owners.Grains;
         set => Owners.Grains = value;
     }
+
+    /// <summary>From which the grain of a key gets its proposer.</summary>
+    public ProposerPool Proposers => Quorum.Proposers;
 
     /// <summary>Measures the operations of clients. Set before the first one; null: nothing is measured.</summary>
     internal OperationMetrics? Metrics { get; set; }
@@ -96,9 +90,9 @@ public sealed class NodeStore : INodeStore
         GetAsync(key, consistency == Consistency.Local ? _readLocal : _read, cancellationToken);
 
     /// <summary>A client's read, which the key's grain carries out if the client has called it directly.</summary>
-    /// <param name="read">Takes the key and a deadline on <see cref="ClusterContext.Now"/>.</param>
+    /// <param name="read">Takes the key and a deadline.</param>
     public async ValueTask<ReadResult> GetAsync(
-        Key key, Func<Key, long, Task<ReadResult>> read, CancellationToken cancellationToken)
+        Key key, Func<Key, Deadline, Task<ReadResult>> read, CancellationToken cancellationToken)
     {
         var start = Metrics?.Start() ?? 0;
         ReadResult? result = null;
@@ -121,9 +115,9 @@ public sealed class NodeStore : INodeStore
 
     /// <summary>A client's change, which the key's grain carries out if the client has called it directly.</summary>
     /// <param name="deadline">By the clock of this node; none: the client has set none.</param>
-    /// <param name="apply">Takes the change, and its deadline on <see cref="ClusterContext.Now"/>.</param>
+    /// <param name="apply">Takes the change, and its deadline.</param>
     public async ValueTask<WriteResult> ChangeAsync(
-        Key key, Change change, UnixTime deadline, Func<Key, Change, long, Task<WriteResult>> apply,
+        Key key, Change change, UnixTime deadline, Func<Key, Change, Deadline, Task<WriteResult>> apply,
         CancellationToken cancellationToken)
     {
         var start = Metrics?.Start() ?? 0;
@@ -133,7 +127,7 @@ public sealed class NodeStore : INodeStore
         {
             return result = RefusalOf(key, change) ?? (_cluster.DeadlineBy(deadline.Milliseconds) is { } end
                 ? await apply(key, _cluster.WithSentAfter(change), end).WaitAsync(cancellationToken)
-                : TooLate);
+                : KeyOwners.TooLate);
         }
         finally
         {
@@ -157,14 +151,14 @@ public sealed class NodeStore : INodeStore
         try
         {
             // A new cluster raises its level within moments; with an older program, waiting is of no use.
-            for (var until = _cluster.Deadline; !HasTransactions && _cluster.Now < until;)
+            for (var until = _cluster.Deadline; !HasTransactions && !_cluster.IsPast(until);)
             {
                 if (!_cluster.Links.All(link => link.TakesPages)) break;
                 await Task.Delay(TimeSpan.FromMilliseconds(LevelPause), _cluster.Time, cancellationToken);
             }
             return result = !HasTransactions ? NoTransactions
                 : plan.MayWrite.Count > 0 && NotNow is { } refusal ? refusal
-                : _cluster.DeadlineBy(deadline.Milliseconds) is not { } end ? TooLate
+                : _cluster.DeadlineBy(deadline.Milliseconds) is not { } end ? KeyOwners.TooLate
                 : await Transactions.RunAsync(plan, end).WaitAsync(cancellationToken);
         }
         finally
@@ -255,13 +249,13 @@ public sealed class NodeStore : INodeStore
         if (_cluster.Outside is { } outside) return outside;
         var level = _cluster.Level();
         if (key.IsOfApplication && level < FeatureLevel.Applications) return NoApplications;
-        if (FeatureLevel.Hides(level, key)) return NoLegacyKeys;
+        if (FeatureLevel.Hides(level, key)) return KeyProposer.NoLegacyKeys;
         return FeatureLevel.Refusal(level, change) ?? NotNow;
     }
 
     /// <summary>A quorum read, without a disk write; what it cannot prove, the key's grain can by its term.</summary>
-    private Task<ReadResult> ReadAsync(Key key, long deadline) => FeatureLevel.Hides(_cluster.Level(), key)
-        ? Task.FromResult<ReadResult>(new ReadResult.Unavailable(NoLegacyKeys.Reason))
+    private Task<ReadResult> ReadAsync(Key key, Deadline deadline) => FeatureLevel.Hides(_cluster.Level(), key)
+        ? Task.FromResult<ReadResult>(new ReadResult.Unavailable(KeyProposer.NoLegacyKeys.Reason))
         : Quorum.ReadAsync(key, deadline, _readAtOwner);
 
     private ReadResult ReadLocal(Key key) => _cluster.Outside is { } outside

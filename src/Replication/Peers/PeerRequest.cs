@@ -111,12 +111,15 @@ public abstract record PeerRequest
     /// <summary>Forwards an operation to the owner of its key.</summary>
     /// <param name="Change">Null: a linearizable read.</param>
     /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
-    public sealed record Forward(Key Key, Change? Change, long Deadline) : PeerRequest;
+    public sealed record Forward(Key Key, Change? Change, long Deadline) : ForOwner(Key, Deadline);
 
     /// <summary>Forwards a step of a transaction to the owner of its key.</summary>
     /// <param name="Step">Null: reads the chosen entry.</param>
+    public sealed record ForwardStep(Key Key, LockStep? Step, long Deadline) : ForOwner(Key, Deadline);
+
+    /// <summary>An operation on its way to the owner of its key.</summary>
     /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
-    public sealed record ForwardStep(Key Key, LockStep? Step, long Deadline) : PeerRequest;
+    public abstract record ForOwner(Key Key, long Deadline) : PeerRequest;
 
     /// <summary>Asks the node of an attempt to give way to an older transaction (rule R95).</summary>
     public sealed record Wound(SlotAttempt Attempt) : PeerRequest;

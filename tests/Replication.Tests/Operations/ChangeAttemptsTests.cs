@@ -107,9 +107,6 @@ public sealed class ChangeAttemptsTests : IAsyncLifetime
     /// <summary>B owns the key. Its grain keeps what it gets, and answers all calls alike.</summary>
     private sealed class HeldGrains : IKeyGrains
     {
-        public Task<Proposed> StepAsync(Key key, LockStep? lockStep, long deadline) =>
-            throw new NotSupportedException();
-
         public TaskCompletionSource<Change> First { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public TaskCompletionSource<WriteResult> Answer { get; } = new();
@@ -118,12 +115,12 @@ public sealed class ChangeAttemptsTests : IAsyncLifetime
 
         public NodeId? OwnerOf(Key key) => NodeId.Parse("B");
 
-        public Task<WriteResult> ChangeAsync(Key key, Change change, long deadline)
+        public Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline)
         {
             First.TrySetResult(change);
             return Answer.Task;
         }
 
-        public Task<ReadResult> ReadAsync(Key key, long deadline) => throw new TimeoutException();
+        public Task<ReadResult> ReadAsync(Key key, Deadline deadline) => throw new TimeoutException();
     }
 }

@@ -118,7 +118,7 @@ public sealed class ClearingTests
         {
             _bench.Pass(10);
             await breath.WaitForNextTickAsync(); // its continuations run on the pool, which may be busy
-            Assert.InRange(_bench.Cluster.Now, 0, deadline + 1000);
+            Assert.InRange(_bench.Cluster.Now, 0, deadline.Milliseconds + 1000);
         }
         return await clearing;
     }

@@ -180,7 +180,7 @@ public sealed class KeyProposerTests : IDisposable
     private async Task PassUntil(Task done)
     {
         var deadline = _bench.Cluster.Deadline;
-        while (_bench.Cluster.Now < deadline) _bench.Pass(50);
+        while (!_bench.Cluster.IsPast(deadline)) _bench.Pass(50);
         await done.Soon();
     }
 }

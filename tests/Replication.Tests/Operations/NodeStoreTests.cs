@@ -32,7 +32,7 @@ public sealed class NodeStoreTests
         var changing = ChangeAsync(a, change);
         var (key, came, deadline) = await grains.Changed.Task.Soon();
         Assert.Equal((K, change), (key, came));
-        Assert.InRange(deadline - a.Cluster.Now, 1, a.Cluster.Timing.Operation);
+        Assert.InRange(a.Cluster.Until(deadline), 1, a.Cluster.Timing.Operation);
         grains.Result.SetResult(Committed);
         Assert.Equal(Committed, await changing);
     }
@@ -77,7 +77,7 @@ public sealed class NodeStoreTests
         var changing = ChangeAsync(a, change);
         var (key, came, deadline) = await grains.Changed.Task.Soon();
         Assert.Equal((K, change), (key, came));
-        Assert.InRange(deadline - b.Cluster.Now, 1, b.Cluster.Timing.Operation);
+        Assert.InRange(b.Cluster.Until(deadline), 1, b.Cluster.Timing.Operation);
         grains.Result.SetResult(Committed);
         Assert.Equal(Committed, await changing);
     }
@@ -182,8 +182,8 @@ public sealed class NodeStoreTests
         var b = cluster["B"];
         var late = b.Cluster.UnixNow - 5000;
         var (written, shown) = (Reply(), Reply());
-        await b.Store.Owners.AnswerAsync(new(K, Set(b), late), written.SetResult).Soon();
-        await b.Store.Owners.AnswerAsync(new(K, null, late), shown.SetResult).Soon();
+        await b.Store.Owners.AnswerAsync(new PeerRequest.Forward(K, Set(b), late), written.SetResult).Soon();
+        await b.Store.Owners.AnswerAsync(new PeerRequest.Forward(K, null, late), shown.SetResult).Soon();
         var result = Assert.IsType<PeerReply.Written>(await written.Task).Result;
         Assert.IsType<WriteResult.NotApplied>(result);
         Assert.IsType<ReadResult.Unavailable>(Assert.IsType<PeerReply.Shown>(await shown.Task).Result);
@@ -236,24 +236,21 @@ public sealed class NodeStoreTests
 
     private sealed class FakeGrains(NodeId owner) : IKeyGrains
     {
-        public Task<Proposed> StepAsync(Key key, LockStep? lockStep, long deadline) =>
-            throw new NotSupportedException();
-
         public int Active => 0;
 
-        public TaskCompletionSource<(Key, Change, long)> Changed { get; } = new();
+        public TaskCompletionSource<(Key, Change, Deadline)> Changed { get; } = new();
 
         public TaskCompletionSource<WriteResult> Result { get; init; } = new();
 
         public NodeId? OwnerOf(Key key) => owner;
 
-        public Task<WriteResult> ChangeAsync(Key key, Change change, long deadline)
+        public Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline)
         {
             Changed.TrySetResult((key, change, deadline));
             return Result.Task;
         }
 
-        public Task<ReadResult> ReadAsync(Key key, long deadline) =>
+        public Task<ReadResult> ReadAsync(Key key, Deadline deadline) =>
             Task.FromResult<ReadResult>(new ReadResult.Absent());
     }
 }

@@ -155,16 +155,13 @@ public sealed class OperationTests : IDisposable
 
     private sealed class NoGrains : IKeyGrains
     {
-        public Task<Proposed> StepAsync(Key key, LockStep? lockStep, long deadline) =>
-            throw new NotSupportedException();
-
         public int Active => 0;
 
         public NodeId? OwnerOf(Key key) => throw new InvalidOperationException("The change was about to be routed.");
 
-        public Task<WriteResult> ChangeAsync(Key key, Change change, long deadline) =>
+        public Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline) =>
             throw new NotSupportedException();
 
-        public Task<ReadResult> ReadAsync(Key key, long deadline) => throw new NotSupportedException();
+        public Task<ReadResult> ReadAsync(Key key, Deadline deadline) => throw new NotSupportedException();
     }
 }

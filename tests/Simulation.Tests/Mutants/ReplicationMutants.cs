@@ -73,7 +73,7 @@ internal static class ReplicationMutants
         },
         new("a change knows no deadline", 50, new Edit(
             typeof(KeyOperations), "ChangeAsync", "ProposeAsync(key, change, deadline)",
-            "ProposeAsync(key, change, deadline + 3000)")),
+            "ProposeAsync(key, change, new(deadline.Milliseconds + 3000))")),
         new("a reader's clock expires a value by itself", 200, new Edit(
             typeof(KeyOperations), "ResultOrExpireAsync", "return await ExpireAsync(key, entry, deadline) switch",
             "return (await Task.FromResult<WriteResult>(new WriteResult.Committed(0, false))) switch")),

@@ -37,7 +37,7 @@ internal static class GroupScenarios
     /// <returns>Their results; null for an exception.</returns>
     private static WriteResult?[] Together(this TransactionScript s, params TransactionPlan[] plans)
     {
-        s.Do(s.A, host => host.Cluster.RepeatLog.ReadAsync(host.Cluster.Deadline));
+        s.Do(s.A, host => host.Cluster.ReadRepeatLogAsync(host.Cluster.Deadline));
         var ends = plans.Prepend(s.Writes(_ => null)).Select(plan => s.Begin(s.A, async host =>
         {
             try

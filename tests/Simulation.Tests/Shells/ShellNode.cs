@@ -96,7 +96,7 @@ internal sealed class ShellNode
     public ShellGrain Grain(Key key, int number)
     {
         if (!_grains.TryGetValue((key, number), out var grain))
-            grain = _grains[(key, number)] = new(key, Host!);
+            grain = _grains[(key, number)] = new(key, Host!, isDuplicate: number > 0);
         var giveUp = _world.Plan.GiveUp;
         if (giveUp > 0 && _world.Dice.Chance(giveUp))
             _world.Loop.After(_world.Dice.Around(_world.Plan.ThinkTime), () => GiveUp(key, number, grain));
@@ -144,24 +144,14 @@ internal sealed class ShellGrains(ShellWorld world, ShellNode node) : IKeyGrains
 
     public NodeId? OwnerOf(Key key) => world.OwnerOf(key).Id;
 
-    public Task<WriteResult> ChangeAsync(Key key, Change change, long deadline) =>
+    public Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline) =>
         !world.IsCalm && world.Dice.Chance(world.Plan.GrainFails)
             ? FailAsync(key, change, deadline)
             : Activation(key).ChangeAsync(change, deadline);
 
-    public Task<ReadResult> ReadAsync(Key key, long deadline) => Activation(key).ReadAsync(deadline);
+    public Task<ReadResult> ReadAsync(Key key, Deadline deadline) => Activation(key).ReadAsync(deadline);
 
-    public Task<Proposed> StepAsync(Key key, LockStep? lockStep, long deadline)
-    {
-        if (world.IsCalm || !world.Dice.Chance(world.Plan.GrainFails))
-            return Activation(key).StepAsync(lockStep, deadline);
-        // The call fails, and reaches the grain later all the same.
-        var delay = world.Dice.Around(world.Plan.Timing.Operation / 3);
-        node.Process!.Schedule(delay, () => _ = Activation(key).StepAsync(lockStep, deadline));
-        return Task.FromException<Proposed>(new TimeoutException());
-    }
-
-    private Task<WriteResult> FailAsync(Key key, Change change, long deadline)
+    private Task<WriteResult> FailAsync(Key key, Change change, Deadline deadline)
     {
         var call = new TaskCompletionSource<WriteResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         var (process, dice, most) = (node.Process!, world.Dice, world.Plan.Timing.Operation / 3);
@@ -177,24 +167,23 @@ internal sealed class ShellGrains(ShellWorld world, ShellNode node) : IKeyGrains
 /// <summary>A key's activation as the Orleans nodes have it: one proposer, until it is given up.</summary>
 internal sealed class ShellGrain
 {
-    private readonly KeyProposer _proposer;
+    private readonly HeldProposer _held;
     private readonly KeyOperations _operations;
     private readonly Key _key;
 
-    public ShellGrain(Key key, ReplicaHost host)
+    /// <param name="isDuplicate">It has a proposer of its own, which competes with that of its node.</param>
+    public ShellGrain(Key key, ReplicaHost host, bool isDuplicate)
     {
         _key = key;
-        _proposer = new(key, host.Cluster, host.Replica);
-        _operations = new(host.Cluster, _proposer);
+        _held = (isDuplicate ? new(host.Cluster, host.Replica) : host.Store.Proposers).Hold(key, _ => { });
+        _operations = new(host.Cluster, _held.Proposer);
     }
 
     /// <summary>What it has begun it ends; nothing more is asked of it.</summary>
-    public void GiveUp() => _proposer.Dispose();
+    public void GiveUp() => _held.Dispose();
 
-    public Task<Proposed> StepAsync(LockStep? step, long deadline) => _operations.StepAsync(_key, step, deadline);
-
-    public Task<WriteResult> ChangeAsync(Change change, long deadline) =>
+    public Task<WriteResult> ChangeAsync(Change change, Deadline deadline) =>
         _operations.ChangeAsync(_key, change, deadline);
 
-    public Task<ReadResult> ReadAsync(long deadline) => _operations.ReadAsync(_key, deadline);
+    public Task<ReadResult> ReadAsync(Deadline deadline) => _operations.ReadAsync(_key, deadline);
 }

@@ -1,0 +1,175 @@
+using System.Buffers.Binary;
+
+namespace OrleansKv.Engine;
+
+/// <summary>
+/// Pushes onto one sequence as one transaction. It locks the head, which names the keys of the entries, then those
+/// keys, and writes them all: so positions are committed in order, and none is used twice.
+/// </summary>
+/// <remarks>
+/// The head of a busy sequence would forget an id within milliseconds. So each id has a key of its own, whose tombstone
+/// keeps the position for a repeat: no listing or backup shows it, and it is erased like any other.
+/// </remarks>
+/// <param name="pushes">Each has passed the checks for its own caller.</param>
+internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<Push> pushes)
+{
+    /// <summary>
+    /// Followed by a hash of prefix and id. The receipt is the position and the fingerprint, big-endian.
+    /// </summary>
+    private const string Receipts = "_receipts/";
+
+    /// <summary>Each takes two keys, beside the head.</summary>
+    private const int MaxPushes = (Limits.TransactionKeys - 1) / 2;
+
+    /// <summary>Of values; the rest of the record's 1 MiB is enough for the longest keys.</summary>
+    private const int MaxBytes = Limits.ValueBytes / 2;
+
+    /// <summary>
+    /// Each one starts after the highest key, so only a program that numbers keys as well uses them up.
+    /// </summary>
+    private const int MaxTries = 4;
+
+    private static readonly HashSet<int> OnlyHead = [0];
+    private static readonly Grant Checked = Grant.Everything("a sequence");
+
+    private readonly Key _head = Key.From(SequenceKeys.HeadOf(prefix.Text));
+    private readonly Result<WriteResult>[] _results = new Result<WriteResult>[pushes.Count];
+
+    /// <summary>What receipts have shown. It holds even if the other pushes fail, as on a full disk.</summary>
+    private readonly WriteResult?[] _earlier = new WriteResult?[pushes.Count];
+
+    /// <summary>Head and receipts are outside the prefix, which is all that a grant has to cover.</summary>
+    private readonly Caller _caller = new(Checked, DoorRules.Default)
+    {
+        Application = pushes[0].Caller.Application,
+        Deadline = pushes.Select(push => push.Caller.Deadline).Where(at => !at.IsNone).DefaultIfEmpty()
+            .MinBy(at => at.Milliseconds),
+    };
+
+    /// <summary>The highest position among the existing keys; null: they have not been listed.</summary>
+    private long? _highest;
+
+    /// <summary>The last decision wrote nothing, because the head is missing or a key above it exists.</summary>
+    private bool _isHeadBehind;
+
+    /// <summary>A repeat waits for the next transaction, which finds the receipt.</summary>
+    public static bool HasRoom(List<Push> group, Push next) => group.Count < MaxPushes
+        && group.Append(next).Sum(push => push.Put.Value!.Bytes.Length) <= MaxBytes
+        && !(next.HasId && group.Exists(push => push.Put.Id == next.Put.Id));
+
+    /// <returns>The result of each push.</returns>
+    public async Task<Result<WriteResult>[]> RunAsync()
+    {
+        var plan = new TransactionPlan([_head], OnlyHead, (states, now) => new(Decide(states, now)))
+        {
+            MoreKeys = states => LastOf(states[0]) is { } last ? KeysAfter(last) : [],
+            Requests = [.. pushes.Where(push => push.HasId).Select(push => push.Aged)],
+        };
+        for (var tries = 0; tries < MaxTries; tries++)
+        {
+            var ended = await engine.TransactAsync(_caller, plan, CancellationToken.None);
+            if (ended.Value is not WriteResult.Committed) return ForAll(ended);
+            if (!_isHeadBehind) return _results;
+            if (await FindHighestAsync() is { } failure) return ForAll(failure);
+        }
+        return ForAll(new WriteResult.NotApplied($"Another program keeps writing the next keys of '{prefix}'."));
+    }
+
+    private Result<WriteResult>[] ForAll(Result<WriteResult> result)
+    {
+        for (var i = 0; i < _results.Length; i++) _results[i] = _earlier[i] is { } earlier ? earlier : result;
+        return _results;
+    }
+
+    /// <returns>The position after which to continue; null if the head does not tell one.</returns>
+    private long? LastOf(KeyState head) =>
+        (head.Value is { } value ? SequenceKeys.PositionIn(value) : _highest) is { } last
+        && Math.Max(last, _highest ?? 0) is var highest and <= long.MaxValue - MaxPushes
+            ? highest
+            : null;
+
+    /// <summary>An entry for each push, and then a receipt for each that has an id.</summary>
+    private List<Key> KeysAfter(long last) =>
+    [
+        .. Enumerable.Range(1, pushes.Count).Select(i => Key.From(SequenceKeys.KeyAt(prefix.Text, last + i))),
+        .. pushes.Where(push => push.HasId)
+            .Select(push => Key.From($"{Receipts}{IdempotencyKeys.ToOperationId(prefix, $"{push.Put.Id}")}")),
+    ];
+
+    private TransactionDecision Decide(IReadOnlyList<KeyState> states, UnixTime now)
+    {
+        var taken = Enumerable.Range(1, Math.Min(pushes.Count, states.Count - 1))
+            .LastOrDefault(i => states[i].Value is not null);
+        _isHeadBehind = taken > 0 || (states[0].Value is null && _highest is null);
+        if (LastOf(states[0]) is not { } last)
+        {
+            ForAll(new WriteResult.WrongType(
+                $"The key '{_head}' must hold the last position of the sequence, and leave room for more. Set it to "
+                + "that number, or delete it to continue after the highest key."));
+            return TransactionDecision.None;
+        }
+        if (taken > 0)
+        {
+            _highest = last + taken;
+            return TransactionDecision.None;
+        }
+        var (updates, added, receipt) = (new List<KeyUpdate>(), 0, pushes.Count);
+        foreach (var (i, push) in pushes.Index())
+        {
+            if (push.HasId && Earlier(push, states[++receipt]) is { } earlier)
+            {
+                _results[i] = _earlier[i] = earlier;
+                continue;
+            }
+            updates.Add(new(++added, push.Put.Value, push.Put.ExpiringFrom(now).Expiry));
+            if (push.HasId) updates.Add(new(receipt, null) { Receipt = ReceiptOf(last + added, push.Put) });
+            _results[i] = new WriteResult.Committed(0, true, last + added);
+        }
+        if (added > 0) updates.Add(new(0, Value.FromJson(last + added)));
+        return new(updates);
+    }
+
+    /// <returns>Null if no earlier attempt of the push has committed.</returns>
+    private WriteResult? Earlier(Push push, KeyState key)
+    {
+        if (key.Receipt is not { Bytes: { Length: sizeof(long) + sizeof(uint) } receipt })
+            return push.Aged.RepeatAge >= engine.Grace || key.MayHaveLost.Contains(push.Put.Id)
+                ? OutcomeTable.Forgotten
+                : null;
+        var fingerprint = BinaryPrimitives.ReadUInt32BigEndian(receipt.Span[sizeof(long)..]);
+        return fingerprint == 0 || push.Put.Fingerprint == 0 || fingerprint == push.Put.Fingerprint
+            ? new WriteResult.Committed(0, true, BinaryPrimitives.ReadInt64BigEndian(receipt.Span))
+            : new WriteResult.IdempotencyMismatch();
+    }
+
+    private static Value ReceiptOf(long position, Change put)
+    {
+        var bytes = new byte[sizeof(long) + sizeof(uint)];
+        BinaryPrimitives.WriteInt64BigEndian(bytes, position);
+        BinaryPrimitives.WriteUInt32BigEndian(bytes.AsSpan(sizeof(long)), put.Fingerprint);
+        return new(bytes, Value.Binary);
+    }
+
+    /// <summary>An import, or the restore of a prefix, brings entries without their head.</summary>
+    /// <returns>Null if it has succeeded.</returns>
+    private async Task<WriteResult?> FindHighestAsync()
+    {
+        var query = new ListQuery(prefix.Text, null, MaxPushes)
+        {
+            From = SequenceKeys.KeyAt(prefix.Text, _highest ??= 0),
+            To = SequenceKeys.KeyAt(prefix.Text, long.MaxValue),
+            Descending = true,
+        };
+        // Other keys may sort among the entries. If they are many, taken keys are skipped as they are met.
+        for (var pages = 0; pages < MaxPushes; pages++)
+        {
+            var page = (await engine.ListAsync(_caller, query, CancellationToken.None)).OrThrow();
+            if (page.Error is { } error) return new WriteResult.NotApplied(error);
+            var found = page.Keys.Max(listed => SequenceKeys.PositionOf(prefix.Text, listed.Key.Text));
+            _highest = found ?? _highest;
+            if (found is not null || page.Cursor is null) break;
+            query = query with { After = page.Cursor };
+        }
+        return null;
+    }
+}

@@ -1,0 +1,147 @@
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Lists and counts keys: a majority reports its keys, so every previously chosen key is among them. What their
+/// ballots do not prove (rule R88) is then read key by key.
+/// </summary>
+/// <param name="read">Reads one key linearizably.</param>
+public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>> read)
+{
+    /// <summary>Concurrent reads for one page while its values are small.</summary>
+    private const int Parallel = 32;
+
+    /// <summary>The same at first, and after large values: each may have 1 MiB.</summary>
+    private const int ParallelLarge = 4;
+
+    /// <summary>Bytes of values after which the next reads are fewer.</summary>
+    private const int Large = 256 * 1024;
+
+    /// <summary>Each round that does not fill the page asks for so many times more candidates.</summary>
+    private const int Growth = 8;
+
+    /// <summary>A replica that is behind may name the same deleted key every time.</summary>
+    private const int MaxRescans = 4;
+
+    private static readonly ListResult NoMajority = new([], null, "No majority of the replicas answered in time.");
+
+    private static readonly ListResult NotBackward = new(
+        [], null, "Keys can be listed backward once a majority of the nodes runs a newer program.");
+
+    internal QuorumScan Scan { get; } = new(cluster);
+
+    /// <summary>
+    /// A page ends early rather than late: if it takes half the time of an operation it may be short or even empty,
+    /// and where values are large it holds <see cref="Limits.PageBytes"/> and little more. Its cursor says where to
+    /// continue.
+    /// </summary>
+    public async ValueTask<ListResult> RunAsync(ListQuery query, CancellationToken cancellation)
+    {
+        if (query.Descending && Scan.NeedsOlderProgram) return NotBackward;
+        var page = new Page(query, enough: cluster.Now + (cluster.Timing.Operation / 2));
+        var (rest, values, rescans) = (KeySelection.Of(query), page.IsCount ? Limits.PageKeys : query.Limit, 0);
+        var deadline = cluster.Deadline;
+        for (; !cluster.IsPast(deadline); values = Math.Min(Growth * values, Limits.PageKeys))
+        {
+            if (await NextAsync(page, rest, values).WaitAsync(cancellation) is not { } candidates) break;
+            if (await FillAsync(page, candidates, cancellation) is { } ended) return ended;
+            // Other workers took what was there. A queue is empty only if nothing has been added meanwhile.
+            if (page.LacksNext && candidates.Keys.Any(key => key.IsHeld) && ++rescans <= MaxRescans) continue;
+            if (candidates.Rest is not { } more) return page.Result(null);
+            if (candidates.Last is { } last && cluster.Now >= page.Enough) return page.Result(last);
+            rest = more;
+        }
+        return NoMajority;
+    }
+
+    /// <summary>Where the digests of a count differ, a page of keys is named; then the digests grow again.</summary>
+    private async Task<CandidatePage?> NextAsync(Page page, KeySelection keys, int values)
+    {
+        if (!page.IsCount) return await Scan.NextPresentAsync(keys, values, PeerRequest.Page.MaxBytes);
+        var counted = await Scan.TryCountAsync(keys, page.Digested);
+        page.Digested = Math.Clamp(4 * (counted?.Counted ?? 0), Limits.PageKeys, PeerRequest.Count.MaxValues);
+        return counted ?? await Scan.NextPresentAsync(keys, values, bytes: 0);
+    }
+
+    /// <returns>Null if the page has room for more.</returns>
+    private async Task<ListResult?> FillAsync(Page page, CandidatePage found, CancellationToken cancellation)
+    {
+        var candidates = found.Keys;
+        page.Count += found.Counted;
+        for (var next = 0; next < candidates.Length;)
+        {
+            var (first, reads) = (next, new List<Task<ReadResult>>());
+            for (var taken = 0; next < candidates.Length && reads.Count < page.Reads && taken < page.Wanted; next++)
+            {
+                if (page.IsCount && candidates[next].IsHeldByAll) continue;
+                if (candidates[next].Chosen is null) reads.Add(read(candidates[next].Key));
+                taken++;
+            }
+            var results = await Task.WhenAll(reads).WaitAsync(cancellation);
+            if (results.OfType<ReadResult.Unavailable>().FirstOrDefault() is { } lost)
+                return new([], null, lost.Reason);
+            if (page.Add(candidates.AsSpan(first..next), results) is { } last) return page.Result(last);
+            if (found.Counted > 0) continue; // they lie between the candidates, so no cursor can part them
+            if (cluster.Now >= page.Enough || page.IsLarge) return page.Result(candidates[next - 1].Key.Text);
+        }
+        return null;
+    }
+
+    /// <param name="enough">When it ends, on <see cref="ClusterContext.Now"/>.</param>
+    private sealed class Page(ListQuery query, long enough)
+    {
+        private readonly List<ListedKey> _found = [];
+        private long _bytes;
+        private int _absent;
+
+        public bool IsCount => query.Mode == ListMode.Count;
+
+        public bool LacksNext => query.Mode == ListMode.Next && _found.Count == 0;
+
+        public bool IsLarge => _bytes >= Limits.PageBytes;
+
+        public long Enough => enough;
+
+        public long Count { get; set; }
+
+        /// <summary>Keys that the next digest of a count may cover.</summary>
+        public int Digested { get; set; } = PeerRequest.Count.MaxValues;
+
+        /// <summary>Keys that may be read by themselves at a time.</summary>
+        public int Reads { get; private set; } = ParallelLarge;
+
+        /// <summary>No more keys than the page needs, unless earlier reads found nothing.</summary>
+        public int Wanted => IsCount ? int.MaxValue : query.Limit - _found.Count + _absent;
+
+        /// <param name="results">Of those candidates that were read by themselves.</param>
+        /// <returns>The last key, if the page is full.</returns>
+        public string? Add(ReadOnlySpan<Candidate> candidates, ReadResult[] results)
+        {
+            var read = results.OfType<ReadResult.Found>().Sum(found => (long)found.Value.Bytes.Length);
+            if (results.Length > 0) Reads = read > Large ? ParallelLarge : Parallel;
+            var next = 0;
+            foreach (var candidate in candidates)
+            {
+                if (IsCount)
+                {
+                    if (candidate.IsHeldByAll || results[next++] is ReadResult.Found) Count++;
+                    continue;
+                }
+                var result = candidate.Chosen is { } chosen ? KeyOperations.ResultOf(chosen, true) : results[next++];
+                if (result is ReadResult.Found entry) Add(candidate.Key, entry);
+                else _absent++;
+                if (_found.Count == query.Limit) return candidate.Key.Text;
+            }
+            return null;
+        }
+
+        public ListResult Result(string? cursor) => IsCount ? new([], cursor) { Count = Count } : new(_found, cursor);
+
+        private void Add(Key key, ReadResult.Found entry)
+        {
+            _found.Add(new(key, entry));
+            _bytes += entry.Value.Bytes.Length;
+        }
+    }
+}

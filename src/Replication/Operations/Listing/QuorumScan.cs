@@ -1,0 +1,135 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Asks a majority of the replicas which keys may have a value (rule R63).</summary>
+internal sealed class QuorumScan(ClusterContext cluster)
+{
+    /// <summary>Only with the help of a node that runs an older program is there a majority.</summary>
+    public bool NeedsOlderProgram =>
+        cluster.Links.Any(link => link is { IsReachable: true, TakesRanges: false })
+        && !cluster.Quorum.IsMet(cluster.Where(link => link is { IsVoting: true, TakesRanges: true }));
+
+    /// <summary>The union of the next rows of a majority, as far as all of them have come.</summary>
+    /// <param name="values">Each replica stops after so many rows with a value.</param>
+    /// <returns>Null if no majority answered in time.</returns>
+    public async Task<CandidatePage?> NextAsync(KeySelection keys, int values)
+    {
+        if (keys.Span.IsEmpty) return new([], null);
+        IReadOnlyList<PeerReply.Rows>? pages;
+        // A new configuration ends every round, and the peers may have it before this node knows.
+        for (var deadline = cluster.Deadline; ;)
+        {
+            pages = NeedsOlderProgram
+                ? await AskOlderAsync(keys, values, deadline)
+                : await AskAsync(keys, values, deadline);
+            if (pages is not null) break;
+            if (!await cluster.AwaitMajorityAsync(deadline)) return null;
+        }
+        var covered = pages.Aggregate(keys.Span, (span, page) => span.UpTo(page.End, keys.Descending));
+        var rows = pages.SelectMany(page => page.Keys).Where(row => covered.Contains(row.Key.Text));
+        var found = rows.AggregateBy(row => row.Key, 0, (holders, row) => holders + (row.HasValue ? 1 : 0))
+            .Select(pair => new Candidate(pair.Key, IsHeld: pair.Value > 0, IsHeldByAll: pair.Value == pages.Count))
+            .OrderBy(candidate => candidate.Key.Text, KeyOrder.Instance)
+            .ToArray();
+        if (keys.Descending) Array.Reverse(found);
+        return new(found, keys.Beyond(covered));
+    }
+
+    /// <summary>The same, without the keys that one more round proves absent.</summary>
+    /// <param name="bytes">Of entries that may come with their keys (rule R88); 0: none is needed.</param>
+    public async Task<CandidatePage?> NextPresentAsync(KeySelection keys, int values, int bytes)
+    {
+        var page = bytes == 0 || keys.Span.IsEmpty ? null : await QuorumPage.TryReadAsync(cluster, keys, values, bytes);
+        return await WithoutAbsentAsync(page ?? await NextAsync(keys, values));
+    }
+
+    /// <summary>The same for a count, of many more keys: those that a majority has a value for are not named.</summary>
+    /// <returns>Null if the replicas differ there.</returns>
+    public async Task<CandidatePage?> TryCountAsync(KeySelection keys, int values) =>
+        keys.Descending ? null : await WithoutAbsentAsync(await QuorumPage.TryCountAsync(cluster, keys, values));
+
+    private async Task<CandidatePage?> WithoutAbsentAsync(CandidatePage? page)
+    {
+        if (page is null || Array.TrueForAll(page.Keys, key => key.IsHeld)) return page;
+        var absent = await ProveAbsentAsync([.. page.Keys.Where(key => !key.IsHeld).Select(key => key.Key)]);
+        return page with { Keys = [.. page.Keys.Where(key => !absent.Contains(key.Key))] };
+    }
+
+    /// <summary>
+    /// Reads many keys in one round (rule R20). This replica must be one of the majority: its own deletion is then the
+    /// one that is chosen (rule R64).
+    /// </summary>
+    /// <returns>The keys of which a majority holds the same tombstone, or nothing.</returns>
+    public async Task<HashSet<Key>> ProveAbsentAsync(IEnumerable<Key> keys)
+    {
+        var absent = new HashSet<Key>();
+        if (NeedsOlderProgram) return absent;
+        foreach (var chunk in keys.Chunk(Limits.PageKeys))
+        {
+            var ask = new PeerRequest.Ballots(chunk) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
+            if (await cluster.Links[0].AskAsync(ask) is not PeerReply.Ballots own) break;
+            var others = await Majority.AskAsync(
+                cluster, ask, reply => Comparable(reply, own), cluster.RoundEnd, own);
+            if (others is null) break;
+            absent.UnionWith(chunk.Where((_, i) =>
+                !own.Held[i].HasValue && others.All(other => other.Held[i] == own.Held[i])));
+        }
+        return absent;
+
+        static PeerReply.Ballots? Comparable(PeerReply reply, PeerReply.Ballots own) =>
+            reply is PeerReply.Ballots other && other.Epoch == own.Epoch && other.Held.Count == own.Held.Count
+                ? other
+                : null;
+    }
+
+    /// <summary>A replica may lack rows because of a clear that no majority knows yet: it is completed first.</summary>
+    private async Task<IReadOnlyList<PeerReply.Rows>?> AskAsync(KeySelection keys, int values, Deadline deadline)
+    {
+        var ask = new PeerRequest.Rows(keys, values) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
+        var pages = await Majority.AskAsync(cluster, ask, reply => reply as PeerReply.Rows, deadline);
+        if (pages is null) return null;
+        var epoch = pages.Max(page => page.Epoch);
+        return pages.All(page => page.Epoch == epoch) || await Majority.InstallAsync(cluster, epoch) ? pages : null;
+    }
+
+    /// <summary>Older programs name all their rows after a key, and only in ascending order.</summary>
+    private async Task<IReadOnlyList<PeerReply.Rows>?> AskOlderAsync(KeySelection keys, int values, Deadline deadline)
+    {
+        if (keys.Descending) return null;
+        var (span, limit) = (keys.Span, Math.Max(values, DeletedRuns.LongestRun));
+        var after = Key.TryCreateAny(span.From, out var first, out _) || span.From == "" ? span.From : span.From[..^1];
+        var ask = new PeerRequest.Scan(keys.ShowsSystem ? Key.SystemPrefix : "", after == "" ? null : after, limit)
+        {
+            ConfigurationEpoch = cluster.Terms.ConfigurationEpoch,
+        };
+        var pages = await Majority.AskAsync(cluster, ask, reply => (reply as PeerReply.Scan)?.Keys, deadline);
+        Key[] skipped =
+            first.Text is not null && (keys.ShowsSystem || Key.TryCreate(first.Text, out _, out _)) ? [first] : [];
+        return pages?.Select(page => new PeerReply.Rows(
+            0, [.. skipped.Concat(page).Select(key => new ScannedKey(key, HasValue: false))],
+            page.Count < limit ? null : KeySpan.Above(page[^1].Text))).ToList();
+    }
+}
+
+/// <summary>Keys that may have a value, in the order of the listing.</summary>
+/// <param name="Rest">What was not covered; null: nothing.</param>
+internal sealed record CandidatePage(Candidate[] Keys, KeySelection? Rest)
+{
+    /// <summary>The last row that was passed, even if it was left out of the keys; null if there was none.</summary>
+    public string? Last { get; init; } = Keys.Length == 0 ? null : Keys[^1].Key.Text;
+
+    /// <summary>Further keys up to <see cref="Last"/>, for which all replicas of the majority have a value.</summary>
+    public int Counted { get; init; }
+}
+
+/// <param name="IsHeld">Some replica of the majority has a value for it.</param>
+/// <param name="IsHeldByAll">All of them have one.</param>
+internal readonly record struct Candidate(Key Key, bool IsHeld, bool IsHeldByAll)
+{
+    /// <summary>Its value as a read would return it; null: it must be read by itself.</summary>
+    public Entry? Chosen { get; init; }
+}

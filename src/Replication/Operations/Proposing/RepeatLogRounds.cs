@@ -1,0 +1,70 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Reads and writes the <see cref="RepeatLog"/> when this node's copy is not enough (rules R104 to R107). All changes
+/// that need a newer one share the next read and the next write.
+/// </summary>
+internal static class RepeatLogRounds
+{
+    /// <summary>A version that is not behind the entries, with notes of the repeats if there is room.</summary>
+    /// <returns>Null if no majority answered in time.</returns>
+    public static ValueTask<RepeatLog?> GetRepeatLogAsync(
+        this ClusterContext cluster, ReadOnlySpan<Change> changes, ReadOnlySpan<Entry> entries, Deadline deadline)
+    {
+        var (log, epoch) = (cluster.RepeatLog.Current, cluster.Terms.Epoch);
+        var isEnough = log?.Version.Epoch >= epoch;
+        foreach (var change in changes) isEnough = isEnough && !log!.Lacks(change);
+        foreach (var entry in entries)
+            (isEnough, epoch) = (isEnough && !log!.Version.IsBehind(entry), Math.Max(epoch, entry.Epoch));
+        return isEnough ? new(log) : new(WaitAsync(cluster, new([.. changes], epoch), deadline));
+    }
+
+    /// <summary>The newest version; null if no majority answered in time.</summary>
+    public static Task<RepeatLog?> ReadRepeatLogAsync(this ClusterContext cluster, Deadline deadline) =>
+        WaitAsync(cluster, new([], cluster.Terms.Epoch), deadline);
+
+    /// <summary>Called once a second: the sooner a clear is recorded, the fewer repeats it leaves in doubt.</summary>
+    public static void RecordClears(this ClusterContext cluster)
+    {
+        if (cluster.RepeatLog.LacksClear && cluster.MayPropose()) _ = cluster.ReadRepeatLogAsync(cluster.Deadline);
+    }
+
+    private static async Task<RepeatLog?> WaitAsync(ClusterContext cluster, RepeatLogCopy.Waiter waiter, Deadline deadline)
+    {
+        using var limit = cluster.At(deadline, () => waiter.TrySetResult(null));
+        var lane = cluster.RepeatLog.Waiting;
+        if (lane.Add(RepeatLog.Key, waiter)) _ = lane.RunAsync(RepeatLog.Key, group => RunAsync(cluster, group));
+        return await waiter.Task.OffScheduler();
+    }
+
+    private static async Task RunAsync(ClusterContext cluster, List<RepeatLogCopy.Waiter> group)
+    {
+        var began = cluster.Now;
+        var log = await UpdateAsync(cluster, [.. group.SelectMany(one => one.Changes)], group.Max(one => one.Epoch))
+            .OffScheduler();
+        if (log is not null) cluster.RepeatLog.Keep(log, began);
+        foreach (var waiter in group) waiter.TrySetResult(log);
+    }
+
+    /// <summary>Reads the log, and adds what it lacks by compare-and-set.</summary>
+    private static async Task<RepeatLog?> UpdateAsync(ClusterContext cluster, Change[] changes, long epoch)
+    {
+        var deadline = cluster.Deadline;
+        using var proposer = new KeyProposer(RepeatLog.Key, cluster);
+        var operations = new KeyOperations(cluster, proposer);
+        for (var read = await operations.ChosenAsync(RepeatLog.Key, deadline); read is not null;)
+        {
+            var log = RepeatLog.Of(read.Entry);
+            if (log.Version.Epoch >= epoch && !changes.Any(log.Lacks)) return log;
+            // From then on no repeat is applied in an older epoch, so the next version has all of those (rule R106).
+            if (log.Version.Epoch < epoch && !await Majority.InstallAsync(cluster, epoch)) return null;
+            if (await operations.WaitForClocksAsync(deadline) is not { } latest) return null;
+            if (log.With(changes, epoch, cluster.Clock.Earliest, latest) is not { } next) return log;
+            var unchanged = log.Version.Revision is > 0 and var revision ? Condition.At(revision) : Condition.Absent;
+            read = (await proposer.ProposeAsync(Change.Set(cluster.Ids.Next(), next, unchanged), deadline)).Proven;
+        }
+        return null;
+    }
+}

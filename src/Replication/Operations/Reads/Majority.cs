@@ -1,0 +1,60 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Sends the same request to all replicas and waits for a majority of usable answers.</summary>
+internal static class Majority
+{
+    /// <param name="pick">Returns the content of an answer; null if the answer does not count.</param>
+    /// <param name="own">The answer of this node's replica, if the caller has it already.</param>
+    /// <returns>
+    /// The answers of a quorum; null if there can be none, the time is up, or the request is of another configuration.
+    /// </returns>
+    public static async Task<IReadOnlyList<T>?> AskAsync<T>(
+        ClusterContext cluster, PeerRequest request, Func<PeerReply, T?> pick, Deadline deadline, T? own = null)
+        where T : class => (await AskEachAsync(cluster, request, pick, deadline, own))?.Select(a => a.Answer).ToList();
+
+    /// <summary><see cref="AskAsync"/>, with the node of each answer.</summary>
+    public static async Task<IReadOnlyList<(NodeId From, T Answer)>?> AskEachAsync<T>(
+        ClusterContext cluster, PeerRequest request, Func<PeerReply, T?> pick, Deadline deadline, T? own = null)
+        where T : class
+    {
+        var quorum = cluster.Quorum;
+        if (quorum.ConfigurationEpoch != request.ConfigurationEpoch) return null;
+        var done = new TaskCompletionSource<IReadOnlyList<(NodeId, T)>?>(
+            TaskCreationOptions.RunContinuationsAsynchronously);
+        var (gate, tally, answers) = (new Lock(), new Tally(quorum), new List<(NodeId, T)>());
+        var wait = TimeSpan.FromMilliseconds(Math.Max(1, cluster.Until(deadline)));
+        using var limit = cluster.Time.CreateTimer(
+            _ => done.TrySetResult(null), null, wait, Timeout.InfiniteTimeSpan);
+        foreach (var link in cluster.LinksOf(quorum))
+            if (own is not null && link.Node == cluster.Self) Count(link.Node, own);
+            else link.Send(request, reply => Count(link.Node, pick(reply)));
+        return await done.Task;
+
+        void Count(NodeId from, T? answer)
+        {
+            lock (gate)
+            {
+                if (tally.IsWon || !tally.Add(from, answer is not null)) return;
+                if (answer is not null) answers.Add((from, answer));
+                if (tally.IsWon) done.TrySetResult(answers);
+                else if (tally.IsLost) done.TrySetResult(null);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Whether a majority is in this clear epoch or a later one; the request moves replicas there. So a clear is
+    /// complete before anything shows it, even if the node that started it is down.
+    /// </summary>
+    public static async Task<bool> InstallAsync(ClusterContext cluster, long epoch)
+    {
+        var install = cluster.Ask(new Request.InstallEpoch(epoch));
+        return await AskAsync(cluster, install, Answer, cluster.RoundEnd) is not null;
+
+        static PeerReply? Answer(PeerReply reply) =>
+            reply is PeerReply.Protocol { Reply: Reply.CurrentEpoch or Reply.StaleEpoch } ? reply : null;
+    }
+}

@@ -1,0 +1,91 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Finds the revision floor of a backup: a number that no entry chosen so far exceeds, even if its key has been
+/// deleted, erased or cleared since. It stores nothing, so it also works on a full disk.
+/// </summary>
+/// <remarks>
+/// Every majority has a replica that accepted a chosen entry. That replica still holds it or a later entry of the key,
+/// whose revision is no lower (rule R14), or has the revision in its floor (rule R27). So the highest of all rows and
+/// floors of a majority is enough. This replica knows its own. Of a peer, only the rows that catch-up has not examined
+/// are needed (rule R31), and the floor.
+/// </remarks>
+internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
+{
+    /// <summary>Entries fetched in parallel; each may have 1 MiB.</summary>
+    private const int Parallel = 16;
+
+    /// <summary>In milliseconds.</summary>
+    private const int RetryPause = 100;
+
+    /// <returns>Null if no majority could tell within the time of an operation.</returns>
+    public async Task<long?> RunAsync(CancellationToken cancellation)
+    {
+        for (var deadline = cluster.Deadline; !cluster.IsPast(deadline) && cluster.MayPropose();)
+        {
+            if (await TryAsync(deadline).WaitAsync(cancellation) is { } highest) return highest;
+            await cluster.PauseAsync(RetryPause, cancellation);
+        }
+        return null;
+    }
+
+    private async Task<long?> TryAsync(Deadline deadline)
+    {
+        var (quorum, highest, heard) = (cluster.Quorum, 0L, NodeSet.Of(cluster.Self));
+        foreach (var peer in cluster.LinksOf(quorum).Skip(1).Where(link => link.IsVoting))
+            if (!quorum.IsMet(heard) && await OfPeerAsync(peer, quorum.ConfigurationEpoch, deadline) is { } revision)
+                (highest, heard) = (Math.Max(highest, revision), heard.With(peer.Node));
+        // Last, so that it covers every row of a peer that was skipped because this replica had it.
+        return quorum.IsMet(heard) && replica.Store.HighestRevision is { } own ? Math.Max(highest, own) : null;
+    }
+
+    /// <summary>
+    /// Rows of older clear epochs cannot be read, so the peer must have erased them. Its floor is asked for last: what
+    /// it erases meanwhile is in it.
+    /// </summary>
+    private async Task<long?> OfPeerAsync(IReplicaLink peer, long configuration, Deadline deadline)
+    {
+        var store = replica.Store;
+        var disk = store.Configuration?.DiskOf(peer.Node);
+        var since = store.Progress(peer.Node, disk ?? Guid.Empty);
+        if (await PointAsync(peer) is not { IsTidy: true } before || before.Epoch < store.State.Epoch) return null;
+        for (var highest = 0L; !cluster.IsPast(deadline);)
+        {
+            var ask = new PeerRequest.Changes(since, Limits.PageKeys) { ConfigurationEpoch = configuration };
+            if (await peer.AskAsync(ask, cluster) is not PeerReply.Changes(var page)) return null;
+            foreach (var chunk in page.Where(changed => IsMissing(changed, before.Epoch)).Chunk(Parallel))
+            {
+                var revisions = await Task.WhenAll(chunk.Select(row => RevisionAsync(peer, row.Key, before.Epoch)));
+                if (revisions.Contains(null) || cluster.IsPast(deadline)) return null;
+                highest = Math.Max(highest, revisions.Max() ?? 0);
+            }
+            // Only a page that is not full reaches the end: a key that changes meanwhile moves there.
+            if (page.Count == Limits.PageKeys) since = page[^1].Change;
+            else if (await PointAsync(peer) is not { } after || after.Epoch != before.Epoch) return null;
+            else return Math.Max(highest, after.Revision);
+        }
+        return null;
+    }
+
+    private bool IsMissing(ChangedKey changed, long clearEpoch)
+    {
+        if (changed.Accepted.IsNone || !changed.Key.IsBackedUp()) return false;
+        var epoch = ClearEpochs.Of(changed.Key, clearEpoch);
+        return !(replica.TryReadRow(changed.Key, out var row) && row?.Entry?.Epoch == epoch
+            && row.Accepted >= changed.Accepted);
+    }
+
+    private async Task<long?> RevisionAsync(IReplicaLink peer, Key key, long clearEpoch) =>
+        await peer.AskAsync(new Request.Read(key, ClearEpochs.Of(key, clearEpoch), Ballot.None), cluster)
+            is Reply.ReadAnswer answer
+            ? answer.Entry?.HighestRevision ?? 0
+            : null;
+
+    private async Task<PeerReply.CopyPoint?> PointAsync(IReplicaLink peer) =>
+        await peer.AskAsync(PeerRequest.AskCopyPoint.Instance, cluster) as PeerReply.CopyPoint;
+}

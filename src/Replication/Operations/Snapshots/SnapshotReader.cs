@@ -1,0 +1,115 @@
+using OrleansKv.Backups;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Serves a backup of one instant: makes the cut, and reads it page by page. All that it knows of a backup is in the
+/// cursor, so the pages may be requested at any node.
+/// </summary>
+internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
+{
+    /// <summary>In milliseconds.</summary>
+    private const int RetryPause = 100;
+
+    /// <summary>In milliseconds: a page that took longer has waited, and not worked.</summary>
+    private const int LongestYield = 200;
+
+    private const string OlderProgram =
+        "Snapshots need feature level 3, which begins once all nodes are up and run a program that knows it.";
+
+    private static readonly SnapshotPage NoMajority = new SnapshotPage.Unavailable(KeyOperations.NoMajority);
+
+    public CutChain Chain { get; } = new(cluster, replica);
+
+    /// <inheritdoc cref="INodeStore.ReadSnapshotAsync"/>
+    public async Task<SnapshotPage> ReadAsync(
+        string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellation)
+    {
+        var isFirst = cursor is null;
+        if (cursor is null)
+        {
+            (cursor, var problem) = await CutAsync(cancellation);
+            if (cursor is null) return problem is null ? NoMajority : new SnapshotPage.Failed(problem);
+        }
+        else if (!await MayServeAsync())
+        {
+            return NoMajority; // the snapshots may still be read from another node
+        }
+        var began = cluster.Time.GetTimestamp();
+        var merge = new SnapshotMerge(cluster, cursor.Cut, new(cursor.Nodes));
+        var page = await merge.ReadAsync(SelectionOf(prefix, cursor), limit, installs: isFirst);
+        var next = page is null ? null : Next(prefix, cursor, page.Rest);
+        if (next is not null && page!.IsBusy) await YieldAsync(cluster.Time.GetElapsedTime(began));
+        // A later page may be requested again, but only this answer could tell the client of a new cut.
+        var isAbandoned = isFirst && cancellation.IsCancellationRequested;
+        if (next is null || isAbandoned) Release(cursor.Cut, new(cursor.Nodes));
+        if (isAbandoned) throw new OperationCanceledException(cancellation);
+        if (page is null) return new SnapshotPage.Failed(merge.Problem!);
+        return new SnapshotPage.Read(page.Entries, new(next?.ToString(), page.HighestRevision, page.Disputed));
+    }
+
+    private async Task<bool> MayServeAsync() =>
+        cluster.MayPropose() && (cluster.ReachesMajority || await cluster.AwaitMajorityAsync(cluster.Deadline));
+
+    /// <summary>A cursor comes from a client: it can only narrow what the prefix allows.</summary>
+    private static KeySelection SelectionOf(string prefix, SnapshotCursor cursor)
+    {
+        if (prefix == "" && cursor.InApplications) prefix = Applications.Prefix;
+        return new(
+            KeySpan.OfPrefix(prefix).Beyond(cursor.From, descending: false), Descending: false,
+            ShowsSystem: Applications.Contain(prefix));
+    }
+
+    private static SnapshotCursor? Next(string prefix, SnapshotCursor cursor, KeySelection? rest) =>
+        rest is { } more ? cursor with { From = more.Span.From }
+        : prefix == "" && !cursor.InApplications ? cursor with { InApplications = true, From = "" }
+        : null;
+
+    /// <summary>While there are clients, a backup works at most half of the time.</summary>
+    private Task YieldAsync(TimeSpan worked) => Task.Delay(
+        TimeSpan.FromMilliseconds(Math.Min(Math.Ceiling(worked.TotalMilliseconds), LongestYield)), cluster.Time);
+
+    /// <returns>The cut, or why there is none; neither if this node reaches no majority.</returns>
+    private async Task<(SnapshotCursor? Start, string? Problem)> CutAsync(CancellationToken cancellation)
+    {
+        for (var deadline = cluster.Deadline; ; await cluster.PauseAsync(RetryPause, cancellation))
+        {
+            cancellation.ThrowIfCancellationRequested();
+            if (!await MayServeAsync()) return default;
+            var (start, problem) = await TryCutAsync();
+            // A cluster of new programs raises its level within moments; otherwise waiting is of no use.
+            var isOld = cluster.Level() < FeatureLevel.Snapshots && !cluster.Links.All(link => link.TakesPages);
+            if (start is not null || isOld || cluster.IsPast(deadline)) return (start, problem);
+        }
+    }
+
+    private async Task<(SnapshotCursor? Start, string? Problem)> TryCutAsync()
+    {
+        if (cluster.Level() < FeatureLevel.Snapshots) return (null, OlderProgram);
+        var (quorum, turn) = (cluster.Quorum, cluster.Seed());
+        var chain = cluster.SmallestQuorum(quorum, link => link.HasRoom || link.Node == cluster.Self, turn)
+            ?? cluster.SmallestQuorum(quorum, _ => true, turn);
+        if (chain is not { } nodes) return default;
+        // Random, so that it does not repeat after a restart.
+        var id = ((long)cluster.Seed() << 31) + cluster.Seed() + 1;
+        var cut = new PeerRequest.Cut(id, nodes - NodeSet.Of([cluster.Self]))
+        {
+            ConfigurationEpoch = quorum.ConfigurationEpoch,
+        };
+        var answer = await ReplicaLinkExtensions.WithinRoundAsync(cluster, reply => Chain.Answer(cut, reply));
+        if (CutChain.ProblemOf(answer) is not { } problem) return (new(id, nodes.Bits, false, ""), null);
+        Release(id, nodes);
+        return (null, problem);
+    }
+
+    /// <summary>A replica that misses this drops its snapshot when it has been unused for a while.</summary>
+    private void Release(long cut, NodeSet nodes)
+    {
+        foreach (var link in cluster.Links.Where(link => nodes.Contains(link.Node)))
+            link.Send(new PeerRequest.Release(cut), _ => { });
+    }
+}

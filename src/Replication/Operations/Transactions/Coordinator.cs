@@ -1,0 +1,93 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Runs the transactions that this node receives (docs/internals/protocol.md, Transactions), and retries each one until
+/// an attempt is not aborted.
+/// </summary>
+internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOwners owners, QuorumOperations quorum)
+{
+    private static readonly WriteResult Starved =
+        new WriteResult.NotApplied("Other transactions on these keys kept coming first.");
+
+    private readonly InstantRead _instant = new(cluster, replica, owners, quorum.Operations);
+    private TransactionQueue? _queue;
+
+    public SlotPool Slots { get; } = new(cluster, owners, quorum.Proposers);
+
+    /// <summary>The transactions that have their turn or wait for it.</summary>
+    public int Queued => Queue.Count;
+
+    private TransactionQueue Queue =>
+        _queue ?? Interlocked.CompareExchange(ref _queue, new(cluster, AttemptAsync, OutOfTime), null) ?? _queue;
+
+    /// <param name="deadline">One more round may be spent on the outcome.</param>
+    public async Task<WriteResult> RunAsync(TransactionPlan plan, Deadline deadline)
+    {
+        if (cluster.NoVote is { } noVote) return noVote;
+        var arrived = cluster.Now;
+        if (await quorum.Operations.WaitForClocksAsync(deadline) is not { } now)
+            return cluster.ReachesMajority ? KeyOperations.ClocksUnknown : cluster.NoMajority;
+        var stamp = Dated(plan.Identity) with { LastSentBy = new(now) };
+        if (plan.Requests.Count > 0) plan = plan with { Requests = [.. plan.Requests.Select(Dated)] };
+        if (!plan.MayBeRepeated) return await CarryOutAsync(plan, stamp, deadline);
+        var result = await NoteAsync([stamp, .. plan.Requests], deadline) ?? await CarryOutAsync(plan, stamp, deadline);
+        // It cannot be applied now, but an earlier attempt may have been (rule R109).
+        return result is WriteResult.InsufficientStorage || ReferenceEquals(result, RepeatLogCopy.Full)
+            ? await _instant.TryAsync(plan, stamp, deadline) ?? result
+            : result;
+
+        Change Dated(Change request) =>
+            cluster.WithSentAfter(request.After(TimeSpan.FromMilliseconds(cluster.Now - arrived)));
+    }
+
+    /// <returns>Null once the repeats among them are in the repeat log (rule R104).</returns>
+    private async ValueTask<WriteResult?> NoteAsync(Change[] requests, Deadline deadline) =>
+        !cluster.RepeatLog.IsInUse ? null
+        : await cluster.GetRepeatLogAsync(requests, [], deadline) is not { } log ? cluster.Unanswered
+        : requests.Any(log.Lacks) ? RepeatLogCopy.Full
+        : null;
+
+    private async Task<WriteResult> CarryOutAsync(TransactionPlan plan, Change stamp, Deadline deadline)
+    {
+        if (plan.MayWrite.Count > 0 && await LockAsync(plan, stamp, deadline) is { } locked) return locked;
+        // A lock may know more: it finds out whether a key without an entry can have lost ids.
+        if (await _instant.TryAsync(plan, stamp, deadline) is { } read and not WriteResult.Unknown) return read;
+        return plan.GivesWay ? Starved : await LockAsync(plan with { IsOutdated = null }, stamp, deadline) ?? Starved;
+    }
+
+    /// <returns>Null if it has turned out to be outdated: then it should not keep the keys from others.</returns>
+    private Task<WriteResult?> LockAsync(TransactionPlan plan, Change stamp, Deadline deadline) => IsOutdated(plan)
+        ? Task.FromResult<WriteResult?>(null)
+        : Queue.RunAsync(new(plan, stamp, deadline)
+        {
+            IsAlone = plan.MoreKeys is not null || plan.Requests.Count > 0 || cluster.Level() < FeatureLevel.Groups,
+        });
+
+    private async Task AttemptAsync(TransactionGroup group)
+    {
+        var members = group.Members;
+        if (members.TrueForAll(member => IsOutdated(member.Plan)))
+        {
+            members.ForEach(member => member.SetResult(null));
+            return;
+        }
+        // One member that is almost out of time must not fail the others, nor wait for as long as they may.
+        var deadline = cluster.RoundEnd
+            .NotBefore(members.MinBy(one => one.Deadline.Milliseconds)!.Deadline)
+            .NotAfter(members.MaxBy(one => one.Deadline.Milliseconds)!.Deadline);
+        if (await quorum.Operations.WaitForClocksAsync(deadline) is not null && !cluster.IsPast(deadline)
+            && await Slots.TakeAsync(deadline) is { } slot)
+            await new LockingAttempt(cluster, owners, Slots, slot, group).RunAsync(deadline);
+        else
+            members.FindAll(member => member.Deadline.Milliseconds <= deadline.Milliseconds)
+                .ForEach(member => member.SetResult(OutOfTime()));
+    }
+
+    private WriteResult OutOfTime() => cluster.NoVote ?? (cluster.ReachesMajority ? Starved : cluster.NoMajority);
+
+    private bool IsOutdated(TransactionPlan plan) => plan.IsOutdated?.Invoke(index =>
+        replica.TryReadRow(plan.Keys[index], out var row) ? row?.Entry?.Revision ?? 0 : 0) is true;
+}

@@ -1,0 +1,33 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Finds out whether another request with the id of a transaction has committed (rule R102).</summary>
+internal static class EarlierCommits
+{
+    /// <summary>Prepares the decision of a transaction on the entries that it has locked or read.</summary>
+    /// <param name="stamp">Has the id and the times of the transaction.</param>
+    /// <param name="states">Of the entries. They are given their <see cref="KeyState.MayHaveLost"/>.</param>
+    /// <returns>Its result if it must not be decided; and the stamp as the repeat log knows it.</returns>
+    public static async ValueTask<(WriteResult? Earlier, Change Stamp)> FindAsync(
+        ClusterContext cluster, TransactionPlan plan, Change stamp, Entry[] entries, KeyState[] states, Deadline deadline)
+    {
+        if (!plan.MayBeRepeated) return (null, stamp);
+        var requests = plan.Requests;
+        if (cluster.RepeatLog.IsInUse)
+        {
+            if (await cluster.GetRepeatLogAsync([], entries, deadline) is not { } log)
+                return (cluster.Unanswered, stamp);
+            stamp = cluster.RepeatLog.LookUp(log, stamp);
+            requests = [.. requests.Select(request => cluster.RepeatLog.LookUp(log, request))];
+        }
+        TransactionRules.MarkLosses(requests, entries, states);
+        var earlier = TransactionRules.Earlier(plan, stamp, entries);
+        if (earlier is not WriteResult.Unknown) return (earlier, stamp);
+        var recalled = await Task.WhenAll(plan.MayWrite.Select(async index => KeyValuePair.Create(
+            index, await EarlierAttempts.FindAsync(cluster, plan.Keys[index], stamp, entries[index], deadline))));
+        earlier = TransactionRules.Earlier(plan, stamp, entries, recalled.ToDictionary());
+        var isOpen = earlier is WriteResult.Unknown && recalled.Any(key => key.Value == EarlierAttempts.Unanswered);
+        return (isOpen ? EarlierAttempts.Unanswered : earlier, stamp);
+    }
+}

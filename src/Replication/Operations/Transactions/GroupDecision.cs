@@ -1,0 +1,90 @@
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Codec;
+using OrleansKv.Consensus.Slots;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Decides the members of a group in order, each on what the earlier ones leave, and collects their writes in one
+/// record (rules R113 and R114). A member that is neither decided nor answered here returns to the queue.
+/// </summary>
+/// <param name="locked">The entry of each key of the group.</param>
+internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup group, Entry[] locked)
+{
+    /// <summary>The encoded writes of the first member that has any, while no other has.</summary>
+    private Value? _record = SlotState.Empty;
+
+    /// <summary>The record is at most this long.</summary>
+    private int _bytes;
+
+    /// <summary>Their decisions count once the record is committed.</summary>
+    public List<GroupMember> Decided { get; } = new(group.Members.Count);
+
+    public Dictionary<Key, LockedWrite> Writes { get; } = [];
+
+    public Value Record => _record ?? LockCodec.WriteRecord(Writes)!;
+
+    /// <summary>Milliseconds for all decisions: others abort an attempt that holds its locks for too long.</summary>
+    private long Budget => cluster.Timing.Suspicion / 10;
+
+    /// <param name="extended">The plan of the only member with its further keys; null: there are none.</param>
+    public async ValueTask RunAsync(TransactionPlan? extended)
+    {
+        var began = cluster.Now;
+        foreach (var member in group.Members)
+        {
+            var start = cluster.Now;
+            if (start - began > Budget) return;
+            if (cluster.IsPast(member.Deadline) && group.Members.Count > 1) continue;
+            try
+            {
+                if (await DecideAsync(member, extended ?? member.Plan) is { } result) member.SetResult(result);
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                // The cause may be a write that is never committed.
+                if (Writes.Count > 0) member.IsAlone = true;
+                else member.SetException(e);
+            }
+            member.IsAlone |= cluster.Now - start > Budget;
+        }
+    }
+
+    /// <returns>Its result, if that does not depend on the commit.</returns>
+    private async ValueTask<WriteResult?> DecideAsync(GroupMember member, TransactionPlan plan)
+    {
+        Entry[] chosen = [.. plan.Keys.Select(key => locked[group.IndexOf(key)])];
+        var entries = Writes.Count == 0 ? chosen : [.. plan.Keys.Zip(chosen, Current)];
+        // An earlier member has written a value that must expire first (rule R89).
+        if (Writes.Count > 0 && entries.Any(cluster.IsDue)) return null;
+        if (entries.Sum(entry => (long)(entry.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
+            return Writes.Count > 0 ? null : TransactionRules.TooMuchRead(plan);
+        var states = TransactionRules.States(entries);
+        var (earlier, stamp) =
+            await EarlierCommits.FindAsync(cluster, plan, member.Stamp, chosen, states, member.Deadline);
+        if (earlier is not null) return earlier;
+        // The clocks are measured again after a pause: another attempt waits for that.
+        if (cluster.Clock is not { IsKnown: true, Latest: var now }) return null;
+
+        var writes = TransactionRules.Writes(plan, stamp, entries, await plan.Decide(states, new(now)));
+        if (LockCodec.WriteRecord(writes) is not { } record)
+            return Writes.Count > 0 ? null : TransactionRules.TooMuchWritten;
+        if (_bytes + record.Bytes.Length > Limits.ValueBytes) return null;
+        if (writes.Count > 0) (_record, _bytes) = (Writes.Count == 0 ? record : null, _bytes + record.Bytes.Length);
+        foreach (var (key, write) in writes)
+            Writes[key] = Writes.TryGetValue(key, out var last) ? Joined(last, write) : write;
+        Decided.Add(member);
+        return null;
+    }
+
+    /// <summary>What a decision needs of the key after the writes so far. It has only the last of their ids.</summary>
+    private Entry Current(Key key, Entry entry) => Writes.TryGetValue(key, out var write)
+        ? new(entry.Epoch, write.Change.Revision, write.Value, write.ExpiresAt, entry.Since, [write.Change])
+        : entry;
+
+    private static LockedWrite Joined(LockedWrite first, LockedWrite next) => next with
+    {
+        Before = first.Before.Add(first.Change),
+        LogRevision = Math.Max(first.LogRevision, next.LogRevision),
+    };
+}

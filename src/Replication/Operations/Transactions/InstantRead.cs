@@ -1,0 +1,128 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Reads several keys at one instant without writing: it gets all of them twice, and if none has changed, all had
+/// these values between the two (rule R101).
+/// </summary>
+internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOwners owners, KeyOperations operations)
+{
+    /// <summary>Comparisons before it gives up; the second get of one is the first of the next.</summary>
+    private const int Tries = 2;
+
+    /// <param name="stamp">Has the id and the times of the transaction.</param>
+    /// <param name="first">The states from which the further keys of the plan were named.</param>
+    /// <returns>Null if the keys have to be locked: they kept changing, or the transaction writes.</returns>
+    public async Task<WriteResult?> TryAsync(
+        TransactionPlan plan, Change stamp, Deadline deadline, KeyState[]? first = null)
+    {
+        var (began, before) = (cluster.Now, (KeyState[]?)null);
+        var known = new (Ballot Accepted, ProvenEntry? Read)[plan.Keys.Count];
+        for (var gets = 0; gets <= Tries; gets++)
+        {
+            var proven = await ProveTogetherAsync(plan, known);
+            if (proven is null) return TransactionRules.TooMuchRead(plan);
+            var got = await Task.WhenAll(plan.Keys.Select((key, i) => GetAsync(key, proven[i], deadline)));
+            if (got.Contains(null)) return new WriteResult.NotApplied(KeyOperations.NoMajority);
+            var states = Array.ConvertAll(got, read => TransactionRules.StateOf(read!.Entry, read.Epoch));
+            if (states.Sum(state => (long)(state.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
+                return TransactionRules.TooMuchRead(plan);
+            if (first?.Zip(states).Any(pair => pair.First.Version != pair.Second.Version) is true) return null;
+            var elapsed = cluster.Now - began;
+            if (states.Length == 1
+                || (before is not null && IsOneInstant(before, states, elapsed, cluster.Timing.Grace)))
+                return await DecideAsync(plan, stamp, got!, states, deadline);
+            before = states;
+            // A receipt needs no single instant.
+            if (gets == Tries && plan.MayBeRepeated)
+                return (await EarlierCommits.FindAsync(
+                    cluster, plan, stamp, EntriesOf(got!), states, deadline)).Earlier;
+        }
+        return null;
+    }
+
+    /// <summary>The entries of one instant show an earlier request with its id just as locked ones do.</summary>
+    private async Task<WriteResult?> DecideAsync(
+        TransactionPlan plan, Change stamp, ProvenEntry[] read, KeyState[] states, Deadline deadline)
+    {
+        if (plan.MayWrite.Count > 0)
+        {
+            var entries = EntriesOf(read);
+            if (plan.MoreKeys is not null)
+                return await TryAsync(TransactionRules.Extended(plan, entries), stamp, deadline, states);
+            if (await EarlierCommits.FindAsync(cluster, plan, stamp, entries, states, deadline) is ({ } earlier, _))
+                return earlier;
+        }
+        return (await plan.Decide(states, stamp.LastSentBy)).Updates.Count == 0 ? TransactionRules.Done : null;
+    }
+
+    private static Entry[] EntriesOf(ProvenEntry[] read) => Array.ConvertAll(read, EarlierAttempts.EntryOf);
+
+    /// <summary>No entry, twice, proves nothing if a tombstone could have been erased in between.</summary>
+    /// <param name="elapsed">Milliseconds since the first get began.</param>
+    internal static bool IsOneInstant(KeyState[] before, KeyState[] after, long elapsed, long grace) =>
+        elapsed < grace / 2 && before.Zip(after).All(pair => pair.First.Version == pair.Second.Version);
+
+    /// <summary>
+    /// One round for all keys: a majority with the ballot of this replica proves its entry (rule R20).
+    /// </summary>
+    /// <param name="known">The rows that earlier rounds have read: a ballot names one entry.</param>
+    /// <returns>For each key null if that is no proof; null if the values are too large.</returns>
+    private async Task<ProvenEntry?[]?> ProveTogetherAsync(
+        TransactionPlan plan, (Ballot Accepted, ProvenEntry? Read)[] known)
+    {
+        var (proven, ask) = (new ProvenEntry?[plan.Keys.Count], new PeerRequest.Ballots(plan.Keys));
+        var answers = await new NearestMajority<PeerReply.Ballots>(cluster, ask, ask, cluster.Timing.Hedge).AskAsync();
+        if (answers is not [(_, var own), ..]
+            || answers.Any(one => one.Answer.Epoch != own.Epoch || one.Answer.Held.Count != proven.Length))
+            return proven;
+        var bytes = 0L;
+        for (var i = 0; i < proven.Length; i++)
+        {
+            var (accepted, epoch) = (own.Held[i].Accepted, ClearEpochs.Of(plan.Keys[i], own.Epoch));
+            if (!AllHold(answers, i, accepted)) continue;
+            if (known[i].Accepted != accepted || known[i].Read?.Epoch != epoch)
+                known[i] = (accepted, ReadRow(plan.Keys[i], accepted, epoch));
+            proven[i] = known[i].Read;
+            if ((bytes += proven[i]?.Entry?.Value?.Bytes.Length ?? 0) > plan.MaxReadBytes) return null;
+        }
+        return proven;
+    }
+
+    private static bool AllHold((NodeId, PeerReply.Ballots)[] answers, int index, Ballot accepted)
+    {
+        foreach (var (_, answer) in answers)
+            if (answer.Held[index].Accepted != accepted)
+                return false;
+        return true;
+    }
+
+    /// <returns>Null if this replica no longer has that ballot.</returns>
+    private ProvenEntry? ReadRow(Key key, Ballot accepted, long epoch) =>
+        accepted.IsNone ? new(null) { Epoch = epoch }
+        : replica.TryReadRow(key, out var row) && row?.Holds(accepted, epoch) is true ? new(row.Entry)
+        : null;
+
+    /// <summary>A get that also shows the revision of a tombstone, and the clear epoch.</summary>
+    /// <param name="read">The chosen entry, if it is proven already.</param>
+    private async Task<ProvenEntry?> GetAsync(Key key, ProvenEntry? read, Deadline deadline)
+    {
+        for (; !cluster.IsPast(deadline); read = null)
+        {
+            read ??= await ChosenAsync(key, deadline);
+            if (read?.Entry is { Lock: not null } locked) read = await VisibleAsync(key, locked, deadline);
+            if (read?.Entry is not { } entry || !cluster.IsDue(entry)) return read;
+            if (await operations.ResultOrExpireAsync(key, entry, deadline) is ReadResult.Unavailable) break;
+        }
+        return null;
+    }
+
+    private Task<ProvenEntry?> VisibleAsync(Key key, Entry locked, Deadline deadline) =>
+        ForeignAttempts.VisibleAsync(cluster, key, locked, deadline, () => ChosenAsync(key, deadline));
+
+    private async Task<ProvenEntry?> ChosenAsync(Key key, Deadline deadline) =>
+        await QuorumRead.RunAsync(cluster, key, deadline) ?? (await owners.StepAsync(key, null, deadline)).Proven;
+}

@@ -1,0 +1,124 @@
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Slots;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// The slots of this node (rules R91, R92 and R94).
+/// </summary>
+internal sealed class SlotPool(ClusterContext cluster, KeyOwners owners, IProposer proposers)
+{
+    /// <summary>Milliseconds before a slot is proposed again.</summary>
+    private const int Pause = 10;
+
+    private static readonly int[] AnySlot = [0];
+
+    private readonly Turns<int> _turns = new(SlotAttempt.Slots, cluster.Time);
+
+    /// <summary>
+    /// The last one is taken first, so that few are in use and their terms are held. Revision 0: what it holds is not
+    /// known.
+    /// </summary>
+    private readonly List<SlotAttempt> _free =
+        [.. Enumerable.Range(0, SlotAttempt.Slots).Reverse().Select(slot => new SlotAttempt(cluster.Self, slot, 0))];
+
+    /// <summary>The attempts that have a slot or wait for one.</summary>
+    public int Users => _turns.Count;
+
+    /// <returns>Null if no slot could be opened in time; otherwise it must be given back.</returns>
+    public async ValueTask<SlotLease?> TakeAsync(Deadline deadline)
+    {
+        if (await EnterAsync(deadline) is not { } turn) return null;
+        SlotAttempt slot;
+        lock (_free)
+        {
+            slot = _free[^1];
+            _free.RemoveAt(_free.Count - 1);
+        }
+        var revision = slot.Revision != 0 ? slot.Revision : await AdoptAsync(slot, deadline);
+        var lease = new SlotLease(slot with { Revision = revision }, turn);
+        if (revision != 0) return lease;
+        GiveBack(lease, 0);
+        return null;
+    }
+
+    /// <param name="revision">Of the slot, if all keys of its record are released; otherwise 0.</param>
+    public void GiveBack(SlotLease lease, long revision)
+    {
+        lock (_free) _free.Insert(revision == 0 ? 0 : _free.Count, lease.Attempt with { Revision = revision });
+        lease.Turn.Dispose();
+    }
+
+    /// <summary>Ends an attempt of this node: commits it, or with an empty record aborts it.</summary>
+    /// <returns>
+    /// The revision of the slot afterwards, 0 if it is not known; and whether this decision is the one that was chosen,
+    /// null if that is not known.
+    /// </returns>
+    public async Task<(long Revision, bool? HasWon)> DecideAsync(SlotAttempt attempt, Value record, Deadline deadline)
+    {
+        var first = await ProposeAsync(attempt, record, deadline);
+        if (first.Result is WriteResult.Committed) return (attempt.Revision + 1, true);
+        if (first.Result is not WriteResult.Unknown) return (0, false);
+        // Only an abort can keep a commit that is on its way from being chosen later.
+        for (var end = deadline.NotBefore(cluster.RoundEnd); !cluster.IsPast(end);)
+        {
+            if ((await ProposeAsync(attempt, SlotState.Empty, end)).Entry is { } slot)
+                return slot.Revision == attempt.Revision + 1 ? (slot.Revision, HasRecord(slot)) : (0, null);
+            if (!cluster.ReachesMajority && cluster.IsPast(deadline)) break;
+            await cluster.PauseAsync(Pause, CancellationToken.None);
+        }
+        return (0, null);
+    }
+
+    /// <summary>Removes the record of a slot of any node. A slot of this node that is in use is left alone.</summary>
+    public async Task EmptyAsync(SlotAttempt slot)
+    {
+        if (slot.Node != cluster.Self)
+        {
+            await AdoptAsync(slot, cluster.Deadline);
+            return;
+        }
+        if (await EnterAsync(cluster.Deadline) is not { } turn) return;
+        bool isFree;
+        lock (_free) isFree = _free.RemoveAll(free => free.Slot == slot.Slot) > 0;
+        if (isFree) GiveBack(new(slot, turn), await AdoptAsync(slot, cluster.Deadline));
+        else turn.Dispose();
+    }
+
+    /// <returns>Null if all slots stay in use; otherwise one is free until this is disposed.</returns>
+    private async ValueTask<IDisposable?> EnterAsync(Deadline deadline)
+    {
+        var turn = _turns.Enter(AnySlot, cluster.Until(deadline));
+        if (await turn.Task) return turn;
+        turn.Dispose();
+        return null;
+    }
+
+    /// <summary>
+    /// Releases the keys of the slot's record, then aborts at its revision: a commit of an earlier process may still be
+    /// on its way. It is safe at any time and at any node.
+    /// </summary>
+    /// <returns>The revision at which the slot is open; 0 if it could not be opened.</returns>
+    private async Task<long> AdoptAsync(SlotAttempt slot, Deadline deadline)
+    {
+        // A slot that was never used has no value, and is opened in the same step that reads it.
+        var abort = Change.Set(cluster.Ids.Next(), SlotState.Empty, Condition.Absent);
+        while (await proposers.ProposeAsync(slot.SlotKey, abort, deadline) is { Entry: { } entry } proposed)
+        {
+            if (proposed.Result is WriteResult.Committed opened) return opened.Revision;
+            var (state, last) = (SlotState.Of(entry), slot with { Revision = entry.Revision - 1 });
+            var releases = state.Record.Keys.Select(key => owners.StepAsync(key, state.ReleaseOf(last, key), deadline));
+            if ((await Task.WhenAll(releases)).Any(released => released.Result is not WriteResult.Committed)) return 0;
+            abort = ForeignAttempts.Decision(cluster, slot with { Revision = entry.Revision }, SlotState.Empty);
+        }
+        return 0;
+    }
+
+    private Task<Proposed> ProposeAsync(SlotAttempt attempt, Value record, Deadline deadline) =>
+        proposers.ProposeAsync(attempt.SlotKey, ForeignAttempts.Decision(cluster, attempt, record), deadline);
+
+    private static bool HasRecord(Entry slot) => slot.Value is { Bytes.Length: > 0 };
+}
+
+/// <summary>A slot that one attempt has to itself.</summary>
+internal sealed record SlotLease(SlotAttempt Attempt, IDisposable Turn);

@@ -1,0 +1,73 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Transactions that share one attempt, in the order of their arrival, and their keys (rule R112).</summary>
+internal sealed class TransactionGroup
+{
+    /// <summary>For each key, how many members may write it.</summary>
+    private readonly OrderedDictionary<Key, int> _writers = [];
+
+    public TransactionGroup(GroupMember first) => Add(first);
+
+    public List<GroupMember> Members { get; } = new(1);
+
+    public IReadOnlyList<Key> Keys => _writers.Keys;
+
+    public int IndexOf(Key key) => _writers.IndexOf(key);
+
+    /// <summary>The lock of a key. The group is as old as its oldest member.</summary>
+    public KeyLock LockOf(int index, SlotAttempt attempt) => new(attempt, Members[0].Stamp.LastSentBy.Milliseconds)
+    {
+        Span = Math.Max(1, _writers.GetAt(index).Value),
+    };
+
+    public bool TryAdd(GroupMember next)
+    {
+        var plan = next.Plan;
+        if (next.IsAlone || Members[0].IsAlone || Members.Count == Limits.TransactionKeys) return false;
+        // Their clear epochs differ, so the locks would never be of one (rule R90).
+        if (plan.Keys[0].IsSystem != Keys[0].IsSystem) return false;
+        // A repeat waits for the next group, and finds the receipt in a chosen entry.
+        if (Members.Exists(member => member.Stamp.Id == next.Stamp.Id)) return false;
+        // Every id must be in a chosen entry before it is dropped (rules R13 and R70).
+        if (plan.MayWrite.Any(i => _writers.GetValueOrDefault(plan.Keys[i]) == Limits.BatchChanges)) return false;
+        if (Keys.Count + plan.Keys.Count(key => !_writers.ContainsKey(key)) > Limits.TransactionKeys) return false;
+        Add(next);
+        return true;
+    }
+
+    /// <summary>Adds the further keys of its only member.</summary>
+    public void Extend(TransactionPlan extended)
+    {
+        foreach (var key in extended.Keys) _writers.TryAdd(key, 1);
+    }
+
+    private void Add(GroupMember member)
+    {
+        Members.Add(member);
+        foreach (var (i, key) in member.Plan.Keys.Index())
+            _writers[key] = _writers.GetValueOrDefault(key) + (member.Plan.MayWrite.Contains(i) ? 1 : 0);
+    }
+}
+
+/// <summary>
+/// A transaction that needs locks. Until it has a result, it returns to the queue after each attempt. The result is
+/// null if it has turned out to be outdated: then it should not keep the keys from others.
+/// </summary>
+internal sealed class GroupMember(TransactionPlan plan, Change stamp, Deadline deadline)
+    : TaskCompletionSource<WriteResult?>(TaskCreationOptions.RunContinuationsAsynchronously)
+{
+    public TransactionPlan Plan => plan;
+
+    /// <summary>Has the id and the times of the transaction.</summary>
+    public Change Stamp => stamp;
+
+    public Deadline Deadline => deadline;
+
+    /// <summary>That of its commit. Its caller gets this once the keys are free for its next call.</summary>
+    public WriteResult? Outcome { get; set; }
+
+    /// <summary>It shares no attempt with others.</summary>
+    public bool IsAlone { get; set; }
+}

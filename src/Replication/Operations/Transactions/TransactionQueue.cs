@@ -1,0 +1,116 @@
+using System.Diagnostics;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Forms this node's transactions into groups (rule R112). One group at a time asks for a key, and those that arrive
+/// meanwhile share the next one. A transaction that meets no other starts immediately, and none overtakes an earlier
+/// one that waits for the same key.
+/// </summary>
+/// <param name="attempt">Makes one attempt for a group, and gives some or all of its members their results.</param>
+/// <param name="outOfTime">The result of a transaction whose deadline has passed, or that gives way.</param>
+internal sealed class TransactionQueue(
+    ClusterContext cluster, Func<TransactionGroup, Task> attempt, Func<WriteResult> outOfTime)
+{
+    private readonly Lock _gate = new();
+
+    /// <summary>Oldest first. The budgets of the engine bound it. Guarded by the lock, like the two sets.</summary>
+    private readonly List<GroupMember> _waiting = [];
+
+    /// <summary>The keys of the running groups.</summary>
+    private readonly HashSet<Key> _busy = [];
+
+    /// <summary>The keys of the waiting transactions.</summary>
+    private readonly HashSet<Key> _wanted = [];
+
+    private int _count;
+
+    /// <summary>The transactions that run or wait.</summary>
+    public int Count => Volatile.Read(ref _count);
+
+    public async Task<WriteResult?> RunAsync(GroupMember member)
+    {
+        bool waits;
+        lock (_gate)
+        {
+            waits = IsBlocked(member);
+            if (waits && member.Plan.GivesWay) return outOfTime();
+            if (waits) _waiting.Add(member);
+            (waits ? _wanted : _busy).UnionWith(member.Plan.Keys);
+        }
+        using var limit = !waits ? null : cluster.At(member.Deadline, () => Reschedule(null, []));
+        Interlocked.Increment(ref _count);
+        try
+        {
+            if (!waits) _ = RunAsync(new TransactionGroup(member));
+            return await member.Task;
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _count);
+        }
+    }
+
+    private async Task RunAsync(TransactionGroup group)
+    {
+        Key[] keys = [.. group.Keys]; // the attempt may add more
+        try
+        {
+            var running = attempt(group);
+            // Otherwise a queue of transactions that all fail immediately would be worked off by recursion.
+            if (running.IsCompleted) await Task.Yield();
+            await running.OffScheduler();
+        }
+        catch (Exception e)
+        {
+            foreach (var member in group.Members) member.TrySetException(e);
+        }
+        var committed = group.Members.FindAll(member => member.Outcome is not null);
+        Activity.Current = null; // the next groups are no part of this caller's trace
+        Reschedule(group.Members.FindAll(member => !member.Task.IsCompleted && member.Outcome is null), keys);
+        foreach (var member in committed) member.SetResult(member.Outcome);
+    }
+
+    /// <param name="unfinished">Of the group that has ended; null: a deadline has passed.</param>
+    /// <param name="freed">The keys of that group.</param>
+    private void Reschedule(List<GroupMember>? unfinished, Key[] freed)
+    {
+        List<TransactionGroup> groups;
+        lock (_gate)
+        {
+            _busy.ExceptWith(freed);
+            if (unfinished is [] && !_wanted.Overlaps(freed)) return;
+            _waiting.InsertRange(0, unfinished ?? []);
+            groups = FormGroups();
+        }
+        foreach (var group in groups) _ = RunAsync(group);
+    }
+
+    private List<TransactionGroup> FormGroups()
+    {
+        var (groups, queue) = (new List<TransactionGroup>(), _waiting.ToArray());
+        _waiting.Clear();
+        _wanted.Clear();
+        foreach (var member in queue)
+            if (member.Plan.GivesWay || cluster.IsPast(member.Deadline)) member.SetResult(outOfTime());
+            else if (IsBlocked(member) || !TryPlace(member, groups))
+            {
+                _waiting.Add(member);
+                _wanted.UnionWith(member.Plan.Keys);
+            }
+        foreach (var group in groups) _busy.UnionWith(group.Keys);
+        return groups;
+    }
+
+    /// <summary>One that shares no key with them joins a group too, or later ones could join neither.</summary>
+    private static bool TryPlace(GroupMember member, List<TransactionGroup> groups)
+    {
+        var sharing = groups.FindAll(group => member.Plan.Keys.Any(key => group.IndexOf(key) >= 0));
+        if (sharing.Count > 0) return sharing is [var only] && only.TryAdd(member);
+        if (!groups.Exists(group => group.TryAdd(member))) groups.Add(new(member));
+        return true;
+    }
+
+    private bool IsBlocked(GroupMember member) =>
+        _busy.Overlaps(member.Plan.Keys) || _wanted.Overlaps(member.Plan.Keys);
+}

@@ -1,0 +1,81 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Deletes everything: reads the highest clear epoch at a majority and installs the next at a majority.
+/// A repetition within one request installs the same number; otherwise it would delete what was written after the
+/// clear took effect. Repeated in several requests, it does so too, if each of them names the epoch to clear.
+/// </summary>
+/// <remarks>
+/// With a revision floor, the first round raises the floors of the replicas and gets their epochs from the same
+/// answers (rule R42). A promise under a later epoch then reports at least that floor from some replica of any
+/// majority, because the replica had raised it before it entered the epoch.
+/// </remarks>
+internal sealed class Clearing(ClusterContext cluster)
+{
+    private const int RetryPause = 20;
+
+    private static readonly WriteResult NoMajority =
+        new WriteResult.NotApplied("No majority of the replicas answered in time.");
+
+    /// <summary>Reads the epoch to clear, which is the revision of the committed result.</summary>
+    public async Task<WriteResult> BeginAsync(Deadline deadline) =>
+        await HighestAsync(new Request.AskEpoch(), deadline) is { } highest
+            ? new WriteResult.Committed(highest.Epoch, false)
+            : NoMajority;
+
+    /// <param name="revisionFloor">Every revision after the clear is above it; 0: not raised.</param>
+    /// <param name="epoch">The epoch to clear, read by this clear earlier; null: the highest.</param>
+    public async Task<WriteResult> RunAsync(long revisionFloor, long? epoch, Deadline deadline)
+    {
+        if (cluster.LacksMajority)
+            return new WriteResult.NotApplied($"{cluster.Self} reaches no majority of the replicas.");
+        Request ask = revisionFloor == 0 ? new Request.AskEpoch() : new Request.RaiseFloor(revisionFloor);
+        if (await RetryAsync(() => HighestAsync(ask, RoundEnd(deadline)), deadline) is not { } highest)
+            return NoMajority;
+        if (epoch > highest.Epoch) // otherwise any number that a client sends would become the epoch
+            return new WriteResult.NotApplied($"The store is in epoch {highest.Epoch}, and not yet in {epoch}.");
+        if (cluster.IsPast(deadline)) // the process was paused: its client has given up, and others may have cleared
+            return new WriteResult.NotApplied("The request was not finished before its deadline.");
+        var next = (epoch ?? highest.Epoch) + 1;
+        var installed = await RetryAsync(
+            () => AskAsync(new Request.InstallEpoch(next), RoundEnd(deadline)), deadline);
+        return installed is null
+            ? new WriteResult.Unknown("The clear was sent and no majority answered in time.")
+            : new WriteResult.Committed(next, false);
+    }
+
+    private async Task<T?> RetryAsync<T>(Func<Task<T?>> attempt, Deadline deadline) where T : class
+    {
+        while (true)
+        {
+            var result = await attempt();
+            if (result is not null || cluster.Until(deadline) <= RetryPause) return result;
+            await Task.Delay(TimeSpan.FromMilliseconds(RetryPause), cluster.Time);
+        }
+    }
+
+    /// <summary>A silent peer costs one round, not the whole deadline.</summary>
+    private Deadline RoundEnd(Deadline deadline) => deadline.NotAfter(cluster.RoundEnd);
+
+    private async Task<Reply.CurrentEpoch?> HighestAsync(Request ask, Deadline deadline)
+    {
+        var answers = await AskAsync(ask, deadline);
+        return answers?.MaxBy(answer => answer.Epoch);
+    }
+
+    private Task<IReadOnlyList<Reply.CurrentEpoch>?> AskAsync(Request request, Deadline deadline) =>
+        Majority.AskAsync(cluster, cluster.Ask(request), EpochOf, deadline);
+
+    /// <summary>
+    /// A replica that is already in a later epoch has cleared everything that this request would clear.
+    /// </summary>
+    private static Reply.CurrentEpoch? EpochOf(PeerReply reply) => (reply as PeerReply.Protocol)?.Reply switch
+    {
+        Reply.CurrentEpoch epoch => epoch,
+        Reply.StaleEpoch over => new Reply.CurrentEpoch(over.Epoch),
+        _ => null,
+    };
+}

@@ -1,0 +1,122 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Raises the revision floor without deleting anything, so that keys which are created afterward begin above it (rules
+/// R115 and R116). It works page by page, and any node can continue from a cursor or repeat a page.
+/// </summary>
+/// <param name="prefix">That of an application; empty: the ordinary keys.</param>
+internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, long floor, string prefix)
+{
+    /// <summary>Few enough to be lifted before a client gives up on its request.</summary>
+    internal const int PageRows = 256;
+
+    /// <summary>Keys at a time; each may have 1 MiB.</summary>
+    private const int Parallel = 32;
+
+    /// <summary>In milliseconds.</summary>
+    private const int RetryPause = 50;
+
+    /// <summary>The name of an application begins with a letter or a digit.</summary>
+    private const string AfterApplications = Applications.Prefix + "~";
+
+    private const string OlderProgram =
+        "Raising the floor needs feature level 3, which begins once all nodes are up and run a program that knows it.";
+
+    /// <inheritdoc cref="INodeStore.RaiseFloorAsync"/>
+    public async Task<ListResult> RunAsync(string? cursor, CancellationToken cancellation)
+    {
+        if (cluster.Level() < FeatureLevel.Handovers) return new([], null, OlderProgram);
+        for (var deadline = cluster.Deadline; !cluster.IsPast(deadline) && cluster.MayPropose();)
+        {
+            if (await TryAsync(cursor).WaitAsync(cancellation) is { } page)
+            {
+                foreach (var node in cursor is null ? cluster.Quorum.Members.ToArray() : []) _ = DeliverAsync(node);
+                return page;
+            }
+            await cluster.PauseAsync(RetryPause, cancellation);
+        }
+        return new([], null, KeyOperations.NoMajority);
+    }
+
+    private async Task<ListResult?> TryAsync(string? cursor)
+    {
+        var quorum = cluster.Quorum;
+        if ((cursor is null ? await FindSealAsync(quorum) : Ballot.None) is not { } seal) return null;
+        var after = cursor ?? (prefix == "" ? null : prefix);
+        var request = new PeerRequest.HandOver(new(cluster.Terms.Epoch, seal, floor), after, PageRows);
+        if (await AskAllAsync<PeerReply.HandedOver>(quorum, link => AskAsync(link, request, quorum)) is not { } pages)
+            return null;
+        var last = pages.Select(page => page.Last).OfType<string>().Min(KeyOrder.Instance);
+        var found = pages.SelectMany(page => page.Held, (_, row) => row.Key).Distinct()
+            .Where(key => prefix == "" ? !key.IsSystem : IsInRange(key.Text))
+            .Where(key => last is null || KeyOrder.Instance.Compare(key.Text, last) <= 0);
+        foreach (var chunk in found.Chunk(Parallel))
+            if ((await Task.WhenAll(chunk.Select(LiftAsync))).Contains(false))
+                return null;
+        if (last is null || !IsInRange(last)) return new([], null);
+        return new([], prefix == "" && Applications.IsStoredKey(last) ? AfterApplications : last);
+    }
+
+    /// <summary>
+    /// A node that was away may still begin keys under its share term. The others refuse them, but a prepare adopts
+    /// them from its own replica. So that replica should have the floor as soon as it is back.
+    /// </summary>
+    private async Task DeliverAsync(NodeId node)
+    {
+        for (var end = cluster.Now + cluster.Timing.Grace; cluster.Now < end && cluster.Quorum.Members.Contains(node);)
+        {
+            if (cluster.Links.FirstOrDefault(link => link.Node == node) is { } reached
+                && await reached.AskAsync(new Request.RaiseFloor(floor), cluster) is Reply.CurrentEpoch)
+                return;
+            await cluster.PauseAsync(RetryPause, CancellationToken.None);
+        }
+    }
+
+    private bool IsInRange(string key) => key.StartsWith(prefix, StringComparison.Ordinal);
+
+    /// <summary>
+    /// A ballot above every term that may not know the floor. Each replica first raises its floor, and then names the
+    /// highest ballot that it has promised.
+    /// </summary>
+    private async Task<Ballot?> FindSealAsync(Quorum quorum)
+    {
+        var raise = new PeerRequest.Protocol(new Request.RaiseFloor(floor));
+        var answers = await AskAllAsync<PeerReply.Highest>(quorum, async link =>
+            await AskAsync(link, raise, quorum) is PeerReply.Protocol { Reply: Reply.CurrentEpoch }
+                ? await AskAsync(link, new PeerRequest.Highest(), quorum)
+                : null);
+        return answers?.Max(highest => highest.Of.Ballot).Seal();
+    }
+
+    /// <returns>Whether the key has a value, has no entry, or is at the floor by now.</returns>
+    private async Task<bool> LiftAsync(Key key)
+    {
+        if ((await keys.TryReadEntryAsync(key))?.Entry is { Lock: null } entry)
+        {
+            if (entry.Revision >= floor || !(entry.IsTombstone || cluster.IsDue(entry))) return true;
+            // A read lets the overdue value expire.
+            if (!entry.IsTombstone && await keys.ReadAsync(key, cluster.Deadline) is ReadResult.Unavailable)
+                return false;
+        }
+        using var proposer = new KeyProposer(key, cluster);
+        var lift = Change.Delete(cluster.Ids.Next(), revision: 0) with { LiftsTo = floor };
+        return await proposer.ProposeAsync(lift, cluster.Deadline) is (WriteResult.Committed, { } lifted)
+            && (lifted.Revision >= floor || !cluster.IsDue(lifted));
+    }
+
+    /// <summary>Waits for every replica that is up: a tombstone that only one has can still be adopted.</summary>
+    /// <returns>Null if those that answered are not a quorum.</returns>
+    private async Task<T[]?> AskAllAsync<T>(Quorum quorum, Func<IReplicaLink, Task<PeerReply?>> ask)
+    {
+        var links = cluster.LinksOf(quorum).Where(link => link is { IsVoting: true, IsFilling: false }).ToArray();
+        var replies = await Task.WhenAll(links.Select(ask));
+        var answered = NodeSet.Of(links.Where((_, i) => replies[i] is T).Select(link => link.Node));
+        return quorum.IsMet(answered) ? [.. replies.OfType<T>()] : null;
+    }
+
+    private async Task<PeerReply?> AskAsync(IReplicaLink link, PeerRequest request, Quorum quorum) =>
+        await link.AskAsync(request with { ConfigurationEpoch = quorum.ConfigurationEpoch }, cluster);
+}
