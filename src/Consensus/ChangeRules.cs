@@ -19,6 +19,9 @@ public static class ChangeRules
     /// <param name="entry">The condition of the change holds for it, and its value is not overdue.</param>
     internal static Update Apply(Change change, Entry entry) => change.Kind switch
     {
+        // A bound can hold for an absent key.
+        _ when change.Condition.IsBound && change.Operation.NeedsKey && entry.IsTombstone =>
+            Update.Refuse(new WriteResult.ConditionFailed(null)),
         ChangeKind.Write => new(change.Value, change.Expiry), // the tombstone of an expiry keeps it (rule R26)
         ChangeKind.Increment => Increment(change, entry),
         ChangeKind.Touch => new(entry.Value, change.Expiry, Number: change.Expiry.Milliseconds),

@@ -97,7 +97,7 @@ public sealed partial record Change
         ?? throw new InvalidOperationException($"The kind {Kind} is unknown.");
 
     /// <summary>The feature level from which nodes carry it out: a condition with a tag belongs to level 2.</summary>
-    internal int Level => Math.Max(Operation.Level, Condition.Tag is null ? 1 : 2);
+    internal int Level => Math.Max(Operation.Level, Condition.IsBound ? 4 : Condition.Tag is null ? 1 : 2);
 
     /// <summary>Whether it depends on the bytes of the current value, or keeps them (rule R19).</summary>
     internal bool BuildsOnValue => Kind != ChangeKind.Write || Condition.Tag is not null;

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
@@ -10,10 +11,13 @@ public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
 {
     /// <summary>Ends the message about a malformed condition.</summary>
     internal const string TagForms =
-        ", or the expected value: \"value:<percent-encoded text>\" or \"sha256:<64 hexadecimal digits>\".";
+        ", or the expected value: \"value:<percent-encoded text>\" or \"sha256:<64 hexadecimal digits>\". A bound on an "
+        + "integer is \"atLeast:30\" or \"atMost:30\".";
 
     private const string ByDigest = "sha256:";
     private const string ByText = "value:";
+    private const string Lowest = "atLeast:";
+    private const string Highest = "atMost:";
 
     private static readonly SearchValues<char> HexDigits = SearchValues.Create("0123456789abcdefABCDEF");
 
@@ -38,6 +42,16 @@ public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
     /// <exception cref="ArgumentException">No value can be this text.</exception>
     public static Condition ValueEquals(string text) => ValueEquals(Value.FromText(text).Bytes.Span);
 
+    /// <summary>Holds when the value is an integer that is not below the bound.</summary>
+    /// <remarks>An absent key counts as 0, as it does for an increment.</remarks>
+    public static Condition AtLeast(long bound) => Bounded(ConditionKind.AtLeast, Lowest, bound);
+
+    /// <summary>Holds when the value is an integer that is not above the bound.</summary>
+    /// <remarks>An absent key counts as 0, as it does for an increment.</remarks>
+    public static Condition AtMost(long bound) => Bounded(ConditionKind.AtMost, Highest, bound);
+
+    internal bool IsBound => Kind is ConditionKind.AtLeast or ConditionKind.AtMost;
+
     /// <summary>
     /// The text form of a condition, as sent to peers, to grains and in If-Match; a node refuses a tag that it does not
     /// know. Null for conditions on existence or the revision.
@@ -54,6 +68,8 @@ public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
     /// <returns>Null if it is not the tag of a condition.</returns>
     internal static Condition? FromTag(string tag)
     {
+        if (BoundIn(tag, Lowest) is { } least) return AtLeast(least);
+        if (BoundIn(tag, Highest) is { } most) return AtMost(most);
         if (tag.StartsWith(ByDigest, StringComparison.Ordinal))
             return IsHex(tag.AsSpan(ByDigest.Length), 2 * SHA256.HashSizeInBytes)
                 ? new(ConditionKind.Value) { Tag = tag.ToLowerInvariant() }
@@ -72,8 +88,25 @@ public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
         ConditionKind.Absent => value is null,
         ConditionKind.Revision => value is not null && revision == Revision,
         ConditionKind.Value => value is not null && ValueEquals(value.Bytes.Span).Tag == Tag,
+        ConditionKind.AtLeast => NumberIn(value) >= BoundIn(Tag, Lowest),
+        ConditionKind.AtMost => NumberIn(value) <= BoundIn(Tag, Highest),
         _ => throw new InvalidOperationException($"Condition {Kind} is unknown."),
     };
+
+    /// <summary>Whether it is a bound, and the value is not an integer.</summary>
+    internal bool CannotCompare(Value? value) => IsBound && NumberIn(value) is null;
+
+    private static long? NumberIn(Value? value) =>
+        value is null ? 0 : IntegerValue.TryRead(value, out var number) ? number : null;
+
+    private static Condition Bounded(ConditionKind kind, string form, long bound) =>
+        new(kind) { Tag = form + bound.ToString(CultureInfo.InvariantCulture) };
+
+    private static long? BoundIn(ReadOnlySpan<char> tag, string form) =>
+        tag.StartsWith(form, StringComparison.Ordinal)
+        && long.TryParse(tag[form.Length..], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var bound)
+            ? bound
+            : null;
 
     private static bool IsHex(ReadOnlySpan<char> text, int digits) =>
         text.Length == digits && !text.ContainsAnyExcept(HexDigits);
@@ -96,4 +129,10 @@ public enum ConditionKind : byte
 
     /// <summary>If-Match: "value:text" or "sha256:digest"</summary>
     Value = 4,
+
+    /// <summary>If-Match: "atLeast:number"</summary>
+    AtLeast = 5,
+
+    /// <summary>If-Match: "atMost:number"</summary>
+    AtMost = 6,
 }

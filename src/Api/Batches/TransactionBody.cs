@@ -63,7 +63,8 @@ internal sealed record TransactionBody(KeyCondition[] If, BatchItem[] Then, Batc
     {
         const string Shape =
             "A comparison is an object with \"key\", and \"ifMatch\" or \"ifNoneMatch\", such as "
-            + "{\"key\": \"a\", \"ifMatch\": 7}, or {\"key\": \"a\", \"ifNoneMatch\": \"*\"} for an absent key.";
+            + "{\"key\": \"a\", \"ifMatch\": 7}, {\"key\": \"a\", \"ifMatch\": \"atLeast:30\"}, or "
+            + "{\"key\": \"a\", \"ifNoneMatch\": \"*\"} for an absent key.";
         if (Members.Parse(json).Value is not { } members || members.Unknown(OfComparison) is not null
             || members.Raw("key") is null)
             return Problems.BadRequest(Shape);

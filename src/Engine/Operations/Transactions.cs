@@ -100,8 +100,17 @@ public static class Transactions
         private TransactionDecision Decide(IReadOnlyList<KeyState> found, UnixTime now)
         {
             var keys = new KeyStates(found, now);
-            var succeeded = request.If.All(test =>
-                keys[_indexes[test.Key]] is var key && test.Condition.HoldsFor(key.Value, key.Revision));
+            var succeeded = true;
+            foreach (var (key, condition) in request.If)
+            {
+                var state = keys[_indexes[key]];
+                if (condition.CannotCompare(state.Value))
+                {
+                    (Outcome, Refusal) = (new(NoInteger(key), false, []), null);
+                    return TransactionDecision.None;
+                }
+                if (!(succeeded = condition.HoldsFor(state.Value, state.Revision))) break;
+            }
             var results = new List<OperationResult>();
             foreach (var (key, change) in succeeded ? request.Then : request.Else)
             {
@@ -141,6 +150,10 @@ public static class Transactions
             if (change.Operation.Grows) change = change with { By = engine.MaxValueBytes(caller) };
             return new(null, Written: keys.Apply(index, change));
         }
+
+        /// <summary>The second list would take a balance of 30.5, or of "thirty", for one that is too low.</summary>
+        private static WriteResult.WrongType NoInteger(Key key) => new(
+            $"The key '{key}' is compared with a bound, but its value is not a 64-bit integer. Nothing was changed.");
 
         private static bool IsNothingToDelete(Change change, WriteResult failure) =>
             MayFindNothing(change) && failure is WriteResult.ConditionFailed;

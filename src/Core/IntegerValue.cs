@@ -2,10 +2,10 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv;
 
 /// <summary>A value that is a 64-bit integer: decimal digits as in JSON, without fraction or exponent.</summary>
-public static class IntegerValue
+internal static class IntegerValue
 {
     private const int LongestText = 20; // -9223372036854775808
 
