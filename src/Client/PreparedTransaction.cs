@@ -26,9 +26,10 @@ internal sealed class PreparedTransaction
         If = Each(_given.Comparisons, nameof(Transaction.If), Comparison);
         Then = Each(_given.IfSo, nameof(Transaction.Then), Operation);
         Else = Each(_given.Otherwise, nameof(Transaction.Else), Operation);
-        if (Keys.Distinct().Count() is > Limits.TransactionKeys and var count)
+        if (Keys.Distinct().Count() is > Limits.LargeTransactionKeys and var count)
             throw new ArgumentException(
-                $"A transaction has at most {Limits.TransactionKeys} keys; this one has {count}.", nameof(transaction));
+                $"A transaction has at most {Limits.LargeTransactionKeys} keys; this one has {count}.",
+                nameof(transaction));
         if (Then.Concat(Else).Any(operation => operation.Change is not null))
             IdempotencyKey = new PreparedOperation(default, null, _given.IdempotencyKey).ChooseIdempotencyKey();
 

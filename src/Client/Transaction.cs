@@ -1,7 +1,7 @@
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Comparisons, and two lists of operations on up to 128 keys. If all comparisons hold, the first list is carried out,
+/// Comparisons, and two lists of operations on up to 1,000 keys. If all comparisons hold, the first list is run,
 /// and otherwise the second: in order, at one instant, and all or nothing.
 /// </summary>
 /// <remarks>Each method adds to this object and returns it. Not thread-safe; it may be sent several times.</remarks>

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace OrleansKv.Client;
 
-/// <summary>Reads and changes of up to 128 keys at one instant.</summary>
+/// <summary>Reads and changes of up to 1,000 keys at one instant.</summary>
 public static class TransactionCalls
 {
     /// <summary>Rounds before an update gives up. Each was lost to another client, so the keys make progress.</summary>
@@ -164,10 +164,10 @@ public static class TransactionCalls
     {
         ArgumentNullException.ThrowIfNull(keys);
         BatchOperation.Get[] gets = [.. keys.Select(key => new BatchOperation.Get(Key.Existing(key).Text))];
-        return gets.Distinct().Count() is > Limits.TransactionKeys and var count
+        return gets.Distinct().Count() is > Limits.LargeTransactionKeys and var count
             ? throw new ArgumentException(
-                $"At most {Limits.TransactionKeys} keys can be read at one instant, and these are {count}. BatchAsync "
-                + "reads more, each by itself.", nameof(keys))
+                $"At most {Limits.LargeTransactionKeys} keys can be read at one instant, and these are {count}. "
+                + "BatchAsync reads more, each by itself.", nameof(keys))
             : gets;
     }
 

@@ -11,9 +11,9 @@ public sealed record TransactionPlan(
     IReadOnlyList<Key> Keys, IReadOnlySet<int> MayWrite,
     Func<IReadOnlyList<KeyState>, UnixTime, ValueTask<TransactionDecision>> Decide)
 {
-    public const string TooMuchWritten =
-        "A transaction may write at most 1 MiB of keys and values together, and each key counts about 50 bytes more: "
-        + "split it. Nothing was changed.";
+    public static readonly WriteResult TooMuchWritten = new WriteResult.TooLong(
+        "A transaction may write at most 4 MiB of values, or 1 MiB with its keys until all nodes run 0.5: split it. "
+        + "Nothing was changed.");
 
     /// <summary>
     /// Has the id of the transaction, and of a client's request also its fingerprint and the age of a repeat. Nothing
@@ -45,10 +45,7 @@ public sealed record TransactionPlan(
     /// </summary>
     public Func<IReadOnlyList<KeyState>, IReadOnlyList<Key>>? MoreKeys { get; init; }
 
-    /// <summary>
-    /// Its caller can do without it, so it ends as not applied as soon as it loses to others, and never locks to read.
-    /// </summary>
-    public bool GivesWay { get; init; }
+    public Sharing Sharing { get; init; }
 
     /// <summary>
     /// Guesses that the decision will write nothing, from the revisions that this node's replica has for the indexes of
@@ -58,6 +55,21 @@ public sealed record TransactionPlan(
 
     /// <summary>The most bytes that the values of its keys may have together.</summary>
     public long MaxReadBytes { get; init; } = long.MaxValue;
+}
+
+/// <summary>How a transaction gets along with others that want its keys.</summary>
+public enum Sharing
+{
+    /// <summary>It joins a group, and is tried until its deadline.</summary>
+    Usual,
+
+    /// <summary>Its decision takes long, so it joins no group.</summary>
+    Alone,
+
+    /// <summary>
+    /// Its caller can do without it: it waits for no group, is tried once, and never locks just to read.
+    /// </summary>
+    Optional,
 }
 
 /// <summary>A key as a transaction finds it. An overdue value has expired.</summary>

@@ -79,6 +79,7 @@ public sealed record Entry(
     /// <summary>The lowest feature level whose programs can read it.</summary>
     public int Level => LogRevision != 0 ? FeatureLevel.RepeatLog
         : Lock is { Span: > 1 } ? FeatureLevel.Groups
+        : Value is { Bytes.Length: > Limits.ValueBytes } ? FeatureLevel.LargeTransactions
         : Lock is not null ? FeatureLevel.Transactions
         : SinceTime != 0 || Applied.LatestTime != 0 ? FeatureLevel.Times
         : FeatureLevel.First;

@@ -65,6 +65,9 @@ public static class FeatureLevel
     /// <summary>Share terms cover the keys of applications (rule R122).</summary>
     public const int ApplicationShares = 4;
 
+    /// <summary>A transaction may have more than 128 keys, and a record that is longer than a value.</summary>
+    public const int LargeTransactions = 4;
+
     /// <summary>The highest level that this program knows.</summary>
     public const int Latest = 4;
 

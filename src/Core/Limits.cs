@@ -21,8 +21,19 @@ public static class Limits
     /// <summary>Changes in one accept: no more than one entry keeps ids (rule R13).</summary>
     public const int BatchChanges = AppliedChanges;
 
-    /// <summary>Keys in one transaction: each is locked and released by an accept of its own.</summary>
+    /// <summary>
+    /// Keys in an ordinary transaction: each is locked and released by an accept of its own. Nodes of 0.4 take no more.
+    /// </summary>
     public const int TransactionKeys = 128;
+
+    /// <summary>Keys in any transaction. Those above <see cref="TransactionKeys"/> take turns at their node.</summary>
+    public const int LargeTransactionKeys = 1000;
+
+    /// <summary>Bytes of the values that one transaction writes: they are committed as one record.</summary>
+    public const int TransactionBytes = 4 * ValueBytes;
+
+    /// <summary>Longest such record, in bytes: the values, the longest keys and media types, and their ids.</summary>
+    internal const int RecordBytes = 6 * ValueBytes;
 
     /// <summary>Operations waiting at the proposer of one key; the next one is refused as not applied.</summary>
     public const int ProposerQueue = 4096;
@@ -62,10 +73,13 @@ public static class Limits
     public const int PeerQueue = 65_536;
 
     /// <summary>
-    /// Longest frame on a peer stream, in bytes: a frame is closed after 1 MiB, and its last message may be a page of
-    /// the longest keys.
+    /// Longest frame on a peer stream, in bytes, apart from the record of a transaction in it: a frame is closed after
+    /// 1 MiB, and its last message may be a page of the longest keys.
     /// </summary>
     public const int FrameBytes = 4 * 1024 * 1024;
+
+    /// <summary>The same, if such a page ends with the longest record in place of the longest value.</summary>
+    internal const int LongestFrame = FrameBytes - ValueBytes + RecordBytes;
 
     /// <summary>
     /// Bytes of replies that wait on all streams of the peers together; further replies are dropped, and their requests

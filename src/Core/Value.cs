@@ -31,7 +31,7 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
     /// <summary>The stored bytes.</summary>
-    public ReadOnlyMemory<byte> Bytes { get; } =
+    public ReadOnlyMemory<byte> Bytes { get; private init; } =
         Bytes.Length <= Limits.ValueBytes
             ? Bytes
             : throw new ArgumentException(
@@ -94,6 +94,9 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
 
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(ContentType, Bytes.Length);
+
+    /// <summary>The value of a slot, which may be longer than that of any other key.</summary>
+    internal static Value OfRecord(ReadOnlyMemory<byte> bytes) => new(default, Binary) { Bytes = bytes };
 
     private static Value OfJson<T>(T value, byte[] json)
     {

@@ -89,7 +89,7 @@ public sealed class StoreEngine(
     public async ValueTask<Result<WriteResult>> TransactAsync(
         Caller caller, TransactionPlan plan, CancellationToken cancellation)
     {
-        if (plan.Keys.Count > Limits.TransactionKeys) return new Refusal.TooManyKeys(plan.Keys.Count);
+        if (plan.Keys.Count > Limits.LargeTransactionKeys) return new Refusal.TooManyKeys(plan.Keys.Count);
         foreach (var (i, key) in plan.Keys.Index())
             if ((caller.Lacks(plan.MayWrite.Contains(i) ? Role.Write : Role.Read, key.Text)
                 ?? RefusalOf(caller, key, mustExist: true)) is { } refusal)
@@ -98,6 +98,16 @@ public sealed class StoreEngine(
         {
             await plan.Decide([], new(time.GetUtcNow().ToUnixTimeMilliseconds()));
             return new WriteResult.Committed(0, false);
+        }
+        var arrived = time.GetTimestamp();
+        using var turn =
+            plan.Keys.Count > Limits.TransactionKeys ? Admission.EnterLarge(plan.MayWrite.Count > 0) : null;
+        if (turn is not null)
+        {
+            if (!await turn.Task.WaitAsync(cancellation))
+                return new WriteResult.NotApplied("Too many large transactions are waiting at this node.");
+            plan = plan with { Identity = plan.Identity.After(time.GetElapsedTime(arrived)) };
+            cancellation = CancellationToken.None; // it continues without its client, and must keep its turn
         }
         var needsRoom = caller.Rules.WaitsForRoom && plan.MayWrite.Count > 0;
         using var place = needsRoom ? await Admission.PlaceAsync(0) : null;

@@ -25,8 +25,6 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
     private readonly Caller _caller =
         new(Grant.Everything("the application"), DoorRules.Default) { Application = application };
 
-    /// <summary>Created with the first push: the engine exists only once the node has started.</summary>
-
     public JsonSerializerOptions Json => JsonSerializerOptions.Web;
 
     public ILogger Logger => log;

@@ -43,7 +43,7 @@ internal static class RecordCodec
 
     private static bool IsWithinLimits(Value? value) =>
         value is null
-        || (value.Bytes.Length <= Limits.ValueBytes
+        || (value.Bytes.Length <= Limits.RecordBytes
             && System.Text.Encoding.UTF8.GetByteCount(value.ContentType) <= Limits.ContentTypeBytes);
 
     private static void Write(ByteWriter to, StoredRow row)

@@ -40,8 +40,8 @@ public sealed class TransactionTests : ApiTest
     }
 
     [Theory]
-    [InlineData(128, 0, 200), InlineData(129, 0, 413), InlineData(2, 500_000, 200), InlineData(2, 600_000, 413)]
-    public async Task A_transaction_has_128_keys_and_writes_1_MiB(int keys, int length, int status)
+    [InlineData(1000, 0, 200), InlineData(4, 1_000_000, 200), InlineData(5, 900_000, 413)]
+    public async Task A_transaction_has_1000_keys_and_writes_4_MiB(int keys, int length, int status)
     {
         var puts = Enumerable.Range(0, keys)
             .Select(i => $"{{'op':'put','key':'k{i}','value':'{new string('x', length)}'}}");

@@ -40,7 +40,7 @@ public sealed class CallerTests : IDisposable
             (await _engine.Access.ListAsync(caller, default)).Refusal,
             (await _engine.Access.RevokeAsync(caller, "web", default)).Refusal,
             (await editor.EditAsync(caller, Other, draft => draft.Delete())).Refusal,
-            (await editor.WriteAsync(caller, Other, Put)).Refusal,
+            (await editor.EditAsync(caller, Other, _ => { }, mayWrite: false)).Refusal,
             (await new RestoreRun(_engine, caller, new("id")).RunAsync(entries, default)).Refusal,
             .. batch.Select(result => result.Refusal),
         ];

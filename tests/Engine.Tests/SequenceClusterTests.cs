@@ -1,28 +1,16 @@
-using Microsoft.Extensions.Logging.Abstractions;
-using OrleansKv.Consensus;
-using OrleansKv.Hosting;
-using OrleansKv.Hosting.Options;
-using OrleansKv.Replication;
-using OrleansKv.Storage;
-
 namespace OrleansKv.Engine.Tests;
 
 /// <summary>One sequence, and three real replicas that all push onto it.</summary>
-public sealed class SequenceClusterTests : IAsyncLifetime
+public sealed class SequenceClusterTests : ThreeEngines
 {
     private const int Count = 300;
 
     private static readonly Key Prefix = Key.From("log/");
-    private static readonly Caller Anyone = new(Grant.Everything("the test"), DoorRules.Default);
-
-    private readonly TempFolder _folder = new();
-    private readonly List<ReplicaHost> _hosts = [];
-    private StoreEngine[] _engines = [];
 
     [Fact]
     public async Task A_push_sent_to_two_nodes_gets_one_position_and_a_reader_passes_over_none()
     {
-        var writers = _engines.Select(engine => new SequenceWriter(engine)).ToArray();
+        var writers = Engines.Select(engine => engine.Sequences).ToArray();
         var positions = new long[Count];
         var reading = ReadAsync();
         await Parallel.ForAsync(0, Count, new ParallelOptions { MaxDegreeOfParallelism = 45 }, async (i, _) =>
@@ -32,32 +20,9 @@ public sealed class SequenceClusterTests : IAsyncLifetime
         }).Soon();
         var read = await reading.Soon();
         Assert.Equal(Enumerable.Range(0, Count).Select(i => $"{i}"), positions.Select(n => read[(int)n - 1]));
-        var head = await _engines[0].GetAsync(Anyone, Key.From("_sequences/log/"), default, default);
+        var head = await Engines[0].GetAsync(Anyone, Key.From("_sequences/log/"), default, default);
         Assert.Equal(Value.FromJson(Count), head.OrThrow().OrThrow()!.Value);
         Assert.True(head.Value.OrThrow()!.Revision < Count, "Pushes that wait together share a transaction.");
-    }
-
-    public async Task InitializeAsync()
-    {
-        var addresses = Enumerable.Range(1, 3).ToDictionary(
-            number => new NodeId((byte)number), _ => new NodeAddress(FreePorts.NextAddress(), FreePorts.NextAddress()));
-        foreach (var id in addresses.Keys)
-        {
-            _hosts.Add(NodeEnvironment.NewReplica(
-                new(id, _folder[$"{id}"], addresses, Patient.Timing), RocksStore.Open(_folder[$"{id}"], id),
-                NullLoggerFactory.Instance, TimeProvider.System, e => Environment.FailFast("A replica failed.", e)));
-            await _hosts[^1].StartAsync();
-        }
-        _engines = [.. _hosts.Select(host => NodeEnvironment.NewEngine(host, new()))];
-        await Poll.UntilAsync(
-            "a cluster forms", () => _hosts.All(h => h.IsReady && h.Status.FeatureLevel == FeatureLevel.Latest));
-    }
-
-    public async Task DisposeAsync()
-    {
-        foreach (var engine in _engines) engine.Dispose();
-        await Task.WhenAll(_hosts.Select(host => host.DisposeAsync().AsTask()));
-        _folder.Dispose();
     }
 
     /// <summary>A busy machine may let an attempt run into its deadline.</summary>
@@ -75,7 +40,7 @@ public sealed class SequenceClusterTests : IAsyncLifetime
         var (values, query) = (new List<string>(), new ListQuery(Prefix.Text, null, 7));
         for (var turn = 0; values.Count < Count; turn++)
         {
-            var page = (await _engines[turn % 3].ListAsync(Anyone, query, default)).OrThrow();
+            var page = (await Engines[turn % 3].ListAsync(Anyone, query, default)).OrThrow();
             foreach (var (key, entry) in page.Keys)
             {
                 values.Add(System.Text.Encoding.UTF8.GetString(entry.Value.Bytes.Span));

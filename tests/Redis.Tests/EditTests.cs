@@ -95,45 +95,6 @@ public sealed class EditTests : RespTest
             replies[2..].SelectMany(all => all).Select(reply => int.Parse(reply[1..])).Order());
     }
 
-    [Fact]
-    public async Task A_node_that_keeps_winning_pauses_so_that_others_can_win()
-    {
-        var time = new FakeTimeProvider();
-        _store.Change = (_, _, apply) =>
-        {
-            time.Advance(TimeSpan.FromMilliseconds(10));
-            return apply();
-        };
-        var node = await StartAsync(_store, time);
-        var (client, other) = (await ConnectAsync(node), await ConnectAsync(node));
-        var replies = client.AskAsync([.. Enumerable.Repeat("APPEND k x", 9)]);
-        await Poll.UntilAsync("it has won eight times", async () => await other.AskAsync("STRLEN k") == ":8");
-        await _store.Inner.ChangeAsync(Key.From("k"), Change.Delete(new(1, 1)), default);
-        await Poll.UntilAsync("the pause is over", () =>
-        {
-            time.Advance(TimeSpan.FromMilliseconds(10));
-            return replies.IsCompleted;
-        });
-        Assert.EndsWith(":8 | :1", await replies);
-    }
-
-    [Fact]
-    public async Task A_plain_write_lets_a_compare_and_set_of_its_node_go_first()
-    {
-        var (begun, released) = (new TaskCompletionSource(), new TaskCompletionSource());
-        _store.Change = async (key, change, apply) =>
-        {
-            if (key == "next") released.SetResult();
-            else if (change.Condition != Condition.Always && begun.TrySetResult()) await released.Task;
-            return await apply();
-        };
-        var node = await StartAsync(_store, new FakeTimeProvider());
-        var appended = (await ConnectAsync(node)).AskAsync("APPEND k 5");
-        await begun.Task.Soon();
-        Assert.Equal(":6 | +OK", await (await ConnectAsync(node)).AskAsync("INCR k", "SET next v"));
-        Assert.Equal(":1", await appended);
-    }
-
     private async Task OvertakeAsync(string key) =>
         await _store.Inner.ChangeAsync(Key.From(key), Change.Increment(new(1, ++_overtaken), 1), default);
 }

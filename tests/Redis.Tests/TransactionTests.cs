@@ -55,7 +55,7 @@ public sealed class TransactionTests : RespTest
         var client = await NewClientAsync();
         Assert.Equal(":1 | :1 | :2", await client.AskAsync("INCR a", "INCR b", "INCR a"));
         Assert.Equal(":3 | :2 | :4", await client.AskAsync("INCR a", "INCR b", "INCR a"));
-        Assert.True(Assert.Single(_plans).GivesWay);
+        Assert.Equal(Sharing.Usual, Assert.Single(_plans).Sharing);
     }
 
     [Fact]
@@ -83,22 +83,24 @@ public sealed class TransactionTests : RespTest
     {
         var node = await StartAsync(_store, _time);
         var client = await ConnectAsync(node);
-        var (keys, half) = (string.Join(' ', Many(200, i => $"k{i}")), new string('x', 600_000));
-        Assert.Equal("+OK", await client.AskAsync("MSET " + string.Join(' ', Many(200, i => $"k{i} v"))));
-        Assert.Equal(":200 | :200", await client.AskAsync($"EXISTS {keys}", $"DEL {keys}"));
-        await client.SendAsync(
-            RespClient.Frame("MSETNX", "a", half, "b", half) + RespClient.Frame("MSET", "a", half, "b", half));
+        var keys = string.Join(' ', Many(1001, i => $"k{i}"));
+        Assert.Equal("+OK", await client.AskAsync("MSET " + string.Join(' ', Many(1001, i => $"k{i} v"))));
+        Assert.Equal(":1001 | :1001", await client.AskAsync($"EXISTS {keys}", $"DEL {keys}"));
+        string[] large = [.. "abcde".SelectMany(key => new[] { $"{key}", new string('x', 900_000) })];
+        await client.SendAsync(RespClient.Frame(["MSETNX", .. large]) + RespClient.Frame(["MSET", .. large]));
         Assert.Matches(@"^-ERR A transaction may write at most .* \| \+OK$", await client.ReadAsync(2));
         _store.BeforeTransaction = _ => new WriteResult.InsufficientStorage("");
         Assert.Equal(":2", await client.AskAsync("DEL a b"));
-        Assert.Equal([("DEL", 2), ("EXISTS", 1), ("MSET", 2)], node.Refused.Splits.Select(Pair).Order());
+        _store.BeforeTransaction = _ => new WriteResult.NotApplied("");
+        Assert.Matches(@"^-TRYAGAIN .* \| :1$", await client.AskAsync("DEL c d", $"DEL c {keys[..1000]}"));
+        Assert.Equal([("DEL", 3), ("EXISTS", 1), ("MSET", 2)], node.Refused.Splits.Select(Pair).Order());
 
         static (string, long) Pair(KeyValuePair<string, long> one) => (one.Key, one.Value);
     }
 
     [Theory]
     [InlineData(1000, 1)]
-    [InlineData(30, 100_000)]
+    [InlineData(45, 100_000)]
     public async Task A_transaction_beyond_the_limits_runs_in_order_as_a_pipeline_and_is_counted(int keys, int bytes)
     {
         var node = await StartAsync(_store, _time);
@@ -122,9 +124,9 @@ public sealed class TransactionTests : RespTest
     {
         _store.BeforeTransaction = plan => Noted(plan, _plans.Count == 1 ? new WriteResult.Unknown("") : null);
         var client = await NewClientAsync();
-        await client.AskAsync(["MULTI", .. Many(300, i => $"SET k{i} v")]);
+        await client.AskAsync(["MULTI", .. Many(1100, i => $"SET k{i} v")]);
         Assert.Matches(
-            @"^-UNKNOWN .* The first 128 of its 300 commands were carried out.* \| :128$",
+            @"^-UNKNOWN .* The first 128 of its 1100 commands were carried out.* \| :128$",
             await client.AskAsync("EXEC", "DBSIZE"));
     }
 
@@ -134,14 +136,14 @@ public sealed class TransactionTests : RespTest
         Limits.MaxBatchAnswerBytes = 2 << 20;
         var client = await NewClientAsync();
         await client.AskAsync("SETRANGE large 100000 x");
-        await client.AskAsync(["MULTI", .. Many(200, i => $"MGET k{i} large")]);
+        await client.AskAsync(["MULTI", .. Many(1100, i => $"MGET k{i} large")]);
         Assert.StartsWith("-ERR the reply would be larger", await client.AskAsync("EXEC"));
     }
 
     [Fact]
     public async Task A_transaction_beyond_the_limits_that_watches_keys_changes_nothing() => Assert.Matches(
-        @"\| -EXECABORT .* at most 128 keys.* \| :0$", await (await NewClientAsync()).AskAsync(
-            ["WATCH k0", "MULTI", .. Many(129, i => $"SET k{i} v"), "EXEC", "DBSIZE"]));
+        @"\| -EXECABORT .* at most 1,000 keys.* \| :0$", await (await NewClientAsync()).AskAsync(
+            ["WATCH k0", "MULTI", .. Many(1001, i => $"SET k{i} v"), "EXEC", "DBSIZE"]));
 
     [Fact]
     public async Task A_watch_sees_a_change_through_another_node_and_of_an_unknown_key_ends_in_time()
@@ -172,10 +174,10 @@ public sealed class TransactionTests : RespTest
     {
         RefusesOversize = true;
         var node = await StartAsync(_store, _time);
-        var (client, most) = (await ConnectAsync(node), OrleansKv.Limits.TransactionKeys);
+        var (client, most) = (await ConnectAsync(node), OrleansKv.Limits.LargeTransactionKeys);
         await client.AskAsync(["MULTI", .. Many(most + 1, i => $"SET k{i} v")]);
         Assert.StartsWith("-EXECABORT", await client.AskAsync("EXEC"));
-        await client.AskAsync(["MULTI", .. Many(2, i => $"SETRANGE k{i} {OrleansKv.Limits.ValueBytes - 1} v")]);
+        await client.AskAsync(["MULTI", .. Many(5, i => $"SETRANGE k{i} {OrleansKv.Limits.ValueBytes - 1} v")]);
         Assert.StartsWith("-EXECABORT", await client.AskAsync("EXEC"));
         foreach (var name in new[] { "MSET", "MGET", "DEL" })
             Assert.StartsWith("-ERR", await client.AskAsync(name + string.Concat(Many(most + 1, i => $" k{i} v"))));
@@ -189,7 +191,7 @@ public sealed class TransactionTests : RespTest
 
     [Theory]
     [InlineData("SELECT 2", 0)]
-    [InlineData("SELECT 2", OrleansKv.Limits.TransactionKeys)]
+    [InlineData("SELECT 2", OrleansKv.Limits.LargeTransactionKeys)]
     [InlineData("COPY k k DB 2", 0)]
     [InlineData("EVAL \"redis.call('select', 2)\" 0", 0)]
     [InlineData("EVAL \"redis.call('copy', KEYS[1], 'undeclared')\" 1 k", 0)]

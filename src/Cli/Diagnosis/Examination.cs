@@ -206,7 +206,7 @@ internal sealed partial class Examination(
             yield return new(
                 $"The Redis port of {name} has split commands that could not be one transaction: "
                 + string.Join(", ", split.Select(one => $"{one.Key} ({one.Value:N0})")) + ".",
-                $"They were not atomic. If that matters, stay within {Limits.TransactionKeys} keys and the size in"
+                $"They were not atomic. If that matters, stay within {Limits.LargeTransactionKeys} keys and the size in"
                 + " docs/redis.md, and set redisOversize to 'refuse'. The node's log names the clients.");
         foreach (var finding in Disk(node)) yield return finding;
         if (Backups(node) is { } backups) yield return backups;

@@ -68,6 +68,7 @@ internal sealed class TransactionOperation(CommandContext context)
         const string OfValue = "value:";
         if (StatusOf(read) != 200) return "does not exist";
         var wanted = comparison.TryGetProperty("ifMatch", out var match) ? $"{match}".Trim('"') : "";
+        if (Condition.FromTag(wanted) is { IsBound: true }) return $"is {Print.Value(ValueJson.Read(read)!)}";
         if (!wanted.StartsWith(OfValue, StringComparison.Ordinal))
             return $"exists at revision {read.GetProperty("revision")}";
         var stored = Encoding.UTF8.GetString(ValueJson.Read(read)!.Bytes.Span);

@@ -83,14 +83,16 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
     }
 
     /// <summary>The two most common media types are not allocated again.</summary>
-    public Value Value()
+    /// <param name="limit">Above that of a value only where the record of a transaction may stand.</param>
+    public Value Value(int limit = Limits.ValueBytes)
     {
         var start = this;
         var bytes = Bytes(Limits.ContentTypeBytes);
         var type = bytes.SequenceEqual("application/json"u8) ? OrleansKv.Value.Json
             : bytes.SequenceEqual("application/octet-stream"u8) ? OrleansKv.Value.Binary
             : start.Text(Limits.ContentTypeBytes);
-        return new(Bytes(Limits.ValueBytes).ToArray(), type);
+        var content = Bytes(type == OrleansKv.Value.Binary ? limit : Limits.ValueBytes).ToArray();
+        return content.Length > Limits.ValueBytes ? OrleansKv.Value.OfRecord(content) : new(content, type);
     }
 
     /// <summary>Checks a value without copying its bytes.</summary>

@@ -81,7 +81,7 @@ public static class EntryCodec
         var sinceTime = (flags & HasSinceTime) != 0 ? from.Number() : 0;
         var held = (flags & HasLock) != 0 ? LockCodec.ReadLock(ref from) : null;
         var logRevision = (flags & HasLogRevision) != 0 ? from.Number() : 0;
-        var value = (flags & HasValue) != 0 ? from.Value() : null;
+        var value = (flags & HasValue) != 0 ? from.Value(Limits.RecordBytes) : null;
         return new(epoch, revision, value, expires, since, AppliedChanges.Read(ref from))
         {
             SinceTime = sinceTime,

@@ -16,6 +16,7 @@ public sealed class Admission : IDisposable
     private readonly TimeProvider _clock;
     private readonly PartitionedRateLimiter<IPAddress>? _rates;
     private readonly WorkLimit _changes;
+    private readonly Turns<bool> _large;
     private long _bytes;
     private long _served;
     private int _requests;
@@ -24,7 +25,7 @@ public sealed class Admission : IDisposable
 
     public Admission(LimitOptions limits, TimeProvider clock)
     {
-        (_limits, _clock, _changes) = (limits, clock, new(clock));
+        (_limits, _clock, _changes, _large) = (limits, clock, new(clock), new(1, clock));
         if (_limits.MaxRequestsPerSecond > 0)
             _rates = PartitionedRateLimiter.Create<IPAddress, IPAddress>(address =>
                 RateLimitPartition.GetTokenBucketLimiter(address, _ => Bucket(_limits.MaxRequestsPerSecond)));
@@ -77,6 +78,13 @@ public sealed class Admission : IDisposable
     /// <summary>For a change whose value has arrived; null if there is no room, even after a while.</summary>
     internal ValueTask<WorkLimit.Place?> PlaceAsync(long valueBytes) =>
         _changes.TryEnter(valueBytes, hasArrived: true) is { } place ? new(place) : WaitForPlaceAsync(valueBytes);
+
+    /// <summary>
+    /// One large transaction at a time may write, and one may read. Side by side, all would take too long for their
+    /// locks, and none would commit.
+    /// </summary>
+    internal Turns<bool>.Turn EnterLarge(bool mayWrite) =>
+        _large.Enter([mayWrite], (long)EngineLimits.BatchTime.TotalMilliseconds);
 
     /// <summary>For bytes that are held already and cannot be refused.</summary>
     public void Take(long bytes) => Interlocked.Add(ref _bytes, bytes);

@@ -38,7 +38,7 @@ public static class EngineLimits
     /// </summary>
     public const int ParallelBulks = 3;
 
-    /// <summary>Edits of one key that share a read and a compare-and-set.</summary>
+    /// <summary>Edits of one key that share a draft.</summary>
     public const int EditsTogether = 256;
 
     /// <summary>

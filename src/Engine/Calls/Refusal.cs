@@ -48,8 +48,8 @@ public abstract record Refusal(string Message)
     public sealed record Invalid(string Message) : Refusal(Message);
 
     public sealed record TooManyKeys(int Keys) : Refusal(
-        $"A transaction may name at most {Limits.TransactionKeys} keys, and this one names {Keys:N0}: split it. "
-        + "Nothing was changed.");
+        $"A transaction may name at most {Limits.LargeTransactionKeys:N0} keys, and this one names {Keys:N0}: "
+        + "split it. Nothing was changed.");
 
     public sealed record Overloaded()
         : Refusal("The node is at its memory or request limit; the request was not carried out.");

@@ -33,11 +33,17 @@ public sealed class DraftException(Refusal refusal) : Exception(refusal.Message)
 /// <remarks>Members throw a <see cref="DraftException"/> for another kind of value, and for one too long.</remarks>
 public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found? found)
 {
+    /// <summary>What a collection takes for a member, whose text it may share with others.</summary>
+    private const int MemberBytes = 16;
+
     private Value? _value = found?.Value;
 
     /// <summary>Parsed from the value when it is needed; once it is altered, there is no value.</summary>
     private object? _collection;
     private bool _isRewritten;
+
+    /// <summary>About the most memory that edits have made it take.</summary>
+    private long _peakBytes;
 
     public ValueKind Kind { get; private set; } = CollectionJson.KindOf(found?.Value);
 
@@ -66,6 +72,9 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
 
     /// <summary>How often it was altered.</summary>
     internal int Edits { get; private set; }
+
+    /// <summary>Gets the bytes by which an edit is about to enlarge it, and may end all edits by throwing.</summary>
+    internal Action<long>? Grows { get; init; }
 
     /// <summary>Text if the bytes are UTF-8, so that the doors with media types show it as such.</summary>
     public static Value StringOf(ReadOnlyMemory<byte> bytes) =>
@@ -105,21 +114,15 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     /// <summary>Notes a change of the collection. An empty one does not exist.</summary>
     public void Altered(ValueKind kind)
     {
-        var count = kind switch
-        {
-            ValueKind.Hash => Hash.Count,
-            ValueKind.List => List.Count,
-            ValueKind.Set => Members.Count,
-            _ => Scored.Count,
-        };
-        if (count > 0) Replace(kind, null, _collection);
+        if (MembersOf(kind) > 0) Replace(kind, null, _collection, MembersOf(kind));
         else Delete();
     }
 
     /// <summary>Takes the value and the expiry of another key.</summary>
     public void CopyFrom(KeyDraft other)
     {
-        Replace(other.Kind, other._value, other.CopyOfCollection());
+        var members = other is { Exists: true, _value: null } ? other.MembersOf(other.Kind) : 0;
+        Replace(other.Kind, other._value, other.CopyOfCollection(), members);
         Expiry = other.Expiry;
     }
 
@@ -179,6 +182,18 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         _ => null,
     };
 
-    private void Replace(ValueKind kind, Value? value, object? collection) =>
-        (Kind, _value, _collection, _isRewritten, Edits) = (kind, value, collection, true, Edits + 1);
+    private int MembersOf(ValueKind kind) => kind switch
+    {
+        ValueKind.Hash => Hash.Count,
+        ValueKind.List => List.Count,
+        ValueKind.Set => Members.Count,
+        _ => Scored.Count,
+    };
+
+    private void Replace(ValueKind kind, Value? value, object? collection, long members = 0)
+    {
+        var peak = Math.Max(_peakBytes, value?.Bytes.Length ?? (members * MemberBytes));
+        Grows?.Invoke(peak - _peakBytes);
+        (Kind, _value, _collection, _isRewritten, Edits, _peakBytes) = (kind, value, collection, true, Edits + 1, peak);
+    }
 }

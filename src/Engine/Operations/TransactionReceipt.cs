@@ -31,11 +31,16 @@ internal static class TransactionReceipt
                 to.Byte(result.Written is null ? Get : NothingDeleted);
                 continue;
             }
+            if (change.Value is not null && !keepsValue(i))
+            {
+                to.Byte(ValueIsElsewhere); // with its revision: each of a thousand keys may have such a receipt
+                continue;
+            }
             to.Byte((byte)(Changed | (change.Created ? Created : 0) | (change.Number is null ? 0 : HasNumber)
-                | (change.Value is null ? 0 : keepsValue(i) ? HasValue : ValueIsElsewhere)));
+                | (change.Value is null ? 0 : HasValue)));
             to.Number(change.Revision);
             if (change.Number is { } number) to.Signed(number);
-            if (change.Value is { } value && keepsValue(i)) to.Value(value);
+            if (change.Value is { } value) to.Value(value);
         }
         return to.WrittenMemory;
     }
@@ -69,10 +74,11 @@ internal static class TransactionReceipt
             {
                 Get => null,
                 NothingDeleted => new WriteResult.ConditionFailed(null),
+                ValueIsElsewhere => new WriteResult.Committed(0, false) { Value = Elsewhere },
                 var flags => new WriteResult.Committed(
                     from.Number(), (flags & Created) != 0, (flags & HasNumber) != 0 ? from.Signed() : null)
                 {
-                    Value = (flags & HasValue) != 0 ? from.Value() : (flags & ValueIsElsewhere) != 0 ? Elsewhere : null,
+                    Value = (flags & HasValue) != 0 ? from.Value() : null,
                 },
             }));
         return new(new WriteResult.Committed(0, false), succeeded, results) { IsRepeat = true };

@@ -6,8 +6,11 @@ namespace OrleansKv.Redis.Commands;
 /// <summary>Commands of one connection that work on the same drafts, and are committed together.</summary>
 internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
 {
-    /// <summary>Of a compare-and-set on one key. After them it is locked, which is slower but cannot starve.</summary>
-    private const int Attempts = 4;
+    /// <summary>
+    /// A pipeline that writes so many keys waits for them in a group. With more, nearly all groups would conflict with
+    /// each other, and its commands are faster one by one.
+    /// </summary>
+    private const int FewKeys = 4;
 
     private static readonly WriteResult Done = new WriteResult.Committed(0, false);
 
@@ -33,7 +36,8 @@ internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
         RespReply unknown;
         try
         {
-            var ended = await run.CommitAsync(givesWay: true);
+            var waits = run._written.Count is > 0 and <= FewKeys && run._node.Engine.HasTransactions;
+            var ended = await run.CommitAsync(waits ? Sharing.Usual : Sharing.Optional);
             if (ended.Value is not WriteResult.Unknown(var reason))
                 return ended.Value is WriteResult.Committed ? run.Replies : null;
             unknown = CommandException.MayHaveChanged(reason).Reply;
@@ -48,44 +52,30 @@ internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
             .Select(call => call.Writes ? unknown : between)];
     }
 
-    /// <param name="givesWay">It ends as not applied when it loses to other changes.</param>
     /// <returns>Committed if <see cref="Replies"/> are true.</returns>
-    public async ValueTask<Result<WriteResult>> CommitAsync(bool givesWay)
+    public async ValueTask<Result<WriteResult>> CommitAsync(Sharing sharing)
     {
-        var ended = await StoreAsync(givesWay);
+        var ended = await StoreAsync(sharing);
         if (ended.Value is WriteResult.Committed && _scope!.Publications is [_, ..] messages)
             await Task.WhenAll([.. messages.Select(one => _node.Channels.PublishAsync(one.Channel, one.Message))]);
         return ended;
     }
 
-    private async ValueTask<Result<WriteResult>> StoreAsync(bool givesWay)
+    private async ValueTask<Result<WriteResult>> StoreAsync(Sharing sharing)
     {
         var engine = _node.Engine;
         if (_keys.Length == 0) return Apply([], []);
         // One key needs no locks, unless its version matters.
         if (_keys is [var key] && calls[0].Queued is not { Watched.Count: > 0 })
-        {
-            if (_written.Count == 0) return await ViewAsync(key);
-            var attempts = givesWay ? Attempts / 2 : engine.HasTransactions ? Attempts : int.MaxValue;
-            var edited = await _node.Editor.EditAsync(_caller, key, draft => Apply([draft], []), attempts);
-            if (edited.Value is not WriteResult.NotApplied || attempts != Attempts) return edited;
-        }
-        if (givesWay && !engine.HasTransactions) return new WriteResult.NotApplied("");
+            return await _node.Editor.EditAsync(
+                _caller, key, draft => Apply([draft], []), _written.Count > 0, isSlow: sharing == Sharing.Alone);
+        if (sharing == Sharing.Optional && !engine.HasTransactions) return new WriteResult.NotApplied("");
         HashSet<int> written = [.. _keys.Index().Where(one => _written.Contains(one.Item)).Select(one => one.Index)];
         return await engine.EditTogetherAsync(_caller, _keys, written, (drafts, versions) =>
         {
             Apply(drafts, versions);
             return new(true);
-        }, givesWay);
-    }
-
-    private async ValueTask<Result<WriteResult>> ViewAsync(Key key)
-    {
-        var read = await _node.Engine.GetAsync(_caller, key, Consistency.Linearizable, CancellationToken.None);
-        if (read.Refusal is { } refusal) return refusal;
-        return read.Value is ReadResult.Unavailable(var reason)
-            ? new WriteResult.NotApplied(reason)
-            : Apply([new(_node.Engine, _caller, read.Value as ReadResult.Found)], []);
+        }, sharing);
     }
 
     private WriteResult Apply(IReadOnlyList<KeyDraft> drafts, IReadOnlyList<KeyVersion> versions)

@@ -26,11 +26,15 @@ internal static class StepRunner
     private static async ValueTask<RespReply> RunTogetherAsync(RedisCall call, ScriptLimits limits)
     {
         var run = new CommandRun([call], limits);
-        var ended = await run.CommitAsync(givesWay: false);
+        var ended = await run.CommitAsync(limits == ScriptLimits.Full ? Sharing.Alone : Sharing.Usual);
         var tooLarge = (ended.Refusal as Refusal.TooManyKeys)?.Message ?? (ended.Value as WriteResult.TooLong)?.Reason;
         // A full disk takes no locks, and deleting is the way out.
         if (ended.Value is WriteResult.InsufficientStorage && call.Command.Combine is not null
             && (MaySplit(call) || call.Command.OnlyDeletes))
+            return await SplitAsync(call);
+        // Release 0.4 always split these, so they must not fail where so many locks cannot be had.
+        if (ended.Value is WriteResult.NotApplied && call.Command.Combine is not null && MaySplit(call)
+            && call.Keys.Distinct().Count() > Limits.TransactionKeys)
             return await SplitAsync(call);
         if (tooLarge is not null)
             return call switch
@@ -54,38 +58,25 @@ internal static class StepRunner
         return RunEachAsync(call);
     }
 
-    private static ValueTask<RespReply> RunAsync(RedisCall call, int index, KeyStep step) =>
-        call.Command.Role == Role.Read
-            ? ViewAsync(call, call.Keys[index], step)
-            : EditAsync(call, call.Keys[index], step);
-
-    private static async ValueTask<RespReply> ViewAsync(RedisCall call, Key key, KeyStep step)
+    private static async ValueTask<RespReply> RunAsync(RedisCall call, int index, KeyStep step)
     {
-        var engine = call.Node.Engine;
-        var found = Checked(await engine.GetAsync(call.Caller, key, Consistency.Linearizable, CancellationToken.None));
-        return step.OnDraft(new(engine, call.Caller, found));
-    }
-
-    private static async ValueTask<RespReply> EditAsync(RedisCall call, Key key, KeyStep step) =>
-        step.Shortcut is { } change && Checked(await call.Node.Editor.WriteAsync(call.Caller, key, change))
-            is (WriteResult.Committed or WriteResult.ConditionFailed) and var decided
-            ? step.Reply!(decided)
-            : await EditDraftAsync(call, key, step.OnDraft);
-
-    private static async ValueTask<RespReply> EditDraftAsync(RedisCall call, Key key, Func<KeyDraft, RespReply> handler)
-    {
+        var (key, mayWrite) = (call.Keys[index], call.Command.Role != Role.Read);
+        if (step.Shortcut is { } change
+            && Checked(await call.Node.Engine.ChangeAsync(call.Caller, key, change, CancellationToken.None))
+                is (WriteResult.Committed or WriteResult.ConditionFailed) and var decided)
+            return step.Reply!(decided);
         var reply = RespReply.Null; // of the last attempt; it is true only once that is committed
         Checked(await call.Node.Editor.EditAsync(call.Caller, key, draft =>
         {
             try
             {
-                reply = handler(draft);
+                reply = step.OnDraft(draft);
             }
             catch (Exception e) when (RedisCall.ErrorOf(e) is { } error)
             {
                 reply = error;
             }
-        }));
+        }, mayWrite));
         return reply;
     }
 

@@ -158,9 +158,9 @@ internal sealed class TransactionState(RedisNode node)
         _isBlind = true; // unless it gets to its end
         if (_watched.Count > 0 && _watchedIn != call.Session.Database) throw OtherDatabase;
         Key[] keys = [.. call.Keys.Except(_watched.Keys)];
-        if (_watched.Count + keys.Length > Limits.TransactionKeys)
+        if (_watched.Count + keys.Length > Limits.LargeTransactionKeys)
             throw CommandException.NotSupported(
-                $"WATCH of more than {Limits.TransactionKeys} keys", "split the transaction");
+                $"WATCH of more than {Limits.LargeTransactionKeys} keys", "split the transaction");
         var since = node.Time.GetTimestamp();
         // One by one: they need not be of one instant, and together they might be too large, or take locks.
         foreach (var some in keys.Chunk(RedisLimits.ParallelKeys))

@@ -197,10 +197,12 @@ internal sealed class Expirer(
     /// <summary>The key is looked at again in any case: this replica may not have stored the release.</summary>
     private async Task EndLockAsync(Key key, KeyLock held)
     {
+        // A large transaction may need all its time, and nothing waits for this key.
+        var isOverdue = Math.Abs(Now - held.ArrivedAt) >= cluster.Timing.Operation;
         // An exhausted disk would refuse the release, and each try would take more of what is left.
-        if (replica.Store.Room < DiskRoom.Exhausted && await store.EndLockAsync(key, held))
+        if (replica.Store.Room < DiskRoom.Exhausted && await store.EndLockAsync(key, held, isOverdue))
             _stuck.TryRemove(key, out _);
-        else if (_stuck.Count < Parallel) _stuck[key] = held;
+        else if (isOverdue && _stuck.Count < Parallel) _stuck[key] = held;
         Requeue(key, Now + RetryAfter);
     }
 

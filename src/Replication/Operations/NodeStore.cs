@@ -28,6 +28,9 @@ public sealed class NodeStore : INodeStore
     private static readonly WriteResult NoTransactions = new WriteResult.NotApplied(
         "Transactions need feature level 3, which begins once all nodes are up and run a program that knows it.");
 
+    private static readonly WriteResult NoLargeTransactions = new WriteResult.TooLong(
+        $"A transaction may name at most {Limits.TransactionKeys} keys until all nodes run 0.5. Nothing was changed.");
+
     private static readonly ReadResult Failed = new ReadResult.Unavailable("The disk of this node cannot be read.");
 
     private readonly ClusterContext _cluster;
@@ -156,6 +159,8 @@ public sealed class NodeStore : INodeStore
                 if (!_cluster.Links.All(link => link.TakesPages)) break;
                 await Task.Delay(TimeSpan.FromMilliseconds(LevelPause), _cluster.Time, cancellationToken);
             }
+            if (plan.Keys.Count > Limits.TransactionKeys && _cluster.Level() < FeatureLevel.LargeTransactions)
+                return result = NoLargeTransactions;
             return result = !HasTransactions ? NoTransactions
                 : plan.MayWrite.Count > 0 && NotNow is { } refusal ? refusal
                 : _cluster.DeadlineBy(deadline.Milliseconds) is not { } end ? KeyOwners.TooLate
@@ -175,10 +180,10 @@ public sealed class NodeStore : INodeStore
 
     /// <summary>Ends a lock that has stayed, although no operation waits for it (rule R100).</summary>
     /// <returns>Whether it is gone.</returns>
-    internal async Task<bool> EndLockAsync(Key key, KeyLock held)
+    internal async Task<bool> EndLockAsync(Key key, KeyLock held, bool mustEnd)
     {
         using var proposer = new KeyProposer(key, _cluster);
-        return await ForeignAttempts.EndLockAsync(_cluster, proposer, key, held.Attempt, mustEnd: true);
+        return await ForeignAttempts.EndLockAsync(_cluster, proposer, key, held.Attempt, mustEnd);
     }
 
     public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>

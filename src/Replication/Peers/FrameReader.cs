@@ -47,7 +47,7 @@ internal sealed class FrameReader(
         Span<byte> header = stackalloc byte[Header];
         rest.Slice(0, Header).CopyTo(header);
         var length = BinaryPrimitives.ReadUInt32LittleEndian(header);
-        if (length > Limits.FrameBytes) throw new CodecException($"A frame of {length} bytes is too long.");
+        if (length > Limits.LongestFrame) throw new CodecException($"A frame of {length} bytes is too long.");
         if (rest.Length < Header + length) return false;
         checksum = BinaryPrimitives.ReadUInt32LittleEndian(header[4..]);
         payload = rest.Slice(Header, length);

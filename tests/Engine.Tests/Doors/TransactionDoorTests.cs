@@ -16,9 +16,7 @@ public sealed class TransactionDoorTests(DoorNode node) : IClassFixture<DoorNode
     [Theory, MemberData(nameof(Doors))]
     public async Task Every_operation_has_the_outcome_that_it_has_alone_and_a_failure_undoes_the_others(string name)
     {
-        // A transaction cannot write the longest value: its limit includes the keys.
-        foreach (var given in OperationCases.All.Where(
-            given => given.After?.Bytes.Length != Limits.ValueBytes || given.Result is not WriteResult.Committed))
+        foreach (var given in OperationCases.All)
         {
             var operation = given.Spelling.Operation;
             await ArrangeAsync(name, (operation.Key, given.Before), ("other", null));
@@ -42,6 +40,9 @@ public sealed class TransactionDoorTests(DoorNode node) : IClassFixture<DoorNode
             ("a", Condition.Exists, true), ("none", Condition.Exists, false),
             ("none", Condition.Absent, true), ("a", Condition.Absent, false),
             ("a", Condition.ValueEquals("7"), true), ("a", Condition.ValueEquals("8"), false),
+            ("a", Condition.AtLeast(7), true), ("a", Condition.AtLeast(8), false),
+            ("a", Condition.AtMost(7), true), ("a", Condition.AtMost(long.MinValue), false),
+            ("none", Condition.AtMost(0), true), ("none", Condition.AtLeast(1), false),
         ];
         foreach (var (key, condition, holds) in comparisons)
         {
@@ -51,6 +52,26 @@ public sealed class TransactionDoorTests(DoorNode node) : IClassFixture<DoorNode
                 (condition, holds ? "then: done" : $"else: done; {Door.Bytes(Seven.Bytes)}", holds ? Seven : Word),
                 (condition, await node.Open(name).RunAsync(transaction), await ValueAsync(name, "branch")));
         }
+    }
+
+    [Theory, MemberData(nameof(Clients))]
+    public async Task A_bound_on_a_value_that_is_no_integer_runs_neither_list(string name)
+    {
+        await ArrangeAsync(name, ("a", Value.FromJson(30.5)), ("branch", null));
+        var ended = await ClientOf(name).TryTransactAsync(new Transaction()
+            .If("a", Condition.AtLeast(1)).Then(new Set("branch", Word)).Else(new Set("branch", Word)));
+        Assert.Contains("'a'", Assert.IsType<WriteResult.WrongType>(ended.Outcome).Reason);
+        Assert.Null(await ValueAsync(name, "branch"));
+    }
+
+    [Theory, MemberData(nameof(Clients))]
+    public async Task A_bound_guards_one_change_too_and_makes_up_no_key(string name)
+    {
+        await ArrangeAsync(name, ("used", null));
+        var (door, quota) = (node.Open(name), new WriteOptions { Condition = Condition.AtMost(1) });
+        Assert.Equal(Door.Unmet, await door.RunAsync(new Delete("used", quota)));
+        foreach (var outcome in new[] { Door.Number(1), Door.Number(2), Door.Unmet })
+            Assert.Equal(outcome, await door.RunAsync(new Increment("used", 1, quota)));
     }
 
     [Theory, MemberData(nameof(Doors))]
@@ -70,11 +91,11 @@ public sealed class TransactionDoorTests(DoorNode node) : IClassFixture<DoorNode
     public async Task Past_a_limit_or_with_a_key_of_the_store_nothing_is_written(string name)
     {
         await ArrangeAsync(name, ("a", null));
-        var large = new Value(new byte[600_000], Value.Binary);
+        var large = new Value(new byte[Limits.ValueBytes], Value.Binary);
         BatchOperation[][] refused =
         [
-            [.. Enumerable.Range(0, Limits.TransactionKeys).Select(i => new Get($"k{i}"))],
-            [new Set("b", large), new Set("c", large)], [new Get("_/tokens")], [new Set("_/new", Word)],
+            [.. Enumerable.Range(0, Limits.LargeTransactionKeys).Select(i => new Get($"k{i}"))],
+            [.. "bcde".Select(key => new Set($"{key}", large))], [new Get("_/tokens")], [new Set("_/new", Word)],
         ];
         foreach (var more in refused)
             Assert.Equal(

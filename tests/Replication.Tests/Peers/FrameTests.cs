@@ -124,7 +124,7 @@ public sealed class FrameTests
     [Fact]
     public async Task A_frame_over_the_limit_is_refused_by_its_header_alone()
     {
-        byte[] header = [.. BitConverter.GetBytes(Limits.FrameBytes + 1), 0, 0, 0, 0];
+        byte[] header = [.. BitConverter.GetBytes(Limits.LongestFrame + 1), 0, 0, 0, 0];
         var error = await Assert.ThrowsAsync<CodecException>(() => ReadAsync(header, header.Length));
         Assert.Contains("too long", error.Message, StringComparison.Ordinal);
     }

@@ -263,7 +263,7 @@ public sealed class GoldenTests
         var reads = messages.OfType<PeerReply.Shown>().Select(message => message.Result);
         var pinned = messages.Concat(writes).Concat(reads).Select(example => example.GetType());
         Type[] kinds = [typeof(PeerRequest), typeof(PeerReply), typeof(WriteResult), typeof(ReadResult)];
-        Assert.Empty(kinds.SelectMany(kind => kind.GetNestedTypes()).Except(pinned));
+        Assert.Empty(kinds.SelectMany(kind => kind.GetNestedTypes()).Where(type => !type.IsAbstract).Except(pinned));
     }
 
     private static PeerRequest.Forward Forward(Change? change) => new(Name, change, Time);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using OrleansKv.Backups;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations;
 using static OrleansKv.Simulation.Shells.TransactionScript;
@@ -12,8 +13,10 @@ internal static class GroupScenarios
     {
         EachMemberHasItsOwnRevisionAndReceipt, AGroupHasNoIdTwice, AClearReusesNoRevisionOfAGroup, AMemberFailsAlone,
         ASlowMemberRunsAlone, AReaderWaitsForTheCommit, AnOverdueWriteIsNotSeen, ApplicationsHaveTheirOwnGroups,
-        FullGroupsDoNotStarveAPut,
+        FullGroupsDoNotStarveAPut, ABackupHoldsAGroupWhole, ALargeRecordOutlastsItsNode, ASlowAttemptHasItsTime,
     }.ToDictionary(scenario => scenario.Method.Name);
+
+    private static readonly Value Longest = new(new byte[Limits.ValueBytes], Value.Binary);
 
     /// <returns>Null if the scenario ends as it must.</returns>
     public static string? CheckTheme(int seed, string name) =>
@@ -32,6 +35,14 @@ internal static class GroupScenarios
 
     private static TransactionPlan Increment(this TransactionScript s) => s.Writes(state => new(0, Attempt.ValueOf(
         int.Parse(TransactionHistory.TextOf(state.Value) ?? "0", CultureInfo.InvariantCulture) + 1)));
+
+    /// <summary>Writes the longest value to X, and to further keys.</summary>
+    private static TransactionPlan Large(this TransactionScript s, int count) => s.Writes(_ => null) with
+    {
+        Keys = [s.X, .. Enumerable.Range(1, count - 1).Select(i => Key.From($"large/{i}"))],
+        MayWrite = Enumerable.Range(0, count).ToHashSet(),
+        Decide = (states, _) => new(new TransactionDecision([.. states.Select((_, i) => new KeyUpdate(i, Longest))])),
+    };
 
     /// <summary>They arrive at A while another transaction holds X.</summary>
     /// <returns>Their results; null for an exception.</returns>
@@ -84,6 +95,54 @@ internal static class GroupScenarios
             host.Cluster.Deadline)).Entry!);
     }
 
+    /// <summary>Three members have committed on X and Y, and only X is released.</summary>
+    private static void ABackupHoldsAGroupWhole(TransactionScript s)
+    {
+        var (attempt, record) = (s.Open(), new Dictionary<Key, LockedWrite>());
+        foreach (var key in new[] { s.X, s.Y })
+        {
+            s.Put(key, 0);
+            var locked = s.Lock(attempt, key, span: 3);
+            var changes = Enumerable.Range(1, 3)
+                .Select(i => new AppliedChange(s.World.NewId(), locked.Revision + i, false, 0)).ToArray();
+            record[key] = new(Attempt.ValueOf(3), 0, changes[^1]) { Before = [.. changes[..^1]] };
+        }
+        s.Commit(attempt, record);
+        s.Release(attempt, s.X, record[s.X]);
+        var (entries, end) =
+            (SnapshotPage.Read)s.Do(s.A, host => host.Store.ReadSnapshotAsync("", null, 9, default).AsTask());
+        Expect(2, entries.Count, "the keys in the backup");
+        foreach (var entry in entries)
+        {
+            var last = record[entry.Key];
+            Expect((last.Value, last.Change.Revision), (entry.Value, entry.Revision), $"{entry.Key} in the backup");
+            Expect(true, end.HighestRevision >= entry.Revision, "the floor covers the group");
+        }
+    }
+
+    /// <summary>Its node never releases a key, so the others must read the record.</summary>
+    private static void ALargeRecordOutlastsItsNode(TransactionScript s)
+    {
+        var attempt = s.Open();
+        var record = s.World.Keys
+            .ToDictionary(key => key, key => s.WriteOf(s.Lock(attempt, key), 0) with { Value = Longest });
+        Expect(true, s.Commit(attempt, record), "the commit");
+        s.C.Process!.Pause(5000);
+        foreach (var key in record.Keys) Expect(Longest, (s.Read(key) as ReadResult.Found)?.Value, "a locked key");
+        s.Pass(4000);
+        foreach (var entry in record.Keys.Select(s.Chosen))
+            Expect((Longest, null), (entry.Value, entry.Lock), "a released key");
+    }
+
+    /// <summary>A large transaction takes long for its locks, and no operation waits for them (rule R100).</summary>
+    private static void ASlowAttemptHasItsTime(TransactionScript s)
+    {
+        var attempt = s.Open();
+        var locked = s.Lock(attempt, s.X);
+        s.Pass(4 * Suspicion);
+        Expect(true, s.Commit(attempt, s.X, s.WriteOf(locked, 1)), "the commit");
+    }
+
     private static void AGroupHasNoIdTwice(TransactionScript s)
     {
         var plan = s.Increment();
@@ -108,7 +167,7 @@ internal static class GroupScenarios
     private static void AMemberFailsAlone(TransactionScript s)
     {
         var results = s.Together(
-            Sized(1), s.Writes(_ => throw new FormatException()), Sized(Limits.ValueBytes), Sized(600_000),
+            Sized(1), s.Writes(_ => throw new FormatException()), s.Large(5), Sized(600_000),
             Sized(600_000) with { Keys = [s.Y, s.X] }, Sized(1));
         var kinds = string.Join(' ', results.Select(result => result?.GetType().Name ?? "-"));
         Expect("Committed - TooLong Committed Committed Committed", kinds, "the results");
@@ -150,8 +209,8 @@ internal static class GroupScenarios
     private static void ApplicationsHaveTheirOwnGroups(TransactionScript s)
     {
         var (plain, other) = (s.Increment(), s.Increment() with { Keys = [Applications.Stored("shop", s.X)] });
-        var group = new TransactionGroup(new(plain, plain.Identity, 0));
-        Expect(false, group.TryAdd(new(other, other.Identity, 0)), "a key of an application joins");
-        Expect(true, group.TryAdd(new(other with { Keys = [s.Y] }, other.Identity, 0)), "an ordinary key joins");
+        var group = new TransactionGroup(new(plain, plain.Identity, default));
+        Expect(false, group.TryAdd(new(other, other.Identity, default)), "a key of an application joins");
+        Expect(true, group.TryAdd(new(other with { Keys = [s.Y] }, other.Identity, default)), "an ordinary key joins");
     }
 }

@@ -98,7 +98,7 @@ internal sealed class TransactionClient(ShellWorld world, int number)
     /// Some give way, as a Redis pipeline does; some seem outdated; some lock their last key in a second round.
     /// </summary>
     private TransactionPlan Varied(TransactionPlan plan) =>
-        world.Dice.Chance(0.1) ? plan with { GivesWay = true }
+        world.Dice.Chance(0.1) ? plan with { Sharing = Sharing.Optional }
         : world.Dice.Chance(0.2) ? plan with { IsOutdated = _ => world.Dice.Chance(0.5) }
         : plan.MayWrite.Count == 0 || !world.Dice.Chance(0.2) ? plan
         : plan with

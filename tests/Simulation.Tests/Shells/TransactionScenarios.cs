@@ -104,7 +104,7 @@ internal static class TransactionScenarios
         s.A.Process!.Pause(60);
         s.B.Process!.Pause(60);
         var (_, hasWon) = s.Do(s.C, host =>
-            host.Store.Transactions.Slots.DecideAsync(lease.Attempt, record, host.Cluster.Now + 30));
+            host.Store.Transactions.Slots.DecideAsync(lease.Attempt, record, new(host.Cluster.Now + 30)));
         s.Pass(100);
         Expect(s.Get(s.X) == "1", hasWon, "the commit has won");
     }

@@ -147,8 +147,8 @@ internal sealed class TransactionScript
         return attempt with { Revision = Propose(attempt, Change.Set(World.NewId(), SlotState.Empty)).Entry!.Revision };
     }
 
-    public Entry Lock(SlotAttempt attempt, Key key) =>
-        Step(key, new LockStep.Take(new(attempt, World.EarliestClock))).Entry!;
+    public Entry Lock(SlotAttempt attempt, Key key, int span = 1) =>
+        Step(key, new LockStep.Take(new(attempt, World.EarliestClock) { Span = span })).Entry!;
 
     public void Release(SlotAttempt attempt, Key key, LockedWrite? write) =>
         Step(key, new LockStep.Release(attempt, write));
@@ -158,11 +158,11 @@ internal sealed class TransactionScript
         new(World.NewId(), locked.Revision + 1, locked.IsTombstone, 0));
 
     /// <returns>Whether the commit was chosen.</returns>
-    public bool Commit(SlotAttempt attempt, Key key, LockedWrite write) => Propose(
-        attempt,
-        ForeignAttempts.Decision(
-            B.Host!.Cluster, attempt, LockCodec.WriteRecord(new Dictionary<Key, LockedWrite> { [key] = write })!))
-        .Result is WriteResult.Committed;
+    public bool Commit(SlotAttempt attempt, Dictionary<Key, LockedWrite> record) =>
+        Propose(attempt, ForeignAttempts.Decision(B.Host!.Cluster, attempt, LockCodec.WriteRecord(record)!))
+            .Result is WriteResult.Committed;
+
+    public bool Commit(SlotAttempt attempt, Key key, LockedWrite write) => Commit(attempt, new() { [key] = write });
 
     /// <summary>Locks the key and commits a write, without releasing it.</summary>
     public (SlotAttempt Attempt, Entry Locked, LockedWrite Write) Committed(Key key, int? value, int slot = HandSlot)

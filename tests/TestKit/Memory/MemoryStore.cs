@@ -67,8 +67,8 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
             if (TransactionRules.Earlier(plan, plan.Identity, entries) is { } earlier) return earlier;
             var now = new UnixTime(clock.GetUtcNow().ToUnixTimeMilliseconds());
             var decision = await plan.Decide(TransactionRules.States(entries), now);
-            var writes = TransactionRules.Writes(plan, plan.Identity, entries, decision);
-            if (LockCodec.WriteRecord(writes) is null) return TransactionRules.TooMuchWritten;
+            var writes = TransactionRules.Writes(plan, plan.Identity, entries, decision, FeatureLevel.Latest);
+            if (LockCodec.WriteRecord(writes) is null) return TransactionPlan.TooMuchWritten;
             lock (_lock)
             {
                 if (!entries.SequenceEqual(plan.Keys.Select(Current))) continue;

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using OrleansKv.Consensus;
+using OrleansKv.Consensus.Slots;
 
 namespace OrleansKv.Replication.Operations;
 
@@ -13,6 +14,9 @@ internal sealed class OpenAttempts
 
     /// <summary>Operations that have waited for a lock at a proposer of this node.</summary>
     public long Waits => Volatile.Read(ref _waits);
+
+    /// <summary>The operations that wait for a read of the slot of an attempt, of any node.</summary>
+    public Lanes<SlotAttempt, SlotReader> Readers { get; } = new();
 
     /// <param name="wound">Has the attempt give way, unless it holds all its locks already.</param>
     public void Begin(SlotAttempt attempt, Action wound) => _wounds[attempt] = wound;
@@ -32,6 +36,10 @@ internal sealed class OpenAttempts
         Volatile.Read(ref _ends[(int)end]),
         new KeyValuePair<string, object?>("orleanskv.outcome", end.ToString().ToLowerInvariant())));
 }
+
+/// <summary>Its result is null if no majority answered in time.</summary>
+internal sealed class SlotReader()
+    : TaskCompletionSource<SlotState?>(TaskCreationOptions.RunContinuationsAsynchronously), IWaiter;
 
 /// <summary>How an attempt at a transaction ended.</summary>
 internal enum AttemptEnd

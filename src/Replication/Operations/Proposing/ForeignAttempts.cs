@@ -28,7 +28,7 @@ internal static class ForeignAttempts
     public static async Task<bool> EndLockAsync(
         ClusterContext cluster, IProposer proposer, Key key, SlotAttempt attempt, bool mustEnd)
     {
-        var slot = await ReadAsync(cluster, attempt, cluster.Deadline);
+        var slot = await ShareReadAsync(cluster, attempt, cluster.Deadline);
         if (slot?.IsOpen(attempt) is true && (mustEnd || LinkOf(cluster, attempt) is not { IsReachable: true }))
             slot = await ProposeAsync(cluster, attempt, Decision(cluster, attempt, SlotState.Empty), cluster.Deadline);
         if (slot is null || slot.IsOpen(attempt)) return false;
@@ -45,7 +45,7 @@ internal static class ForeignAttempts
         ClusterContext cluster, Key key, Entry locked, Deadline deadline, Func<Task<ProvenEntry?>> again)
     {
         var attempt = locked.Lock!.Attempt;
-        if (await ReadAsync(cluster, attempt, deadline) is not { } slot) return null;
+        if (await ShareReadAsync(cluster, attempt, deadline) is not { } slot) return null;
         if (slot.IsOpen(attempt)) return new(locked);
         return slot.Resolve(key, locked) is var after && after.Revision != locked.Revision ? new(after) : await again();
     }
@@ -53,6 +53,23 @@ internal static class ForeignAttempts
     /// <summary>The compare-and-set that commits an attempt, or with an empty record aborts it (rule R91).</summary>
     public static Change Decision(ClusterContext cluster, SlotAttempt attempt, Value record) =>
         Change.Set(cluster.Ids.Next(), record, Condition.At(attempt.Revision));
+
+    /// <summary>
+    /// The operations that meet the locks of one attempt share the next read of its slot: it may have a thousand keys,
+    /// and a record of megabytes. A read that is already under way could be too old (rule R97).
+    /// </summary>
+    private static async Task<SlotState?> ShareReadAsync(ClusterContext cluster, SlotAttempt attempt, Deadline deadline)
+    {
+        var (readers, reader) = (cluster.Transactions.Readers, new SlotReader());
+        using var limit = cluster.At(deadline, () => reader.TrySetResult(null));
+        if (readers.Add(attempt, reader))
+            _ = readers.RunAsync(attempt, async round =>
+            {
+                var slot = await ReadAsync(cluster, attempt, cluster.Deadline).OffScheduler();
+                round.ForEach(one => one.TrySetResult(slot));
+            });
+        return await reader.Task;
+    }
 
     /// <returns>Null if no majority answered in time.</returns>
     private static async Task<SlotState?> ReadAsync(ClusterContext cluster, SlotAttempt attempt, Deadline deadline)

@@ -7,8 +7,6 @@ namespace OrleansKv.Replication.Operations;
 /// </summary>
 public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 {
-    internal const string NoMajority = ClusterContext.NoAnswer;
-
     /// <summary>In milliseconds.</summary>
     private const int ClockPause = 10;
     private const int MajorityTimeout = 80;
@@ -81,7 +79,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         {
             var visible = await ForeignAttempts.VisibleAsync(cluster, key, locked, deadline, async () =>
                 (await proposer.ProposeAsync(key, null, deadline)).Proven);
-            if (visible is null) return new ReadResult.Unavailable(NoMajority);
+            if (visible is null) return new ReadResult.Unavailable(ClusterContext.NoAnswer);
             proposed = proposed with { Entry = visible.Entry };
         }
         return proposed.Result switch
@@ -89,7 +87,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             WriteResult.Committed =>
                 await ResultOrExpireAsync(key, proposed.Entry, deadline) ?? await ReadAsync(key, deadline),
             WriteResult.NotApplied lost => new ReadResult.Unavailable(lost.Reason),
-            _ => new ReadResult.Unavailable(NoMajority),
+            _ => new ReadResult.Unavailable(ClusterContext.NoAnswer),
         };
     }
 
@@ -102,7 +100,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         {
             WriteResult.Committed => new ReadResult.Absent(),
             WriteResult.ConditionFailed => null,
-            _ => new ReadResult.Unavailable(NoMajority),
+            _ => new ReadResult.Unavailable(ClusterContext.NoAnswer),
         };
     }
 

@@ -21,7 +21,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
     private const string OlderProgram =
         "Snapshots need feature level 3, which begins once all nodes are up and run a program that knows it.";
 
-    private static readonly SnapshotPage NoMajority = new SnapshotPage.Unavailable(KeyOperations.NoMajority);
+    private static readonly SnapshotPage NoMajority = new SnapshotPage.Unavailable(ClusterContext.NoAnswer);
 
     public CutChain Chain { get; } = new(cluster, replica);
 

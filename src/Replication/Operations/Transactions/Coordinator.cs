@@ -52,10 +52,12 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
 
     private async Task<WriteResult> CarryOutAsync(TransactionPlan plan, Change stamp, Deadline deadline)
     {
+        if (plan.Keys.Count > Limits.TransactionKeys && HoldsTooMuch(plan)) return TransactionRules.TooMuchRead(plan);
         if (plan.MayWrite.Count > 0 && await LockAsync(plan, stamp, deadline) is { } locked) return locked;
         // A lock may know more: it finds out whether a key without an entry can have lost ids.
         if (await _instant.TryAsync(plan, stamp, deadline) is { } read and not WriteResult.Unknown) return read;
-        return plan.GivesWay ? Starved : await LockAsync(plan with { IsOutdated = null }, stamp, deadline) ?? Starved;
+        if (plan.Sharing == Sharing.Optional) return Starved;
+        return await LockAsync(plan with { IsOutdated = null }, stamp, deadline) ?? Starved;
     }
 
     /// <returns>Null if it has turned out to be outdated: then it should not keep the keys from others.</returns>
@@ -63,7 +65,8 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
         ? Task.FromResult<WriteResult?>(null)
         : Queue.RunAsync(new(plan, stamp, deadline)
         {
-            IsAlone = plan.MoreKeys is not null || plan.Requests.Count > 0 || cluster.Level() < FeatureLevel.Groups,
+            IsAlone = plan.Sharing == Sharing.Alone || plan.MoreKeys is not null || plan.Requests.Count > 0
+                || cluster.Level() < FeatureLevel.Groups,
         });
 
     private async Task AttemptAsync(TransactionGroup group)
@@ -87,6 +90,16 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
     }
 
     private WriteResult OutOfTime() => cluster.NoVote ?? (cluster.ReachesMajority ? Starved : cluster.NoMajority);
+
+    /// <summary>Each lock carries its whole entry, so a thousand could load a gigabyte before one answers.</summary>
+    private bool HoldsTooMuch(TransactionPlan plan)
+    {
+        var bytes = 0L;
+        return plan.MayWrite.Count > 0 && plan.Keys.Any(key =>
+            replica.TryReadRow(key, out var row) && row?.Entry is { Value: { } value } entry
+            && entry.Epoch == ClearEpochs.Of(key, cluster.Terms.Epoch) && !cluster.IsDue(entry)
+            && (bytes += value.Bytes.Length) > plan.MaxReadBytes);
+    }
 
     private bool IsOutdated(TransactionPlan plan) => plan.IsOutdated?.Invoke(index =>
         replica.TryReadRow(plan.Keys[index], out var row) ? row?.Entry?.Revision ?? 0 : 0) is true;

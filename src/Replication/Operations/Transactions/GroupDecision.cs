@@ -11,6 +11,8 @@ namespace OrleansKv.Replication.Operations;
 /// <param name="locked">The entry of each key of the group.</param>
 internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup group, Entry[] locked)
 {
+    private readonly int _level = cluster.Level();
+
     /// <summary>The encoded writes of the first member that has any, while no other has.</summary>
     private Value? _record = SlotState.Empty;
 
@@ -66,10 +68,10 @@ internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup gro
         // The clocks are measured again after a pause: another attempt waits for that.
         if (cluster.Clock is not { IsKnown: true, Latest: var now }) return null;
 
-        var writes = TransactionRules.Writes(plan, stamp, entries, await plan.Decide(states, new(now)));
-        if (LockCodec.WriteRecord(writes) is not { } record)
-            return Writes.Count > 0 ? null : TransactionRules.TooMuchWritten;
-        if (_bytes + record.Bytes.Length > Limits.ValueBytes) return null;
+        var writes = TransactionRules.Writes(plan, stamp, entries, await plan.Decide(states, new(now)), _level);
+        if (LockCodec.WriteRecord(writes, _level) is not { } record)
+            return Writes.Count > 0 ? null : TransactionPlan.TooMuchWritten;
+        if (Writes.Count > 0 && _bytes + record.Bytes.Length > Limits.ValueBytes) return null;
         if (writes.Count > 0) (_record, _bytes) = (Writes.Count == 0 ? record : null, _bytes + record.Bytes.Length);
         foreach (var (key, write) in writes)
             Writes[key] = Writes.TryGetValue(key, out var last) ? Joined(last, write) : write;

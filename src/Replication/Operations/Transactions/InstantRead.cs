@@ -26,7 +26,7 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
             var proven = await ProveTogetherAsync(plan, known);
             if (proven is null) return TransactionRules.TooMuchRead(plan);
             var got = await Task.WhenAll(plan.Keys.Select((key, i) => GetAsync(key, proven[i], deadline)));
-            if (got.Contains(null)) return new WriteResult.NotApplied(KeyOperations.NoMajority);
+            if (got.Contains(null)) return new WriteResult.NotApplied(ClusterContext.NoAnswer);
             var states = Array.ConvertAll(got, read => TransactionRules.StateOf(read!.Entry, read.Epoch));
             if (states.Sum(state => (long)(state.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
                 return TransactionRules.TooMuchRead(plan);

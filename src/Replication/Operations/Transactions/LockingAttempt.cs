@@ -119,7 +119,7 @@ internal sealed class LockingAttempt(
             _end = AttemptEnd.Unknown;
             return Undecided;
         }
-        _ = FinishAsync(hasWon is true ? writes : NoWrites, revision);
+        group.Released = FinishAsync(hasWon is true ? writes : NoWrites, revision);
         if (hasWon is not true) return null;
         _end = writes.Count > 0 ? AttemptEnd.Committed : AttemptEnd.Unchanged;
         return TransactionRules.Done;

@@ -14,6 +14,9 @@ internal sealed class TransactionGroup
 
     public IReadOnlyList<Key> Keys => _writers.Keys;
 
+    /// <summary>After a commit: completes when its keys are released, or that has failed.</summary>
+    public Task Released { get; set; } = Task.CompletedTask;
+
     public int IndexOf(Key key) => _writers.IndexOf(key);
 
     /// <summary>The lock of a key. The group is as old as its oldest member.</summary>
@@ -65,7 +68,7 @@ internal sealed class GroupMember(TransactionPlan plan, Change stamp, Deadline d
 
     public Deadline Deadline => deadline;
 
-    /// <summary>That of its commit. Its caller gets this once the keys are free for its next call.</summary>
+    /// <summary>That of its commit. A lone caller gets this once the keys are free for its next call.</summary>
     public WriteResult? Outcome { get; set; }
 
     /// <summary>It shares no attempt with others.</summary>

@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Operations;
 /// one that waits for the same key.
 /// </summary>
 /// <param name="attempt">Makes one attempt for a group, and gives some or all of its members their results.</param>
-/// <param name="outOfTime">The result of a transaction whose deadline has passed, or that gives way.</param>
+/// <param name="outOfTime">The result of a transaction whose deadline has passed, or that is tried only once.</param>
 internal sealed class TransactionQueue(
     ClusterContext cluster, Func<TransactionGroup, Task> attempt, Func<WriteResult> outOfTime)
 {
@@ -34,7 +34,7 @@ internal sealed class TransactionQueue(
         lock (_gate)
         {
             waits = IsBlocked(member);
-            if (waits && member.Plan.GivesWay) return outOfTime();
+            if (waits && member.Plan.Sharing == Sharing.Optional) return outOfTime();
             if (waits) _waiting.Add(member);
             (waits ? _wanted : _busy).UnionWith(member.Plan.Keys);
         }
@@ -65,10 +65,27 @@ internal sealed class TransactionQueue(
         {
             foreach (var member in group.Members) member.TrySetException(e);
         }
+        foreach (var member in group.Members)
+            if (member is { Plan.Sharing: Sharing.Optional, Outcome: null })
+                member.TrySetResult(outOfTime());
         var committed = group.Members.FindAll(member => member.Outcome is not null);
         Activity.Current = null; // the next groups are no part of this caller's trace
+        if (MayGather(committed.Count))
+        {
+            foreach (var member in committed) member.SetResult(member.Outcome);
+            await Task.WhenAny(group.Released).OffScheduler();
+        }
         Reschedule(group.Members.FindAll(member => !member.Task.IsCompleted && member.Outcome is null), keys);
-        foreach (var member in committed) member.SetResult(member.Outcome);
+        foreach (var member in committed) member.TrySetResult(member.Outcome);
+    }
+
+    /// <summary>
+    /// Whether the next group should wait for the release. The callers of this one send their next transactions
+    /// meanwhile; otherwise they would miss every second group.
+    /// </summary>
+    private bool MayGather(int committed)
+    {
+        lock (_gate) return committed > 1 && _waiting.Count < Limits.BatchChanges;
     }
 
     /// <param name="unfinished">Of the group that has ended; null: a deadline has passed.</param>
@@ -92,7 +109,7 @@ internal sealed class TransactionQueue(
         _waiting.Clear();
         _wanted.Clear();
         foreach (var member in queue)
-            if (member.Plan.GivesWay || cluster.IsPast(member.Deadline)) member.SetResult(outOfTime());
+            if (cluster.IsPast(member.Deadline)) member.SetResult(outOfTime());
             else if (IsBlocked(member) || !TryPlace(member, groups))
             {
                 _waiting.Add(member);

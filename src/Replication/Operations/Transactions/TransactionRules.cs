@@ -8,8 +8,6 @@ public static class TransactionRules
 {
     public static readonly WriteResult Done = new WriteResult.Committed(0, false);
 
-    public static readonly WriteResult TooMuchWritten = new WriteResult.TooLong(TransactionPlan.TooMuchWritten);
-
     /// <summary>
     /// Up to so many bytes in all, every written key keeps the receipt: a busy key soon drops its own.
     /// </summary>
@@ -78,7 +76,7 @@ public static class TransactionRules
     /// The record of the transaction. If the receipt does not fit into it, a repeat ends as forgotten.
     /// </summary>
     public static Dictionary<Key, LockedWrite> Writes(
-        TransactionPlan plan, Change stamp, Entry[] entries, TransactionDecision decision)
+        TransactionPlan plan, Change stamp, Entry[] entries, TransactionDecision decision, int level)
     {
         var updates = decision.Updates;
         if (updates.Any(update => !plan.MayWrite.Contains(update.Index)))
@@ -89,7 +87,7 @@ public static class TransactionRules
         var keeper = (long)receipt.Bytes.Length * updates.Count <= SharedReceiptBytes
             ? -1
             : updates.MinBy(update => update.Value?.Bytes.Length ?? 0).Index;
-        return With(receipt, keeper) is var writes && LockCodec.WriteRecord(writes) is not null
+        return With(receipt, keeper) is var writes && LockCodec.WriteRecord(writes, level) is not null
             ? writes : With(null, -1);
 
         Dictionary<Key, LockedWrite> With(Value? kept, int only) => updates.ToDictionary(

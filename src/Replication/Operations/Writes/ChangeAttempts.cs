@@ -43,7 +43,7 @@ internal sealed class ChangeAttempts(ClusterContext cluster, KeyOwners owners, Q
                 (result, failed) = await SettleAsync(new(key, change, sentAt, unknown), failed, deadline);
             if (result is not WriteResult.NotApplied { Fenced: { } report }) return result;
             Volatile.Write(ref _counter, Math.Max(Volatile.Read(ref _counter), report.Counter));
-            if (cluster.IsPast(deadline)) return new WriteResult.NotApplied(KeyOperations.NoMajority);
+            if (cluster.IsPast(deadline)) return new WriteResult.NotApplied(ClusterContext.NoAnswer);
             epoch = report.Epoch;
         }
     }

@@ -38,7 +38,7 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
             }
             await cluster.PauseAsync(RetryPause, cancellation);
         }
-        return new([], null, KeyOperations.NoMajority);
+        return new([], null, ClusterContext.NoAnswer);
     }
 
     private async Task<ListResult?> TryAsync(string? cursor)
