@@ -18,9 +18,19 @@ internal sealed class ChangeFeed(
     private const int Capacity = 16_384;
 
     /// <summary>
-    /// The pause between two reads of the store, in milliseconds: it bounds how often a hot key is read.
+    /// In milliseconds. The feed reads each commit immediately until it has done <see cref="WindowWork"/> in a window,
+    /// and then pauses for one. So a quiet node adds no delay, and a busy one reads a hot key only so often.
     /// </summary>
-    private const int Pause = 15;
+    private const int Window = 15;
+
+    /// <summary>Counted in changes.</summary>
+    private const int WindowWork = 96;
+
+    /// <summary>A read of the store costs about as much as so many changes.</summary>
+    private const int ReadWork = 3;
+
+    /// <summary>Waking so many watchers costs about as much as one change.</summary>
+    private const int WatchersPerChange = 8;
 
     private const int Page = 1000;
 
@@ -55,12 +65,15 @@ internal sealed class ChangeFeed(
     {
         try
         {
-            while (true)
+            for (var (since, work) = (0L, 0L); ;)
             {
                 await _wake.WaitAsync(cancellation);
                 Volatile.Write(ref _isAwake, 0);
+                if (cluster.Now - since >= Window) (since, work) = (cluster.Now, 0);
+                var from = Volatile.Read(ref _end);
                 ReadNew();
-                await Task.Delay(TimeSpan.FromMilliseconds(Pause), cluster.Time, cancellation);
+                work += ReadWork + (Volatile.Read(ref _end) - from) + (Volatile.Read(ref _readers) / WatchersPerChange);
+                if (work >= WindowWork) await Task.Delay(TimeSpan.FromMilliseconds(Window), cluster.Time, cancellation);
             }
         }
         catch (OperationCanceledException)

@@ -142,9 +142,10 @@ internal sealed class CoalescedReads(
 internal sealed class SettlingReader(QuorumOperations store, Replica replica, ClusterContext cluster)
 {
     /// <summary>
-    /// Between two quorum reads, in milliseconds: usually an accept is in flight and arrives meanwhile.
+    /// Between two quorum reads, in milliseconds: usually an accept is in flight and arrives meanwhile. On a fast
+    /// disk that takes less than the shortest pause of a timer.
     /// </summary>
-    private static readonly int[] Pauses = [3, 6, 12, 25, 50];
+    private static readonly int[] Pauses = [0, 0, 0, 3, 6, 12, 25, 50];
 
     /// <summary>The pause while no majority answers, in milliseconds.</summary>
     private const int LongPause = 100;
