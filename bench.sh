@@ -15,7 +15,7 @@ usage() {
   bulk                                 import, range, count, export, backup and restore beside etcd, 100,000 keys
   bulk-growth                          time and memory of the same, with --many-keys and a tenth of them
   resp                                 the Redis port beside HTTP, etcd and Redis, also with pipelines
-  txn                                  transactions beside etcd's, on a tenth of --many-keys
+  txn                                  transactions and a watch beside etcd's; slow syncs need cc and strace
   dotnet                               the .NET client: puts at the key's owner; transfers, also while a node fails
   soak                                 memory under load: one reading per round, --rounds 120 --seconds 60
   grain-state [--grains N]             writes of grain state: embedded, Redis and PostgreSQL

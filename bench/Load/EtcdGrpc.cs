@@ -46,10 +46,11 @@ internal sealed class EtcdGrpc(TransactionKeys? transactions = null) : Protocol
     {
         public ValueTask<Outcome> PutAsync(long key, ReadOnlyMemory<byte> value, CancellationToken cancellation)
         {
-            var names = Array.ConvertAll(keys.Written(key), Name);
+            var (compared, written) = keys.Of(key);
             // The version of the key is greater (field 1 is 1) than 0 (field 4).
-            var comparisons = names.SelectMany(name => Field(FirstField, [0x08, 1, .. Field(0x1a, name), 0x20, 0]));
-            var puts = names.SelectMany(name => Field(
+            var comparisons = compared.Select(Name)
+                .SelectMany(name => Field(FirstField, [0x08, 1, .. Field(0x1a, name), 0x20, 0]));
+            var puts = written.Select(Name).SelectMany(name => Field(
                 SecondField, Field(SecondField, [.. Field(FirstField, name), .. Field(SecondField, value.Span)])));
             return TransactAsync([.. comparisons, .. puts], cancellation);
         }

@@ -6,6 +6,16 @@ namespace OrleansKv.Load;
 /// <summary>HTTP/1.1; what is in the requests depends on the system.</summary>
 internal abstract class HttpConnection : TcpConnection
 {
+    protected static int Post(Span<byte> request, string path, string json)
+    {
+        Utf8.TryWrite(
+            request,
+            $"POST {path} HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+            + $"Content-Type: application/json\r\nContent-Length: {json.Length}\r\n\r\n{json}",
+            out var length);
+        return length;
+    }
+
     protected override Outcome? Read(ReadOnlySpan<byte> answer)
     {
         if (!Answer.TryRead(answer, out var status)) return null;
@@ -45,21 +55,11 @@ internal sealed class PlainHttp : HttpConnection
 internal sealed class EtcdGateway : HttpConnection
 {
     protected override int WritePut(Span<byte> request, long key, ReadOnlySpan<byte> value) => Post(
-        request, "put", $$"""{"key":"{{Base64(key)}}","value":"{{Convert.ToBase64String(value)}}"}""");
+        request, "/v3/kv/put", $$"""{"key":"{{Base64(key)}}","value":"{{Convert.ToBase64String(value)}}"}""");
 
     protected override int WriteGet(Span<byte> request, long key) =>
-        Post(request, "range", $$"""{"key":"{{Base64(key)}}"}""");
+        Post(request, "/v3/kv/range", $$"""{"key":"{{Base64(key)}}"}""");
 
-    private static int Post(Span<byte> request, string operation, string json)
-    {
-        Utf8.TryWrite(
-            request,
-            $"POST /v3/kv/{operation} HTTP/1.1\r\nHost: 127.0.0.1\r\n"
-            + $"Content-Type: application/json\r\nContent-Length: {json.Length}\r\n\r\n{json}",
-            out var length);
-        return length;
-    }
-
-    private static string Base64(long key) =>
+    public static string Base64(long key) =>
         Convert.ToBase64String(Encoding.ASCII.GetBytes(Protocol.KeyName(key)));
 }

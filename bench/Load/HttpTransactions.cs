@@ -1,37 +1,17 @@
-using System.Text.Unicode;
-
 namespace OrleansKv.Load;
-
-/// <summary>
-/// Transactions in place of single keys: a put compares two keys and writes both, and a get reads 16 at one instant.
-/// </summary>
-/// <param name="count">The keys that exist. The comparison is that they do, so it costs what any other does.</param>
-/// <param name="sharesKey">Every put writes key 0, as it would a total or an index.</param>
-internal sealed class TransactionKeys(long count, bool sharesKey)
-{
-    private const int Read = 16;
-
-    /// <summary>The key of the generator, and another.</summary>
-    public long[] Written(long key) =>
-        sharesKey ? [Math.Max(key, 1), 0] : [key, (key + Random.Shared.NextInt64(1, count)) % count];
-
-    /// <summary>The key of the generator, and others from all over the range.</summary>
-    public IEnumerable<long> Reads(long key) =>
-        Enumerable.Range(0, Read).Select(i => (key + (i * (count / Read))) % count);
-}
 
 /// <summary>POST /_/txn of the store.</summary>
 internal sealed class HttpTransactions(TransactionKeys keys) : HttpConnection
 {
     protected override int WritePut(Span<byte> request, long key, ReadOnlySpan<byte> value)
     {
-        var names = Array.ConvertAll(keys.Written(key), Protocol.KeyName);
+        var (compared, written) = keys.Of(key);
         var content = $$"""
             "value":"{{Convert.ToBase64String(value)}}","contentType":"application/octet-stream","encoding":"base64"
             """;
-        var comparisons = string.Join(',', names.Select(name => $$"""{"key":"{{name}}","ifMatch":"*"}"""));
-        var puts = string.Join(',', names.Select(name => $$"""{"op":"put","key":"{{name}}",{{content}}}"""));
-        return Post(request, $$"""{"if":[{{comparisons}}],"then":[{{puts}}]}""");
+        var tests = compared.Select(one => $$"""{"key":"{{Protocol.KeyName(one)}}","ifMatch":"*"}""");
+        var puts = written.Select(one => $$"""{"op":"put","key":"{{Protocol.KeyName(one)}}",{{content}}}""");
+        return Post(request, $$"""{"if":[{{string.Join(',', tests)}}],"then":[{{string.Join(',', puts)}}]}""");
     }
 
     protected override int WriteGet(Span<byte> request, long key)
@@ -47,13 +27,32 @@ internal sealed class HttpTransactions(TransactionKeys keys) : HttpConnection
         var outcome => outcome,
     };
 
-    private static int Post(Span<byte> request, string json)
+    private static int Post(Span<byte> request, string json) => Post(request, "/_/txn", json);
+}
+
+/// <summary>The same through etcd's JSON gateway.</summary>
+internal sealed class EtcdGatewayTransactions(TransactionKeys keys) : HttpConnection
+{
+    protected override int WritePut(Span<byte> request, long key, ReadOnlySpan<byte> value)
     {
-        Utf8.TryWrite(
-            request,
-            $"POST /_/txn HTTP/1.1\r\nHost: 127.0.0.1\r\n"
-            + $"Content-Type: application/json\r\nContent-Length: {json.Length}\r\n\r\n{json}",
-            out var length);
-        return length;
+        var ((compared, written), content) = (keys.Of(key), Convert.ToBase64String(value));
+        var tests = compared.Select(one => $$"""{"key":"{{EtcdGateway.Base64(one)}}","result":1,"version":0}""");
+        var puts = written.Select(one =>
+            $$$"""{"requestPut":{"key":"{{{EtcdGateway.Base64(one)}}}","value":"{{{content}}}"}}""");
+        return Post(request, $$"""{"compare":[{{string.Join(',', tests)}}],"success":[{{string.Join(',', puts)}}]}""");
     }
+
+    protected override int WriteGet(Span<byte> request, long key)
+    {
+        var gets = keys.Reads(key).Select(one => $$$"""{"requestRange":{"key":"{{{EtcdGateway.Base64(one)}}}"}}""");
+        return Post(request, $$"""{"success":[{{string.Join(',', gets)}}]}""");
+    }
+
+    protected override Outcome? Read(ReadOnlySpan<byte> answer) => base.Read(answer) switch
+    {
+        Outcome.Success when answer.IndexOf("\"succeeded\":true"u8) < 0 => Outcome.Failure,
+        var outcome => outcome,
+    };
+
+    private static int Post(Span<byte> request, string json) => Post(request, "/v3/kv/txn", json);
 }

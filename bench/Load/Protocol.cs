@@ -25,12 +25,12 @@ public abstract class Protocol
         int depth, long keys, bool waitsForReplica, string? first = null, string? read = null) =>
         new Tcp(() => new RedisPipeline(depth, keys, waitsForReplica, first, read));
 
-    /// <inheritdoc cref="TransactionKeys"/>
-    public static Protocol Transactions(long keys, bool sharesKey = false) =>
-        new Tcp(() => new HttpTransactions(new(keys, sharesKey)));
+    public static Protocol Transactions(TransactionKeys keys) => new Tcp(() => new HttpTransactions(keys));
 
-    /// <inheritdoc cref="TransactionKeys"/>
-    public static Protocol EtcdTransactions(long keys, bool sharesKey = false) => new EtcdGrpc(new(keys, sharesKey));
+    public static Protocol EtcdGatewayTransactions(TransactionKeys keys) =>
+        new Tcp(() => new EtcdGatewayTransactions(keys));
+
+    public static Protocol EtcdGrpcTransactions(TransactionKeys keys) => new EtcdGrpc(keys);
 
     /// <summary>The key-value buckets of NATS JetStream.</summary>
     public static Protocol Nats { get; } = new Tcp(() => new NatsConnection());

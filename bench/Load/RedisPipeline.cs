@@ -9,7 +9,7 @@ namespace OrleansKv.Load;
 /// </summary>
 /// <param name="waitsForReplica">One WAIT follows the SETs of a packet.</param>
 /// <param name="first">A plain line that precedes the first SETs of a connection.</param>
-/// <param name="read">The plain line that is sent in place of GET; the key follows it.</param>
+/// <param name="read">The plain lines that are sent in place of GET, with % for the key.</param>
 internal sealed class RedisPipeline(int depth, long keys, bool waitsForReplica, string? first, string? read)
     : TcpConnection
 {
@@ -44,23 +44,24 @@ internal sealed class RedisPipeline(int depth, long keys, bool waitsForReplica, 
         {
             var name = NameOf(key, i);
             int written;
-            if (read is not null) Utf8.TryWrite(request[length..], $"{read}{name}\r\n", out written);
+            if (read is not null) Utf8.TryWrite(request[length..], $"{read.Replace("%", name)}\r\n", out written);
             else Utf8.TryWrite(request[length..], $"*2\r\n$3\r\nGET\r\n${name.Length}\r\n{name}\r\n", out written);
             length += written;
         }
-        _replies = depth;
+        _replies = depth * (1 + read.AsSpan().Count('\n'));
         return length;
     }
 
     protected override Outcome? Read(ReadOnlySpan<byte> answer)
     {
         var outcome = Outcome.Success;
-        for (var i = 0; i < _replies; i++)
+        for (var left = _replies; left > 0; left--)
         {
             if (answer.IndexOf("\r\n"u8) is not (>= 0 and var end)) return null;
             var line = answer[..end];
             if (line[0] == '-' || line.SequenceEqual("$-1"u8) || line.SequenceEqual(":0"u8)) outcome = Outcome.Failure;
             else if (line[0] == '$' && Utf8Parser.TryParse(line[1..], out int bulk, out _)) end += bulk + 2;
+            else if (line[0] == '*' && Utf8Parser.TryParse(line[1..], out int items, out _)) left += items;
             if (answer.Length < end + 2) return null;
             answer = answer[(end + 2)..];
         }

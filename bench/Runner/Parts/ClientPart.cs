@@ -25,7 +25,7 @@ internal static class ClientPart
         using var all = new Group(store, Clients, o => o.PreferOwner = false);
         using (var few = new Group(store, 3, o => o.PreferOwner = false))
             await few.RunAsync(TimeSpan.FromSeconds(options.WarmSeconds / 8.0), UpdateAsync); // compiles the path
-        Console.WriteLine($"  transfers by increments: {await all.RunAsync(2 * turn, IncrementsAsync)}");
+        Console.WriteLine($"  guarded transfers: {await all.RunAsync(2 * turn, IncrementsAsync)}");
         foreach (var clients in (int[])[1, 3, Clients])
         {
             using var group = new Group(store, clients, _ => { }) { Callers = Clients };
@@ -111,8 +111,14 @@ internal static class ClientPart
         return [Accounts[from], Accounts[(from + Random.Shared.Next(1, Accounts.Length)) % Accounts.Length]];
     }
 
-    private static Task IncrementsAsync(IKeyValueClient client) => client.TransactAsync(
-        new Transaction().Then(TwoAccounts().Zip([-1, 1], (key, by) => new BatchOperation.Increment(key, by))));
+    /// <summary>The accounts begin at 0, and have a credit line.</summary>
+    private static Task IncrementsAsync(IKeyValueClient client)
+    {
+        var two = TwoAccounts();
+        return client.TransactAsync(new Transaction()
+            .If(two[0], Condition.AtLeast(-100))
+            .Then(new BatchOperation.Increment(two[0], -1), new BatchOperation.Increment(two[1])));
+    }
 
     private static Task UpdateAsync(IKeyValueClient client)
     {

@@ -8,9 +8,6 @@ internal static class Comparison
 {
     public const int Clients = 64;
 
-    private static readonly TimeSpan Recovery = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LongestRecovery = TimeSpan.FromSeconds(30);
-
     /// <param name="fill">Has the keys that each system gets first.</param>
     /// <param name="pairs">The indexes of the loads whose ratio is printed.</param>
     public static async Task RunAsync(Options options, Workload fill, Turn[] loads, (int One, int Other)[] pairs)
@@ -28,7 +25,7 @@ internal static class Comparison
             foreach (var load in round % 2 == 0 ? loads : loads.Reverse())
                 await TurnAsync(load, options);
         foreach (var load in loads)
-            Console.WriteLine($"  {load.Name,-30} {Median(load.Rates),8:N0}/s, {load.Errors} errors");
+            Console.WriteLine($"  {load.Name,-44} {Median(load.Rates),8:N0}/s, {load.Errors} errors");
         foreach (var (one, other) in pairs)
         {
             var ratios = loads[one].Rates.Zip(loads[other].Rates, (a, b) => a / b).ToList();
@@ -44,8 +41,7 @@ internal static class Comparison
     private static async Task TurnAsync(Turn load, Options options)
     {
         load.Cluster.Thaw();
-        if (!await new Generator(load.Target, load.Workload).SettleAsync(Clients, Recovery, LongestRecovery))
-            throw new BenchException($"{load.Name} still fails after a pause; see the logs in {options.Home}");
+        await load.SettleAsync(options);
         var result = await load.RunAsync(TimeSpan.FromSeconds(options.Seconds));
         load.Cluster.Freeze();
         load.Rates.Add(result.Rate * load.Commands);
@@ -58,9 +54,20 @@ internal sealed record Turn(
     string Name, Cluster Cluster, LoadTarget Target, Workload Workload, int Commands = 1,
     int Connections = Comparison.Clients)
 {
+    private static readonly TimeSpan Recovery = TimeSpan.FromSeconds(0.5);
+    private static readonly TimeSpan LongestRecovery = TimeSpan.FromSeconds(30);
+
     public List<double> Rates { get; } = [];
 
     public long Errors { get; set; }
+
+    /// <summary>Until the system, which was frozen, serves again.</summary>
+    public async Task SettleAsync(Options options)
+    {
+        var clients = Math.Min(Connections, Comparison.Clients);
+        if (!await new Generator(Target, Workload).SettleAsync(clients, Recovery, LongestRecovery))
+            throw new BenchException($"{Name} still fails after a pause; see the logs in {options.Home}");
+    }
 
     public Task<LoadResult> RunAsync(TimeSpan time) =>
         new Generator(Target, Workload).ClosedAsync(Connections, time);

@@ -29,6 +29,9 @@ internal abstract class Cluster(string name, string home) : IDisposable
 
     public IEnumerable<Server> Servers => _servers.OfType<Server>();
 
+    /// <summary>A command that becomes each server, whose own command follows it; null: none.</summary>
+    public string? Wrapper { get; set; }
+
     protected virtual int Size => UsualSize;
 
     protected HttpClient Http { get; } = new() { Timeout = TimeSpan.FromSeconds(5) };
@@ -113,7 +116,7 @@ internal abstract class Cluster(string name, string home) : IDisposable
 
     private string Log(int node) => Path.Combine(Home, $"{NodeName(node)}.log");
 
-    private void Run(int node) => _servers[node] = Server.Start(Command(node), Log(node));
+    private void Run(int node) => _servers[node] = Server.Start($"{Wrapper} {Command(node)}", Log(node));
 
     private async Task ReadyAsync(int node)
     {
