@@ -29,7 +29,8 @@ internal sealed class HttpFolders(Func<KvRequest, CancellationToken, Task<RetryR
         var keys = And("prefix", range.Prefix) + And("from", range.From) + And("to", range.To);
         KvRequest request = new(HttpMethod.Post, $"/_/delete?cursor={cursor}{keys}")
         {
-            RepeatedAs = Repetition.AtRevision, // as harmless: it deletes only what the caller still wants deleted
+            // A step whose answer is lost may still arrive, and delete keys that are written after a repeat succeeded.
+            RepeatedAs = Repetition.Never,
         };
         if (await TrySendAsync(request, cancellation).ConfigureAwait(false) is not { } ended)
             return await base.DeleteAsync(range, cursor, cancellation).ConfigureAwait(false);

@@ -117,7 +117,8 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, TimeProvider 
         }
     }
 
-    private FileInfo[] Unfinished() => _folder.GetFiles($"{_prefix}?{Unverified}*");
+    private FileInfo[] Unfinished() =>
+        [.. _folder.GetFiles($"{_prefix}?{Unverified}"), .. _folder.GetFiles($"{_prefix}?{Unverified}.kv-part")];
 
     private bool IsOwn(FileInfo file) => file.FullName.StartsWith(Draft, StringComparison.Ordinal);
 

@@ -58,7 +58,8 @@ export function showKeys(main, key, signal) {
   function remove() {
     view.dataset.shows = 'detail';
     tree.select(null);
-    showDeletion(detail, tree.folder, () => tree.show(), () => update(shown));
+    // A delete ignores the search, so it must not offer a folder of which the tree shows only a part.
+    showDeletion(detail, part.value ? '' : tree.folder, () => tree.show(), () => update(shown));
   }
 
   function create() {
