@@ -11,8 +11,8 @@ public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
 {
     /// <summary>Ends the message about a malformed condition.</summary>
     internal const string TagForms =
-        ", or the expected value: \"value:<percent-encoded text>\" or \"sha256:<64 hexadecimal digits>\". A bound on an "
-        + "integer is \"atLeast:30\" or \"atMost:30\".";
+        ", or the expected value: \"value:<percent-encoded text>\" or \"sha256:<64 hexadecimal digits>\". "
+        + "A bound on an integer is \"atLeast:30\" or \"atMost:30\".";
 
     private const string ByDigest = "sha256:";
     private const string ByText = "value:";

@@ -27,13 +27,17 @@ public sealed class TransactionTests : IAsyncLifetime
         var store = _store;
         await store.SetAsync("accounts/1", 100);
 
-        var paid = await store.UpdateManyAsync(["accounts/1", "accounts/2"], keys =>
+        var transfer = await store.TransactAsync(new Transaction()
+            .If("accounts/1", Condition.AtLeast(30))
+            .Then(new BatchOperation.Increment("accounts/1", -30), new BatchOperation.Increment("accounts/2", 30)));
+        Console.WriteLine(transfer.Succeeded ? "paid" : "the balance is too low");
+
+        var moved = await store.UpdateManyAsync(["accounts/1", "accounts/2"], keys =>
         {
-            var balance = keys.Get<long>("accounts/1");
-            if (balance < 30) return false;
-            keys.Set("accounts/1", balance - 30);
-            keys.Set("accounts/2", keys.Get<long>("accounts/2") + 30);
-            return true;
+            var half = keys.Get<long>("accounts/1") / 2;
+            keys.Set("accounts/1", keys.Get<long>("accounts/1") - half);
+            keys.Set("accounts/2", keys.Get<long>("accounts/2") + half);
+            return half;
         });
 
         var both = await store.GetManyAsync<long>(["accounts/1", "accounts/2"]);
@@ -43,7 +47,7 @@ public sealed class TransactionTests : IAsyncLifetime
             .Then(new BatchOperation.Set("emails/ada", Value.FromText("7")), new BatchOperation.Increment("users"))
             .Else(new BatchOperation.Get("emails/ada")));
 
-        Assert.Equal((true, 70, 30, true), (paid, both[0]!.Value, both[1]!.Value, result.Succeeded));
+        Assert.Equal((35, 35, 65, true), (moved, both[0]!.Value, both[1]!.Value, result.Succeeded));
         var samples = ManualPage.Read("docs/transactions.md").Code("csharp");
         Assert.Empty(ManualPage.MissingFrom("tests/Client.Tests/TransactionTests.cs", samples));
     }

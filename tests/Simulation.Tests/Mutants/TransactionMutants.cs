@@ -51,7 +51,7 @@ internal static class TransactionMutants
         Wrong("an unknown commit is only read", "AnUnknownCommitIsSettled", new Edit(
             typeof(SlotPool), "DecideAsync", "if (first.Result is not WriteResult.Unknown)",
             """
-            if (await QuorumRead.RunAsync(cluster, attempt.SlotKey, cluster.Now + 5) is var read
+            if (await QuorumRead.RunAsync(cluster, attempt.SlotKey, new(cluster.Now + 5)) is var read
                 && !(read?.Entry?.Revision > attempt.Revision))
             """)),
         Wrong("a release ignores the base", "ALateLockWritesNothing",

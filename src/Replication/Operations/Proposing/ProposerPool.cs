@@ -29,7 +29,8 @@ public sealed class ProposerPool(ClusterContext cluster, Replica own) : IPropose
         }
     }
 
-    public Task<Proposed> ProposeAsync(Key key, Change? change, Deadline deadline) => RunAsync(key, change, null, deadline);
+    public Task<Proposed> ProposeAsync(Key key, Change? change, Deadline deadline) =>
+        RunAsync(key, change, null, deadline);
 
     public Task<Proposed> StepAsync(Key key, LockStep lockStep, Deadline deadline) =>
         RunAsync(key, null, lockStep, deadline);

@@ -31,7 +31,8 @@ internal static class RepeatLogRounds
         if (cluster.RepeatLog.LacksClear && cluster.MayPropose()) _ = cluster.ReadRepeatLogAsync(cluster.Deadline);
     }
 
-    private static async Task<RepeatLog?> WaitAsync(ClusterContext cluster, RepeatLogCopy.Waiter waiter, Deadline deadline)
+    private static async Task<RepeatLog?> WaitAsync(
+        ClusterContext cluster, RepeatLogCopy.Waiter waiter, Deadline deadline)
     {
         using var limit = cluster.At(deadline, () => waiter.TrySetResult(null));
         var lane = cluster.RepeatLog.Waiting;

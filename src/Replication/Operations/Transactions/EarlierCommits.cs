@@ -10,7 +10,8 @@ internal static class EarlierCommits
     /// <param name="states">Of the entries. They are given their <see cref="KeyState.MayHaveLost"/>.</param>
     /// <returns>Its result if it must not be decided; and the stamp as the repeat log knows it.</returns>
     public static async ValueTask<(WriteResult? Earlier, Change Stamp)> FindAsync(
-        ClusterContext cluster, TransactionPlan plan, Change stamp, Entry[] entries, KeyState[] states, Deadline deadline)
+        ClusterContext cluster, TransactionPlan plan, Change stamp, Entry[] entries, KeyState[] states,
+        Deadline deadline)
     {
         if (!plan.MayBeRepeated) return (null, stamp);
         var requests = plan.Requests;

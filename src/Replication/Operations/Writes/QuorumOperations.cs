@@ -29,7 +29,8 @@ public sealed class QuorumOperations
     public Task<ReadResult> ReadAsync(Key key, Deadline deadline) => ReadAsync(key, deadline, ReadByProposingAsync);
 
     /// <param name="otherwise">Reads with proof if the quorum proves nothing.</param>
-    internal async Task<ReadResult> ReadAsync(Key key, Deadline deadline, Func<Key, Deadline, Task<ReadResult>> otherwise)
+    internal async Task<ReadResult> ReadAsync(
+        Key key, Deadline deadline, Func<Key, Deadline, Task<ReadResult>> otherwise)
     {
         var read = await QuorumRead.RunAsync(_cluster, key, deadline);
         if (read?.Entry is { Lock: not null } locked) read = await VisibleAsync(key, locked, deadline);
