@@ -50,8 +50,9 @@ internal sealed class Maintenance(TroubledCluster cluster, IKeyValueClient copy,
     {
         var command = $"restore {Backup} --application {Shop.Bank} --as {Copy}";
         if (!File.Exists($"{Backup}.kv-restore"))
-            await copy.TransactAsync(
-                new Transaction().Then(Shop.Accounts.Select(key => new BatchOperation.Delete(key))));
+            await copy.TransactAsync(new Transaction()
+                .Then(new BatchOperation.Increment(Shop.Accounts[0])) // a retry that writes nothing ends as unknown
+                .Then(Shop.Accounts.Select(key => new BatchOperation.Delete(key))));
         await KvAsync(command);
         var accounts = await copy.GetManyAsync<long>(Shop.Accounts);
         callers.Check(
