@@ -22,8 +22,17 @@ internal static class SlowClients
 
     /// <summary>Sends what was written to the answer.</summary>
     /// <exception cref="ClientGoneException">The client did not read.</exception>
-    public static ValueTask FlushAsync(HttpContext context, CancellationToken cancellation) =>
-        AcceptedAsync(context, context.Response.BodyWriter.FlushAsync(cancellation));
+    /// <remarks>
+    /// The server resets a connection whose flush is canceled, even one that did not have to wait. So the cancellation
+    /// applies only while the client is behind; any other answer can still end properly.
+    /// </remarks>
+    public static async ValueTask FlushAsync(HttpContext context, CancellationToken cancellation)
+    {
+        var sending = context.Response.BodyWriter.FlushAsync(CancellationToken.None);
+        await using (sending.IsCompleted ? default : cancellation.Register(context.Abort))
+            await AcceptedAsync(context, sending);
+        cancellation.ThrowIfCancellationRequested();
+    }
 
     /// <summary>Waits until the client has accepted, or sent, the next part.</summary>
     /// <returns>False if it is too slow.</returns>
