@@ -192,11 +192,13 @@ public sealed class ClientTests(SiloCluster cluster) : SiloTest(cluster), IAsync
     {
         var prefix = Cluster.NewKey() + "/";
         var first = await Client.SetAsync(prefix + "a", 1);
+        await Cluster.ReplicatedAsync(prefix + "a");
         await using var watch = Watch(prefix, new() { Snapshot = true });
         var put = Assert.IsType<StoreEvent.Put>(await NextAsync(watch));
         Assert.Equal((prefix + "a", first, "1"), (put.Key, put.Revision, TextOf(put)));
         Assert.IsType<StoreEvent.Synced>(await NextAsync(watch));
         await Client.SetAsync(prefix + "a", 2, new WriteOptions { TimeToLive = TimeSpan.FromHours(1) });
+        await Cluster.ReplicatedAsync(prefix + "a");
         put = Assert.IsType<StoreEvent.Put>(await NextAsync(watch));
         Assert.Equal((first + 1, "2"), (put.Revision, TextOf(put)));
         Assert.NotNull(put.ExpiresAt);

@@ -42,6 +42,7 @@ public sealed class WatchTests(SiloCluster cluster) : SiloTest(cluster), IClassF
     {
         var prefix = Cluster.NewKey() + "/";
         await Cluster.Nodes[0].SetAsync(prefix + "a", "1");
+        await Cluster.ReplicatedAsync(prefix + "a");
         using var stop = new CancellationTokenSource();
         var watching = FollowAsync(prefix, stop.Token, snapshot: true);
         await Poll.UntilAsync("the snapshot is delivered", () => _kinds.Contains(WatchKind.Synced));

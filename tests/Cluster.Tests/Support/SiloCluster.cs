@@ -13,6 +13,7 @@ using OrleansKv.Hosting.Options;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Membership;
 using OrleansKv.TestKit.Memory;
+using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Cluster.Tests.Support;
 
@@ -114,6 +115,10 @@ public sealed class SiloCluster : IAsyncLifetime
         await node.StartReplicaAsync();
         await _silos!.StartAdditionalSiloAsync(startAdditionalSiloOnNewPort: true);
     }
+
+    /// <summary>Waits until every running replica holds the last write of these keys.</summary>
+    public Task ReplicatedAsync(params IEnumerable<string> keys) =>
+        Convergence.WaitAsync([.. Running.Select(node => node.Host.Replica.Store)], keys);
 
     /// <summary>Where a key's grain is active now, over all silos.</summary>
     public async Task<IReadOnlyList<SiloNode>> ActivationsAsync(string key)

@@ -120,6 +120,10 @@ internal sealed class TestCluster : IAsyncDisposable
         .ChangeAsync(Key.From(key), Change.Delete(this[at].Ids.Next()), CancellationToken.None)
         .AsTask().Soon();
 
+    /// <summary>Waits until every running replica holds the last write of these keys.</summary>
+    public Task ReplicatedAsync(params IEnumerable<string> keys) =>
+        Convergence.WaitAsync([.. Hosts.Values.Select(host => host.Replica.Store)], keys);
+
     /// <summary>The value; null when absent.</summary>
     public async Task<string?> GetAsync(
         string at, string key, Consistency consistency = Consistency.Linearizable)

@@ -51,6 +51,7 @@ public sealed class ResumeTests : IAsyncLifetime
     public async Task A_token_contains_what_its_node_has_examined_of_its_peers()
     {
         foreach (var i in Enumerable.Range(0, 30)) await _cluster.SetAsync("B", $"old{i}", "1");
+        await _cluster.ReplicatedAsync(Enumerable.Range(0, 30).Select(i => $"old{i}"));
         await using var watch = await Follower.StartAsync(_cluster["A"]);
         await Poll.UntilAsync(
             "late delivery has come so far, and the watch with it",

@@ -34,9 +34,7 @@ public sealed class WatchTests : IAsyncLifetime
     public async Task Only_keys_with_the_prefix_are_delivered_and_only_later_changes()
     {
         await _cluster.SetAsync("A", "a/old", "1");
-        // A majority may have been the others: to this node it would be news.
-        await Poll.UntilAsync(
-            "A stores it", () => _cluster["A"].Replica.Store.Read(Key.From("a/old")) is { Entry: not null });
+        await _cluster.ReplicatedAsync("a/old");
         await using var watch = await Follower.StartAsync(_cluster["A"], "a/");
         await _cluster.SetAsync("A", "b/1", "1");
         await _cluster.SetAsync("A", "a/1", "1");
@@ -50,6 +48,7 @@ public sealed class WatchTests : IAsyncLifetime
         foreach (var i in Enumerable.Range(0, 150)) await _cluster.SetAsync("A", $"a/{i:000}", "1");
         await _cluster.SetAsync("A", "b", "1");
         await _cluster.DeleteAsync("A", "a/007");
+        await _cluster.ReplicatedAsync(Enumerable.Range(0, 150).Select(i => $"a/{i:000}"));
         await using var watch = await Follower.StartAsync(_cluster["B"], "a/", snapshot: true);
         await watch.SeesAsync("Synced");
         await _cluster.SetAsync("A", "a/000", "2");
