@@ -30,9 +30,6 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
     /// <summary>The highest counter that is possible now.</summary>
     internal long Highest => Math.Max(Earliest, time.GetUtcNow().ToUnixTimeMilliseconds()) * PerMillisecond;
 
-    /// <summary>Revisions continue above the floor that a restore may have set.</summary>
-    private long HighestRevision => Limits.RevisionFloor + Highest;
-
     /// <returns>What is wrong with the request; null if it may be answered.</returns>
     public string? ProblemOf(PeerRequest request) => Logged(request switch
     {
@@ -41,7 +38,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
         PeerRequest.ForwardStep m => Check("deadline", m.Deadline, LastTime)
             ?? Check("expiry", (m.Step as LockStep.Release)?.Write?.ExpiresAt ?? 0, LastTime)
             ?? ProblemOf((m.Step as LockStep.Take)?.Lock),
-        PeerRequest.HandOver m => Epoch(m.Seal.Epoch) ?? ProblemOf(m.Seal.Ballot) ?? Revision(m.Seal.Revision),
+        PeerRequest.HandOver m => ProblemOf(m.Seal),
         PeerRequest.News m => ProblemOf(m.Status),
         PeerRequest.Changes m => Check("change number", m.Since, Limits.LastChange),
         _ => null,
@@ -73,6 +70,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
     {
         Request.Prepare m => ProblemOf(m.Ballot),
         Request.Accept m => ProblemOf(m.Ballot) ?? ProblemOf(m.Entry),
+        Request.Seal m => ProblemOf(m.Ballot) ?? Revision(m.Revision),
         Request.Confirm m => ProblemOf(m.Term),
         Request.PrepareShare m => ProblemOf(m.Ballot),
         _ => null, // other ballots are only compared
@@ -101,7 +99,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
         ?? Check("time", status.UnixTime, LastTime);
 
     private string? ProblemOf(Ballot ballot) => Counter(ballot.Counter)
-        ?? Check("ballot", ballot.Seq, Highest)
+        ?? Grown("ballot", ballot.Seq)
         ?? Check("boot number", ballot.Boot, LastBallotBoot);
 
     private string? ProblemOf(Entry? entry) => entry is null
@@ -116,11 +114,16 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
     private string? ProblemOf(KeyLock? held) =>
         held is null ? null : Revision(held.Attempt.Revision) ?? Check("time", held.ArrivedAt, LastTime);
 
-    private string? Counter(long counter) => Check("ballot counter", counter, Highest);
+    private string? Counter(long counter) => Grown("ballot counter", counter);
 
-    private string? Epoch(long epoch) => Check("clear epoch", epoch, Highest);
+    private string? Epoch(long epoch) => Grown("clear epoch", epoch);
 
-    private string? Revision(long revision) => Check("revision", revision, HighestRevision);
+    /// <summary>Revisions continue above the floor that a restore may have set.</summary>
+    private string? Revision(long revision) => Grown("revision", revision, Limits.RevisionFloor);
+
+    /// <summary>Usual numbers pass without a look at the clock: an accept has six of them.</summary>
+    private string? Grown(string what, long number, long from = 0) =>
+        number <= Earliest * PerMillisecond ? null : Check(what, number, from + Highest);
 
     private static string? Check(string what, long number, long highest) =>
         number <= highest ? null : $"A {what} of {number} is out of range.";
