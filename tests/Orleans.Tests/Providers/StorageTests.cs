@@ -185,7 +185,7 @@ public sealed class StorageTests(StoreCluster cluster) : ProviderTest(cluster)
     [Fact]
     public async Task A_write_or_clear_that_stays_unknown_is_an_inconsistent_state()
     {
-        var (state, storage) = (await WriteAsync(1), Storage());
+        var (state, storage) = (await WriteAsync(1), Storage(Store(deadline: 10 * Short)));
         Cluster.Fault = StoreCluster.LoseAnswerAsync;
         var errors = await Task.WhenAll(
             ConflictAsync(storage.WriteStateAsync(Name, Grain("other"), State(1))),

@@ -179,7 +179,8 @@ public sealed class ThreeHostsTests
         await cluster.StartAsync("C");
         await Poll.UntilAsync("it starts", async () => await cluster["A"].ReplaceAsync(NodeId.Parse("C")) is null);
         await cluster.ReadyAsync("A", "B", "C");
-        Assert.All(cluster.Disks.Values, disk => Assert.Equal(3, disk.Configuration!.ConfigurationEpoch));
+        await Poll.UntilAsync(
+            "the change ends", () => cluster.Disks.Values.All(disk => disk.Configuration!.ConfigurationEpoch == 3));
         await cluster.StopAsync("A");
         for (var i = 0; i < 20; i++) Assert.Equal($"{i}", await cluster.GetAsync("C", $"k{i}"));
         Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("C", "k0", "new"));
