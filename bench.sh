@@ -13,7 +13,9 @@ usage() {
   cold                                 seconds until a new cluster, and a restarted node, reach their rate
   lists                                listings, a queue, expiry and clears, with --many-keys and a tenth of them
   bulk                                 import, range, count, export, backup and restore beside etcd, 100,000 keys
-  bulk-growth                          time and memory of the same, with --many-keys and a tenth of them
+  size [--sets small,large,json]       a new node, backup, restore and counts: --many-keys, ten times as many, and a
+       [--baseline CLONE]              fifth with 20 kB each; beside etcd and a built clone of another version. It needs
+       [--patience SECONDS]            30 GB of disk, and abandons a step after 1,800 s
   resp                                 the Redis port beside HTTP, etcd and Redis, also with pipelines
   txn                                  transactions and a watch beside etcd's; slow syncs need cc and strace
   dotnet                               the .NET client: puts at the key's owner; transfers, also while a node fails
@@ -106,7 +108,7 @@ for system in $(tr , ' ' <<<"${systems:-store,etcd,etcd-grpc,redis,redis-wait,na
 done
 build bench/Runner
 build src/Silo
-if [[ ${arguments[*]:-} == *bulk* ]]; then build src/Cli; fi
+if [[ ${arguments[*]:-} =~ bulk|size ]]; then build src/Cli; fi
 if [[ $chosen == *ceiling* ]]; then build bench/Ceiling; fi
 
 # The generator shares the processors with the servers: one thread for its sockets, without switches to others.

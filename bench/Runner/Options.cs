@@ -23,8 +23,8 @@ internal sealed record Options
     /// <summary>Likewise: imports, exports, backups and restores of a tenth of the many keys, beside etcd.</summary>
     public const string Bulk = "bulk";
 
-    /// <summary>Likewise: what ten times the keys cost in this store.</summary>
-    public const string BulkGrowth = "bulk-growth";
+    /// <summary>Likewise: backups, restores, a new node and counts in large stores.</summary>
+    public const string Size = "size";
 
     /// <summary>Likewise: transactions beside etcd's.</summary>
     public const string Txn = "txn";
@@ -61,6 +61,15 @@ internal sealed record Options
 
     public double GetRate { get; init; } = 4_000;
 
+    /// <summary>The data sets of "size".</summary>
+    public IReadOnlyList<string> Sets { get; init; } = ["small", "large", "json"];
+
+    /// <summary>A built clone of another version, which "size" measures too.</summary>
+    public string? Baseline { get; init; }
+
+    /// <summary>Seconds after which "size" abandons a step.</summary>
+    public int Patience { get; init; } = 1800;
+
     /// <summary>The first of 160 ports.</summary>
     public int Port { get; init; } = 26_000;
 
@@ -80,7 +89,7 @@ internal sealed record Options
         if (rest.Contains("--quick")) options = options.Quick();
         while (rest.TryDequeue(out var word))
         {
-            if (word is Soak or Lists or Resp or Cold or Bulk or BulkGrowth or Txn or DotNet || AllParts.Contains(word))
+            if (word is Soak or Lists or Resp or Cold or Bulk or Size or Txn or DotNet || AllParts.Contains(word))
                 parts.Add(word);
             else options = options.With(word, rest);
         }
@@ -101,6 +110,9 @@ internal sealed record Options
         "--many-keys" => this with { ManyKeys = Number(word, rest) },
         "--put-rate" => this with { PutRate = Number(word, rest) },
         "--get-rate" => this with { GetRate = Number(word, rest) },
+        "--sets" => this with { Sets = Text(word, rest).Split(',') },
+        "--baseline" => this with { Baseline = Path.GetFullPath(Text(word, rest)) },
+        "--patience" => this with { Patience = Number(word, rest) },
         "--port" => this with { Port = Number(word, rest) },
         "--clients" => this with { Clients = [.. Text(word, rest).Split(',').Select(t => Number(word, t))] },
         "--systems" => this with { Systems = Text(word, rest).Split(',') },

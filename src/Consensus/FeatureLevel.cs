@@ -68,6 +68,12 @@ public static class FeatureLevel
     /// <summary>A transaction may have more than 128 keys, and a record that is longer than a value.</summary>
     public const int LargeTransactions = 4;
 
+    /// <summary>Every commit stores the number of keys, so that a start after a crash need not count them.</summary>
+    public const int StoredTotals = 4;
+
+    /// <summary>Copies and digests in key order (rules R117, R118). Any peer that knows it is asked.</summary>
+    public const int SortedCopies = 4;
+
     /// <summary>The highest level that this program knows.</summary>
     public const int Latest = 4;
 

@@ -24,6 +24,9 @@ public sealed class ParkedTerms
     /// <param name="capacity">The most terms that are kept; each takes about 30 bytes.</param>
     public ParkedTerms(int capacity = Limits.ParkedTerms) => _half = Math.Max(1, capacity / 2);
 
+    /// <summary>How many terms fit into so many bytes.</summary>
+    public static int Within(long bytes) => (int)Math.Min(bytes / 30, 100_000_000);
+
     public bool IsEmpty
     {
         get
@@ -47,7 +50,8 @@ public sealed class ParkedTerms
             if (_newer.Count >= _half) (_older, _newer) = (_newer, []);
             // By itself a full set doubles. The sets that it outgrows would be holes in the heap as large as itself;
             // the end of a new one takes no memory until it is used.
-            if (_newer.Count == PreallocateFrom) _newer.EnsureCapacity(_half);
+            if (_newer.Count >= PreallocateFrom && _newer.Count == _newer.Capacity)
+                _newer.EnsureCapacity((int)Math.Min(_half, 32L * _newer.Count));
             _newer.Add(Parked.Of(term.Last));
         }
     }

@@ -37,12 +37,12 @@ internal static class NodeDisk
 #pragma warning restore RS0030
     }
 
-    private static StoreOptions StoreOptionsOf(NodeOptions options) => StoreOptions.Default with
+    private static StoreOptions StoreOptionsOf(NodeOptions options) => new StoreOptions
     {
         ReserveBytes = options.Disk?.ReserveBytes,
         QuotaBytes = options.Disk?.QuotaBytes,
         HasBallast = true,
-    };
+    }.WithCaches((options.Disk ?? new()).CacheBytes);
 }
 
 /// <summary>

@@ -94,6 +94,12 @@ public sealed class OrleansKvEmbeddedOptions
     /// <summary>How many backups stay in the folder: 1 to 10,000. Default 7.</summary>
     public int BackupKeep { get; set; } = new BackupOptions().Keep;
 
+    /// <summary>
+    /// Memory for the caches of this silo's replica, 16 to 1,048,576 MiB. Null: an eighth of what .NET may use, which
+    /// follows the limit of a container, but at most 1,024.
+    /// </summary>
+    public int? CacheMiB { get; set; }
+
     /// <summary>Null: as for any node.</summary>
     internal int? ReserveMiB { get; init; }
 
@@ -138,6 +144,8 @@ public sealed class OrleansKvEmbeddedOptions
             $"BackupInterval is {BackupInterval}: use 1 second to 7 days, such as 06:00:00.",
         { BackupKeep: < 1 or > BackupOptions.MostKept } =>
             $"BackupKeep is {BackupKeep}: keep 1 to {BackupOptions.MostKept} backups.",
+        { CacheMiB: < DiskOptions.SmallestCache or > DiskOptions.Highest } =>
+            $"CacheMiB is {CacheMiB}: use {DiskOptions.SmallestCache} to {DiskOptions.Highest}, or leave it out.",
         _ => null,
     };
 
@@ -166,7 +174,7 @@ public sealed class OrleansKvEmbeddedOptions
                 $"other machines could read and change everything at {address.Http}: set CertificateFolder, or "
                 + "Insecure in a network that you trust");
         var tls = CertificateFolder is { } folder ? new ClusterTls(CertificateCluster, folder) : null;
-        return new NodeOptions(self, DataFolder!, nodes, new(), new(ReserveMiB))
+        return new NodeOptions(self, DataFolder!, nodes, new(), new(ReserveMiB, CacheMiB: CacheMiB))
         {
             Certificates = tls?.Open(self),
             Restore = RestoreFrom is { Length: > 0 } ? RestoreFrom : null,

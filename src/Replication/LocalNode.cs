@@ -77,7 +77,7 @@ internal sealed class LocalNode(
         PeerRequest.Ping or PeerRequest.News or PeerRequest.Forward or PeerRequest.Reconfigure => null,
         _ when !voters.HasVote => NoVote,
         PeerRequest.Protocol { Request: Request.PrepareShare } when !background.CatchUp.IsCaughtUp => CatchingUp,
-        PeerRequest.HandOver when background.CatchUp.IsBehind => CatchingUp,
+        PeerRequest.HandOver or PeerRequest.Heads { Seal: not null } when background.CatchUp.IsBehind => CatchingUp,
         _ => null,
     };
 

@@ -51,6 +51,7 @@ public sealed class ReplicaHost : IAsyncDisposable
             () => _voters.HasVote)
         {
             Level = () => disk.Level,
+            Parked = new(options.ParkedTerms),
             IsOutside = () => _voters.IsOutside,
             IsSwitching = () => _voters.IsSwitching,
             Yielding = () => Yielding,
@@ -123,6 +124,8 @@ public sealed class ReplicaHost : IAsyncDisposable
 
     /// <summary>For tests.</summary>
     internal VoterChangeDriver Driver => _background.Driver;
+
+    internal CatchUpService CatchUp => _background.CatchUp;
 
     /// <summary>What answers the peers.</summary>
     internal LocalNode Local { get; }

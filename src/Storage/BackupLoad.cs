@@ -9,8 +9,8 @@ namespace OrleansKv.Storage;
 /// </summary>
 public static class BackupLoad
 {
-    /// <summary>Of one write. It bounds the memory, and is large enough for its sync not to matter.</summary>
-    private const int BatchBytes = 2 * 1024 * 1024;
+    /// <summary>Of one write. Its rows become garbage while they are young.</summary>
+    private const int BatchBytes = 256 * 1024;
 
     /// <summary>Below the ballot of every proposer, because boots are counted from 1.</summary>
     private static readonly Ballot Loaded = new(1, new(1), Boot: 0, Seq: 1);
@@ -25,8 +25,10 @@ public static class BackupLoad
         {
             var floor = header.Totals.HighestRevision;
             var (batch, bytes, rows, keys) = (new List<StoredRow>(), 0, 0L, new LiveKeys(isComplete: true));
+            var (previous, isSorted) = (default(Key), true);
             foreach (var entry in entries.Where(entry => !entry.IsTransient))
             {
+                (isSorted, previous) = (isSorted && (rows == 0 || Precedes(previous, entry.Key)), entry.Key);
                 batch.Add(new(entry.Key, RegisterOf(entry, floor + 1), ++rows));
                 keys.AddLoaded(batch[^1]);
                 if ((bytes += batch[^1].BytesOnDisk) < BatchBytes) continue;
@@ -35,7 +37,7 @@ public static class BackupLoad
                 bytes = 0;
             }
             writer.Load(batch);
-            if (CountRegisters(database) != rows) throw new FormatException("it has a key twice");
+            if (!isSorted && CountRegisters(database) != rows) throw new FormatException("it has a key twice");
             var state = CommittedState.Nothing with
             {
                 State = ReplicaState.Initial with { Floor = new(Ballot.None, floor) },
@@ -45,9 +47,8 @@ public static class BackupLoad
                 Origin = new(DigestOf(header), rows),
             };
             writer.LoadMeta(state);
-            database.Flush(); // or the start would replay the log
             var identity = StoreOpening.NewIdentity(node);
-            KeySummary.Save(folder, identity.DiskId, state, keys);
+            new KeySummary(folder, identity.DiskId).SaveLast(state, keys);
             return new(identity, state);
         });
 
@@ -57,6 +58,11 @@ public static class BackupLoad
         var epoch = ClearEpochs.Of(entry.Key, ReplicaState.Initial.Epoch);
         return new(Loaded, Loaded, new(epoch, revision, entry.Value, entry.ExpiresAt, Since: revision, []));
     }
+
+    /// <summary>The order of a backup, in which no key can come twice.</summary>
+    private static bool Precedes(Key first, Key second) => first.IsOfApplication == second.IsOfApplication
+        ? KeySpan.IsBelow(first.Text, second.Text)
+        : second.IsOfApplication;
 
     private static long CountRegisters(RocksDatabase database)
     {

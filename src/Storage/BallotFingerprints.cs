@@ -19,6 +19,8 @@ namespace OrleansKv.Storage;
 /// <param name="slots">The number of rows; rounded up to whole buckets.</param>
 internal sealed class BallotFingerprints(int slots)
 {
+    public const int SlotBytes = 16;
+
     private const int Ways = 8;
     private const int BallotBytes = (4 * sizeof(long)) + 1; // counter, node, boot, seq, epoch
 
@@ -28,6 +30,8 @@ internal sealed class BallotFingerprints(int slots)
     private readonly Slot[] _slots = new Slot[Math.Max(1, (slots + Ways - 1) / Ways) * Ways];
     private readonly SipHash _hash = new(RandomNumber(), RandomNumber());
     private int _victim;
+
+    public int Slots => _slots.Length;
 
     /// <summary>Replaces what is known of the key.</summary>
     /// <param name="row">Null: the key is absent.</param>

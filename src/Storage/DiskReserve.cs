@@ -88,6 +88,13 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
     /// <param name="left">An earlier <see cref="Left"/>.</param>
     public bool HasShrunkSince(long left) => Room != DiskRoom.Ample && Left < left - (Volatile.Read(ref _reserve) / 16);
 
+    /// <summary>The same a little sooner, before values are refused.</summary>
+    public bool IsRunningOutSince(long left)
+    {
+        var (now, reserve) = (Left, Volatile.Read(ref _reserve));
+        return now < Math.Min(2 * reserve, left - (reserve / 4));
+    }
+
     /// <summary>The reserve on a disk of this size.</summary>
     public static long Of(StoreOptions options, long diskBytes) =>
         options.ReserveBytes ?? StoreOptions.DefaultReserve(diskBytes);

@@ -84,6 +84,9 @@ public interface IAcceptorStore : IRows, IDisposable
     /// </summary>
     Register? ReadToOverwrite(Key key, Ballot accepted, long epoch) => Read(key);
 
+    /// <summary>The same for an accept from catch-up: no client is using the key, so its row is not cached.</summary>
+    Register? ReadToCopy(Key key) => Read(key);
+
     /// <summary>
     /// Commits the batch atomically. When the method returns, the batch is synced to disk and visible to all
     /// readers. Called by one thread at a time.
@@ -142,10 +145,24 @@ public interface IAcceptorStore : IRows, IDisposable
     Floor? HighestOfAll { get; }
 
     /// <summary>
-    /// The first rows after a key, in byte order, whatever their keys. They are of one moment, and fewer than the limit
-    /// only at the end. Any thread; blocks while the disk is read.
+    /// <see cref="IRows.Visit"/> for a pass over all rows, which leaves the caches alone. Any thread; blocks while the
+    /// disk is read.
     /// </summary>
-    IReadOnlyList<RowHead> Heads(string? after, int limit);
+    /// <param name="after">Null: from the first key.</param>
+    void VisitOnce(string? after, Func<Key, Register, bool> next) =>
+        Visit(KeySpan.AllAfter(after), descending: false, next);
+
+    /// <summary>The same without the entries, which is faster.</summary>
+    void VisitHeads(string? after, Func<RowHead, bool> next) =>
+        VisitOnce(after, (key, row) => next(new(key, row.Accepted, row.Entry?.Epoch ?? 0, row.Entry?.Bytes ?? 0)));
+
+    /// <summary>
+    /// Whether a pass in key order mostly reads the disk in sequence. Large records lie in the order of their changes.
+    /// </summary>
+    bool IsMostlySorted => true;
+
+    /// <summary>True only if the key has no row, or an unlocked value of its clear epoch. It reads no disk.</summary>
+    bool IsKnownToHaveValue(Key key) => false;
 
     /// <summary>
     /// At least the revision of the floor and of every row that <see cref="StoreExtensions.IsBackedUp"/>; null until

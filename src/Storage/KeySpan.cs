@@ -18,6 +18,9 @@ public readonly record struct KeySpan(string From, string? To)
     /// <summary>The smallest text above a key.</summary>
     public static string Above(string key) => key + '\0';
 
+    /// <param name="key">Null: all keys.</param>
+    public static KeySpan AllAfter(string? key) => key is null ? All : new(Above(key), null);
+
     /// <param name="bound">Null is above every text.</param>
     public static bool IsBelow(string text, string? bound) =>
         bound is null || KeyOrder.Instance.Compare(text, bound) < 0;

@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
-using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Storage;
 
@@ -30,62 +29,18 @@ internal sealed class LiveKeys(bool isComplete)
     private readonly List<StoredRow> _added = [];
     private PreparedCommit? _writing;
     private bool _isReading;
-    private long _epoch;
-    private long _count;
-    private long _ofApplications;
-
-    /// <summary>Rows that have a value of an older clear epoch.</summary>
-    private long _cleared;
+    private KeyTotals _totals;
     private long _erasures;
-    private Floor _highest;
-    private Floor _highestOfAll;
-    private long _highestRevision;
 
     /// <summary>The rows up to this change number are counted. MaxValue: all are, and new ones are added.</summary>
     private long _counted = isComplete ? long.MaxValue : 0;
 
-    /// <summary>Without system keys. Null: not all rows have been counted yet.</summary>
-    public long? Count
+    /// <summary>Null: not all rows have been counted yet.</summary>
+    public KeyTotals? Totals
     {
         get
         {
-            lock (_lock) return IsComplete ? _count : null;
-        }
-    }
-
-    /// <inheritdoc cref="IAcceptorStore.ApplicationKeys"/>
-    public long? OfApplications
-    {
-        get
-        {
-            lock (_lock) return IsComplete ? _ofApplications : null;
-        }
-    }
-
-    /// <inheritdoc cref="IAcceptorStore.Highest"/>
-    public Floor? Highest
-    {
-        get
-        {
-            lock (_lock) return IsComplete ? _highest : null;
-        }
-    }
-
-    /// <inheritdoc cref="IAcceptorStore.HighestOfAll"/>
-    public Floor? HighestOfAll
-    {
-        get
-        {
-            lock (_lock) return IsComplete ? _highestOfAll : null;
-        }
-    }
-
-    /// <summary>Of all rows that were counted, and the floors of all commits since the start. It never falls.</summary>
-    public long? HighestRevision
-    {
-        get
-        {
-            lock (_lock) return IsComplete ? _highestRevision : null;
+            lock (_lock) return IsComplete ? _totals : null;
         }
     }
 
@@ -96,7 +51,7 @@ internal sealed class LiveKeys(bool isComplete)
     {
         get
         {
-            lock (_lock) return IsComplete && _cleared == 0;
+            lock (_lock) return IsComplete && _totals.Cleared == 0;
         }
     }
 
@@ -105,11 +60,7 @@ internal sealed class LiveKeys(bool isComplete)
     /// <summary>What <see cref="TryWrite"/> has written.</summary>
     public static LiveKeys Read(ref ByteReader from)
     {
-        var keys = new LiveKeys(isComplete: true);
-        (keys._epoch, keys._highestRevision) = (from.Number(), from.Number());
-        (keys._count, keys._ofApplications, keys._cleared) = (from.Number(), from.Number(), from.Number());
-        keys._highest = new(EntryCodec.ReadBallot(ref from), from.Number());
-        keys._highestOfAll = new(EntryCodec.ReadBallot(ref from), from.Number());
+        var keys = new LiveKeys(isComplete: true) { _totals = KeyTotals.Read(ref from) };
         for (var slot = 0L; from.Remaining > 0; slot++)
         {
             if ((ulong)(slot += from.Number()) >= (ulong)keys._valueless.Length)
@@ -119,19 +70,13 @@ internal sealed class LiveKeys(bool isComplete)
         return keys;
     }
 
-    /// <returns>False if not all rows have been counted, or a commit is being written.</returns>
+    /// <returns>False if not all rows have been counted.</returns>
     public bool TryWrite(ByteWriter to)
     {
         lock (_lock)
         {
-            if (!IsComplete || _writing is not null) return false;
-            foreach (var number in (long[])[_epoch, _highestRevision, _count, _ofApplications, _cleared])
-                to.Number(number);
-            foreach (var floor in (Floor[])[_highest, _highestOfAll])
-            {
-                EntryCodec.Write(to, floor.Ballot);
-                to.Number(floor.Revision);
-            }
+            if (!IsComplete) return false;
+            _totals.Write(to);
             for (var rest = _valueless.AsSpan(); rest.IndexOfAnyExcept((byte)0) is >= 0 and var gap;)
             {
                 to.Number(gap);
@@ -147,7 +92,7 @@ internal sealed class LiveKeys(bool isComplete)
     {
         lock (_lock)
         {
-            SetEpoch(ReplicaState.Initial.Epoch);
+            _totals.Enter(ReplicaState.Initial);
             Tally(row, +1);
         }
     }
@@ -155,13 +100,29 @@ internal sealed class LiveKeys(bool isComplete)
     /// <summary>For a key that had a row after so many erasures. False: it has no value, or it may not.</summary>
     public bool IsKnownToHaveValue(Key key, long erasures)
     {
-        lock (_lock) return IsComplete && erasures == _erasures && _cleared == 0 && Slot(key) == 0;
+        lock (_lock) return IsComplete && erasures == _erasures && _totals.Cleared == 0 && Slot(key) == 0;
+    }
+
+    /// <summary>
+    /// Brings what was saved earlier up to date, before it is used. The rows that were replaced meanwhile stay in the
+    /// filter, which only costs their keys a read.
+    /// </summary>
+    /// <param name="since">All rows that were stored since.</param>
+    public void CatchUp(KeyTotals totals, IEnumerable<StoredRow> since)
+    {
+        _totals = totals;
+        foreach (var row in since) Filter(row, +1);
     }
 
     /// <summary>Called before the commit is written.</summary>
-    public void Begin(PreparedCommit commit)
+    /// <returns>The totals after it; null if not all rows have been counted.</returns>
+    public KeyTotals? Begin(PreparedCommit commit)
     {
-        lock (_lock) _writing = commit;
+        lock (_lock)
+        {
+            _writing = commit;
+            return IsComplete ? _totals.After(commit) : null;
+        }
     }
 
     /// <summary>Called after the commit was written, and before it is published.</summary>
@@ -170,21 +131,9 @@ internal sealed class LiveKeys(bool isComplete)
         lock (_lock)
         {
             _writing = null;
-            SetEpoch(commit.State.State.Epoch);
-            _highestRevision = Math.Max(_highestRevision, commit.State.State.Floor.Revision);
-            if (commit.Survivors is not null || commit.After.Any(row => row.Register is null)) _erasures++;
-            if (commit.Survivors is { } survivors)
-            {
-                Array.Clear(_valueless);
-                (_count, _ofApplications, _cleared) = (0, 0, 0);
-                foreach (var row in survivors) Tally(row, +1);
-            }
-            foreach (var row in commit.After)
-            {
-                if (commit.Before[row.Key] is { } old) Remove(old);
-                if (IsComplete) Tally(row, +1);
-                else if (_isReading) _added.Add(row);
-            }
+            if (commit.Survivors is not null || commit.After.Exists(row => row.Register is null)) _erasures++;
+            if (IsComplete) AddToAll(commit);
+            else AddWhileCounting(commit);
         }
     }
 
@@ -195,7 +144,7 @@ internal sealed class LiveKeys(bool isComplete)
         lock (_lock)
         {
             if (IsComplete) return false;
-            SetEpoch(store.State.Epoch);
+            _totals.Enter(store.State);
             _isReading = true;
         }
         var page = store.Changes(_counted, Page);
@@ -217,33 +166,39 @@ internal sealed class LiveKeys(bool isComplete)
         }
     }
 
-    private void Remove(StoredRow old)
+    private void AddToAll(PreparedCommit commit)
     {
-        if (old.Change <= _counted) Tally(old, -1);
-        else if (_isReading) _replaced.Add(old.Change);
-    }
-
-    private void Tally(StoredRow stored, int sign)
-    {
-        if (stored is not { Key: var key, Register: { } row }) return;
-        _highestOfAll = _highestOfAll.Including(row);
-        if (!key.IsSystem) _highest = _highest.Including(row);
-        if (key.IsBackedUp()) _highestRevision = Math.Max(_highestRevision, row.Entry?.HighestRevision ?? 0);
-        if (row.Entry is not { IsTombstone: false, Lock: null })
+        _totals = commit.State.Totals ?? _totals.After(commit);
+        if (commit.Survivors is { } survivors)
         {
-            ref var slot = ref Slot(key);
-            if (slot < byte.MaxValue) slot = (byte)(slot + sign); // one that has overflowed stays set
+            Array.Clear(_valueless);
+            foreach (var row in survivors) Filter(row, +1);
         }
-        if (row.Entry is not { IsTombstone: false } entry) return;
-        if (entry.Epoch != ClearEpochs.Of(key, _epoch)) _cleared += sign;
-        else if (!key.IsSystem) _count += sign;
-        else if (key.IsOfApplication) _ofApplications += sign;
+        foreach (var row in commit.Before.Values) Filter(row, -1);
+        foreach (var row in commit.After) Filter(row, +1);
     }
 
-    /// <summary>After a clear none of the rows before it has a value.</summary>
-    private void SetEpoch(long epoch)
+    /// <summary>It is no sweep, which needs the totals.</summary>
+    private void AddWhileCounting(PreparedCommit commit)
     {
-        if (epoch > _epoch) (_epoch, _cleared, _count) = (epoch, _cleared + _count, 0);
+        _totals.Enter(commit.State.State);
+        foreach (var old in commit.Before.Values.OfType<StoredRow>())
+            if (old.Change <= _counted) Tally(old, -1);
+            else if (_isReading) _replaced.Add(old.Change);
+        if (_isReading) _added.AddRange(commit.After);
+    }
+
+    private void Tally(StoredRow row, int sign)
+    {
+        _totals.Add(row, sign);
+        Filter(row, sign);
+    }
+
+    private void Filter(StoredRow? row, int sign)
+    {
+        if (row?.Register is null or { Entry: { IsTombstone: false, Lock: null } }) return;
+        ref var slot = ref Slot(row.Key);
+        if (slot < byte.MaxValue) slot = (byte)(slot + sign); // one that has overflowed stays set
     }
 
     /// <summary>The same in every process.</summary>

@@ -164,9 +164,6 @@ public sealed class MemoryStore : IAcceptorStore
 
     public IStoreSnapshot Snapshot() => new MemorySnapshot(this);
 
-    public IReadOnlyList<RowHead> Heads(string? after, int limit) =>
-        Locked(() => this.Scan("", after, limit).Select(key => RowHead.Of(_rows[key])).ToList());
-
     public RangeDigest Digest(string? after, string? upTo) => Locked(() =>
     {
         var hasher = new RangeHasher(_state.Epoch, hasEnd: upTo is not null);

@@ -45,6 +45,7 @@ internal static class MetaRow
         to.Number(state.LastChange);
         to.Number(state.Count);
         to.Number(state.ErasedUpTo);
+        state.Totals?.Write(to);
     }
 
     /// <exception cref="CodecException">A row is damaged or missing.</exception>
@@ -72,6 +73,7 @@ internal static class MetaRow
             LastChange = last.LastChange,
             Count = last.Count,
             ErasedUpTo = last.ErasedUpTo,
+            Totals = last.Totals,
         });
     }
 
@@ -81,6 +83,7 @@ internal static class MetaRow
         LastChange = from.Number(),
         Count = from.Number(),
         ErasedUpTo = from.Number(),
+        Totals = from.Remaining > 0 ? KeyTotals.Read(ref from) : null,
     };
 
     /// <exception cref="StoreException">A newer program has raised it above what this one knows.</exception>

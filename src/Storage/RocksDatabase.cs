@@ -19,6 +19,7 @@ internal sealed class RocksDatabase : IDisposable
 
     // They live as long as the process.
     private static readonly nint Synced;
+    private static readonly nint Unlogged;
     private static readonly nint WithValues;
     private static readonly nint Once;
 
@@ -39,6 +40,8 @@ internal sealed class RocksDatabase : IDisposable
         Load();
         Synced = rocksdb_writeoptions_create();
         rocksdb_writeoptions_set_sync(Synced, 1);
+        Unlogged = rocksdb_writeoptions_create();
+        rocksdb_writeoptions_disable_WAL(Unlogged, 1);
         WithValues = rocksdb_readoptions_create();
         Once = rocksdb_readoptions_create();
         rocksdb_readoptions_set_fill_cache(Once, 0);
@@ -79,12 +82,13 @@ internal sealed class RocksDatabase : IDisposable
     public Family Meta { get; }
 
     /// <summary>Atomic. When the method returns, the batch is synced, and visible to all readers.</summary>
-    public void Write(RocksBatch batch)
+    /// <param name="isLogged">False: it is on the disk only after a <see cref="Flush"/>.</param>
+    public void Write(RocksBatch batch, bool isLogged = true)
     {
         using var use = Use();
         nint error = 0;
         StopCounting();
-        rocksdb_write(_database, Synced, batch, ref error);
+        rocksdb_write(_database, isLogged ? Synced : Unlogged, batch, ref error);
         ThrowIf(error);
     }
 
@@ -117,6 +121,30 @@ internal sealed class RocksDatabase : IDisposable
     /// <summary>Without the large records that are superseded, as far as compactions have met them.</summary>
     public long LiveBytes => RegisterBytes - Number("rocksdb.live-blob-file-garbage-size");
 
+    /// <summary>Of the registers that are only in the log and in memory.</summary>
+    public long MemoryBytes => Number("rocksdb.cur-size-all-mem-tables");
+
+    /// <summary>Whether most bytes of the registers are in the levels, in the order of their keys.</summary>
+    public bool IsMostlySorted => Number("rocksdb.live-blob-file-size") <= Number("rocksdb.live-sst-files-size");
+
+    /// <summary>
+    /// The share of the files of large records that releases up to 0.4 have written, which are the oldest. These are
+    /// not compressed, and also have small records.
+    /// </summary>
+    public double UncompressedShare()
+    {
+        const int CompressionAt = 13; // in the header: after magic number, version, family and flags
+        var files = BlobFiles();
+        return files.TakeWhile(IsUncompressed).Count() / Math.Max(1.0, files.Count);
+
+        static bool IsUncompressed(FileInfo file)
+        {
+            using var bytes = file.Open(FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            bytes.Position = CompressionAt;
+            return bytes.ReadByte() == 0;
+        }
+    }
+
     /// <summary>Compactions that would take more than this, in bytes, do not begin.</summary>
     public void LimitCompactions(long freeBytes)
     {
@@ -143,7 +171,7 @@ internal sealed class RocksDatabase : IDisposable
         try
         {
             Flush();
-            var (old, files) = (TableNames(), BlobSizes());
+            var (old, files) = (TableNames(), BlobFiles());
             var copied = Math.Min(CountFitting(files, spare), (int)Math.Ceiling(share * files.Count));
             rocksdb_compactoptions_set_exclusive_manual_compaction(options, 0);
             rocksdb_compactoptions_set_allow_write_stall(options, 1); // otherwise it waits for other compactions
@@ -188,9 +216,12 @@ internal sealed class RocksDatabase : IDisposable
     }
 
     /// <summary>Writes the rows that are only in the log and in memory to files.</summary>
-    public void Flush()
+    /// <param name="waits">False: it only begins, and not even that while another flush is in progress.</param>
+    public void Flush(bool waits = true)
     {
+        if (!waits && Number("rocksdb.num-immutable-mem-table") > 0) return;
         var options = rocksdb_flushoptions_create();
+        rocksdb_flushoptions_set_wait(options, (byte)(waits ? 1 : 0));
         nint error = 0;
         rocksdb_flushoptions_set_allow_write_stall(options, 1); // otherwise it waits for compactions
         rocksdb_flush_cfs(_database, options, _families, _families.Length, ref error);
@@ -214,17 +245,23 @@ internal sealed class RocksDatabase : IDisposable
         }
     }
 
-    /// <summary>Of the files of large records, the oldest first.</summary>
-    private List<long> BlobSizes() =>
+    /// <summary>The files of large records, the oldest first.</summary>
+    private List<FileInfo> BlobFiles() =>
         [.. new DirectoryInfo(_path).GetFiles("*.blob")
-            .OrderBy(file => file.Name.Length).ThenBy(file => file.Name, StringComparer.Ordinal)
-            .Select(file => file.Length)];
+            .OrderBy(file => file.Name.Length).ThenBy(file => file.Name, StringComparer.Ordinal)];
 
-    private static int CountFitting(List<long> sizes, long spare) =>
-        sizes.TakeWhile(size => (spare -= size) >= 0).Count();
+    private static int CountFitting(List<FileInfo> files, long spare) =>
+        files.TakeWhile(file => (spare -= file.Length) >= 0).Count();
 
-    private long Number(string property) =>
-        rocksdb_property_int_cf(_database, Registers.Handle, property, out var number) == 0 ? (long)number : 0;
+    /// <returns>0 once the database is closed.</returns>
+    private long Number(string property)
+    {
+        var number = 0UL;
+        Interlocked.Increment(ref _uses);
+        if (!_isClosed) _ = rocksdb_property_int_cf(_database, Registers.Handle, property, out number);
+        Interlocked.Decrement(ref _uses);
+        return (long)number;
+    }
 
     /// <summary>Keeps the database open until the result is disposed.</summary>
     /// <exception cref="ObjectDisposedException">The database is closed.</exception>
@@ -291,12 +328,13 @@ internal sealed class RocksDatabase : IDisposable
         /// <summary>The same, for a pass over many rows: what it reads does not displace blocks in memory.</summary>
         public RocksIterator RowsOnce() => new(rocksdb_create_iterator_cf(owner._database, Once, Handle));
 
-        /// <summary>A snapshot of the keys of a span; the values are not read.</summary>
-        public RocksIterator Keys(KeySpan span) => RocksIterator.Of(owner._database, Handle, span, false, 0);
+        /// <summary>A snapshot of the keys of a span; large records are not read, and look empty.</summary>
+        public RocksIterator Keys(KeySpan span, bool isOnce = true) =>
+            RocksIterator.Of(owner._database, Handle, span, withValues: false, snapshot: 0, isOnce);
 
         /// <summary>The rows of a span, as of a snapshot; 0: as of now.</summary>
-        public RocksIterator Rows(KeySpan span, nint snapshot) =>
-            RocksIterator.Of(owner._database, Handle, span, true, snapshot);
+        public RocksIterator Rows(KeySpan span, nint snapshot, bool isOnce = true) =>
+            RocksIterator.Of(owner._database, Handle, span, withValues: true, snapshot, isOnce);
 
         private static unsafe ReadOnlySpan<byte> ValueOf(nint row)
         {

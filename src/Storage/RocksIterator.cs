@@ -16,15 +16,17 @@ internal sealed class RocksIterator(nint iterator) : IDisposable
     private (nint Options, nint From, nint To) _bounds;
 
     /// <summary>Reads nothing outside the span: there may be millions of erased rows beyond it.</summary>
-    /// <param name="snapshot">0: now. A snapshot is read once, so its blocks do not displace others in memory.</param>
-    public static RocksIterator Of(nint database, nint family, KeySpan span, bool withValues, nint snapshot)
+    /// <param name="snapshot">0: now.</param>
+    /// <param name="isOnce">What it reads does not displace blocks in memory.</param>
+    public static RocksIterator Of(
+        nint database, nint family, KeySpan span, bool withValues, nint snapshot, bool isOnce)
     {
         StopCounting();
         var options = rocksdb_readoptions_create();
         var (from, to) = (Marshal.StringToCoTaskMemUTF8(span.From), Marshal.StringToCoTaskMemUTF8(span.To));
         if (!withValues) rocksdb_readoptions_set_allow_unprepared_value(options, 1);
         rocksdb_readoptions_set_snapshot(options, snapshot);
-        if (snapshot != 0) rocksdb_readoptions_set_fill_cache(options, 0);
+        if (isOnce) rocksdb_readoptions_set_fill_cache(options, 0);
         if (span.From.Length > 0) rocksdb_readoptions_set_iterate_lower_bound(options, from, Bytes(span.From));
         if (span.To is not null) rocksdb_readoptions_set_iterate_upper_bound(options, to, Bytes(span.To));
         return new(rocksdb_create_iterator_cf(database, options, family)) { _bounds = (options, from, to) };

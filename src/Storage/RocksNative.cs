@@ -150,12 +150,6 @@ internal static partial class RocksNative
     // Writing
 
     [LibraryImport(Library)]
-    public static partial void rocksdb_options_set_memtable_whole_key_filtering(nint options, byte value);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_options_set_memtable_prefix_bloom_size_ratio(nint options, double ratio);
-
-    [LibraryImport(Library)]
     public static partial void rocksdb_set_perf_level(int level);
 
     [LibraryImport(Library)]
@@ -166,6 +160,9 @@ internal static partial class RocksNative
 
     [LibraryImport(Library)]
     public static partial void rocksdb_writeoptions_set_sync(nint options, byte value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_writeoptions_disable_WAL(nint options, int value);
 
     [LibraryImport(Library)]
     public static partial nint rocksdb_writebatch_create();
@@ -196,6 +193,9 @@ internal static partial class RocksNative
 
     [LibraryImport(Library)]
     public static partial void rocksdb_flushoptions_destroy(nint options);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_flushoptions_set_wait(nint options, byte value);
 
     [LibraryImport(Library)]
     public static partial void rocksdb_flushoptions_set_allow_write_stall(nint options, byte value);
@@ -275,6 +275,9 @@ internal static partial class RocksNative
     public static partial void rocksdb_options_set_atomic_flush(nint options, byte value);
 
     [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_advise_random_on_open(nint options, byte value);
+
+    [LibraryImport(Library)]
     public static partial void rocksdb_options_set_wal_recovery_mode(nint options, int value);
 
     [LibraryImport(Library)]
@@ -329,40 +332,16 @@ internal static partial class RocksNative
     public static partial void rocksdb_options_set_max_log_file_size(nint options, nuint value);
 
     [LibraryImport(Library)]
-    public static partial void rocksdb_options_set_write_buffer_size(nint options, nuint value);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_options_set_max_write_buffer_number(nint options, int value);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_options_set_level_compaction_dynamic_level_bytes(nint options, byte value);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_options_set_compression(nint options, int value);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_options_set_target_file_size_base(nint options, ulong value);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_options_set_max_bytes_for_level_base(nint options, ulong value);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_options_set_enable_blob_files(nint options, byte value);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_options_set_min_blob_size(nint options, ulong value);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_options_set_blob_file_size(nint options, ulong value);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_options_set_max_compaction_bytes(nint options, ulong value);
-
-    [LibraryImport(Library)]
     public static partial void rocksdb_options_set_sst_file_manager(nint options, nint manager);
 
     [LibraryImport(Library)]
     public static partial void rocksdb_options_set_block_based_table_factory(nint options, nint table);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_blob_cache(nint options, nint cache);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial void rocksdb_get_options_from_string(nint from, string text, nint to, ref nint error);
 
     [LibraryImport(Library)]
     public static partial nint rocksdb_block_based_options_create();
@@ -372,16 +351,6 @@ internal static partial class RocksNative
 
     [LibraryImport(Library)]
     public static partial void rocksdb_block_based_options_set_block_cache(nint table, nint cache);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_block_based_options_set_block_size(nint table, nuint value);
-
-    /// <param name="policy">The table takes it over.</param>
-    [LibraryImport(Library)]
-    public static partial void rocksdb_block_based_options_set_filter_policy(nint table, nint policy);
-
-    [LibraryImport(Library)]
-    public static partial nint rocksdb_filterpolicy_create_bloom_full(double bitsPerKey);
 
     [LibraryImport(Library)]
     public static partial nint rocksdb_cache_create_hyper_clock(nuint bytes, nuint bytesPerEntry);

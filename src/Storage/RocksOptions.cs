@@ -11,9 +11,7 @@ internal sealed class RocksOptions : IDisposable
     private const int PointInTime = 2; // the log ends at the first damaged record
     private const int SkipDamaged = 3;
     private const int Warnings = 2;
-    private const int Uncompressed = 0;
     private const int BitsPerKey = 10; // of the bloom filters: 1% of false positives
-    private const double MemtableFilterShare = 0.005; // of its bytes: 10 bits for a row of 250 bytes
     private const int SmallQuota = 8; // times the size of the logs
     private const int FilesOfLevel = 8;
     private const int MiB = 1024 * 1024;
@@ -26,7 +24,7 @@ internal sealed class RocksOptions : IDisposable
         var cache = rocksdb_cache_create_hyper_clock((nuint)options.BlockCacheBytes, 0);
         Database = OfDatabase(options);
         rocksdb_options_set_sst_file_manager(Database, limit.Handle);
-        _families = [OfRegisters(options, cache), OfSmallRows(options, cache), OfSmallRows(options, cache)];
+        _families = [OfRegisters(options, cache), OfFamily(options, cache), OfFamily(options, cache)];
         rocksdb_cache_destroy(cache); // the options keep it alive
     }
 
@@ -63,6 +61,9 @@ internal sealed class RocksOptions : IDisposable
         if (OpenFiles.Current is { Limit: < ManyFiles } files)
             rocksdb_options_set_max_open_files(handle, files.Database);
         rocksdb_options_set_use_direct_reads(handle, (byte)(options.HasDirectReads ? 1 : 0));
+        // The system reads ahead where it sees a sequence. RocksDB would start over with each page of a long pass, and
+        // never does it for large records.
+        rocksdb_options_set_advise_random_on_open(handle, 0);
         // A log that is written over an older one has its size and its blocks already, so a sync writes only data. The
         // spare log takes up to LogBytes, which a small disk or quota has no room for.
         var hasRoom = options.HasSpareLog
@@ -80,36 +81,50 @@ internal sealed class RocksOptions : IDisposable
         return handle;
     }
 
-    private static nint OfRegisters(StoreOptions options, nint cache)
-    {
-        var handle = OfSmallRows(options, cache);
+    private static nint OfRegisters(StoreOptions options, nint cache) => OfFamily(
+        options, cache,
+        // Only registers are looked up by their keys.
+        $"block_based_table_factory.filter_policy=bloomfilter:{BitsPerKey}",
         // Most keys of a large store are not among the rows in memory, and searching those is a fifth of a read.
-        rocksdb_options_set_memtable_whole_key_filtering(handle, 1);
-        rocksdb_options_set_memtable_prefix_bloom_size_ratio(handle, MemtableFilterShare);
+        "memtable_whole_key_filtering=true",
+        "memtable_prefix_bloom_size_ratio=5e-3", // of its bytes: 10 bits for a row of 250 bytes
         // Large records are kept out of the levels, so that compaction does not copy them again and again.
-        rocksdb_options_set_enable_blob_files(handle, 1);
-        rocksdb_options_set_min_blob_size(handle, (ulong)options.BlobBytes);
-        rocksdb_options_set_blob_file_size(handle, (ulong)options.MemtableBytes);
-        return handle;
-    }
+        "enable_blob_files=true",
+        $"min_blob_size={options.BlobBytes}",
+        $"blob_file_size={options.MemtableBytes}",
+        // They are compressed only once, and each by itself, which leaves LZ4 little to find.
+        $"blob_compression_type={(options.IsCompressed ? "kZSTD" : "kNoCompression")}",
+        "blob_compression_opts={level=1}");
 
-    private static nint OfSmallRows(StoreOptions options, nint cache)
+    /// <param name="more">Options as RocksDB names them in its OPTIONS files.</param>
+    private static nint OfFamily(StoreOptions options, nint cache, params string[] more)
     {
-        var handle = rocksdb_options_create();
-        rocksdb_options_set_write_buffer_size(handle, (nuint)options.MemtableBytes);
-        rocksdb_options_set_max_write_buffer_number(handle, 3);
-        rocksdb_options_set_level_compaction_dynamic_level_bytes(handle, 1);
-        rocksdb_options_set_compression(handle, Uncompressed);
-        rocksdb_options_set_target_file_size_base(handle, (ulong)options.LevelBytes / FilesOfLevel);
-        rocksdb_options_set_max_bytes_for_level_base(handle, (ulong)options.LevelBytes);
-        rocksdb_options_set_max_compaction_bytes(handle, (ulong)options.LevelBytes);
-        var table = rocksdb_block_based_options_create();
+        var (handle, table) = (rocksdb_options_create(), rocksdb_block_based_options_create());
         rocksdb_block_based_options_set_block_cache(table, cache);
-        rocksdb_block_based_options_set_block_size(table, 8 * 1024);
-        rocksdb_block_based_options_set_filter_policy(table, rocksdb_filterpolicy_create_bloom_full(BitsPerKey));
         rocksdb_options_set_block_based_table_factory(handle, table);
         rocksdb_block_based_options_destroy(table);
-        return handle;
+        rocksdb_options_set_blob_cache(handle, cache);
+        string[] all =
+        [
+            $"write_buffer_size={options.MemtableBytes}",
+            "max_write_buffer_number=3",
+            "level_compaction_dynamic_level_bytes=true",
+            $"compression={(options.IsCompressed ? "kLZ4Compression" : "kNoCompression")}",
+            $"target_file_size_base={options.LevelBytes / FilesOfLevel}",
+            $"max_bytes_for_level_base={options.LevelBytes}",
+            $"max_compaction_bytes={options.LevelBytes}",
+            // Otherwise the blocks of deleted files would fill a large cache, however small the store is.
+            "uncache_aggressiveness=300",
+            "block_based_table_factory.block_size=8192",
+            $"block_based_table_factory.cache_index_and_filter_blocks={(options.LoadsIndexes ? "false" : "true")}",
+            "block_based_table_factory.pin_l0_filter_and_index_blocks_in_cache=true",
+            .. more,
+        ];
+        nint error = 0;
+        var configured = rocksdb_options_create();
+        rocksdb_get_options_from_string(handle, string.Join(';', all), configured, ref error);
+        rocksdb_options_destroy(handle);
+        return error == 0 ? configured : throw RocksException.Take(error);
     }
 }
 

@@ -9,6 +9,9 @@ namespace OrleansKv.Storage;
 /// </summary>
 public sealed class RocksStore : IAcceptorStore
 {
+    /// <summary>A scan of more rows is a part of a long pass, such as a count, and leaves the cache alone.</summary>
+    private const int CachedScan = 256;
+
     private readonly StoreFolder _folder;
     private readonly StoreOptions _options;
     private readonly RocksDatabase _database;
@@ -17,23 +20,28 @@ public sealed class RocksStore : IAcceptorStore
     private readonly SpaceReclaimer _reclaimer;
     private readonly RowCache _cache;
     private readonly StoreWriter _writer;
+    private readonly KeySummary _summary;
     private readonly LiveKeys _keys;
 
-    /// <summary>A stand-in for each row that the next commit overwrites unread. For its thread only.</summary>
-    private readonly Dictionary<Key, StoredRow> _standIns = [];
+    /// <summary>A stand-in for each row that the next commit overwrites unread; null for an absent one.</summary>
+    /// <remarks>For the thread that commits.</remarks>
+    private readonly Dictionary<Key, StoredRow?> _standIns = [];
     private volatile CommittedState _committed;
     private volatile CommitInFlight _inFlight = CommitInFlight.None();
     private volatile bool _isBroken;
     private volatile string? _damage;
     private volatile bool _isDisposed;
+    private long _leftAtScrub;
 
     internal RocksStore(StoreFolder folder, OpenStore open, StoreOptions options, Ballast? ballast = null)
     {
         (_folder, _options, _database, _mark, _committed) = (folder, options, open.Database, open.Mark, open.State);
         Identity = open.Identity;
         _cache = new(options.CacheBytes, options.BallotFingerprints);
+        _cache.Fit(open.State.Count);
         _writer = new(_database);
-        _keys = KeySummary.Take(folder.Path, Identity.DiskId, open.State) ?? new(isComplete: open.State.Count == 0);
+        _summary = new(folder.Path, Identity.DiskId);
+        _keys = _summary.Load(_database, open.State);
         _reserve = new(options, Measure, ballast);
         _reclaimer = new(_database, _reserve, options.Time);
     }
@@ -58,19 +66,22 @@ public sealed class RocksStore : IAcceptorStore
 
     public long Count => _committed.Count;
 
-    public long? Keys => _keys.Count;
+    public long? Keys => _keys.Totals?.Count;
 
-    public long? ApplicationKeys => _keys.OfApplications;
+    public long? ApplicationKeys => _keys.Totals?.OfApplications;
 
-    public Floor? Highest => Count >= Sweep.MinRows ? _keys.Highest : null;
+    public Floor? Highest => Count >= Sweep.MinRows ? _keys.Totals?.Highest : null;
 
-    public Floor? HighestOfAll => _keys.HighestOfAll;
+    public Floor? HighestOfAll => _keys.Totals?.HighestOfAll;
 
-    public long? HighestRevision => _keys.HighestRevision is { } rows ? Math.Max(rows, State.Floor.Revision) : null;
+    public long? HighestRevision =>
+        _keys.Totals?.HighestRevision is { } rows ? Math.Max(rows, State.Floor.Revision) : null;
 
     public long DiskBytes => _folder.DiskBytes;
 
     public DiskRoom Room => _reserve.Room;
+
+    public bool IsMostlySorted => _database.IsMostlySorted;
 
     /// <summary>Measured now.</summary>
     public DiskUse Use => _folder.MeasureUse(withStore: false);
@@ -79,7 +90,7 @@ public sealed class RocksStore : IAcceptorStore
     public Action<TimeSpan>? Synced { get; set; }
 
     /// <summary>The space that a scrub holds back is needed.</summary>
-    public bool IsShortOfSpace => _reclaimer.IsUrgent;
+    public bool IsShortOfSpace => _reclaimer.IsUrgent || _reserve.IsRunningOutSince(_leftAtScrub);
 
     /// <summary>
     /// Opens the store of a folder under an exclusive lock and adds a start to its history; creates the store if there
@@ -132,6 +143,20 @@ public sealed class RocksStore : IAcceptorStore
             : Read(key);
     }
 
+    public Register? ReadToCopy(Key key)
+    {
+        try
+        {
+            if (_cache.TryGet(key, out var row) || (row = Find(key)) is not null) return row?.Register;
+            _standIns[key] = null;
+            return null;
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw Recorded(e);
+        }
+    }
+
     public void Commit(StoreBatch batch)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
@@ -142,7 +167,8 @@ public sealed class RocksStore : IAcceptorStore
             var prepared = _writer.Prepare(_committed, batch, RowForWriter);
             _standIns.Clear();
             Begin(prepared);
-            _keys.Begin(prepared);
+            if (_keys.Begin(prepared) is { } totals && prepared.State.Level >= FeatureLevel.StoredTotals)
+                prepared = prepared with { State = prepared.State with { Totals = totals } };
             var began = _options.Time.GetTimestamp();
             _writer.Write(prepared);
             Synced?.Invoke(_options.Time.GetElapsedTime(began));
@@ -150,8 +176,10 @@ public sealed class RocksStore : IAcceptorStore
             if (batch.Level != 0) StoreBarrier.Put(_folder.Path);
             _keys.Add(prepared);
             Publish(prepared);
-            _reserve.Wrote(prepared.Bytes);
-            _reclaimer.Count(prepared.Bytes, prepared.SupersededBytes);
+            var bytes = prepared.Bytes;
+            _reserve.Wrote(bytes);
+            _reclaimer.Count(bytes, prepared.SupersededBytes);
+            if (Room == DiskRoom.Ample) _summary.Committed(prepared, bytes, _keys);
             if (batch.Survivors is not null) _reclaimer.Swept();
         }
         catch (Exception e)
@@ -176,7 +204,7 @@ public sealed class RocksStore : IAcceptorStore
         try
         {
             using var use = _database.Use();
-            using var rows = _database.Changes.Rows();
+            using var rows = _database.Changes.RowsOnce();
             for (rows.Seek(ChangeRow.Key(since + 1)); changes.Count < limit && rows.IsValid; rows.Next())
             {
                 var changed = ChangeRow.Read(rows.Key, rows.Value, _folder.Path);
@@ -210,7 +238,15 @@ public sealed class RocksStore : IAcceptorStore
     }
 
     public void Visit(KeySpan span, bool descending, Func<Key, Register, bool> next) =>
-        Visit(() => span.IsEmpty ? null : _database.Registers.Rows(span, snapshot: 0), descending, next);
+        Visit(() => span.IsEmpty ? null : _database.Registers.Rows(span, 0, isOnce: false), descending, next);
+
+    public void VisitOnce(string? after, Func<Key, Register, bool> next) =>
+        Visit(() => RowsAfter(after), descending: false, next);
+
+    public void VisitHeads(string? after, Func<RowHead, bool> next) =>
+        Walk(() => RowsAfter(after), descending: false, rows => next(RecordCodec.DecodeHead(rows.Value)));
+
+    public bool IsKnownToHaveValue(Key key) => IsKnownToHaveValue(key, Erasures);
 
     public IStoreSnapshot Snapshot()
     {
@@ -229,17 +265,17 @@ public sealed class RocksStore : IAcceptorStore
         }
     }
 
-    public IReadOnlyList<RowHead> Heads(string? after, int limit)
-    {
-        var heads = new List<RowHead>();
-        Walk(after, upTo: null, () => heads.Count == limit, row => heads.Add(RowHead.Of(row)));
-        return heads;
-    }
-
     public RangeDigest Digest(string? after, string? upTo)
     {
         var hasher = new RangeHasher(State.Epoch, hasEnd: upTo is not null);
-        return hasher.Result(more: Walk(after, upTo, () => hasher.IsFull, row => hasher.Add(row.Key, row.Register)));
+        var more = false;
+        VisitOnce(after, (key, row) =>
+        {
+            if ((upTo is not null && KeySpan.IsBelow(upTo, key.Text)) || (more = hasher.IsFull)) return false;
+            hasher.Add(key, row);
+            return true;
+        });
+        return hasher.Result(more);
     }
 
     public StoredCopy ReadCopy(Key key)
@@ -263,6 +299,7 @@ public sealed class RocksStore : IAcceptorStore
     public StoreScrub BeginScrub()
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
+        _leftAtScrub = _reserve.Left;
         return new(_folder.Path, _database, _options, Recorded);
     }
 
@@ -271,8 +308,8 @@ public sealed class RocksStore : IAcceptorStore
     {
         if (_isDisposed) return;
         _isDisposed = true;
-        if (!_isBroken && Loss is null && Room == DiskRoom.Ample)
-            KeySummary.Save(_folder.Path, Identity.DiskId, _committed, _keys);
+        _summary.Settle();
+        if (!_isBroken && Loss is null && Room == DiskRoom.Ample) _summary.SaveLast(_committed, _keys);
         _reclaimer.Dispose();
         _writer.Dispose();
         _database.Dispose();
@@ -318,8 +355,10 @@ public sealed class RocksStore : IAcceptorStore
 
         RocksIterator? Open() => span.IsEmpty || limit == 0 ? null
             : withRecords ? _database.Registers.Rows(span, snapshot: 0)
-            : _database.Registers.Keys(span);
+            : _database.Registers.Keys(span, isOnce: limit > CachedScan);
     }
+
+    private RocksIterator RowsAfter(string? after) => _database.Registers.Rows(KeySpan.AllAfter(after), snapshot: 0);
 
     private void Walk(Func<RocksIterator?> open, bool descending, Func<RocksIterator, bool> next)
     {
@@ -371,36 +410,6 @@ public sealed class RocksStore : IAcceptorStore
             if (!ReferenceEquals(_inFlight, inFlight)) continue;
             if (!isCached) Install(key, row, inFlight);
             return row;
-        }
-    }
-
-    /// <summary>Reads the rows of a range as they are on the disk, past all caches.</summary>
-    /// <returns>True if it stopped before the end of the range.</returns>
-    private bool Walk(string? after, string? upTo, Func<bool> isEnough, Action<StoredRow> take)
-    {
-        ObjectDisposedException.ThrowIf(_isDisposed, this);
-        byte[] from = after is null ? [] : [.. Encoding.UTF8.GetBytes(after), 0]; // the smallest text above it
-        var end = upTo is null ? null : Encoding.UTF8.GetBytes(upTo);
-        try
-        {
-            using var use = _database.Use();
-            using var rows = _database.Registers.RowsOnce();
-            for (rows.Seek(from); rows.IsValid; rows.Next())
-            {
-                if (end is not null && rows.Key.SequenceCompareTo(end) > 0) break;
-                if (isEnough()) return true;
-                take(RecordCodec.Decode(rows.Value));
-            }
-            _database.Check(rows);
-            return false;
-        }
-        catch (CodecException e)
-        {
-            throw Recorded(StoreErrors.Damaged(_folder.Path, $"a record: {e.Message}", e));
-        }
-        catch (StoreException e) when (e.IsDamage)
-        {
-            throw Recorded(e);
         }
     }
 
@@ -473,6 +482,7 @@ public sealed class RocksStore : IAcceptorStore
     /// </summary>
     private void Publish(PreparedCommit commit)
     {
+        if (_cache.MissesBallots) _cache.Fit(commit.State.Count);
         foreach (var row in commit.After) _cache.Replace(row.Key, row.Register is null ? null : row);
         _committed = commit.State with { LastChange = _committed.LastChange };
         _cache.Exclusively(() =>

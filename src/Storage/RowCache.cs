@@ -19,23 +19,44 @@ namespace OrleansKv.Storage;
 /// since before it read the row; commits begin and end under the same lock.
 /// </remarks>
 /// <param name="capacity">Bytes of rows in the main area.</param>
-/// <param name="fingerprints">The number of ballots to remember.</param>
+/// <param name="fingerprints">The most ballots to remember.</param>
 internal sealed class RowCache(long capacity, int fingerprints)
 {
     private const int LargestShare = 8; // no row takes more than this part of the capacity
     private const int ProbationShare = 4; // part of the capacity, in addition to it
     private const int ProbationRowBytes = 2048;
     private const int SmallRow = 512;
+    private const int MinBallots = 16 * 1024;
 
     private readonly ConcurrentDictionary<Key, Cached> _rows = new();
     private readonly LinkedList<Cached> _clock = new();
     private readonly Cached?[] _probation = new Cached?[Places(capacity / ProbationShare / ProbationRowBytes)];
     private readonly GhostKeys _ghosts = new((int)(capacity / SmallRow));
-    private readonly BallotFingerprints _ballots = new(fingerprints);
     private readonly Lock _lock = new();
+    private volatile BallotFingerprints _ballots = new(Math.Min(fingerprints, MinBallots));
+
+    /// <summary>Of ballots, since their table was last fitted. Not exact: threads may overwrite it.</summary>
+    private long _misses;
     private long _bytes;
 
     public long Bytes => Volatile.Read(ref _bytes);
+
+    /// <summary>Whether a larger table of ballots would be used. Rows that are only copied need none.</summary>
+    public bool MissesBallots => _misses > MinBallots;
+
+    /// <summary>
+    /// Enlarges the table of ballots if the store has outgrown it. The new one begins empty, and takes its memory page
+    /// by page. Not while a commit begins or ends.
+    /// </summary>
+    public void Fit(long rows)
+    {
+        lock (_lock)
+        {
+            _misses = 0;
+            if (_ballots.Slots < Math.Min(fingerprints, rows + (rows / 4)))
+                _ballots = new((int)Math.Min(fingerprints, 3 * rows));
+        }
+    }
 
     /// <param name="row">Null when the key is known to be absent.</param>
     /// <returns>False when nothing is known.</returns>
@@ -55,7 +76,12 @@ internal sealed class RowCache(long capacity, int fingerprints)
     /// <returns>
     /// Whether the row is known to hold the entry accepted under this ballot and epoch.
     /// </returns>
-    public bool Holds(Key key, Ballot accepted, long epoch) => _ballots.Contains(key, accepted, epoch);
+    public bool Holds(Key key, Ballot accepted, long epoch)
+    {
+        if (_ballots.Contains(key, accepted, epoch)) return true;
+        _misses++;
+        return false;
+    }
 
     /// <inheritdoc cref="BallotFingerprints.StandIn"/>
     public StoredRow? StandIn(Key key, Ballot accepted, long epoch)
@@ -92,10 +118,13 @@ internal sealed class RowCache(long capacity, int fingerprints)
         {
             _ballots.Set(key, row);
             ref var probation = ref Probation(key);
-            if (probation?.Key == key) Volatile.Write(ref probation, null);
+            var wasJustRead = probation?.Key == key;
+            if (wasJustRead) Volatile.Write(ref probation, null);
             if (!_rows.TryGetValue(key, out var cached))
             {
-                Admit(new(key, row, bytes));
+                // A read and the write that follows it are one use.
+                if (wasJustRead && bytes <= ProbationRowBytes) Volatile.Write(ref probation, new(key, row, bytes));
+                else Admit(new(key, row, bytes));
                 return;
             }
             _bytes += bytes - cached.Bytes;

@@ -46,7 +46,8 @@ internal static class StoreOpening
         StoredMeta meta;
         try
         {
-            using var database = new RocksDatabase(folder, path, options, readOnly: false);
+            // RocksDB takes no writes past its log if it reuses logs.
+            using var database = new RocksDatabase(folder, path, options with { HasSpareLog = false }, readOnly: false);
             using var writer = new StoreWriter(database);
             meta = fill(database, writer);
             writer.Start(meta.Identity, meta.State);

@@ -7,8 +7,15 @@ public sealed record StoreOptions
 {
     public static readonly StoreOptions Default = new();
 
+    /// <summary>This part of the memory for caches is not the store's: it keeps the terms of idle keys.</summary>
+    public const int ShareOfTerms = 8;
+
     private const long MinReserve = 2 << 20;
     private const long UsualReserve = 64 << 20;
+    private const long MaxRowBytes = 32 << 20;
+
+    /// <summary>The hash of a key has too few bits for more buckets.</summary>
+    private const long MaxBallotBytes = 1L << 30;
 
     /// <summary>
     /// Bytes of cached registers. Rows that were read once take up to a quarter more. Default
@@ -17,8 +24,8 @@ public sealed record StoreOptions
     public long CacheBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>
-    /// Rows whose ballots are kept in memory as fingerprints, in 16 bytes each. Default 1,572,864, which is enough for
-    /// 19 in 20 of a million keys: 24 MiB, allocated page by page; twenty thousand keys touch nearly all pages.
+    /// Rows whose ballots are kept in memory as fingerprints, in 16 bytes each. The table grows up to this size with
+    /// the store. Default 1,572,864, which is enough for 19 in 20 of a million keys.
     /// </summary>
     public int BallotFingerprints { get; init; } = 3 << 19;
 
@@ -37,10 +44,10 @@ public sealed record StoreOptions
     public long LogBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// Records from this size are stored in files of their own, which compaction copies only to reclaim space. Default
-    /// 128.
+    /// Records from this size are stored in files of their own, which compaction copies only to reclaim space. But
+    /// each is a read of its own, also in a pass over all keys. Default 2 KiB.
     /// </summary>
-    public int BlobBytes { get; init; } = 128;
+    public int BlobBytes { get; init; } = 2048;
 
     /// <summary>
     /// Free bytes on the disk below which values are refused, so that deletes can still be committed. Null, the
@@ -89,13 +96,35 @@ public sealed record StoreOptions
     internal long LevelBytes { get; private init; } = 64 * 1024 * 1024;
 
     /// <summary>Whether a log that is no longer needed is kept, to be written over.</summary>
-    internal bool HasSpareLog { get; private init; } = true;
+    internal bool HasSpareLog { get; init; } = true;
 
     /// <summary>Whether the disk is read past the page cache of the system.</summary>
     internal bool HasDirectReads { get; init; }
 
     /// <summary>Whether damaged files and records are passed over, so that the rest can be read.</summary>
     internal bool IsSalvage { get; init; }
+
+    /// <summary>Whether opening reads and verifies all indexes and filters, and keeps them outside the cache.</summary>
+    internal bool LoadsIndexes { get; init; }
+
+    /// <summary>False in tests, to write files as releases up to 0.4 did.</summary>
+    internal bool IsCompressed { get; init; } = true;
+
+    /// <summary>
+    /// Divides memory among the caches. Rows are objects, which the garbage collector has to copy, so they get little.
+    /// </summary>
+    public StoreOptions WithCaches(long bytes)
+    {
+        var (memtables, rows) = (Math.Min(MemtableBytes, bytes / 4), Math.Min(bytes / 8, MaxRowBytes));
+        var ballots = Math.Min(bytes / 5, MaxBallotBytes);
+        return this with
+        {
+            MemtableBytes = memtables,
+            CacheBytes = rows,
+            BallotFingerprints = (int)(ballots / Storage.BallotFingerprints.SlotBytes),
+            BlockCacheBytes = bytes - memtables - rows - ballots - (bytes / ShareOfTerms),
+        };
+    }
 
     /// <summary>256 MiB, or 5% of a smaller disk.</summary>
     public static long DefaultReserve(long diskBytes) => Math.Min(256 << 20, diskBytes / 20);

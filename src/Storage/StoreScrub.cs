@@ -99,7 +99,7 @@ public sealed class StoreScrub : IDisposable
 
     private RocksDatabase Open()
     {
-        var small = _options with { BlockCacheBytes = 1 << 20, HasDirectReads = true };
+        var small = _options with { BlockCacheBytes = 1 << 20, HasDirectReads = true, LoadsIndexes = true };
         try
         {
             return new(_folder, _path, small, readOnly: true);

@@ -9,9 +9,17 @@ namespace OrleansKv.Storage;
 /// <summary>Turns a batch into one atomic, synced write of the database. For one thread at a time.</summary>
 internal sealed class StoreWriter(RocksDatabase database) : IDisposable
 {
+    /// <summary>
+    /// The rows in memory of a store with fewer bytes are mostly superseded versions of a few keys. Flushing them early
+    /// writes little, saves memory, and shortens the skip list that every commit searches.
+    /// </summary>
+    private const long SmallStore = 4 << 20;
+    private const int SmallStoreRows = 8192;
+
     private readonly RocksBatch _write = new();
     private readonly ByteWriter _bytes = new(64 * 1024);
     private readonly byte[] _name = new byte[Limits.KeyBytes];
+    private int _rows;
 
     /// <param name="read">The row of a key as it is now.</param>
     public PreparedCommit Prepare(CommittedState state, StoreBatch batch, Func<Key, StoredRow?> read)
@@ -51,6 +59,10 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
         Add(commit.Batch);
         Meta(MetaRow.Last, commit.State, MetaRow.WriteLast);
         database.Write(_write);
+        if ((_rows += commit.After.Count) < SmallStoreRows) return;
+        _rows = 0;
+        using var use = database.Use();
+        if (commit.State.Count < SmallStoreRows && database.RegisterBytes < SmallStore) database.Flush(waits: false);
     }
 
     /// <summary>Stores the identity of a new start, and a loss that was found at the start.</summary>
@@ -63,15 +75,15 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
         database.Write(_write);
     }
 
-    /// <summary>Adds rows to a new database, with the change numbers that they have.</summary>
+    /// <summary>Adds rows to a new database, with the change numbers that they have. Nothing is synced.</summary>
     public void Load(IEnumerable<StoredRow> rows)
     {
         _write.Clear();
         foreach (var row in rows) Add(row);
-        database.Write(_write);
+        database.Write(_write, isLogged: false);
     }
 
-    /// <summary>Adds the state of another store to a new database.</summary>
+    /// <summary>Adds the state of another store to a new database, after its rows, and syncs all.</summary>
     public void LoadMeta(CommittedState state)
     {
         _write.Clear();
@@ -81,7 +93,8 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
         all.Peers.AddRange(state.Peers.Values);
         Add(all);
         if (state.Origin is { } origin) Meta(MetaRow.Origin, origin, MetaCodec.Write);
-        database.Write(_write);
+        database.Write(_write, isLogged: false);
+        database.Flush();
     }
 
     public void Dispose() => _write.Dispose();
@@ -161,6 +174,9 @@ internal sealed record CommittedState(
     public int Level { get; init; } = FeatureLevel.First;
 
     public StoreOrigin? Origin { get; init; }
+
+    /// <summary>Null below feature level 4, and if the rows had not been counted by the last commit.</summary>
+    public KeyTotals? Totals { get; init; }
 
     public CommittedState After(StoreBatch batch, long lastChange, long count, long erasedUpTo) => new(
         batch.State ?? State,

@@ -156,6 +156,7 @@ public sealed class ClusterFileTests
     [InlineData("timing", "operation", 99, "100 to 30,000 ms")]
     [InlineData("timing", "hedge", 0, "1 to 10,000 ms")]
     [InlineData("disk", "quotaMiB", 15, "16 to 1,048,576 MiB")]
+    [InlineData("disk", "cacheMiB", 15, "16 to 1,048,576 MiB")]
     [InlineData("disk", "catchUpRecordsPerSecond", 99, "100 to 1,000,000 records per second, or 0 for no bound")]
     public void A_number_outside_its_range_is_named_with_the_range(string section, string name, int value, string range)
     {

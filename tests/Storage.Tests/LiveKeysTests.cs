@@ -103,7 +103,7 @@ public sealed class LiveKeysTests : IDisposable
         var (file, keys) = (_folder[KeySummary.FileName], Samples.Keys(KeySummary.MinRows).ToArray());
         using (var store = OpenLarge())
         {
-            store.Commit(new() { Level = FeatureLevel.Latest });
+            store.Commit(new() { Level = FeatureLevel.StoredTotals - 1 });
             store.PutAll(keys, 1, "x");
             // It is too long to be stored with its key, like a value.
             store.Put(Key.From(new('t', 200)), Samples.Accepted(9, (string?)null));
@@ -128,7 +128,7 @@ public sealed class LiveKeysTests : IDisposable
             Assert.Equal(known, Known(store));
         }
 
-        RocksStore OpenLarge() => RocksStore.Open(_folder.Path, Samples.A);
+        RocksStore OpenLarge() => RocksStore.Open(_folder.Path, Samples.A, new() { BlobBytes = 128 });
 
         static object Known(RocksStore store) =>
             (store.Keys, store.ApplicationKeys, store.Highest, store.HighestOfAll, store.HighestRevision);

@@ -66,7 +66,7 @@ public sealed class ScrubTests : IDisposable
         using var store = RocksStore.Open(_folder.Path, Samples.A);
         for (var part = 0; part < 3; part++) // files that are opened when their first record is read
         {
-            store.PutAll(Samples.Keys(30).Skip(10 * part).Take(10), 1, new string('x', 1000));
+            store.PutAll(Samples.Keys(30).Skip(10 * part).Take(10), 1, new string('x', 3000));
             store.Flush();
         }
         using var scrub = store.BeginScrub();

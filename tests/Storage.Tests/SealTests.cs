@@ -24,8 +24,8 @@ public sealed class SealTests
             Assert.Equal((3, seal, null), (store.State.Epoch, store.State.Seal, store.HighestOfAll));
             while (store.CountKeys()) Assert.Null(store.HighestOfAll);
             Assert.Equal(high.Promised, store.HighestOfAll?.Ballot);
-            Assert.Equal(own, Assert.Single(store.Heads(null, 1)).Key);
-            Assert.Equal(store.Read(Key.From("k"))!.Accepted, Assert.Single(store.Heads(own.Text, 9)).Accepted);
+            Assert.Equal(own, store.Heads(null)[0].Key);
+            Assert.Equal(store.Read(Key.From("k"))!.Accepted, Assert.Single(store.Heads(own.Text)).Accepted);
         }
         finally
         {

@@ -48,6 +48,78 @@ public sealed class SpaceTests : IDisposable
         for (var i = 1490; i < 1500; i++) Assert.Equal(Large(i), store.Read(Samples.Key(i % 10)));
     }
 
+    [Theory]
+    [InlineData(20_000, 4)]
+    [InlineData(200, 400)]
+    public void Small_and_large_documents_are_compressed(int keys, int lines)
+    {
+        using var store = RocksStore.Open(_folder.Path, Samples.A);
+        store.Put([.. Enumerable.Range(0, keys).Select(i => (Samples.Key(i), (Register?)Document(i, lines)))]);
+        store.Flush();
+        Assert.InRange(store.Database.RegisterBytes, 1, keys * Document(0, lines).Entry!.Value!.Bytes.Length / 2);
+        Assert.Equal(lines == 4, store.IsMostlySorted);
+    }
+
+    [Fact]
+    public async Task The_files_of_an_older_release_are_compressed_and_their_small_records_sorted()
+    {
+        const int Keys = 50_000;
+        using (var old = RocksStore.Open(_folder.Path, Samples.A, new() { BlobBytes = 128, IsCompressed = false }))
+        {
+            foreach (var part in Enumerable.Range(0, Keys).Chunk(1000))
+                old.Put([.. part.Select(i => (Samples.Key(i), (Register?)Expected(i)))]);
+            old.Flush();
+            Assert.Equal((1, false), (old.Database.UncompressedShare(), old.IsMostlySorted));
+        }
+        using var store = RocksStore.Open(_folder.Path, Samples.A);
+        await Poll.UntilAsync(
+            "only the large record is left in such a file",
+            () => store.IsMostlySorted && Directory.GetFiles(_folder.Database, "*.blob").Length == 1);
+        Assert.Equal((0, Keys), (store.Database.UncompressedShare(), store.Heads(null).Count));
+        Assert.InRange(store.Database.RegisterBytes, 1, 30 * MiB);
+        for (var i = 0; i < Keys; i += 97) Assert.Equal(Expected(i), store.Read(Samples.Key(i)));
+
+        static Register Expected(int i) => Document(i, i == 0 ? 400 : 24);
+    }
+
+    /// <summary>Counted by their uncompressed size, they would not seem worth a compaction.</summary>
+    [Fact, Tier(2)]
+    public async Task Overwritten_values_are_reclaimed_by_their_compressed_size()
+    {
+        var (time, bytes) = (new FakeTimeProvider(), new byte[MiB]);
+        new Random(1).NextBytes(bytes.AsSpan(0, MiB / 4));
+        using var store = RocksStore.Open(_folder.Path, Samples.A, new() { Time = time });
+        for (var i = 0; i < 800; i++)
+        {
+            store.Put(Samples.Key(i % 100), Samples.Accepted(i + 1, new Value(bytes, Value.Binary)));
+            if (i % 10 == 0) store.Put(Samples.Key(1000 + i), Large(i)); // keeps its file alive
+            if (i != 99) continue;
+            store.Flush();
+            time.Advance(TimeSpan.FromSeconds(2));
+        }
+        store.Flush();
+        await Poll.UntilAsync("the space is returned", () =>
+        {
+            time.Advance(TimeSpan.FromSeconds(2));
+            return store.Database.RegisterBytes < 190 * MiB;
+        });
+    }
+
+    [Fact]
+    public void A_scrub_gives_way_before_values_are_refused()
+    {
+        using var store = RocksStore.Open(_folder.Path, Samples.A, Options);
+        using var scrub = store.BeginScrub();
+        var keys = 0;
+        for (; !store.IsShortOfSpace; keys++)
+        {
+            store.Put(Samples.Key(keys), Large(keys));
+            store.Flush(); // or the log would count too
+        }
+        Assert.Equal(DiskRoom.Ample, store.Room);
+        Assert.InRange(keys, 40, 120);
+    }
+
     [Fact]
     public void A_store_can_be_closed_while_it_reclaims_space()
     {
@@ -84,6 +156,9 @@ public sealed class SpaceTests : IDisposable
     public void Files_are_copied_once_half_of_them_may_be_superseded(
         long superseded, long stored, DiskRoom room, bool isWorthwhile) =>
         Assert.Equal(isWorthwhile, SpaceReclaimer.IsWorthwhile(superseded * MiB, stored * MiB, room));
+
+    private static Register Document(int number, int lines) => Samples.Accepted(1, string.Concat(Enumerable
+        .Range(number, lines).Select(i => $$"""{"id":{{i}},"state":"shipped","currency":"EUR","isGift":false},""")));
 
     private static Register Large(long revision)
     {

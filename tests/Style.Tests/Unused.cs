@@ -23,6 +23,7 @@ public class Unused
         ["OrleansKv.Replication.Background.ExpiryQueue.Count"] = "shows that the queue stays within its bound",
         ["OrleansKv.Replication.Peers.VoterChange.To"] = "names the voters of a scenario as one set",
         ["OrleansKv.Replication.Operations.ProposerPool.Count"] = "shows that idle proposers are removed",
+        ["OrleansKv.Replication.ReplicaHost.CatchUp"] = "lets the simulation copy in short pages",
         ["OrleansKv.Replication.ReplicaHost.Driver"] = "lets the simulation hand over in short pages",
         ["OrleansKv.Replication.ReplicaHost.Seen"] = "shows the simulation which disks a node has seen",
         ["OrleansKv.Storage.MemoryStore.Damage"] = "alters an entry below every checksum",

@@ -1,7 +1,3 @@
-using System.Buffers;
-using System.Text;
-using OrleansKv.Backups;
-
 namespace OrleansKv.Runner.Parts;
 
 /// <summary>The keys of <see cref="BulkPart"/>, each with a JSON string of 100 bytes that hardly compresses.</summary>
@@ -32,22 +28,5 @@ internal sealed class BulkKeys(Options options, int count)
     {
         File.WriteAllLines(PathOf("jsonl"), All.Select(e => $$"""{"key":"{{e.Key}}","value":{{e.Value}}}"""));
         return PathOf("jsonl");
-    }
-
-    /// <returns>A backup, which is written much faster than a cluster could be filled.</returns>
-    public async Task<string> WriteBackupAsync()
-    {
-        using var writer = new BackupWriter(PathOf("seed"));
-        foreach (var part in All.Chunk(1000))
-        {
-            var records = new ArrayBufferWriter<byte>();
-            foreach (var (key, value) in part)
-                BackupCodec.Write(records, new BackupItem.Entry(
-                    Key.From(key), new(Encoding.UTF8.GetBytes(value), Value.Json), Revision: 1, ExpiresAt: 0));
-            await writer.WriteAsync(records.WrittenMemory, default);
-        }
-        var now = DateTimeOffset.UtcNow;
-        writer.Complete(new(Guid.NewGuid(), now, now, new(count, 1), default), replace: true);
-        return PathOf("seed");
     }
 }

@@ -33,20 +33,6 @@ internal static class BulkPart
         Show($"{keys.Count:N0} keys", ("store", ours), ("etcd", theirs));
     }
 
-    /// <summary>This store with the many keys and with a tenth of them, both restored before the first start.</summary>
-    public static async Task GrowAsync(Options options)
-    {
-        var (many, few) = (new BulkFigures(), new BulkFigures());
-        var count = (int)options.ManyKeys;
-        for (var round = 1; round <= options.Rounds; round++)
-        {
-            Console.WriteLine($"round {round} of {options.Rounds}");
-            await new StoreBulk(options, new(options, count / 10), few).RestoredAsync();
-            await new StoreBulk(options, new(options, count), many).RestoredAsync();
-        }
-        Show("keys", ($"{count:N0}", many), ($"{count / 10:N0}", few));
-    }
-
     private static void Show(string title, (string Name, BulkFigures Of) first, (string Name, BulkFigures Of) second)
     {
         var rows =

@@ -46,11 +46,12 @@ internal sealed class EtcdBulk(Options options, BulkKeys keys, BulkFigures figur
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
-    private static async Task PostAsync<T>(Cluster cluster, int request, string call, T body)
+    public static async Task<byte[]> PostAsync<T>(Cluster cluster, int request, string call, T body)
     {
         var node = cluster.Nodes[request % cluster.Nodes.Count];
         using var answer = await Http.PostAsJsonAsync(new Uri($"http://{node}/v3/kv/{call}"), body);
         if (!answer.IsSuccessStatusCode) throw new BenchException($"etcd: {await answer.Content.ReadAsStringAsync()}");
+        return await answer.Content.ReadAsByteArrayAsync();
     }
 
     /// <summary>One transaction after the other, as a script would send them.</summary>

@@ -1,6 +1,4 @@
 using System.Globalization;
-using System.Net.Http.Json;
-using System.Text.Json;
 using OrleansKv.Runner.Systems;
 using static OrleansKv.Runner.Parts.BulkFigures;
 
@@ -19,44 +17,32 @@ internal sealed class StoreBulk(Options options, BulkKeys keys, BulkFigures figu
         using var cluster = new StoreCluster(options) { IsProfiled = false };
         await cluster.StartAsync();
         var cpu = cluster.Servers.Sum(server => server.CpuSeconds);
-        figures.Add(Import, (await KvAsync(cluster, $"import '{keys.WriteLines()}'")).Seconds);
+        figures.Add(Import, (await cluster.KvAsync($"import '{keys.WriteLines()}'")).Seconds);
         figures.Add("import: processor time of the nodes, s", cluster.Servers.Sum(server => server.CpuSeconds) - cpu);
         await ReadAsync(cluster);
         await figures.AddClientsAsync(
-            cluster, options, () => KvAsync(cluster, $"backup --force '{keys.PathOf("again")}'"));
+            cluster, options, () => cluster.KvAsync($"backup --force '{keys.PathOf("again")}'"));
         using (var cleared = await Http.PostAsync(Address(cluster, 0, "/clear"), null))
             cleared.EnsureSuccessStatusCode();
-        figures.Add("restore into a running cluster, s", (await KvAsync(cluster, $"restore '{_backup}'")).Seconds);
+        figures.Add("restore into a running cluster, s", (await cluster.KvAsync($"restore '{_backup}'")).Seconds);
         cluster.Stop();
         await RestoreAsync(cluster, _backup);
         await CountAsync(cluster);
     }
 
-    /// <summary>Begins with a restore, and notes the memory.</summary>
-    public async Task RestoredAsync()
-    {
-        using var cluster = new StoreCluster(options) { IsProfiled = false };
-        await RestoreAsync(cluster, await keys.WriteBackupAsync());
-        figures.Add("most memory of a node, after the restore, MB", cluster.Servers.Max(node => node.PeakMegabytes));
-        figures.Add("most memory of kv, MB", await ReadAsync(cluster));
-        figures.Add("most memory of a node, at the end, MB", cluster.Servers.Max(node => node.PeakMegabytes));
-    }
-
     private static Uri Address(Cluster cluster, int request, string target) =>
         new($"http://{cluster.Nodes[request % cluster.Nodes.Count]}{target}");
 
-    /// <returns>The most memory that kv took, in MB.</returns>
-    private async Task<double> ReadAsync(Cluster cluster)
+    private async Task ReadAsync(StoreCluster cluster)
     {
         await figures.AddRangeAsync(i => Http.GetByteArrayAsync(Address(
             cluster, i, $"/_/keys?values=true&limit=1000&from={BulkKeys.KeyOf(i * 1000 % keys.Count)}")));
         figures.Add(Count, await SecondsAsync(() => CountAsync(cluster)));
         File.Delete(keys.PathOf("export"));
-        var export = await KvAsync(cluster, $"export '{keys.PathOf("export")}'");
+        var export = await cluster.KvAsync($"export '{keys.PathOf("export")}'");
         figures.Add(Export, export.Seconds);
-        var backup = await KvAsync(cluster, $"backup --force '{_backup}'");
+        var backup = await cluster.KvAsync($"backup --force '{_backup}'");
         figures.Add(Backup, backup.Seconds);
-        return Math.Max(export.Megabytes, backup.Megabytes);
     }
 
     private async Task RestoreAsync(StoreCluster cluster, string file)
@@ -73,21 +59,9 @@ internal sealed class StoreBulk(Options options, BulkKeys keys, BulkFigures figu
             .Select(line => DateTime.Parse(line[..line.IndexOf(' ')], CultureInfo.InvariantCulture));
     }
 
-    private async Task CountAsync(Cluster cluster)
+    private async Task CountAsync(StoreCluster cluster)
     {
-        var count = 0L;
-        for (var cursor = ""; cursor is not null;)
-        {
-            var page = await Http.GetFromJsonAsync<JsonElement>(
-                Address(cluster, 0, $"/_/keys?prefix={BulkKeys.Prefix}&count=true&cursor={cursor}"));
-            count += page.GetProperty("count").GetInt64();
-            cursor = page.GetProperty("cursor").GetString();
-        }
+        var count = await cluster.CountAsync(BulkKeys.Prefix);
         if (count != keys.Count) throw new BenchException($"{count} keys were counted, and {keys.Count} written");
     }
-
-    private Task<(double Seconds, double Megabytes)> KvAsync(Cluster cluster, string arguments) => Server.RunAsync(
-        $"env KV_HOME='{cluster.Home}' KV_CONTEXT=local"
-        + $" dotnet '{Path.Combine(options.Root, "src/Cli/bin/Release/net10.0/publish/kv.dll")}' {arguments}",
-        keys.PathOf("log"));
 }

@@ -9,10 +9,10 @@ namespace OrleansKv.Runner.Systems;
 internal abstract class Cluster(string name, string home) : IDisposable
 {
     protected const int UsualSize = 3;
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(30); // it may load a backup
     private static readonly TimeSpan PollPause = TimeSpan.FromMilliseconds(10);
 
-    private readonly Server?[] _servers = new Server?[UsualSize];
+    private readonly Server?[] _servers = new Server?[UsualSize + 1]; // one may be added
 
     public string Name => name;
 
@@ -110,13 +110,13 @@ internal abstract class Cluster(string name, string home) : IDisposable
 
     protected static IPEndPoint Local(int port) => new(IPAddress.Loopback, port);
 
-    protected string Folder(int node) => Path.Combine(Home, NodeName(node));
+    public string Folder(int node) => Path.Combine(Home, NodeName(node));
 
     protected static string NodeName(int node) => ((char)('A' + node)).ToString();
 
     private string Log(int node) => Path.Combine(Home, $"{NodeName(node)}.log");
 
-    private void Run(int node) => _servers[node] = Server.Start($"{Wrapper} {Command(node)}", Log(node));
+    protected void Run(int node) => _servers[node] = Server.Start($"{Wrapper} {Command(node)}", Log(node));
 
     private async Task ReadyAsync(int node)
     {
@@ -125,7 +125,7 @@ internal abstract class Cluster(string name, string home) : IDisposable
         {
             if (_servers[node]!.HasEnded || Stopwatch.GetElapsedTime(start) > StartTimeout)
                 throw new BenchException($"{name}: node {NodeName(node)} does not start; see {Log(node)}");
-            await Task.Delay(PollPause);
+            await Task.Delay(PollPause + (Stopwatch.GetElapsedTime(start) / 100));
         }
     }
 

@@ -36,15 +36,23 @@ internal sealed class EtcdCluster(string name, Protocol protocol, Options option
         + $" --data-dir '{Folder(node)}' --initial-advertise-peer-urls http://{Peer(node)}"
         + $" --initial-cluster {Members} --initial-cluster-token bench");
 
+    /// <summary>Completes when a fourth member has caught up: its health check is a linearizable read.</summary>
+    public async Task AddNodeAsync(string log)
+    {
+        await Server.RunAsync($"etcdctl --endpoints {Nodes[0]} member add D --peer-urls http://{Peer(Size)}", log);
+        await RestartAsync(Size);
+    }
+
     protected override string Command(int node) =>
         $"etcd --name {NodeName(node)} --data-dir '{Folder(node)}' --log-level error"
-        + $" --listen-client-urls http://{Nodes[node]} --advertise-client-urls http://{Nodes[node]}"
+        + $" --listen-client-urls http://{Local(port + node)} --advertise-client-urls http://{Local(port + node)}"
         + $" --listen-peer-urls http://{Peer(node)} --initial-advertise-peer-urls http://{Peer(node)}"
-        + $" --initial-cluster {Members} --initial-cluster-token bench";
+        + $" --initial-cluster-token bench --initial-cluster {Members}"
+        + (node < Size ? "" : $",D=http://{Peer(node)} --initial-cluster-state existing");
 
     protected override async Task<bool> IsReadyAsync(int node)
     {
-        using var answer = await Http.GetAsync(new Uri($"http://{Nodes[node]}/health"));
+        using var answer = await Http.GetAsync(new Uri($"http://{Local(port + node)}/health"));
         return answer.IsSuccessStatusCode;
     }
 

@@ -52,13 +52,15 @@ internal sealed partial class Server : IDisposable
     /// <summary>Runs a command to its end.</summary>
     /// <returns>The time that it took, and the most memory that it was seen with.</returns>
     /// <exception cref="BenchException">It failed.</exception>
-    public static async Task<(double Seconds, double Megabytes)> RunAsync(string command, string log)
+    public static async Task<(double Seconds, double Megabytes)> RunAsync(
+        string command, string log, CancellationToken cancellation = default)
     {
         var (start, peak) = (Stopwatch.GetTimestamp(), 0.0);
         using var program = Start(command, log);
-        var ended = program._process.WaitForExitAsync();
-        while (await Task.WhenAny(ended, Task.Delay(MemoryPause)) != ended)
+        var ended = program._process.WaitForExitAsync(cancellation);
+        while (await Task.WhenAny(ended, Task.Delay(MemoryPause, CancellationToken.None)) != ended)
             peak = Math.Max(peak, program.PeakMegabytes);
+        await ended;
         return program._process.ExitCode == 0
             ? (Stopwatch.GetElapsedTime(start).TotalSeconds, peak)
             : throw new BenchException($"{command} failed; see {log}");

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Http.Json;
 using System.Text.Json;
 using OrleansKv.Load;
 
@@ -20,13 +21,16 @@ internal sealed class StoreCluster(Options options) : Cluster("store", options.H
         [.. Enumerable.Range(0, UsualSize).Select(node => Local(options.Port + node))];
 
     public IReadOnlyList<IPEndPoint> RedisPorts { get; } =
-        [.. Enumerable.Range(UsualSize, UsualSize).Select(offset => Local(options.Port + offset))];
+        [.. Enumerable.Range(0, UsualSize).Select(node => Local(options.Port + 5 + node))];
 
     /// <summary>Whether the runtime optimizes by profiles, as it does by default.</summary>
     public bool IsProfiled { get; init; } = true;
 
     /// <summary>The backup with which the next start begins; null: none.</summary>
     public string? Restore { get; set; }
+
+    /// <summary>Null: the default.</summary>
+    public int? CacheMiB { get; init; }
 
     private string Config => Path.Combine(Home, "cluster.json");
 
@@ -39,17 +43,57 @@ internal sealed class StoreCluster(Options options) : Cluster("store", options.H
     public override Func<long, int> OwnerOf =>
         key => Array.IndexOf(Voters, Rendezvous.Owner(Protocol.KeyName(key), Voters));
 
-    protected override void Prepare()
+    /// <summary>Runs a command of kv against this cluster.</summary>
+    public Task<(double Seconds, double Megabytes)> KvAsync(string arguments, CancellationToken cancellation = default)
+    {
+        var kv = Path.Combine(options.Root, "src/Cli/bin/Release/net10.0/publish/kv.dll");
+        return Server.RunAsync(
+            $"env KV_HOME='{Home}' KV_CONTEXT=local dotnet '{kv}' {arguments}", Home + "-kv.log", cancellation);
+    }
+
+    public async Task<long> CountAsync(string prefix, CancellationToken cancellation = default)
+    {
+        using var patient = new HttpClient();
+        var count = 0L;
+        for (var cursor = ""; cursor is not null;)
+        {
+            var page = await patient.GetFromJsonAsync<JsonElement>(
+                new Uri($"http://{Nodes[0]}/_/keys?prefix={prefix}&count=true&cursor={cursor}"), cancellation);
+            count += page.GetProperty("count").GetInt64();
+            cursor = page.GetProperty("cursor").GetString();
+        }
+        return count;
+    }
+
+    /// <summary>Starts a fourth node, and completes when the change of the voters has ended.</summary>
+    public async Task AddNodeAsync(CancellationToken cancellation)
+    {
+        WriteConfig(Size + 1);
+        Run(Size);
+        using var patient = new HttpClient();
+        for (var address = $"http://{Nodes[0]}/_/cluster"; ; await Task.Delay(250, cancellation))
+        {
+            var status = await patient.GetFromJsonAsync<JsonElement>(new Uri(address), cancellation);
+            if (status.GetProperty("change").ValueKind != JsonValueKind.Null) continue;
+            if (status.GetProperty("voters").GetArrayLength() > Size) return;
+            // It is refused until the new node is up.
+            (await patient.PostAsync(new Uri($"{address}?add=D"), null, cancellation)).Dispose();
+        }
+    }
+
+    protected override void Prepare() => WriteConfig(Size);
+
+    private void WriteConfig(int count)
     {
         var file = new
         {
-            nodes = Enumerable.Range(0, Size).ToDictionary(NodeName, node => new
+            nodes = Enumerable.Range(0, count).ToDictionary(NodeName, node => new
             {
-                http = Nodes[node].ToString(),
+                http = Local(options.Port + node).ToString(),
                 peer = Local(options.Port + 10 + node).ToString(),
                 silo = Local(options.Port + 20 + node).ToString(),
                 gateway = Local(options.Port + 30 + node).ToString(),
-                redis = RedisPorts[node].ToString(),
+                redis = Local(options.Port + 5 + node).ToString(),
             }),
             membership = options.IsWithoutSilos ? "none" : "quorum",
         };
@@ -57,7 +101,8 @@ internal sealed class StoreCluster(Options options) : Cluster("store", options.H
     }
 
     protected override string Command(int node) =>
-        $"env MALLOC_ARENA_MAX=2 {(IsProfiled ? "" : WithoutProfiles)} dotnet '{Program}' --config '{Config}'"
+        $"env MALLOC_ARENA_MAX=2 {(IsProfiled ? "" : WithoutProfiles)}"
+        + $"{(CacheMiB is null ? "" : $" ORLEANSKV_DISK__CACHEMIB={CacheMiB}")} dotnet '{Program}' --config '{Config}'"
         + $" --node {NodeName(node)} --data '{Folder(node)}'" + (Restore is null ? "" : $" --restore '{Restore}'");
 
     protected override async Task<bool> IsReadyAsync(int node)

@@ -34,6 +34,7 @@ public sealed record NodeOptions(
     {
         ScrubBytes = (Disk ?? new()).ScrubBytes,
         VerifyBytes = (Disk ?? new()).VerifyBytes,
+        ParkedTerms = Consensus.ParkedTerms.Within((Disk ?? new()).CacheBytes / Storage.StoreOptions.ShareOfTerms),
         CatchUpRecords = (Disk ?? new()).CatchUpRecordsPerSecond,
         Advice = Advice,
     };

@@ -3,6 +3,7 @@ using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 
@@ -23,6 +24,9 @@ internal sealed class CatchUpService(
     /// unreachable peer.
     /// </summary>
     public bool IsCaughtUp => HasCaughtUpWith(cluster.Quorum.Members);
+
+    /// <inheritdoc cref="SortedCopy.PageRows"/>
+    public int PageRows { get; set; } = Limits.PageKeys;
 
     /// <summary>Whether a seal would make it refuse entries that it has missed, and need a proposal for each.</summary>
     public bool IsBehind => IsFilling || !HasCaughtUpWith(cluster.Quorum.Old.Counted);
@@ -87,6 +91,9 @@ internal sealed class CatchUpService(
                 var peer = new PeerCatchUp(link, disk, () => link.Status, replica, store.RepairAsync, cluster, pace)
                 {
                     HasTurn = () => HasTurn(link.Node),
+                    IsPostponed = () => IsJoining(link.Node) && BeginsSorted(link) && replica.Store.IsMostlySorted,
+                    BeginsSorted = () => BeginsSorted(link),
+                    PageRows = PageRows,
                 };
                 Volatile.Write(ref _peers[link.Node.Number], peer);
                 await peer.RunAsync(
@@ -109,6 +116,20 @@ internal sealed class CatchUpService(
         (bool, int, NodeId) Rank(NodeId node) =>
             (!old.Contains(node), (node.Number + cluster.Self.Number) % old.Count, node);
     }
+
+    /// <summary>
+    /// Such a peer is compared afterward, by digests. Meanwhile a majority of the old voters has all that is chosen.
+    /// </summary>
+    private bool IsJoining(NodeId peer) => voters.Voting is { IsJoint: true } change && change.NewDisks.Contains(peer);
+
+    /// <summary>
+    /// The founders of a cluster have followed each other from their first changes. A voter with a full disk skips
+    /// values to get at the deletions, which it finds among the changes.
+    /// </summary>
+    private bool BeginsSorted(PeerLink peer) => peer.Level >= FeatureLevel.SortedCopies
+        && voters.Configuration is { } known
+        && (known.Find(cluster.Self)?.Joined > 1 || known.Find(peer.Node)?.Joined > 1)
+        && (IsFilling || replica.Store.Room < DiskRoom.Full);
 
     private bool HasCaughtUpWith(NodeSet peers) => IsUpToDateWith(peers & cluster.Where(link => link.IsReachable));
 

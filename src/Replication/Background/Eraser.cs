@@ -102,6 +102,7 @@ internal sealed class Eraser(
     private async Task<bool> TryEraseAsync(Key key, bool isOverdue)
     {
         var epoch = ClearEpochs.Of(key, cluster.Terms.Epoch);
+        if (store.IsKnownToHaveValue(key)) return false;
         if (store.Read(key) is not { Entry: null or { IsVacant: true } } row) return false;
         if (row.Entry is not { } entry)
             await cluster.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster);

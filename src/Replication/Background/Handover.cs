@@ -1,11 +1,12 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Proves every key on a majority of the old and of the new voters, in one joint configuration (rules R74 and R75).
+/// Proves every key on a majority of the old and of the new voters, in one joint configuration (rules R74, R75, R118).
 /// Nothing of it is stored: another node, or another configuration, starts from the first key.
 /// </summary>
 /// <param name="repair">Proposes the identity for a key; returns false if that did not succeed.</param>
@@ -19,6 +20,9 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
     private string? _after;
     private long _proven;
 
+    /// <summary>The digest of the range that is being proven key by key, because the replicas differ in it.</summary>
+    private HeadDigest? _disputed;
+
     /// <summary>Rows of each replica in one page. The simulation uses fewer.</summary>
     public int PageRows { get; init; } = Limits.PageKeys;
 
@@ -27,27 +31,56 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
 
     public bool IsDone { get; private set; }
 
+    private string NoAnswer => $"no majority of both {joint.Current} and {joint.Target} has caught up and answered";
+
     /// <summary>Proves the next page.</summary>
     /// <returns>Why it has to be tried again; null if it is done.</returns>
     public async Task<string?> StepAsync()
     {
         if ((_seal ??= await SurveyAsync()) is not { } seal)
             return $"no majority of {joint.Current} has counted its rows and answered";
-        var request = new PeerRequest.HandOver(new(cluster.Terms.Epoch, seal.Ballot, seal.Revision), _after, PageRows)
+        var request = new Request.Seal(cluster.Terms.Epoch, seal.Ballot, seal.Revision);
+        return await (_disputed is null && cluster.Level() >= FeatureLevel.SortedCopies
+            ? CompareAsync(request)
+            : ProveEachAsync(request));
+    }
+
+    private async Task<string?> CompareAsync(Request.Seal seal)
+    {
+        var request = new PeerRequest.Heads(_after, PeerRequest.Heads.Pages * PageRows, seal)
+        {
+            ConfigurationEpoch = joint.ConfigurationEpoch,
+        };
+        var answers = await Majority.AskAsync(cluster, request, reply => reply as PeerReply.Heads, cluster.Deadline);
+        if (answers is not [{ Of: var first }, ..]) return NoAnswer;
+        if (answers.All(answer => answer.Of == first)) Advance(first.Rows, first.Last);
+        else _disputed = first;
+        return null;
+    }
+
+    private async Task<string?> ProveEachAsync(Request.Seal seal)
+    {
+        var request = new PeerRequest.HandOver(seal, _after, PageRows)
         {
             ConfigurationEpoch = joint.ConfigurationEpoch,
         };
         var pages = await Majority.AskEachAsync(
             cluster, request, reply => reply as PeerReply.HandedOver, cluster.Deadline);
-        if (pages is null) return $"no majority of both {joint.Current} and {joint.Target} has caught up and answered";
+        if (pages is null) return NoAnswer;
         var last = pages.Select(page => page.Answer.Last).OfType<string>().Min(KeyOrder.Instance);
         var keys = HeldBy(pages, last);
         foreach (var chunk in keys.Where(key => !IsProven(key.Value, pages)).Chunk(Parallel))
             if ((await Task.WhenAll(chunk.Select(key => repair(key.Key)))).Contains(false))
                 return "a key could not be written to both majorities";
-        Interlocked.Add(ref _proven, keys.Count);
-        (_after, IsDone) = (last, last is null);
+        Advance(keys.Count, last);
         return null;
+    }
+
+    private void Advance(int keys, string? last)
+    {
+        Interlocked.Add(ref _proven, keys);
+        (_after, IsDone) = (last, last is null);
+        if (last is not null && !KeySpan.IsBelow(last, _disputed?.Last)) _disputed = null;
     }
 
     /// <summary>

@@ -28,6 +28,7 @@ internal sealed class PeerCatchUp(
         ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
 
     private long? _progress;
+    private SortedCopy? _sorted;
 
     /// <summary>Values between the progress and the position were refused: the disk here is full.</summary>
     private volatile bool _isSkipping;
@@ -50,11 +51,22 @@ internal sealed class PeerCatchUp(
     /// <summary>False while another peer is to be copied first.</summary>
     public Func<bool> HasTurn { get; init; } = () => true;
 
+    /// <summary>True while the peer only copies what others have.</summary>
+    public Func<bool> IsPostponed { get; init; } = () => false;
+
+    /// <summary>Whether a peer of which nothing was examined yet is first copied in key order (rule R117).</summary>
+    public Func<bool> BeginsSorted { get; init; } = () => false;
+
+    /// <inheritdoc cref="SortedCopy.PageRows"/>
+    public int PageRows { get; init; } = Page;
+
     /// <summary>Whether everything that the peer had stored one interval ago has been examined.</summary>
     public bool IsCaughtUp { get; private set; }
 
     /// <summary>Changes that the peer has stored and this replica has not examined; null when unknown.</summary>
-    public long? Lag => status() is { } known ? Math.Max(0, known.LastChange - Progress) : null;
+    public long? Lag => status() is { } known && !IsPostponed()
+        ? Math.Max(0, known.LastChange - Math.Max(Progress, _sorted?.Examined ?? 0))
+        : null;
 
     private long Position => _isSkipping ? Math.Max(_position, Progress) : Progress;
 
@@ -69,7 +81,7 @@ internal sealed class PeerCatchUp(
         var until = 0L;
         while (!cancellation.IsCancellationRequested && isCurrent())
         {
-            var isWaiting = !HasTurn();
+            var isWaiting = !HasTurn() || IsPostponed();
             if (status() is { } known && link.IsReachable && !isWaiting)
             {
                 // Only changes older than one pause: newer ones are probably being delivered normally.
@@ -136,6 +148,7 @@ internal sealed class PeerCatchUp(
     private async Task<bool> PullAsync(long until, CancellationToken cancellation)
     {
         if (replica.Store.Room < DiskRoom.Full) _isSkipping = false;
+        if (Progress == 0 && BeginsSorted() && !await CopySortedAsync(cancellation)) return false;
         // While one page is stored here, the peer reads the next one.
         var (earlier, latest) = (Task.FromResult(true), Task.FromResult(true));
         try
@@ -162,6 +175,21 @@ internal sealed class PeerCatchUp(
         }
     }
 
+    private async Task<bool> CopySortedAsync(CancellationToken cancellation)
+    {
+        _sorted ??= new(link, replica, cluster, pace, FetchWholeAsync) { PageRows = PageRows };
+        if (await _sorted.RunAsync(_configuration, cancellation) is not { } examined) return false;
+        if (examined > 0) await AdvanceAsync(examined);
+        return true;
+    }
+
+    /// <summary>Fails if the disk here is full, instead of skipping values.</summary>
+    private async Task<bool> FetchWholeAsync(IReadOnlyCollection<ChangedKey> changes, CancellationToken cancellation)
+    {
+        _isSkipping = false;
+        return await FetchAsync(changes, cancellation) && !_isSkipping;
+    }
+
     /// <summary>Fetches a page, and advances to its end once the pages before it are done.</summary>
     private async Task<bool> TakeAsync(List<ChangedKey> due, long end, Task<bool> before, CancellationToken stop)
     {
@@ -185,9 +213,7 @@ internal sealed class PeerCatchUp(
             if (Progress >= _roundEnd && status() is { } known)
                 (_speed, _roundEnd) = (_roundEnd == 0 ? 1 : _speed * 2, known.LastChange);
             var asked = await AskAsync(new PeerRequest.Changes(Progress, Page)).WaitAsync(cancellation);
-            _isSkipping = false;
-            if (asked is not PeerReply.Changes page || !await FetchAsync(page.Keys, cancellation)) return false;
-            if (_isSkipping) return false; // the disk here is full, and a copy must be whole
+            if (asked is not PeerReply.Changes page || !await FetchWholeAsync(page.Keys, cancellation)) return false;
             if (page.Keys.Count > 0) await AdvanceAsync(page.Keys[^1].Change);
             if (page.Keys.Count == Page) continue;
             (_speed, _roundEnd) = (1, 0);

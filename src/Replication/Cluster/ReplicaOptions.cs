@@ -21,6 +21,9 @@ public sealed record ReplicaOptions(
     /// </summary>
     public int? CatchUpRecords { get; init; }
 
+    /// <summary>Idle keys whose next write needs no prepare.</summary>
+    public int ParkedTerms { get; init; } = Limits.ParkedTerms;
+
     /// <summary>Null: the commands of kv.</summary>
     public VoteAdvice? Advice { get; init; }
 }

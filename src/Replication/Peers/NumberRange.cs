@@ -39,6 +39,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
             ?? Check("expiry", (m.Step as LockStep.Release)?.Write?.ExpiresAt ?? 0, LastTime)
             ?? ProblemOf((m.Step as LockStep.Take)?.Lock),
         PeerRequest.HandOver m => ProblemOf(m.Seal),
+        PeerRequest.Heads { Seal: { } seal } => ProblemOf(seal),
         PeerRequest.News m => ProblemOf(m.Status),
         PeerRequest.Changes m => Check("change number", m.Since, Limits.LastChange),
         _ => null,
@@ -57,6 +58,8 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
             .FirstOrDefault(problem => problem is not null),
         PeerReply.Stepped m => ProblemOf(m.Entry),
         PeerReply.Entries m => m.Held.Select(ProblemOf).FirstOrDefault(problem => problem is not null),
+        PeerReply.Copied m => m.Held.Select(ProblemOf).FirstOrDefault(problem => problem is not null),
+        PeerReply.Heads m => Check("change number", m.LastChange, Limits.LastChange),
         PeerReply.Highest m => ProblemOf(m.Of.Ballot) ?? Revision(m.Of.Revision),
         PeerReply.Rows m => Epoch(m.Epoch),
         PeerReply.Page m => Epoch(m.Epoch) ?? Revision(m.HighestRevision)

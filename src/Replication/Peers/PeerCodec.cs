@@ -36,6 +36,8 @@ internal static class PeerCodec
         HandOver = 33,
         ChangeVoters = 34,
         Drain = 35,
+        Heads = 36,
+        Copy = 37,
         Step = 50,
         Wound = 51,
         Message = 56,
@@ -165,6 +167,14 @@ internal static class PeerCodec
                 to.Byte((byte)Kind.HandOver);
                 HandoverCodec.Write(to, m);
                 break;
+            case PeerRequest.Heads m:
+                to.Byte((byte)Kind.Heads);
+                HandoverCodec.Write(to, m);
+                break;
+            case PeerRequest.Copy m:
+                to.Byte((byte)Kind.Copy);
+                HandoverCodec.Write(to, m);
+                break;
             case PeerRequest.Next m:
                 to.Byte((byte)Kind.Next);
                 ListingCodec.Write(to, m.Keys);
@@ -217,6 +227,8 @@ internal static class PeerCodec
             },
             Kind.Highest => new PeerRequest.Highest { ConfigurationEpoch = configuration },
             Kind.HandOver => HandoverCodec.ReadHandOver(ref from) with { ConfigurationEpoch = configuration },
+            Kind.Heads => HandoverCodec.ReadHeadsRequest(ref from) with { ConfigurationEpoch = configuration },
+            Kind.Copy => HandoverCodec.ReadCopy(ref from) with { ConfigurationEpoch = configuration },
             Kind.Drain => new PeerRequest.Drain { ConfigurationEpoch = configuration },
             Kind.ChangeVoters => HandoverCodec.ReadChange(ref from),
             Kind.Next => new PeerRequest.Next(ListingCodec.ReadSelection(ref from)),
@@ -345,6 +357,14 @@ internal static class PeerCodec
                 to.Byte((byte)Kind.HandOver);
                 HandoverCodec.Write(to, m);
                 break;
+            case PeerReply.Heads m:
+                to.Byte((byte)Kind.Heads);
+                HandoverCodec.Write(to, m);
+                break;
+            case PeerReply.Copied m:
+                to.Byte((byte)Kind.Copy);
+                HandoverCodec.Write(to, m);
+                break;
             case PeerReply.Next m:
                 to.Byte((byte)Kind.Next);
                 ListingCodec.Write(to, m);
@@ -371,6 +391,8 @@ internal static class PeerCodec
             Kind.Entries => HandoverCodec.ReadEntries(ref from),
             Kind.Highest => new PeerReply.Highest(HandoverCodec.ReadFloor(ref from)),
             Kind.HandOver => HandoverCodec.ReadHandedOver(ref from),
+            Kind.Heads => HandoverCodec.ReadHeads(ref from),
+            Kind.Copy => HandoverCodec.ReadCopied(ref from),
             Kind.ChangeVoters => new PeerReply.VotersChanged(HandoverCodec.ReadResult(ref from)),
             Kind.Next => ListingCodec.ReadNext(ref from),
             Kind.Digest => ComparisonCodec.ReadDigest(ref from),

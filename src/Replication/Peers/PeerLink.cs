@@ -240,6 +240,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     {
         PeerRequest.Rows or PeerRequest.Ballots or PeerRequest.Next => !TakesRanges,
         PeerRequest.Page or PeerRequest.Count or PeerRequest.Cut or PeerRequest.Release => !TakesPages,
+        PeerRequest.Heads or PeerRequest.Copy => Level < FeatureLevel.SortedCopies,
         PeerRequest.Message => Level < FeatureLevel.Messages,
         PeerRequest.Entries or PeerRequest.Highest or PeerRequest.HandOver or PeerRequest.ChangeVoters
             or PeerRequest.Drain => !TakesHandovers,
@@ -253,7 +254,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     private static bool IsOfOtherEpoch(FrameSender sender, PeerRequest request) =>
         request is PeerRequest.Protocol or PeerRequest.Scan or PeerRequest.Changes or PeerRequest.Digest
             or PeerRequest.Copies or PeerRequest.Rows or PeerRequest.Ballots or PeerRequest.Page { Snapshot: 0 }
-            or PeerRequest.Count or PeerRequest.Cut
+            or PeerRequest.Count or PeerRequest.Cut or PeerRequest.Heads or PeerRequest.Copy
             or PeerRequest.Entries or PeerRequest.Highest or PeerRequest.HandOver or PeerRequest.Drain
         && request.ConfigurationEpoch != sender.Identity.ConfigurationEpoch;
 

@@ -102,6 +102,15 @@ public abstract record PeerReply
     /// <param name="Last">The last key that the page covers; null: it covers all that follow.</param>
     public sealed record HandedOver(IReadOnlyList<(Key Key, Ballot Accepted)> Held, string? Last) : PeerReply;
 
+    /// <param name="LastChange">Of the replica, before the rows were read.</param>
+    /// <param name="IsSorted">See <see cref="IAcceptorStore.IsMostlySorted"/>.</param>
+    /// <param name="Level">The feature level of its disk.</param>
+    internal sealed record Heads(HeadDigest Of, long LastChange, bool IsSorted, int Level) : PeerReply;
+
+    /// <param name="Held">For the rows with an entry of the current clear epoch, in byte order.</param>
+    /// <param name="Last">The last key that the page covers; null: it covers all that follow.</param>
+    internal sealed record Copied(IReadOnlyList<Request.Accept> Held, string? Last) : PeerReply;
+
     public sealed record VotersChanged(VoterChangeResult Result) : PeerReply;
 
     /// <summary>The result of a forwarded change.</summary>
@@ -124,6 +133,11 @@ public abstract record PeerReply
         public bool WasSent { get; init; } = true;
     }
 }
+
+/// <summary>Replicas with equal digests have accepted the same entries in a range of keys.</summary>
+/// <param name="Rows">Those that have an entry.</param>
+/// <param name="Last">The last key that it covers; null: it covers all that follow.</param>
+internal readonly record struct HeadDigest(UInt128 Hash, int Rows, string? Last);
 
 /// <param name="HasValue">At the replica that was scanned; it may not be chosen.</param>
 public readonly record struct ScannedKey(Key Key, bool HasValue);

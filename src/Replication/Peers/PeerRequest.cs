@@ -101,6 +101,19 @@ public abstract record PeerRequest
     /// <param name="After">Null: from the first key.</param>
     public sealed record HandOver(Request.Seal Seal, string? After, int Limit) : PeerRequest;
 
+    /// <summary>Asks for a digest of the keys and accepted ballots of the next rows (rules R117 and R118).</summary>
+    /// <param name="After">Null: from the first key.</param>
+    /// <param name="Seal">It is stored first, as for a <see cref="HandOver"/>.</param>
+    internal sealed record Heads(string? After, int Limit, Request.Seal? Seal = null) : PeerRequest
+    {
+        /// <summary>Pages that a digest covers: a few milliseconds, in which clients rarely change a row.</summary>
+        public const int Pages = 4;
+    }
+
+    /// <summary>Asks for the entries of the next rows, with tombstones and system keys (rule R117).</summary>
+    /// <param name="After">Null: from the first key.</param>
+    internal sealed record Copy(string? After, int Limit) : PeerRequest;
+
     /// <summary>Asks a node that is about to be removed to end the changes of its clients.</summary>
     public sealed record Drain : PeerRequest;
 

@@ -73,7 +73,7 @@ internal sealed class PeerSession(
 
     private static bool NeedsVote(PeerRequest request) =>
         request is PeerRequest.Protocol { Request: not (Request.Read or Request.AskEpoch) } or PeerRequest.HandOver
-            or PeerRequest.Drain;
+            or PeerRequest.Heads { Seal: not null } or PeerRequest.Drain;
 
     /// <summary>
     /// Usually called on the thread of the writer. A reply is dropped when too many bytes are waiting.

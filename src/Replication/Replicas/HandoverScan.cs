@@ -1,4 +1,8 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
 using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 
@@ -9,6 +13,9 @@ internal static class HandoverScan
 {
     /// <summary>An answer ends with the entry that passes it, so it fits in a frame.</summary>
     private const int EntryBytes = 1024 * 1024;
+
+    /// <summary>Bytes of entries that are read for an answer without them, so that it comes within a round.</summary>
+    private const int ReadBytes = 4 * EntryBytes;
 
     /// <summary>What reads of the first keys would answer.</summary>
     public static PeerReply.Entries Entries(IAcceptorStore store, IReadOnlyList<Key> keys)
@@ -34,14 +41,65 @@ internal static class HandoverScan
     }
 
     /// <summary>Unlike a listing, with deleted keys and system keys (rule R75).</summary>
-    public static PeerReply Page(IAcceptorStore store, PeerRequest.HandOver request)
+    public static PeerReply.HandedOver Page(IAcceptorStore store, PeerRequest.HandOver request)
     {
-        var heads = store.Heads(request.After, request.Limit);
-        var epoch = store.State.Epoch; // last: rows may be missing because of a clear that came meanwhile
-        if (epoch > request.Seal.Epoch) return PeerReply.From(new Reply.StaleEpoch(epoch));
-        var held = heads.Where(head => !head.Accepted.IsNone && head.Epoch >= ClearEpochs.Of(head.Key, epoch));
-        return new PeerReply.HandedOver(
-            [.. held.Select(head => (head.Key, head.Accepted))],
-            heads.Count < request.Limit ? null : heads[^1].Key.Text);
+        var held = new List<(Key, Ballot)>();
+        var last = VisitAccepted(store, request.After, request.Limit, head =>
+        {
+            if (head.Epoch >= ClearEpochs.Of(head.Key, request.Seal.Epoch)) held.Add((head.Key, head.Accepted));
+        });
+        return new(held, last);
+    }
+
+    /// <summary>Rules R117 and R118.</summary>
+    public static PeerReply.Heads Heads(IAcceptorStore store, PeerRequest.Heads request)
+    {
+        const int Piece = 8 * 1024;
+        var (change, bytes, rows) = (store.LastChange, new ByteWriter(2 * Piece), 0);
+        using var digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        var last = VisitAccepted(store, request.After, request.Limit, head =>
+        {
+            rows++;
+            EntryCodec.Write(bytes, head.Key);
+            EntryCodec.Write(bytes, head.Accepted);
+            bytes.Number(head.Epoch);
+            if (bytes.Length < Piece) return;
+            digest.AppendData(bytes.Written);
+            bytes.Clear();
+        });
+        digest.AppendData(bytes.Written);
+        var hash = BinaryPrimitives.ReadUInt128LittleEndian(digest.GetHashAndReset());
+        return new(new(hash, rows, last), change, store.IsMostlySorted, store.Level);
+    }
+
+    /// <summary>What reads of the next keys would answer, as the accepts that store it (rule R117).</summary>
+    public static PeerReply.Copied Copy(IAcceptorStore store, PeerRequest.Copy request)
+    {
+        var (held, epoch) = (new List<Request.Accept>(request.Limit), store.State.Epoch);
+        var (rows, bytes, last) = (0, 0, (string?)null);
+        store.VisitOnce(request.After, (key, row) =>
+        {
+            if (row.Entry is { } entry && entry.Epoch >= ClearEpochs.Of(key, epoch))
+                held.Add(new(key, entry.Epoch, row.Accepted, entry));
+            bytes += (3 * key.Text.Length) + (row.Entry?.Bytes ?? 0);
+            if (++rows == request.Limit || bytes >= EntryBytes) last = key.Text;
+            return last is null;
+        });
+        return new(held, last);
+    }
+
+    /// <summary>Replicas with the same entries stop at the same key, unless one has many bare promises.</summary>
+    /// <returns>The last key that was covered; null: all were.</returns>
+    public static string? VisitAccepted(IAcceptorStore store, string? after, int limit, Action<RowHead> take)
+    {
+        var (accepted, promised, bytes, last) = (0, 0, 0, (string?)null);
+        store.VisitHeads(after, head =>
+        {
+            if (!head.Accepted.IsNone) take(head);
+            var rows = head.Accepted.IsNone ? ++promised : ++accepted;
+            if (rows == limit || (bytes += head.Bytes) >= ReadBytes) last = head.Key.Text;
+            return last is null;
+        });
+        return last;
     }
 }

@@ -208,6 +208,22 @@ public sealed class Replica : IDisposable
         return done.Task;
     }
 
+    /// <summary>The same for many accepts, which share a commit.</summary>
+    /// <returns>False if one was refused.</returns>
+    internal Task<bool> AcceptAllAsync(IReadOnlyList<Request.Accept> accepts, long configuration)
+    {
+        var done = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var (left, isWhole) = (accepts.Count, true);
+        var receiver = new ReplyCallback(reply => // on the thread of the writer
+        {
+            isWhole &= reply is Reply.Acceptance;
+            if (--left == 0) done.SetResult(isWhole);
+        });
+        ReplicaWork[] all =
+            [.. accepts.Select(m => new ReplicaWork(m, configuration, receiver, null) { IsCopy = true })];
+        return !HasFailed && _queue.TryAddAll(all) ? done.Task : Task.FromResult(false);
+    }
+
     /// <returns>The reply if it needs no commit; otherwise null, and the reply follows after the commit.</returns>
     private Reply? AnswerOrEnqueue(Request request, long configuration, IReplyReceiver receiver, bool isCopy)
     {
@@ -305,7 +321,7 @@ public sealed class Replica : IDisposable
             var epoch = batch.Configuration?.ConfigurationEpoch ?? _store.ConfigurationEpoch;
             if (epoch != work.ConfigurationEpoch) return OtherConfiguration;
             var key = (request as Request.OfKey)?.Key;
-            var row = request is Request.OfKey ofKey ? RowOf(batch, ofKey) : null;
+            var row = request is Request.OfKey ofKey ? RowOf(batch, ofKey, work.IsCopy) : null;
             if (_store.Room >= DiskRoom.Full && _store.Room >= NeedsRoom(work, row)) return DiskFull;
             var step = Acceptor.On(state, row, request);
             state = step.State;
@@ -351,9 +367,10 @@ public sealed class Replica : IDisposable
     /// On a full disk the revision of the row decides whether an accept is refused, so it is read. So is the row of a
     /// busy key, for its ids: it is in the cache.
     /// </summary>
-    private Register? RowOf(StoreBatch batch, Request.OfKey request)
+    private Register? RowOf(StoreBatch batch, Request.OfKey request, bool isCopy)
     {
         if (batch.Rows.TryGetValue(request.Key, out var row)) return row;
+        if (isCopy) return _store.ReadToCopy(request.Key);
         return request is Request.Accept accept && _store.Room == DiskRoom.Ample && !DroppedIds.IsBusy(accept.Entry)
             ? _store.ReadToOverwrite(accept.Key, accept.Ballot.Previous(), accept.Epoch)
             : _store.Read(request.Key);

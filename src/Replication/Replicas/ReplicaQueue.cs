@@ -44,13 +44,19 @@ internal sealed class ReplicaQueue(IWriterThread writer)
     private bool IsFull => _waiting.Count >= Limits.ReplicaQueue || _bytes >= Limits.ReplicaQueueBytes;
 
     /// <returns>False when the queue is full or closed.</returns>
-    public bool TryAdd(ReplicaWork work)
+    public bool TryAdd(ReplicaWork work) => TryAddAll([work]);
+
+    /// <summary>Adds all or nothing.</summary>
+    public bool TryAddAll(ReadOnlySpan<ReplicaWork> all)
     {
         lock (_gate)
         {
             if (IsClosed || IsFull) return false;
-            _waiting.Enqueue(work);
-            _bytes += work.Bytes;
+            foreach (var work in all)
+            {
+                _waiting.Enqueue(work);
+                _bytes += work.Bytes;
+            }
             WakeWriter();
             return true;
         }

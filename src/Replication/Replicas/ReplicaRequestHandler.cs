@@ -37,7 +37,16 @@ internal static class ReplicaRequestHandler
                 reply(Page(replica, m, HandoverScan.Highest));
                 break;
             case PeerRequest.HandOver m:
-                HandOver(replica, m, reply);
+                Sealed(replica, m, m.Seal, store => HandoverScan.Page(store, m), reply);
+                break;
+            case PeerRequest.Heads { Seal: { } seal } m:
+                Sealed(replica, m, seal, store => HandoverScan.Heads(store, m), reply);
+                break;
+            case PeerRequest.Heads m:
+                reply(Page(replica, m, store => HandoverScan.Heads(store, m)));
+                break;
+            case PeerRequest.Copy m:
+                reply(Page(replica, m, store => HandoverScan.Copy(store, m)));
                 break;
             case PeerRequest.Scan m:
                 reply(Page(replica, m, store => new PeerReply.Scan(Scan(store, m))));
@@ -83,18 +92,25 @@ internal static class ReplicaRequestHandler
     }
 
     /// <summary>The seal is on disk before the rows are read (rule R75). Only the first page waits for that.</summary>
-    private static void HandOver(Replica replica, PeerRequest.HandOver m, Action<PeerReply> reply)
+    private static void Sealed(
+        Replica replica, PeerRequest m, Request.Seal seal, Func<IAcceptorStore, PeerReply> read,
+        Action<PeerReply> reply)
     {
         var state = replica.Store.State;
-        if (Acceptor.On(state, null, m.Seal).State == state) Read();
+        if (Acceptor.On(state, null, seal).State == state) Read();
         else
-            replica.Handle(m.Seal, m.ConfigurationEpoch, answer =>
+            replica.Handle(seal, m.ConfigurationEpoch, answer =>
             {
                 if (answer is Reply.CurrentEpoch) Read();
                 else reply(PeerReply.From(answer));
             });
 
-        void Read() => reply(Page(replica, m, store => HandoverScan.Page(store, m)));
+        void Read()
+        {
+            var page = Page(replica, m, read);
+            var epoch = replica.Store.State.Epoch; // last: rows may be missing because of a clear that came meanwhile
+            reply(epoch > seal.Epoch ? PeerReply.From(new Reply.StaleEpoch(epoch)) : page);
+        }
     }
 
     private static PeerReply.Rows Rows(IAcceptorStore store, DeletedRuns runs, PeerRequest.Rows m)

@@ -63,7 +63,7 @@ public sealed class ScrubberTests : IAsyncDisposable
     [Fact]
     public async Task A_flipped_bit_ends_the_node_and_its_vote()
     {
-        var file = Directory.GetFiles(_folder.Database, "*.blob").MaxBy(file => new FileInfo(file).Length)!;
+        var file = Directory.GetFiles(_folder.Database, "*.sst").MaxBy(file => new FileInfo(file).Length)!;
         Damage.Flip(file, new FileInfo(file).Length / 2, bit: 3);
         Start();
         await PassUntilAsync("it is found", () => _scrubber.Status.LastEnd is not null, TimeSpan.FromSeconds(10));

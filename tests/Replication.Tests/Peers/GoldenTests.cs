@@ -63,6 +63,9 @@ public sealed class GoldenTests
         { new PeerRequest.Highest(), "20" },
         { new PeerRequest.HandOver(new(3, Second, 7), "z", 300), "21" + "03" + BallotHex + "07" + "017A" + "AC02" },
         { new PeerRequest.Drain(), "23" },
+        { new PeerRequest.Heads(null, 300), "24" + "00" + "AC02" + "00" },
+        { new PeerRequest.Heads("z", 2, new(3, Second, 7)), "24" + "017A" + "02" + "01" + "03" + BallotHex + "07" },
+        { new PeerRequest.Copy("z", 300), "25" + "017A" + "AC02" },
         { new PeerRequest.ChangeVoters(null), "22" + "00" },
         { new PeerRequest.ChangeVoters(new(new(2), new(4), new(8))), "2201" + "02000000" + "04000000" + "08000000" },
         { new PeerRequest.Digest(null, "z"), "14" + "00" + "017A" },
@@ -126,6 +129,14 @@ public sealed class GoldenTests
         { new PeerReply.Highest(new(Second, 300)), "20" + BallotHex + "AC02" },
         { new PeerReply.HandedOver([(Name, Second)], "z"), "21" + "01" + KeyHex + BallotHex + "017A" },
         { new PeerReply.VotersChanged(new(new(6), false, "gone", true)), "22" + "06000000" + "00" + GoneHex + "01" },
+        {
+            new PeerReply.Heads(new(new(4, 5), 2, "z"), 300, true, 4),
+            "24" + "0400000000000000" + "0500000000000000" + "02000000" + "017A" + "AC02" + "01" + "04"
+        },
+        {
+            new PeerReply.Copied([new(Name, 3, Second, new(3, 7, Some, 0, 7, []))], "z"),
+            "25" + "01" + KeyHex + BallotHex + "03070007" + "01" + ValueHex + "00" + "017A"
+        },
         { new PeerReply.Next(Z), "18" + "01" + "017A" },
         { new PeerReply.Message([1, 2]), "38" + "020102" },
         { new PeerReply.Recalled(new(null, new(300, new(Time)))), "19" + "00" + "AC02" + TimeHex },

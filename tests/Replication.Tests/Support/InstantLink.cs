@@ -73,6 +73,8 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
         PeerRequest.Page m => ReplicaPage.Read(Store, Store.Level, new(), m),
         PeerRequest.Count m => ReplicaScan.Count(rows => ReplicaScan.Rows(Store, new(), rows), m),
         PeerRequest.Ballots m => ReplicaScan.Ballots(Store, m.Keys),
+        PeerRequest.Heads m => HandoverScan.Heads(Store, m),
+        PeerRequest.Copy m => HandoverScan.Copy(Store, m),
         _ => throw new InvalidOperationException(),
     };
 

@@ -11,7 +11,7 @@ internal static class VoterChangeMutants
 {
     private const string BothSets = "Old.HasMajority(yes) && New.HasMajority(yes)";
 
-    public static IEnumerable<Mutant> All => [.. OfQuorums, .. OfDecisions, .. OfSeals, .. OfHandovers];
+    public static IEnumerable<Mutant> All => [.. OfQuorums, .. OfDecisions, .. OfSeals, .. OfHandovers, .. OfCopies];
 
     private static IEnumerable<Mutant> OfQuorums =>
     [
@@ -50,7 +50,7 @@ internal static class VoterChangeMutants
             "row?.Promised ?? Ballot.Max(state.Floor.Ballot, state.Seal)")),
         In("rivals", "a seal leaves out promises", new(
             typeof(HandoverScan), "Highest", "[rows.Ballot,",
-            "[store.Heads(null, 1000).Select(head => head.Accepted).Max(),")),
+            "[store.Changes(0, 1000).Select(changed => changed.Accepted).Max(),")),
         In("rivals-erased", "a seal leaves out floors", new(
             typeof(HandoverScan), "Highest", "state.Floor.Ballot,", "")),
         In("rivals-share", "a seal leaves out share promises", new(
@@ -60,9 +60,11 @@ internal static class VoterChangeMutants
     private static IEnumerable<Mutant> OfHandovers =>
     [
         In("without-catch-up", "a handover skips deleted keys", new(
-            typeof(HandoverScan), "Page", "!head.Accepted.IsNone", "store.Read(head.Key)?.Entry?.Value != null")),
+            typeof(HandoverScan), "VisitAccepted", "!head.Accepted.IsNone",
+            "store.Read(head.Key)?.Entry?.Value != null")),
         In("without-catch-up", "a handover skips system keys", new(
-            typeof(HandoverScan), "Page", "!head.Accepted.IsNone", "!head.Accepted.IsNone && !head.Key.IsSystem")),
+            typeof(HandoverScan), "VisitAccepted", "!head.Accepted.IsNone",
+            "!head.Accepted.IsNone && !head.Key.IsSystem")),
         In("without-catch-up", "a handover carries no revision floor", new(
             typeof(Acceptor), "OnSeal", "row, m.Revision)", "row, 0)")),
         In("without-catch-up", "the old voters alone prove a key", new(
@@ -73,6 +75,21 @@ internal static class VoterChangeMutants
             typeof(VoterChangeDriver), "HandOverAsync", "if (!_isDrained)", "if (_isDrained)")),
         In("erase-then-cancel", "tombstones are erased while the voters are changed", new(
             typeof(TombstoneEraser), "EraseAsync", "quorum.IsJoint ||", "")),
+    ];
+
+    /// <summary>Rules R117 and R118.</summary>
+    private static IEnumerable<Mutant> OfCopies =>
+    [
+        In("changes-behind-copy", "a copy in key order covers the changes up to its end", new(
+            typeof(SortedCopy), "RunAsync", "_began ??=", "_began =")),
+        In("changes-behind-copy", "a copy in key order skips deleted keys", new(
+            typeof(HandoverScan), "Copy", "row.Entry is { } entry", "row.Entry is { IsTombstone: false } entry")),
+        In("same-keys", "a digest leaves out the ballots", new(
+            typeof(HandoverScan), "Heads", "EntryCodec.Write(bytes, head.Accepted);", "")),
+        In("same-keys", "one digest proves a range", new(
+            typeof(Handover), "CompareAsync", "answers.All(", "answers.Any(")),
+        In("equal-digests", "digests are compared without a seal", new(
+            typeof(Handover), "CompareAsync", "PageRows, seal)", "PageRows)")),
     ];
 
     private static Mutant In(string scenario, string name, Edit edit) =>

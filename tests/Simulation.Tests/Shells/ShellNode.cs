@@ -56,7 +56,7 @@ internal sealed class ShellNode
                 options, store, new NotedLogs(_world), time, e => Died(process, e), null,
                 _world.Dice.Random.Next(), machine);
             if (_world.Plan.HasGrains) Host.Store.Grains = new ShellGrains(_world, this);
-            Host.Driver.PageRows = 1 + (_world.Plan.Seed % 4);
+            Host.Driver.PageRows = Host.CatchUp.PageRows = 1 + (_world.Plan.Seed % 4);
             if (_world.Plan.HasRanges) Host.Replica.Runs.ShortestRun = 1;
             var starting = Host.StartAsync();
             if (!starting.IsCompletedSuccessfully)

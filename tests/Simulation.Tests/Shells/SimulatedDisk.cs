@@ -158,11 +158,11 @@ internal sealed class SimulatedStore(
         return page;
     }
 
+    public bool IsMostlySorted => !world.HidesChanges && world.Plan.Seed % 5 != 4;
+
     public Floor? Highest => content.Highest;
 
     public Floor? HighestOfAll => world.HoldsHandovers ? null : content.HighestOfAll;
-
-    public IReadOnlyList<RowHead> Heads(string? after, int limit) => content.Heads(after, limit);
 
     public IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit) => content.Scan(span, descending, limit);
 

@@ -29,6 +29,9 @@ internal static class VoterChangeScenarios
             ["dead-before-level-3"] = (3, DeadBeforeLevel3),
             ["begun-by-release"] = (3, BegunByRelease),
             ["busy-nodes-leave"] = (3, BusyNodesLeave),
+            ["changes-behind-copy"] = (1, FillScenarios.ChangesBehindTheCopy),
+            ["same-keys"] = (3, FillScenarios.SameKeysUnderOtherBallots),
+            ["equal-digests"] = (3, FillScenarios.EqualDigests),
         };
 
     private enum Rivalry

@@ -82,8 +82,6 @@ public sealed class GatedStore(MemoryStore inner) : IAcceptorStore
 
     public Floor? HighestOfAll => inner.HighestOfAll;
 
-    public IReadOnlyList<RowHead> Heads(string? after, int limit) => inner.Heads(after, limit);
-
     public RangeDigest Digest(string? after, string? upTo) => inner.Digest(after, upTo);
 
     public StoredCopy ReadCopy(Key key) => inner.ReadCopy(key);

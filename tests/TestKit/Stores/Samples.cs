@@ -45,6 +45,17 @@ public static class Samples
         store.Put([.. keys.Select(key => (key, register))]);
     }
 
+    public static List<RowHead> Heads(this IAcceptorStore store, string? after)
+    {
+        var heads = new List<RowHead>();
+        store.VisitHeads(after, head =>
+        {
+            heads.Add(head);
+            return true;
+        });
+        return heads;
+    }
+
     public static IEnumerable<Key> Keys(int count) => Enumerable.Range(0, count).Select(Key);
 
     public static void Put(this IAcceptorStore store, params (Key Key, Register? Register)[] rows)

@@ -37,7 +37,8 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
     private async Task<long?> TryAsync(Deadline deadline)
     {
         var (quorum, highest, heard) = (cluster.Quorum, 0L, NodeSet.Of(cluster.Self));
-        foreach (var peer in cluster.LinksOf(quorum).Skip(1).Where(link => link.IsVoting))
+        var peers = cluster.LinksOf(quorum).Skip(1).Where(link => link.IsVoting);
+        foreach (var peer in peers.OrderBy(link => Examined(link) == 0)) // all rows of a new disk would be read
             if (!quorum.IsMet(heard) && await OfPeerAsync(peer, quorum.ConfigurationEpoch, deadline) is { } revision)
                 (highest, heard) = (Math.Max(highest, revision), heard.With(peer.Node));
         // Last, so that it covers every row of a peer that was skipped because this replica had it.
@@ -50,9 +51,7 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
     /// </summary>
     private async Task<long?> OfPeerAsync(IReplicaLink peer, long configuration, Deadline deadline)
     {
-        var store = replica.Store;
-        var disk = store.Configuration?.DiskOf(peer.Node);
-        var since = store.Progress(peer.Node, disk ?? Guid.Empty);
+        var (store, since) = (replica.Store, Examined(peer));
         if (await PointAsync(peer) is not { IsTidy: true } before || before.Epoch < store.State.Epoch) return null;
         for (var highest = 0L; !cluster.IsPast(deadline);)
         {
@@ -71,6 +70,9 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
         }
         return null;
     }
+
+    private long Examined(IReplicaLink peer) =>
+        replica.Store.Progress(peer.Node, replica.Store.Configuration?.DiskOf(peer.Node) ?? Guid.Empty);
 
     private bool IsMissing(ChangedKey changed, long clearEpoch)
     {

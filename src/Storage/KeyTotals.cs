@@ -1,0 +1,71 @@
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
+
+namespace OrleansKv.Storage;
+
+/// <summary>Sums and maxima over all rows of a store. The maxima do not fall when a row is removed.</summary>
+/// <param name="Epoch">The clear epoch.</param>
+/// <param name="HighestRevision">Of the floor, and of the rows that a backup has.</param>
+/// <param name="Count">Keys that have a value, without system keys.</param>
+/// <param name="OfApplications">The same for the keys of applications.</param>
+/// <param name="Cleared">Rows that have a value of an older clear epoch.</param>
+/// <param name="Highest">Without system keys.</param>
+internal record struct KeyTotals(
+    long Epoch, long HighestRevision, long Count, long OfApplications, long Cleared, Floor Highest, Floor HighestOfAll)
+{
+    public static KeyTotals Read(ref ByteReader from) => new(
+        from.Number(), from.Number(), from.Number(), from.Number(), from.Number(),
+        new(EntryCodec.ReadBallot(ref from), from.Number()), new(EntryCodec.ReadBallot(ref from), from.Number()));
+
+    public readonly void Write(ByteWriter to)
+    {
+        foreach (var number in (ReadOnlySpan<long>)[Epoch, HighestRevision, Count, OfApplications, Cleared])
+            to.Number(number);
+        foreach (var floor in (ReadOnlySpan<Floor>)[Highest, HighestOfAll])
+        {
+            EntryCodec.Write(to, floor.Ballot);
+            to.Number(floor.Revision);
+        }
+    }
+
+    public readonly KeyTotals After(PreparedCommit commit)
+    {
+        var totals = this;
+        totals.Enter(commit.State.State);
+        if (commit.Survivors is { } survivors)
+        {
+            (totals.Count, totals.OfApplications, totals.Cleared) = (0, 0, 0);
+            foreach (var row in survivors) totals.Add(row, +1);
+        }
+        foreach (var row in commit.After)
+        {
+            totals.Add(commit.Before[row.Key], -1);
+            totals.Add(row, +1);
+        }
+        return totals;
+    }
+
+    /// <summary>After a clear none of the rows before it has a value.</summary>
+    public void Enter(ReplicaState state)
+    {
+        if (state.Epoch > Epoch) (Epoch, Cleared, Count) = (state.Epoch, Cleared + Count, 0);
+        HighestRevision = Math.Max(HighestRevision, state.Floor.Revision);
+    }
+
+    /// <param name="sign">-1 removes a row that was added.</param>
+    public void Add(StoredRow? stored, int sign)
+    {
+        if (stored is not { Key: var key, Register: { } row }) return;
+        if (sign > 0)
+        {
+            HighestOfAll = HighestOfAll.Including(row);
+            if (!key.IsSystem) Highest = Highest.Including(row);
+            if (key.IsBackedUp()) HighestRevision = Math.Max(HighestRevision, row.Entry?.HighestRevision ?? 0);
+        }
+        if (row.Entry is not { IsTombstone: false } entry) return;
+        if (entry.Epoch != ClearEpochs.Of(key, Epoch)) Cleared += sign;
+        else if (!key.IsSystem) Count += sign;
+        else if (key.IsOfApplication) OfApplications += sign;
+    }
+}

@@ -1,0 +1,63 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Simulation.Shells;
+
+/// <summary>The <see cref="VoterChangeScenarios"/> of copies and digests in key order (rules R117 and R118).</summary>
+internal static class FillScenarios
+{
+    /// <summary>
+    /// B is killed in the middle of its copy. While it passes the keys again, A alone stores some that it has passed.
+    /// Catch-up brings all to B, without the help of a handover.
+    /// </summary>
+    public static void ChangesBehindTheCopy(Stage stage)
+    {
+        var keys = Enumerable.Range(100, 80).Select(i => Key.From($"m{i}")).ToList();
+        keys.ForEach(key => stage.Write('A', key, 1));
+        stage.World.HoldsHandovers = true;
+        stage.Write('A', keys[7], null);
+        stage.Begin('A', VoterChange.To(Stage.Set("AB")));
+        stage.Until("B has most keys", () => stage['B'].Disk.Content.Count >= 60);
+        stage.Crash("B");
+        stage.Start("B");
+        var (source, term) = (stage['A'].Disk.Content, new Ballot(1_000_000, stage['A'].Id, 1, 0));
+        stage.Until("B is back", () => stage['B'].Host!.CatchUp.For(stage['A'].Id) is not null);
+        while (stage['B'].Disk.Content.Progress(stage['A'].Id, source.Identity.DiskId) == 0)
+        {
+            keys.Add(Key.From($"a{9999 - keys.Count}"));
+            var write = new Proposal(Change.Set(stage.World.NewId(), Attempt.ValueOf(2)), long.MaxValue);
+            var entry = Batch.Apply(Entry.Unwritten(1, 0), [write]).Entry;
+            stage.Deliver(new Request.Accept(keys[^1], 1, term.Next(), entry), "A");
+            stage.Pass(5);
+        }
+        stage.Until(
+            "B has every entry",
+            () => keys.All(key => stage['B'].Disk.Content.Read(key)?.Accepted == source.Read(key)!.Accepted));
+    }
+
+    /// <summary>A has missed a write, and becomes the only voter.</summary>
+    public static void SameKeysUnderOtherBallots(Stage stage)
+    {
+        var key = stage.World.Keys[0];
+        stage.Write('B', key, 1);
+        stage.Pass(1000);
+        stage.World.HidesChanges = true;
+        stage.Crash("A");
+        stage.Write('B', key, 2);
+        stage.Start("A");
+        stage.Pass(1000);
+        stage.ChangeTo('B', "A");
+        stage.Expect('A', key, 2);
+    }
+
+    /// <summary>A handover that meets no difference still carries the floor of the revisions.</summary>
+    public static void EqualDigests(Stage stage)
+    {
+        var key = stage.World.Keys[0];
+        for (var value = 1; value <= 5; value++) stage.Write('B', key, value);
+        var revision = stage.Write('B', key, null);
+        stage.Until("it is erased", () => "ABC".All(name => stage[name].Disk.Content.Read(key) is null));
+        stage.ChangeTo('A', "DEF");
+        if (stage.Write('D', key, 1) <= revision) throw new Violation(key, "a revision is used again");
+    }
+}

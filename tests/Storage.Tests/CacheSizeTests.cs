@@ -1,0 +1,42 @@
+namespace OrleansKv.Storage.Tests;
+
+public sealed class CacheSizeTests
+{
+    [Theory]
+    [InlineData(16)]
+    [InlineData(2048)]
+    [InlineData(1024 * 1024)]
+    public void The_caches_share_what_was_given_and_a_store_opens_with_them(long mebibytes)
+    {
+        var given = mebibytes << 20;
+        var options = StoreOptions.Default.WithCaches(given);
+        long[] shares =
+        [
+            options.MemtableBytes, options.CacheBytes, options.BlockCacheBytes, given / StoreOptions.ShareOfTerms,
+            (long)options.BallotFingerprints * BallotFingerprints.SlotBytes,
+        ];
+        Assert.InRange(shares.Sum(), given - BallotFingerprints.SlotBytes, given);
+        Assert.All(shares, share => Assert.True(share >= 1 << 20));
+        using var folder = new TempFolder();
+        using var store = RocksStore.Open(folder.Path, Samples.A, options);
+        store.PutAll(Samples.Keys(1), 1, "x");
+        store.Flush();
+        Assert.Single(store.Heads(null));
+    }
+
+    [Fact]
+    public void The_table_of_ballots_grows_once_readers_miss_them_and_never_shows_an_old_one()
+    {
+        using var folder = new TempFolder();
+        using var store = RocksStore.Open(folder.Path, Samples.A, new() { CacheBytes = 0 });
+        var keys = Samples.Keys(50_000).ToArray();
+        store.PutAll(keys, 1, "x");
+        Assert.InRange(Known(1), 1, keys.Length / 2);
+        store.PutAll(keys, 2, "x");
+        Assert.InRange(Known(2), 0.95 * keys.Length, keys.Length);
+        Assert.Equal(0, Known(1));
+
+        int Known(long revision) =>
+            keys.Count(key => store.IsKnownToHold(key, Samples.Accepted(revision, "x").Accepted, epoch: 1));
+    }
+}
