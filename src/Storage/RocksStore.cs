@@ -38,7 +38,7 @@ public sealed class RocksStore : IAcceptorStore
         (_folder, _options, _database, _mark, _committed) = (folder, options, open.Database, open.Mark, open.State);
         Identity = open.Identity;
         _cache = new(options.CacheBytes, options.BallotFingerprints);
-        _cache.Fit(open.State.Count);
+        _cache.Fit(open.State.Count, areLarge: !IsMostlySorted);
         _writer = new(_database);
         _summary = new(folder.Path, Identity.DiskId);
         _keys = _summary.Load(_database, open.State);
@@ -482,7 +482,7 @@ public sealed class RocksStore : IAcceptorStore
     /// </summary>
     private void Publish(PreparedCommit commit)
     {
-        if (_cache.MissesBallots) _cache.Fit(commit.State.Count);
+        if (_cache.MissesBallots) _cache.Fit(commit.State.Count, areLarge: !IsMostlySorted);
         foreach (var row in commit.After) _cache.Replace(row.Key, row.Register is null ? null : row);
         _committed = commit.State with { LastChange = _committed.LastChange };
         _cache.Exclusively(() =>

@@ -48,13 +48,14 @@ internal sealed class RowCache(long capacity, int fingerprints)
     /// Enlarges the table of ballots if the store has outgrown it. The new one begins empty, and takes its memory page
     /// by page. Not while a commit begins or ends.
     /// </summary>
-    public void Fit(long rows)
+    /// <param name="areLarge">A forgotten ballot then costs much more than a slot, so the table grows rarely.</param>
+    public void Fit(long rows, bool areLarge)
     {
         lock (_lock)
         {
             _misses = 0;
             if (_ballots.Slots < Math.Min(fingerprints, rows + (rows / 4)))
-                _ballots = new((int)Math.Min(fingerprints, 3 * rows));
+                _ballots = new((int)Math.Min(fingerprints, (areLarge ? 32 : 3) * rows));
         }
     }
 
