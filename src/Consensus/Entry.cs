@@ -68,6 +68,14 @@ public sealed record Entry(
     /// <summary>It is a starting state: no accept has written it, so there is nothing that could be proven.</summary>
     public bool IsUnwritten => IsTombstone && Revision == Since && Applied.Count == 0;
 
+    /// <summary>
+    /// Whether a deletion may have been erased between an earlier entry and this one (rule R119). This one began from
+    /// an absent key: a successor has a higher <see cref="Since"/> only if it has no room for more ids.
+    /// </summary>
+    public bool FollowsErased(Entry? earlier) =>
+        earlier is { IsBlank: false } && (earlier.IsTombstone || IsBlank) && earlier.Epoch == Epoch
+        && Since > earlier.Since && Applied.Count < Limits.AppliedChanges;
+
     public bool IsOverdue(long unixMilliseconds) =>
         !IsTombstone && ExpiresAt != 0 && ExpiresAt <= unixMilliseconds;
 

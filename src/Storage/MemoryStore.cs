@@ -140,7 +140,9 @@ public sealed class MemoryStore : IAcceptorStore
             foreach (var (key, register) in batch.Rows)
             {
                 _lastChange++;
-                if (register is null) Erase(key);
+                if (_rows.TryGetValue(key, out var old) && old.IsDeletionErasedBy(register, _state.Epoch))
+                    _erasedUpTo = Math.Max(_erasedUpTo, old.Change);
+                if (register is null) _rows.Remove(key);
                 else _rows[key] = new(key, register, _lastChange);
             }
         }
@@ -197,12 +199,6 @@ public sealed class MemoryStore : IAcceptorStore
         Sweeps = Sweeps,
         _loss = _loss,
     };
-
-    private void Erase(Key key)
-    {
-        if (_rows.Remove(key, out var row) && row.IsTombstoneOf(_state.Epoch))
-            _erasedUpTo = Math.Max(_erasedUpTo, row.Change);
-    }
 
     /// <summary>Reads the state besides the rows, which stays readable after the store is closed.</summary>
     private T ReadState<T>(Func<T> read)

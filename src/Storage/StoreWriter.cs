@@ -36,7 +36,7 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
             after.Add(new(key, register, ++change));
             var old = before[key];
             count += (register is null ? 0 : 1) - (old is null ? 0 : 1);
-            if (register is null && old is not null && old.IsTombstoneOf(epoch)) erased = Math.Max(erased, old.Change);
+            if (old is not null && old.IsDeletionErasedBy(register, epoch)) erased = Math.Max(erased, old.Change);
         }
         return new(before, after, batch, state.After(batch, change, survivors?.Count ?? count, erased), survivors);
     }

@@ -14,10 +14,12 @@ internal sealed record StoredRow(Key Key, Register? Register, long Change)
     public int BytesOnDisk => Register is null ? 0 : Bytes - RowSize.OnlyInMemory;
 
     /// <summary>
-    /// Whether this is a deletion in the current clear epoch, which watchers may still have to receive.
+    /// Whether the next row loses a deletion of the current clear epoch, which watchers may still have to receive
+    /// (rule R119).
     /// </summary>
-    public bool IsTombstoneOf(long epoch) =>
-        Register?.Entry is { IsTombstone: true } entry && entry.Epoch == ClearEpochs.Visible(Key, epoch);
+    public bool IsDeletionErasedBy(Register? next, long epoch) =>
+        Register?.Entry is { } entry && (next?.Entry is { } later ? later.FollowsErased(entry) : entry.IsTombstone)
+        && entry.Epoch == ClearEpochs.Visible(Key, epoch);
 }
 
 /// <summary>

@@ -224,9 +224,11 @@ internal sealed class Watcher
             for (; started < Math.Min(wanted.Length, i + _readAhead); started++)
                 _context.Reads.Prefetch(wanted[started].Key, wanted[started].Change, _staleUpTo);
             var entry = await _context.Reads.ReadAsync(change.Key, change.Change, _staleUpTo, cancellation);
-            if (entry is { IsBlank: true }) entry = null; // the lock on a new key is no deletion
+            // The lock on a new key is no deletion, but it can hide one that only the others have erased (rule R119).
+            var isErased = entry is { IsBlank: true } && entry.FollowsErased(_context.Replica.ReadLocal(change.Key));
+            if (entry is { IsBlank: true }) entry = null;
             _readAhead = entry?.Bytes > SmallEntry ? ReadAhead : Math.Min(_readAhead + 1, MaxReadAhead);
-            if (entry is null && MayHaveMissed(change.Change - 1)) yield break;
+            if (entry is null && MayHaveMissed(change.Change - 1, isErased)) yield break;
             if (entry is not null && await ClearBeforeAsync(entry.Epoch, cancellation) is { } before)
                 yield return before;
             Advance(change.Change);
@@ -236,9 +238,9 @@ internal sealed class Watcher
     }
 
     /// <summary>Whether a tombstone stored after this change number has been erased since.</summary>
-    private bool MayHaveMissed(long change)
+    private bool MayHaveMissed(long change, bool isErasedElsewhere = false)
     {
-        if (_context.Store.ErasedUpTo <= change) return false;
+        if (_context.Store.ErasedUpTo <= change && !isErasedElsewhere) return false;
         _resync = "The watch was too far behind: deletions that it had not delivered yet have been erased.";
         return true;
     }

@@ -162,6 +162,7 @@ public sealed class ResumeTests : IAsyncLifetime
     {
         await using var watch = await Follower.StartAsync(_cluster[name]);
         await _cluster.SetAsync(name, "old", "1");
+        await _cluster.ReplicatedAsync("old");
         await watch.SeesAsync("old=1");
         await Poll.UntilAsync("nothing more comes", () => watch.All[^1].Kind == WatchKind.Idle);
         return watch.Token;

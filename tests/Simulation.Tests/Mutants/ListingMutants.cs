@@ -70,5 +70,10 @@ internal static class WatchMutants
         {
             Theme = "erased",
         },
+        new("a deletion that a blank replaces does not count as erased", 200, new Edit(
+            typeof(StoredRow), "IsDeletionErasedBy", "later.FollowsErased(entry)", "later is null"))
+        {
+            Theme = "erased",
+        },
     ];
 }
