@@ -30,7 +30,13 @@ internal sealed class ShellVoterChanger(ShellWorld world)
 
     public void Start()
     {
-        if (world.Plan.Changes == 0) return;
+        if (world.Plan.Changes == 0 || world.IsCalm) return;
+        // Until the cluster is formed, a node with another list of nodes is an error of the operator.
+        if (world.Nodes.Any(node => node.Disk.Content.Configuration is null))
+        {
+            world.Loop.After(150, Start);
+            return;
+        }
         world.AddNodes(world.Plan.Spares);
         world.Repeat(150, Act);
     }
