@@ -106,7 +106,7 @@ public sealed class FullDiskTests(ITestOutputHelper output) : IAsyncLifetime
             node.Data = Path.Combine(_disks[node].Folder, node.Name);
         }
         await Cluster.StartAsync();
-        var large = $"\"{new string('x', MiB / 2)}\"";
+        var large = Noise.Json(MiB / 2);
         for (var i = 0; i < Large; i++) (await Cluster.Nodes[i % 3].Client.PutAsync($"large/{i}", large)).MustBe(201);
         for (var i = 0; i < 20; i++) (await Cluster.A.Client.PutAsync($"keep/{i}", $"{i}")).MustBe(201);
     }

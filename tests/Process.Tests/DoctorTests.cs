@@ -152,8 +152,8 @@ public sealed class DoctorTests(ITestOutputHelper output) : ClusterTest(output)
         var cluster = NewCluster(hasSilos: false);
         cluster.C.Environment["ORLEANSKV_DISK__QUOTAMIB"] = "16";
         await cluster.StartAsync();
-        var value = $"\"{new string('x', 1_000_000)}\"";
-        for (var i = 0; i < 20; i++) (await cluster.A.Client.PutAsync($"k{i}", value)).MustBe(201);
+        var value = Noise.Json(750_000);
+        for (var i = 0; i < 27; i++) (await cluster.A.Client.PutAsync($"k{i}", value)).MustBe(201);
         await cluster.DiagnoseAsync("warning: C stores no new values: ", "disk.quotaMiB");
 
         cluster.B.Environment["ORLEANSKV_DISK__QUOTAMIB"] = "16";

@@ -50,11 +50,10 @@ public sealed class SnapshotTests(BareCluster shared, ITestOutputHelper output) 
     {
         await using var cluster = new LocalCluster(hasSilos: false, disk: new { reserveMiB = 16, quotaMiB = 16 });
         await cluster.StartAsync();
-        var (stored, random, noise) = (0, new Random(1), new byte[600_000]);
+        var (stored, value) = (0, Noise.Json(600_000));
         await Poll.UntilAsync("values are refused", async () =>
         {
-            random.NextBytes(noise);
-            var answer = await cluster.A.Client.PutTextAsync($"k{stored}", Convert.ToBase64String(noise));
+            var answer = await cluster.A.Client.PutAsync($"k{stored}", value);
             if (answer.IsSuccess) stored++;
             return answer.Status == 507;
         });
