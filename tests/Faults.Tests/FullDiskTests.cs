@@ -71,6 +71,7 @@ public sealed class FullDiskTests(ITestOutputHelper output) : IAsyncLifetime
     {
         const int Rest = MiB / 16;
         await StartAsync();
+        await QuietAsync();
         foreach (var disk in _disks.Values) disk.Fill(Rest);
         await ShowsFullAsync(Cluster.Nodes);
         await AssertOnlyValuesAreRefusedAsync("filled");
@@ -110,6 +111,16 @@ public sealed class FullDiskTests(ITestOutputHelper output) : IAsyncLifetime
         for (var i = 0; i < Large; i++) (await Cluster.Nodes[i % 3].Client.PutAsync($"large/{i}", large)).MustBe(201);
         for (var i = 0; i < 20; i++) (await Cluster.A.Client.PutAsync($"keep/{i}", $"{i}")).MustBe(201);
     }
+
+    /// <summary>A node stops if the last space is taken in the middle of a flush, before it can react.</summary>
+    private Task QuietAsync() => Poll.UntilAsync("the nodes write no files", async () =>
+    {
+        var before = Free();
+        await Task.Delay(TimeSpan.FromSeconds(3));
+        return Math.Abs(Free() - before) < MiB / 16;
+
+        long Free() => _disks.Values.Sum(disk => new DriveInfo(disk.Folder).AvailableFreeSpace);
+    });
 
     private Task FillAsync(Node node) => KeepsFullAsync([node]);
 
