@@ -49,6 +49,7 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
     /// <summary>From the last status on this stream; unlike <see cref="Status"/>, not of an earlier one.</summary>
     private volatile bool _hasVote;
     private volatile bool _isYielding;
+    private volatile int _news;
     private volatile bool _isFilling;
     private volatile bool _hasGreeted;
     private volatile bool _hasLeft;
@@ -374,8 +375,8 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
 
     private void Ping()
     {
-        var sent = _clock.Start();
-        Post(PeerRequest.Ping.Instance, new(reply => OnPong(reply, sent)), MaxWait);
+        var (sent, news) = (_clock.Start(), _news);
+        Post(PeerRequest.Ping.Instance, new(reply => OnPong(reply, sent, news)), MaxWait);
     }
 
     private void Suspect()
@@ -384,15 +385,27 @@ internal sealed class PeerLink : IReplicaLink, IAsyncDisposable
         FailPending($"{Node} does not answer.", forget: false);
     }
 
-    private void OnPong(PeerReply reply, PeerClock.Sent sent)
+    /// <param name="news">Their number before the ping. They take another stream, and may overtake the pong.</param>
+    private void OnPong(PeerReply reply, PeerClock.Sent sent, int news)
     {
         if (reply is not PeerReply.Pong { Status: var status }) return;
-        Update(status);
+        lock (_gate)
+            if (news == _news)
+                Show(status);
         _clock.Measure(sent, status.UnixTime);
     }
 
-    /// <summary>The newest status of the peer, from a pong or from news.</summary>
-    public void Update(PeerStatus status)
+    /// <summary>A status that the peer has sent by itself.</summary>
+    public void Update(PeerStatus news)
+    {
+        lock (_gate)
+        {
+            _news++;
+            Show(news);
+        }
+    }
+
+    private void Show(PeerStatus status)
     {
         Status = status;
         (_isFilling, _hasVote, _isYielding) = (status.IsFilling, status.HasVote, status.IsYielding);

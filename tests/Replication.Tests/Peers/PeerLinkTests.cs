@@ -47,6 +47,20 @@ public sealed class PeerLinkTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_pong_that_was_overtaken_does_not_take_back_the_news_of_a_stop()
+    {
+        await ConnectAsync();
+        _b.IsSilent = true;
+        await Poll.UntilAsync("a ping waits", () => !_b.UnansweredPings.IsEmpty);
+        _link.Update(new() { IsYielding = true });
+        _b.UnansweredPings.First()(new PeerReply.Pong(default));
+        await Ask().Soon(); // its answer follows the pong
+        Assert.True(_link.IsYielding);
+        _b.IsSilent = false;
+        await Poll.UntilAsync("a later pong counts", () => !_link.IsYielding);
+    }
+
+    [Fact]
     public async Task Answers_find_their_requests_in_whatever_order_they_come()
     {
         await ConnectAsync();
@@ -344,6 +358,8 @@ public sealed class PeerLinkTests : IAsyncDisposable
 
         public ConcurrentQueue<FrameStamp> Stamps { get; } = [];
 
+        public ConcurrentQueue<Action<PeerReply>> UnansweredPings { get; } = [];
+
         public Hello HelloTo(NodeId peer) => Hello;
 
         public Task MeetAsync(Hello theirs, bool isAnswer)
@@ -365,6 +381,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
             if (request is not PeerRequest.Ping && Holds) Held.Enqueue((request, reply));
             else if (request is not PeerRequest.Ping) reply(new PeerReply.Changes([]));
             else if (!IsSilent) reply(new PeerReply.Pong(default));
+            else UnansweredPings.Enqueue(reply);
         }
     }
 }
