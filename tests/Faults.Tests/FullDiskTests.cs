@@ -116,7 +116,7 @@ public sealed class FullDiskTests(ITestOutputHelper output) : IAsyncLifetime
     private Task QuietAsync() => Poll.UntilAsync("the nodes write no files", async () =>
     {
         var before = Free();
-        await Task.Delay(TimeSpan.FromSeconds(3));
+        await Together.Callers.HoldAsync(3);
         return Math.Abs(Free() - before) < MiB / 16;
 
         long Free() => _disks.Values.Sum(disk => new DriveInfo(disk.Folder).AvailableFreeSpace);

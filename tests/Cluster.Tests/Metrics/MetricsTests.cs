@@ -72,6 +72,7 @@ public sealed partial class MetricsTests(SiloCluster cluster) : SiloTest(cluster
         await node.Store.ChangeAsync(key, Change.Set(ids.Next(), value), default);
         await node.Store.ChangeAsync(key, Change.Set(ids.Next(), value, Condition.At(99)), default);
         await node.Store.GetAsync(key, Consistency.Linearizable, default);
+        await Poll.UntilAsync("it is stored here", () => node.Host.Replica.Store.Read(key)?.Entry?.Value is not null);
         await node.Store.GetAsync(key, Consistency.Local, default);
     }
 

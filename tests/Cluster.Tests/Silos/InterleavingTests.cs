@@ -13,16 +13,17 @@ public sealed class InterleavingTests(SiloCluster cluster) : SiloTest(cluster)
     {
         var key = Cluster.NewKey();
         var grain = Cluster.Client.GetGrain<IKeyGrain>(key);
-        await grain.SetAsync("first");
+        var first = (int)await grain.SetAsync("first");
         var before = Cluster.Owner(key).RowsWritten;
 
         var writes = await Task.WhenAll(Enumerable.Range(0, Changes).Select(i => grain.SetAsync($"{i}")));
 
         var revisions = writes.Select(revision => (int)revision).Order();
-        Assert.Equal(Enumerable.Range(2, Changes), revisions);
+        Assert.Equal(Enumerable.Range(first + 1, Changes), revisions);
+        await Cluster.ReplicatedAsync(key);
         var rounds = Cluster.Owner(key).RowsWritten - before;
-        Assert.InRange(rounds, Changes / Limits.BatchChanges, Changes / 2);
-        var last = Array.FindIndex(writes, revision => revision == Changes + 1);
+        Assert.InRange(rounds, 1, Changes / 2); // a replica that is behind writes several rounds as one row
+        var last = Array.FindIndex(writes, revision => revision == first + Changes);
         foreach (var node in Cluster.Nodes) Assert.Equal($"{last}", await node.TextAsync(key));
     }
 

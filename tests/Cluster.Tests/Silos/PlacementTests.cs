@@ -67,11 +67,11 @@ public sealed class PlacementTests(SiloCluster cluster) : SiloTest(cluster)
         var (owner, caller) = (Cluster.Nodes[0], Cluster.Nodes[2]);
         var key = Cluster.NewKey(owner.Id);
         caller.View.Hide(owner.Id, caller.Id);
-        Assert.Equal(1, await caller.Grains.GetGrain<IKeyGrain>(key).SetAsync("value"));
+        var first = await caller.Grains.GetGrain<IKeyGrain>(key).SetAsync("value");
         await Poll.UntilAsync("it is gone", async () => await Cluster.ActivationsAsync(key) is []);
 
         caller.View.Hide();
-        Assert.Equal(2, await caller.Grains.GetGrain<IKeyGrain>(key).SetAsync("more"));
+        Assert.Equal(first + 1, await caller.Grains.GetGrain<IKeyGrain>(key).SetAsync("more"));
         Assert.Equal([owner], await Cluster.ActivationsAsync(key));
     }
 }

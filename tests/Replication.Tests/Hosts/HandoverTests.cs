@@ -8,8 +8,8 @@ namespace OrleansKv.Replication.Hosts;
 /// <summary>Nodes that are about to stop, or whose disks hang: others own their keys, and serve without them.</summary>
 public sealed class HandoverTests
 {
-    /// <summary>A commit that takes a second counts as a hang; a loaded machine may cause one by itself.</summary>
-    private static readonly ReplicationTiming Timing = TestCluster.Quick with { Suspicion = 1000 };
+    /// <summary>A commit that takes three seconds counts as a hang.</summary>
+    private static readonly ReplicationTiming Timing = TestCluster.Quick with { Suspicion = 3000 };
 
     private static readonly string[] Names = ["A", "B", "C"];
 

@@ -23,6 +23,9 @@ internal sealed class TestCluster : IAsyncDisposable
     public static readonly ReplicationTiming Quick = new(
         Operation: 8000, Round: 3000, Ping: 20, Suspicion: 6000, CatchUp: 30);
 
+    /// <summary>For tests that look at exact rows or terms, which a repair or an erasure would change.</summary>
+    public static readonly ReplicationTiming Undisturbed = Quick with { CatchUp = 3_600_000, Grace = 3_600_000 };
+
     private readonly Dictionary<NodeId, NodeAddress> _addresses;
 
     public TestCluster(params string[] names)

@@ -63,6 +63,7 @@ public sealed class ThreeHostsTests
         Assert.Equal("x", await cluster.GetAsync("B", "before"));
         Assert.IsType<WriteResult.Committed>(await ClearAsync("B", begun.Revision));
         Assert.Null(await cluster.GetAsync("A", "before"));
+        await Poll.UntilAsync("C knows the clear", () => cluster["C"].Cluster.Terms.Epoch > 1);
         await cluster.SetAsync("C", "after", "y");
         foreach (var at in new[] { "A", "B", "C" })
             Assert.Equal(new WriteResult.Committed(begun.Revision + 1, false), await ClearAsync(at, begun.Revision));

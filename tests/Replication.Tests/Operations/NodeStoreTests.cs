@@ -56,7 +56,7 @@ public sealed class NodeStoreTests
     [InlineData(false), InlineData(true)]
     public async Task A_bulk_delete_skips_the_grain_unless_a_proposer_holds_the_term(bool isHeld)
     {
-        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Fences);
+        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Fences, TestCluster.Undisturbed);
         var (b, grains) = (cluster["B"], new FakeGrains(B));
         using var proposer = new KeyProposer(K, b.Cluster, b.Replica);
         await proposer.ProposeAsync(Set(b), b.Cluster.Deadline);

@@ -34,7 +34,7 @@ public sealed class TransactionTests
     [Fact]
     public async Task Reading_keys_at_one_instant_writes_nothing()
     {
-        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Transactions);
+        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Transactions, TestCluster.Undisturbed);
         await cluster.SetAsync("A", "x", "1");
         await Poll.UntilAsync("all hold it", () => cluster.Disks.Values.All(disk => disk.Read(X)?.Entry is not null));
         var before = cluster.Disks["A"].Read(X);

@@ -15,9 +15,7 @@ public sealed class PartialErasureTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        const int Never = 3_600_000;
-        _cluster = await TestCluster.FormedAsync(
-            TestCluster.Quick with { Grace = Never, CatchUp = Never }, "A", "B", "C");
+        _cluster = await TestCluster.FormedAsync(TestCluster.Undisturbed, "A", "B", "C");
         await using (var watch = await Follower.StartAsync(_cluster["A"]))
         {
             await _cluster.SetAsync("A", Deleted.Text, "1");

@@ -8,7 +8,7 @@ public sealed class ResumeTests : IAsyncLifetime
     private TestCluster _cluster = null!;
 
     public async Task InitializeAsync() => _cluster = await TestCluster.FormedAsync(
-        TestCluster.Quick with { Heartbeat = 50, Grace = 1000 }, "A", "B", "C");
+        TestCluster.Quick with { Heartbeat = 50 }, "A", "B", "C");
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
@@ -82,6 +82,8 @@ public sealed class ResumeTests : IAsyncLifetime
     [Fact]
     public async Task An_erased_deletion_causes_a_resync()
     {
+        await _cluster.DisposeAsync();
+        _cluster = await TestCluster.FormedAsync(_cluster.Timing with { Grace = 1000 }, "A", "B", "C");
         await _cluster.SetAsync("A", "kept", "1");
         var token = await LastTokenAsync("A");
         await _cluster.DeleteAsync("A", "old");
