@@ -23,7 +23,13 @@ internal static class MetaRow
     /// Of the envelope of the level. Programs that know no levels refuse it with a message that names the reason,
     /// before they write anything.
     /// </summary>
-    private const byte LevelVersion = 2;
+    public const byte LevelVersion = 2;
+
+    /// <summary>
+    /// Of the envelope of <see cref="Last"/> with totals. Older programs read that row before the level, and would
+    /// take its additional bytes for damage.
+    /// </summary>
+    public const byte TotalsVersion = FeatureLevel.StoredTotals;
 
     /// <summary>Written by every commit: the numbers after it.</summary>
     public const string Last = "last";
@@ -35,9 +41,6 @@ internal static class MetaRow
     public static string Progress(NodeId peer) => ProgressPrefix + peer;
 
     public static string Start(NodeId peer) => StartPrefix + peer;
-
-    /// <summary>The version of the envelope of a row.</summary>
-    public static byte VersionOf(string name) => name == Level ? LevelVersion : RecordEnvelope.Version;
 
     public static void WriteLast(ByteWriter to, CommittedState state)
     {
@@ -58,7 +61,7 @@ internal static class MetaRow
         for (rows.SeekToFirst(); rows.IsValid; rows.Next())
         {
             var name = Encoding.UTF8.GetString(rows.Key);
-            var from = RecordEnvelope.Open(rows.Value, VersionOf(name));
+            var from = RecordEnvelope.Open(rows.Value, VersionOf(name, rows.Value));
             if (name == Identity) identity = MetaCodec.ReadIdentity(ref from);
             else if (name == Last) last = ReadLast(ref from);
             else state = Read(state, name, ref from);
@@ -76,6 +79,11 @@ internal static class MetaRow
             Totals = last.Totals,
         });
     }
+
+    /// <summary>The version that the envelope of a row must have.</summary>
+    private static byte VersionOf(string name, ReadOnlySpan<byte> row) => name == Level ? LevelVersion
+        : name == Last && row is [TotalsVersion, ..] ? TotalsVersion
+        : RecordEnvelope.Version;
 
     private static CommittedState ReadLast(ref ByteReader from) => CommittedState.Nothing with
     {

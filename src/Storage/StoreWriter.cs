@@ -57,7 +57,7 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
         // After all deletes: the rows in memory are a skip list, which remembers where it inserted last.
         foreach (var row in commit.After) Add(row);
         Add(commit.Batch);
-        Meta(MetaRow.Last, commit.State, MetaRow.WriteLast);
+        AddLast(commit.State);
         database.Write(_write);
         if ((_rows += commit.After.Count) < SmallStoreRows) return;
         _rows = 0;
@@ -71,7 +71,7 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
         _write.Clear();
         Meta(MetaRow.Identity, identity, MetaCodec.Write);
         if (state.Loss is { } loss) Meta(MetaRow.Loss, loss, (to, text) => to.Text(text));
-        Meta(MetaRow.Last, state, MetaRow.WriteLast);
+        AddLast(state);
         database.Write(_write);
     }
 
@@ -125,8 +125,11 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
         foreach (var peer in batch.Peers) Meta(MetaRow.Start(peer.Node), peer, StartCodec.Write);
         if (batch.Loss is { } loss) Meta(MetaRow.Loss, loss, (to, text) => to.Text(text));
         if (batch.Level != 0)
-            Meta(MetaRow.Level, batch.Level, (to, level) => to.Number(level), MetaRow.VersionOf(MetaRow.Level));
+            Meta(MetaRow.Level, batch.Level, (to, level) => to.Number(level), MetaRow.LevelVersion);
     }
+
+    private void AddLast(CommittedState state) => Meta(
+        MetaRow.Last, state, MetaRow.WriteLast, state.Totals is null ? RecordEnvelope.Version : MetaRow.TotalsVersion);
 
     private void Meta<T>(
         string name, T value, Action<ByteWriter, T> write, byte version = RecordEnvelope.Version)

@@ -71,7 +71,7 @@ public sealed class KeySummaryTests : IDisposable
         Assert.Equal(140, again.Keys);
     }
 
-    /// <summary>Release 0.4 refuses a row with more bytes than it knows.</summary>
+    /// <summary>Release 0.4 must refuse such a row by its version: otherwise it reports damage.</summary>
     [Theory]
     [InlineData(FeatureLevel.StoredTotals - 1, false)]
     [InlineData(FeatureLevel.StoredTotals, true)]
@@ -80,6 +80,9 @@ public sealed class KeySummaryTests : IDisposable
         using var store = RocksStore.Open(_folder.Path, Samples.A);
         store.Commit(new() { Level = level });
         Assert.Equal(areStored, MetaRow.Load(store.Database).State.Totals is not null);
+        using var rows = store.Database.Meta.Rows();
+        rows.Seek("last"u8);
+        Assert.Equal(areStored, rows.Value[0] != RecordEnvelope.Version);
     }
 
     private static Key Large(int number) => Key.From($"large-{number}");
