@@ -131,7 +131,7 @@ internal sealed class Watcher
         var rest = KeySelection.Of(new(_prefix, _token.After.Length == 0 ? null : _token.After, SnapshotPage));
         while (true)
         {
-            var page = await NextPageAsync(rest).WaitAsync(cancellation);
+            var page = await NextPageAsync(rest, cancellation).WaitAsync(cancellation);
             if (page is null)
             {
                 await PauseAsync(cancellation);
@@ -183,7 +183,20 @@ internal sealed class Watcher
         ValueTask<Entry?> ReadAsync() => _context.Reads.ReadAsync(key, 0, _context.Reads.Ticket, cancellation);
     }
 
-    private async Task<CandidatePage?> NextPageAsync(KeySelection keys)
+    private async Task<CandidatePage?> NextPageAsync(KeySelection keys, CancellationToken cancellation)
+    {
+        await _context.Pages.WaitAsync(CancellationToken.None); // the caller does not wait once it is canceled
+        try
+        {
+            return cancellation.IsCancellationRequested ? null : await ReadPageAsync(keys);
+        }
+        finally
+        {
+            _context.Pages.Release();
+        }
+    }
+
+    private async Task<CandidatePage?> ReadPageAsync(KeySelection keys)
     {
         if (await _context.Lister.Scan.NextPresentAsync(keys, SnapshotPage, SnapshotBytes) is not { } page) return null;
         _staleUpTo = _context.Reads.Ticket;
@@ -303,6 +316,9 @@ internal sealed record WatchContext(
     Replica Replica, ClusterContext Cluster, ChangeFeed Feed, CoalescedReads Reads, KeyLister Lister)
 {
     public IAcceptorStore Store => Replica.Store;
+
+    /// <summary>Pages of snapshots that are being read. Each may hold a large entry until a peer confirms it.</summary>
+    public SemaphoreSlim Pages { get; } = new(32);
 }
 
 /// <summary>

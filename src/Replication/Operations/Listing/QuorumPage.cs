@@ -23,7 +23,8 @@ internal static class QuorumPage
     {
         var ask = new PeerRequest.Page(keys, values, bytes);
         var patience = cluster.Timing.Hedge + (values / RowsPerMillisecond);
-        var round = new NearestMajority<PeerReply.Page>(cluster, ask, ask with { WithEntries = true }, patience);
+        using var round =
+            new NearestMajority<PeerReply.Page>(cluster, ask, ask with { WithEntries = true }, patience);
         if (await round.AskAsync() is not { } nearest || Merge(nearest) is not { } page) return null;
         return page.Keys.Count(key => key.Chosen is null) <= FewKeys ? page : Merge(await round.AskAllAsync()) ?? page;
 
@@ -50,7 +51,7 @@ internal static class QuorumPage
         for (; values >= Limits.PageKeys; values /= 4)
         {
             var ask = new PeerRequest.Count(keys, values);
-            var round = new NearestMajority<PeerReply.Count>(cluster, ask, ask, cluster.Timing.Round / 4);
+            using var round = new NearestMajority<PeerReply.Count>(cluster, ask, ask, cluster.Timing.Round / 4);
             if (await round.AskAsync() is not { } nearest) return null;
             if ((Agreeing(nearest, round.Quorum) ?? Agreeing(await round.AskAllAsync(), round.Quorum)) is { } same)
                 return Counted(same, keys);

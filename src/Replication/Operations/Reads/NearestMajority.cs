@@ -11,6 +11,7 @@ namespace OrleansKv.Replication.Operations;
 /// <param name="full">The request to this replica and to further peers. Every quorum has one of these.</param>
 /// <param name="patience">In milliseconds, until the others are asked too.</param>
 internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest first, PeerRequest full, int patience)
+    : IDisposable
     where T : PeerReply
 {
     private readonly TaskCompletionSource<bool> _majority = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -46,6 +47,12 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
         Ask(Quorum.Members, full);
         if (Quorum.Members.Count > 1) await _all.Task;
         lock (_answers) return [.. _answers];
+    }
+
+    /// <summary>Drops the answers: a request that a slow peer has not answered would keep them in memory.</summary>
+    public void Dispose()
+    {
+        lock (_answers) _answers.Clear();
     }
 
     private void AskOthersIfNeeded()
