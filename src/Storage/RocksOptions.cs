@@ -87,7 +87,8 @@ internal sealed class RocksOptions : IDisposable
         $"block_based_table_factory.filter_policy=bloomfilter:{BitsPerKey}",
         // Most keys of a large store are not among the rows in memory, and searching those is a fifth of a read.
         "memtable_whole_key_filtering=true",
-        "memtable_prefix_bloom_size_ratio=5e-3", // of its bytes: 10 bits for a row of 250 bytes
+        // Of its bytes: 10 bits for a row of 250 bytes.
+        "memtable_prefix_bloom_size_ratio=5e-3",
         // Large records are kept out of the levels, so that compaction does not copy them again and again.
         "enable_blob_files=true",
         $"min_blob_size={options.BlobBytes}",
