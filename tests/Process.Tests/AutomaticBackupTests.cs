@@ -13,6 +13,7 @@ public sealed class AutomaticBackupTests
         var nodes = "ABC".ToDictionary(name => name, name => new { cluster[name].Http, cluster[name].Peer });
         await ConfigureAsync(new { folder, intervalSeconds = 2, keep = 1000 });
         await cluster.OkAsync("up --detach");
+        foreach (var node in "BC") Assert.True((await StatusAsync(node)).FeatureLevel >= 4, "'up' has not waited");
         await cluster.OkAsync("server kill A");
         await cluster.OkAsync("mset d/1 one d/2 two e three");
         await Poll.UntilAsync("the keys are saved", () => cluster.Log.Contains("verified a backup of 3 keys"));
@@ -34,7 +35,9 @@ public sealed class AutomaticBackupTests
         Task ConfigureAsync(object backup) => File.WriteAllTextAsync(cluster.File, JsonSerializer.Serialize(
             new { nodes, backup, disk = new { reserveMiB = 16 } }, JsonSerializerOptions.Web));
 
-        async Task<DateTimeOffset?> LastAtAsync(char node) => JsonSerializer.Deserialize(
-            (await cluster[node].Client.GetAsync("/_/cluster")).Body, StatusJson.Default.ClusterStatus)!.Backup!.Last;
+        async Task<DateTimeOffset?> LastAtAsync(char node) => (await StatusAsync(node)).Backup!.Last;
+
+        async Task<ClusterStatus> StatusAsync(char node) => JsonSerializer.Deserialize(
+            (await cluster[node].Client.GetAsync("/_/cluster")).Body, StatusJson.Default.ClusterStatus)!;
     }
 }
