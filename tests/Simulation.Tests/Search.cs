@@ -2,11 +2,11 @@ using System.Globalization;
 
 namespace OrleansKv.Simulation;
 
-/// <summary>Seeds run one after the other, and what they add up to.</summary>
+/// <summary>Many seeds, and what they add up to.</summary>
 /// <param name="what">The kind of simulation.</param>
 /// <param name="themes">What KV_THEME may bend it to; with another theme it does not run.</param>
 /// <param name="explain">The same seed once more, with what a reader needs to see what went wrong.</param>
-/// <param name="ended">Called after each run.</param>
+/// <param name="ended">Called after each run, for one at a time.</param>
 internal sealed class Search(
     string what,
     Func<int, ISimulation> simulation,
@@ -16,6 +16,7 @@ internal sealed class Search(
 {
     private const int MostViolations = 10;
     private const long Pace = 30_000;
+    private readonly Lock _gate = new();
     private Coverage _coverage;
     private long _operations;
     private long _unknown;
@@ -36,7 +37,12 @@ internal sealed class Search(
             return;
         }
         var (first, count) = Seeds.Asked(usually, inLongRuns);
-        for (var seed = first; seed < first + count && Violations.Count == 0; seed++) Try(seed);
+        // The usual seeds share the machine with other tests.
+        var threads = TestKit.Effort.Of(usually: 1, inLongRuns: Environment.ProcessorCount);
+        Parallel.For(first, first + count, new() { MaxDegreeOfParallelism = threads }, (seed, loop) =>
+        {
+            if (!Try(seed)) loop.Stop();
+        });
         Report.Line($"{what} from seed {first}: {this}");
         Demand();
         Assert.Empty(Undecided);
@@ -50,9 +56,7 @@ internal sealed class Search(
         var (end, next) = (start + minutes * 60_000L, start + Pace);
         for (var seed = first; Environment.TickCount64 < end && Violations.Count < MostViolations; seed++)
         {
-            var known = Violations.Count;
-            Try(seed);
-            if (Violations.Count > known) Report.Line(Violations[^1]);
+            if (!Try(seed)) Report.Line(Violations[^1]);
             if (Environment.TickCount64 < next) continue;
             next += Pace;
             Report.Line($"{(Environment.TickCount64 - start) / 60_000.0,6:0.0} min of {what}: {this}");
@@ -63,17 +67,23 @@ internal sealed class Search(
 
     private void Demand() => Assert.True(Violations.Count == 0, string.Join('\n', Violations));
 
-    private void Try(int seed)
+    private bool Try(int seed)
     {
         var run = simulation(seed);
         var broken = run.Run();
+        lock (_gate) Add(seed, run, isBroken: broken is not null);
+        return broken is null;
+    }
+
+    private void Add(int seed, ISimulation run, bool isBroken)
+    {
         ended?.Invoke(run);
         if (run.Judge.Undecided > 0) Undecided.Add(seed);
         _seeds++;
         _operations += run.History.Count;
         _unknown += run.History.Unknown;
         _coverage += run.Judge.Coverage;
-        if (broken is null) return;
+        if (!isBroken) return;
         var theme = Seeds.Theme is { } asked ? $"KV_THEME={asked} " : "";
         Violations.Add($"{explain(seed)}\nrepeat: {theme}./test.sh --seed {seed}");
     }

@@ -147,8 +147,8 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
             seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme)),
             run =>
             {
-                Interlocked.Add(ref complete, ((ShellRun)run).World.Backups.Complete);
-                Interlocked.Add(ref disputed, ((ShellRun)run).World.Backups.Disputed);
+                complete += ((ShellRun)run).World.Backups.Complete;
+                disputed += ((ShellRun)run).World.Backups.Disputed;
             }).Run(usually: seeds, inLongRuns: 500);
         Report.Line($"{complete} backups were checked; the snapshots of {disputed} disagreed");
         Assert.True(disputed > 0 || Seeds.AreChosen || Seeds.Theme is not null);
