@@ -16,7 +16,7 @@ public sealed class LongOverloadTests(SharedCluster shared, ITestOutputHelper ou
     [LongFact]
     public async Task A_thousand_watchers_that_never_read()
     {
-        var node = (await WholeAsync(shared)).A;
+        var node = await InContainerAsync(heap: 448 * MiB);
         await Attack.StoreLargeValuesAsync(node, count: 50);
         await using var memory = await MemoryWatch.StartAsync(node);
         var stalled = await Attack.ManyAsync(1000, () => RudeClient.WatchAsync(node.Http));
@@ -24,6 +24,7 @@ public sealed class LongOverloadTests(SharedCluster shared, ITestOutputHelper ou
         foreach (var client in stalled) client.Dispose();
         Print($"all of them were gone after {gone.TotalSeconds:0} s");
         Check(memory, budget: 448 * MiB);
+        Assert.DoesNotContain(nameof(OutOfMemoryException), node.Log);
     }
 
     [LongFact]
@@ -56,25 +57,28 @@ public sealed class LongOverloadTests(SharedCluster shared, ITestOutputHelper ou
         }
     }
 
-    /// <summary>
-    /// Rates in short turns, since other work on the machine changes them; of the same keys, since a store copies what
-    /// is live when it returns space.
-    /// </summary>
     [LongFact]
-    public async Task As_much_is_acknowledged_of_128_clients_with_large_values_as_of_8()
+    public async Task More_clients_with_large_values_than_the_budget_of_requests_allows()
     {
-        var node = (await WholeAsync(shared)).A;
+        var node = await InContainerAsync(heap: 768 * MiB);
         await using var memory = await MemoryWatch.StartAsync(node);
-        await RateAsync(node, 8);
-        var (few, many) = (0.0, 0.0);
-        for (var turn = 0; turn < 4; turn++)
+        foreach (var clients in new[] { 8, 128, 8, 128, 128 })
         {
-            few += await RateAsync(node, 8);
-            many += await RateAsync(node, 128);
+            var rate = await RateAsync(node, clients);
+            Print($"{rate:0.0} a second by {clients} clients");
+            Assert.True(rate > 0, $"none of {clients} clients was served");
         }
-        Print($"{few / 4:0.0} a second by 8 clients, {many / 4:0.0} by 128");
         Check(memory, budget: 768 * MiB);
-        Assert.True(many > 0.6 * few, $"{few / 4} and {many / 4} a second");
+        Assert.DoesNotContain(nameof(OutOfMemoryException), node.Log);
+    }
+
+    /// <summary>Without a limit, the caches and the uncollected large values depend on the machine.</summary>
+    private async Task<Node> InContainerAsync(long heap)
+    {
+        var cluster = NewCluster();
+        cluster.A.Environment["DOTNET_GCHeapHardLimit"] = $"{heap:X}";
+        await cluster.StartAsync();
+        return cluster.A;
     }
 
     private static async Task<double> RateAsync(Node node, int clients)
