@@ -47,7 +47,8 @@ internal sealed class BallotFingerprints(int slots)
         }
         if (at < 0) at = IndexOf(bucket, 0);
         if (at < 0) at = _victim++ & (Ways - 1);
-        var change = register.IsOverwritable && row.Change < 1L << ChangeBits ? row.Change : 0;
+        // A stand-in has no lock, so LiveKeys would not see that one is released.
+        var change = register.IsOverwritable && entry.Lock is null && row.Change < 1L << ChangeBits ? row.Change : 0;
         bucket[at].Details = ((ulong)change << 16) | ((ulong)SizeClass(row.Bytes) << 8) | tag;
         Volatile.Write(ref bucket[at].Fingerprint, Hash(key, register.Accepted, entry.Epoch));
     }

@@ -43,6 +43,16 @@ public sealed class BallotFingerprintsTests
     }
 
     [Fact]
+    public void Nothing_stands_in_for_a_locked_row()
+    {
+        var seen = new BallotFingerprints(8);
+        var locked = Samples.Accepted(1, "v").Entry! with { Lock = new(default, 1) };
+        seen.Set(K, new(K, new(Accepted, Accepted, locked), 1));
+        Assert.True(seen.Contains(K, Accepted, 1));
+        Assert.Null(seen.StandIn(K, Accepted, 1));
+    }
+
+    [Fact]
     public void A_forgotten_fingerprint_is_not_found()
     {
         var seen = new BallotFingerprints(1024);
