@@ -117,9 +117,11 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
             if (ballast?.Adjust(now.FreeBytes, _reserve) == true) now = use();
             var free = now.FreeBytes;
             var left = options.QuotaBytes is { } quota ? Math.Min(free, _reserve + quota - now.StoreBytes) : free;
+            // When writes outrun compaction, it needs more than the reserve. Without that room, commits stall for good.
+            var forValues = Math.Min(left, free + (_reserve / 4) - now.MergeBytes);
             _room = (int)(IsBelow(free, 2, DiskRoom.Exhausted) ? DiskRoom.Exhausted
-                : IsBelow(left, 6, DiskRoom.Full) ? DiskRoom.Full
-                : IsBelow(left, 8, DiskRoom.Low) ? DiskRoom.Low
+                : IsBelow(forValues, 6, DiskRoom.Full) ? DiskRoom.Full
+                : IsBelow(forValues, 8, DiskRoom.Low) ? DiskRoom.Low
                 : DiskRoom.Ample);
             Volatile.Write(ref _left, left);
             var kept = _room == (int)DiskRoom.Ample ? _reserve : _reserve / 8;
@@ -134,7 +136,11 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
 }
 
 /// <summary>The use of a disk, in bytes.</summary>
-public readonly record struct DiskUse(long StoreBytes, long FreeBytes, long DiskBytes);
+public readonly record struct DiskUse(long StoreBytes, long FreeBytes, long DiskBytes)
+{
+    /// <summary>What the next compaction of new rows writes before it frees as much.</summary>
+    internal long MergeBytes { get; init; }
+}
 
 /// <summary>
 /// A part of the reserve, allocated in a file: other programs may fill the disk, but not use this space. It is released

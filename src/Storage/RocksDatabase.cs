@@ -128,14 +128,14 @@ internal sealed class RocksDatabase : IDisposable
     public bool IsMostlySorted => Number("rocksdb.live-blob-file-size") <= Number("rocksdb.live-sst-files-size");
 
     /// <summary>
-    /// The share of the files of large records that releases up to 0.4 have written, which are the oldest. These are
-    /// not compressed, and also have small records.
+    /// The share of the files of large records that ends with the last one written by a release up to 0.4. Such files
+    /// are not compressed, and also have small records. After a rollback they are not the oldest.
     /// </summary>
     public double UncompressedShare()
     {
         const int CompressionAt = 13; // in the header: after magic number, version, family and flags
         var files = BlobFiles();
-        return files.TakeWhile(IsUncompressed).Count() / Math.Max(1.0, files.Count);
+        return (files.FindLastIndex(IsUncompressed) + 1) / Math.Max(1.0, files.Count);
 
         static bool IsUncompressed(FileInfo file)
         {
@@ -146,10 +146,12 @@ internal sealed class RocksDatabase : IDisposable
     }
 
     /// <summary>Compactions that would take more than this, in bytes, do not begin.</summary>
-    public void LimitCompactions(long freeBytes)
+    /// <returns>The <see cref="DiskUse.MergeBytes"/>.</returns>
+    public long LimitCompactions(long freeBytes)
     {
         using var use = Use();
         _limit.Adjust(freeBytes);
+        return _families.Max(family => CompactionLimit.MergeBytes(_database, family));
     }
 
     /// <summary>

@@ -48,6 +48,9 @@ internal static partial class RocksNative
     [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int rocksdb_property_int_cf(nint database, nint family, string name, out ulong value);
 
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial nint rocksdb_property_value_cf(nint database, nint family, string name);
+
     [LibraryImport(Library)]
     public static partial nint rocksdb_livefiles(nint database);
 

@@ -420,8 +420,7 @@ public sealed class RocksStore : IAcceptorStore
     private DiskUse Measure()
     {
         var use = _folder.MeasureUse(withStore: _options.QuotaBytes is not null);
-        if (!_isDisposed) _database.LimitCompactions(use.FreeBytes);
-        return use;
+        return _isDisposed ? use : use with { MergeBytes = _database.LimitCompactions(use.FreeBytes) };
     }
 
     /// <summary>For the one thread that commits.</summary>

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace OrleansKv.Faults;
 
-/// <summary>One store on a small disk that other files fill up far below its reserve.</summary>
+/// <summary>One store on a small disk that is filled beyond its reserve.</summary>
 /// <remarks>docs/storage.md, Room on the disk.</remarks>
 public sealed class FullStoreTests(ITestOutputHelper output) : IDisposable
 {
@@ -36,6 +36,31 @@ public sealed class FullStoreTests(ITestOutputHelper output) : IDisposable
             Put(store, some, () => isErased ? null : Accepted(null));
         var took = await Poll.UntilAsync("there is room", () => store.Room == DiskRoom.Ample, 2 * Poll.Patience);
         output.WriteLine($"There was room after {took.TotalSeconds:0.0} s.");
+    }
+
+    /// <summary>Such values are in the sorted levels, whose compactions need room themselves.</summary>
+    [DiskFact]
+    public async Task Deletes_make_room_after_small_values_in_random_order_have_filled_the_disk()
+    {
+        using var store = RocksStore.Open(Path.Combine(_disk.Folder, "data"), A, new() { HasBallast = true });
+        var (random, keys) = (new Random(1), new List<int>());
+        while (true)
+        {
+            await Poll.UntilAsync("compaction catches up", () => store.Room < DiskRoom.Full || IsUsedUp());
+            if (IsUsedUp())
+            {
+                await Together.Callers.HoldAsync(2); // a compaction in progress returns what it has taken
+                if (IsUsedUp()) break;
+                continue;
+            }
+            keys.AddRange(Enumerable.Range(0, 64).Select(_ => random.Next()));
+            await Task.Run(() => Put(store, keys[^64..].Distinct(), () => Accepted(1500))).Soon();
+        }
+
+        foreach (var some in keys.Take(keys.Count / 4).Distinct().Chunk(64)) Put(store, some, () => Accepted(null));
+        await Poll.UntilAsync("there is room", () => store.Room == DiskRoom.Ample, 2 * Poll.Patience);
+
+        bool IsUsedUp() => store.Room >= DiskRoom.Full && store.Use.FreeBytes < 2 * Left;
     }
 
     /// <summary>Compactions still return space meanwhile, so it is filled until that has ended for a second.</summary>

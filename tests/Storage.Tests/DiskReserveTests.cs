@@ -27,6 +27,16 @@ public class DiskReserveTests
     }
 
     [Theory]
+    [InlineData(808, DiskRoom.Ample)]
+    [InlineData(809, DiskRoom.Low)]
+    [InlineData(5000, DiskRoom.Full)]
+    public void Values_leave_room_for_a_compaction_that_has_outgrown_the_reserve(long merge, DiskRoom expected)
+    {
+        _use = _use with { MergeBytes = merge * MiB };
+        Assert.Equal(expected, Reserve().Room);
+    }
+
+    [Theory]
     [InlineData(2, DiskRoom.Ample)]
     [InlineData(1, DiskRoom.Full)]
     [InlineData(0, DiskRoom.Exhausted)]

@@ -64,9 +64,14 @@ public sealed class SpaceTests : IDisposable
     public async Task The_files_of_an_older_release_are_compressed_and_their_small_records_sorted()
     {
         const int Keys = 50_000;
+        using (var beforeRollback = RocksStore.Open(_folder.Path, Samples.A))
+        {
+            beforeRollback.Put(Samples.Key(0), Expected(0));
+            beforeRollback.Flush();
+        }
         using (var old = RocksStore.Open(_folder.Path, Samples.A, new() { BlobBytes = 128, IsCompressed = false }))
         {
-            foreach (var part in Enumerable.Range(0, Keys).Chunk(1000))
+            foreach (var part in Enumerable.Range(1, Keys - 1).Chunk(1000))
                 old.Put([.. part.Select(i => (Samples.Key(i), (Register?)Expected(i)))]);
             old.Flush();
             Assert.Equal((1, false), (old.Database.UncompressedShare(), old.IsMostlySorted));
