@@ -188,7 +188,7 @@ internal sealed partial class Examination(
             { IsTransient = HasNewNode };
         foreach (var peer in node.Nodes.Where(peer => peer is { State: "up", CaughtUp: false, Lag: > 0 }))
             yield return new(
-                $"{name} has not caught up with {peer.Node}: {peer.Lag:N0} "
+                $"{name} has not caught up with {peer.Node}: up to {peer.Lag:N0} "
                 + $"{(peer.Lag == 1 ? "change is" : "changes are")} missing.",
                 "It is fetching them. Do not stop another node until it has caught up.")
             { IsTransient = HasNewNode };
