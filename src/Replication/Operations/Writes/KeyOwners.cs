@@ -213,7 +213,8 @@ internal sealed class KeyOwners(ClusterContext cluster, QuorumOperations quorum,
         var span = request is PeerRequest.Forward
             ? NodeTraces.Begin("forward", ActivityKind.Client, NodeTraces.Current, peer)
             : null;
-        request = request with { Deadline = link.UnixNow + left, Trace = span?.Context };
+        // A clock that was never set shows 1970, and the wire has no earlier time.
+        request = request with { Deadline = Math.Max(0, link.UnixNow + left), Trace = span?.Context };
         if (!link.TrySend(request, span?.EndingWith(reply) ?? reply, TimeSpan.FromMilliseconds(left + Margin)))
             done.SetResult(null);
         return done.Task;
