@@ -98,7 +98,7 @@ public class Diagnoses
         Check(a => a with { Problem = "the clock of B is 3 s ahead" }, "The clock of B is 3 s ahead.", null);
         Check(
             Peer(b => b with { State = "unreachable" }), "A cannot reach B, which does answer", "peer port of B", true);
-        Check(Peer(b => b with { CaughtUp = false, Lag = 1200 }), "not caught up with B: 1,200 changes", "Do not stop");
+        Check(Peer(b => b with { CaughtUp = false, Lag = 1200 }), "with B: up to 1,200 changes", "Do not stop");
         Check(Peer(b => b with { Http = "elsewhere:1" }), "differ: A has A at a:3000, B at elsewhere:1", "same file");
     }
 
