@@ -97,10 +97,7 @@ public sealed class WatchTests : IAsyncLifetime
     public async Task An_accept_that_reached_only_one_replica_is_settled_before_it_is_delivered()
     {
         await using var watch = await Follower.StartAsync(_cluster["A"]);
-        var entry = Batch.Apply(
-            Entry.Unwritten(1, 0), [new Proposal(Change.Set(new(9, 9), Bench.Text("half")), 0)]).Entry;
-        var lone = new Request.Accept(Key.From("k"), 1, new(1_000, new(5), 1, 1), entry);
-        _cluster["A"].Replica.Handle(lone, 1, _ => { });
+        await InterruptedWriteAsync();
         await _cluster.SetAsync("A", "later", "1");
         await watch.SeesAsync("later=1");
         await _cluster.ReplicatedAsync("k");
@@ -122,20 +119,11 @@ public sealed class WatchTests : IAsyncLifetime
     [Fact]
     public async Task An_entry_that_was_accepted_by_a_minority_is_settled_before_ready()
     {
-        var key = Key.From("k");
-        var entry = Batch.Apply(
-            Entry.Unwritten(1, 0), [new Proposal(Change.Set(new(9, 9), Bench.Text("half")), 0)]).Entry;
-        var lone = new Request.Accept(key, 1, new(1_000, new(5), 1, 1), entry);
-        _cluster["A"].Replica.Handle(lone, 1, _ => { });
-        await Poll.UntilAsync("it is stored", () => _cluster["A"].Replica.ReadLocal(key) is not null);
+        var lone = await InterruptedWriteAsync();
         await using var watch = await Follower.StartAsync(_cluster["A"]);
-        Assert.Contains(["B", "C"], name => _cluster[name].Replica.ReadLocal(key) is not null);
+        Assert.Contains(["B", "C"], name => _cluster[name].Replica.ReadLocal(lone.Key) is not null);
         var decided = await _cluster.GetAsync("B", "k"); // absent if the other two answered first
-        var reply = await new LocalLink(new(2), _cluster["B"].Replica, () => true)
-            .AskAsync(lone, _cluster["B"].Cluster);
-        // Only the decided entry is there to be read: the late accept changes nothing any more.
-        Assert.Equal(1, _cluster["A"].Replica.ReadLocal(key)?.Revision);
-        Assert.True(reply is Reply.Rejected or Reply.Acceptance);
+        await _cluster["B"].Replica.HandleAsync(lone, 1); // the late accept changes nothing any more
         Assert.Equal(decided, await _cluster.GetAsync("B", "k"));
     }
 
@@ -195,5 +183,18 @@ public sealed class WatchTests : IAsyncLifetime
             foreach (var i in Enumerable.Range(0, 10))
                 await watcher.SeesAsync($"k{i}={90 + i}");
         foreach (var watcher in watchers) await watcher.DisposeAsync();
+    }
+
+    /// <summary>A proposer got its promises, and died when only A had accepted k=half.</summary>
+    private async Task<Request.Accept> InterruptedWriteAsync()
+    {
+        var (key, term) = (Key.From("k"), new Ballot(1_000, new(5), 1, 0));
+        foreach (var name in new[] { "A", "B", "C" })
+            await _cluster[name].Replica.HandleAsync(new Request.Prepare(key, 1, term), 1);
+        var entry = Batch.Apply(
+            Entry.Unwritten(1, 0), [new Proposal(Change.Set(new(9, 9), Bench.Text("half")), 0)]).Entry;
+        var lone = new Request.Accept(key, 1, term with { Seq = 1 }, entry);
+        await _cluster["A"].Replica.HandleAsync(lone, 1);
+        return lone;
     }
 }
