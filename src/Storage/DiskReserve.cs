@@ -114,11 +114,12 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
             Volatile.Write(ref _writtenSince, 0);
             var now = use();
             _reserve = Of(options, now.DiskBytes);
-            if (ballast?.Adjust(now.FreeBytes, _reserve) == true) now = use();
-            var free = now.FreeBytes;
+            // A merge in progress had room when it began, and needs no ballast.
+            var usable = now.IsCompacting ? now.FreeBytes : Unclaimed(now);
+            if (ballast?.Adjust(usable, surplus: Unclaimed(now) - _reserve) == true) now = use();
+            var (free, unclaimed) = (now.FreeBytes, Unclaimed(now));
             var left = options.QuotaBytes is { } quota ? Math.Min(free, _reserve + quota - now.StoreBytes) : free;
-            // When writes outrun compaction, it needs more than the reserve. Without that room, commits stall for good.
-            var forValues = Math.Min(left, free + (_reserve / 4) - now.MergeBytes);
+            var forValues = Math.Min(left, unclaimed);
             _room = (int)(IsBelow(free, 2, DiskRoom.Exhausted) ? DiskRoom.Exhausted
                 : IsBelow(forValues, 6, DiskRoom.Full) ? DiskRoom.Full
                 : IsBelow(forValues, 8, DiskRoom.Low) ? DiskRoom.Low
@@ -126,13 +127,21 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
             Volatile.Write(ref _left, left);
             var kept = _room == (int)DiskRoom.Ample ? _reserve : _reserve / 8;
             var spare = Math.Max(0, Math.Min(free, Math.Max(left, _reserve)) - kept);
-            Volatile.Write(ref _spare, IsBelow(free, 8, DiskRoom.Low) ? Math.Min(spare, _reserve / 2) : spare);
+            Volatile.Write(ref _spare, IsBelow(unclaimed, 8, DiskRoom.Low) ? Math.Min(spare, _reserve / 2) : spare);
 
             // What was refused is accepted again only with an eighth more, or it would change at every commit.
             bool IsBelow(long bytes, int eighths, DiskRoom room) =>
                 bytes < _reserve * (eighths + (_room >= (int)room ? 1 : 0)) / 8;
         }
     }
+
+    /// <summary>
+    /// The free space without what the next merge needs beyond the reserve. Without that room, commits stall for good.
+    /// </summary>
+    /// <remarks>Values stop at three quarters of the reserve, where the merge and four memtables must fit.</remarks>
+    private long Unclaimed(DiskUse now) => now.MergeBytes == 0
+        ? now.FreeBytes
+        : now.FreeBytes - Math.Max(0, now.MergeBytes + (4 * options.MemtableBytes) - (_reserve * 3 / 4));
 }
 
 /// <summary>The use of a disk, in bytes.</summary>
@@ -140,6 +149,8 @@ public readonly record struct DiskUse(long StoreBytes, long FreeBytes, long Disk
 {
     /// <summary>What the next compaction of new rows writes before it frees as much.</summary>
     internal long MergeBytes { get; init; }
+
+    internal bool IsCompacting { get; init; }
 }
 
 /// <summary>
@@ -158,11 +169,11 @@ internal sealed class Ballast(string folder, long bytes)
     private bool _isWhole; // a file of an earlier start may have been allocated for a smaller reserve
 
     /// <summary>Releases the file, or allocates it again, according to the free space.</summary>
+    /// <param name="surplus">Free bytes that neither the reserve nor a merge needs.</param>
     /// <returns>Whether the free space has changed.</returns>
-    public bool Adjust(long freeBytes, long reserve)
+    public bool Adjust(long freeBytes, long surplus)
     {
-        var hasRoom = freeBytes >= reserve + (2 * bytes);
-        if (hasRoom && !(_isHeld && _isWhole)) Allocate();
+        if (surplus >= 2 * bytes && !(_isHeld && _isWhole)) Allocate();
         else if (_isHeld && freeBytes < bytes) Release();
         else return false;
         return true;

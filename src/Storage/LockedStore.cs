@@ -59,7 +59,7 @@ public sealed class LockedStore : IDisposable
         var (_, free, disk) = _folder.MeasureUse(withStore: false);
         var reserve = DiskReserve.Of(_options, disk);
         var ballast = _options.HasBallast ? new Ballast(_folder.Path, reserve / 2) : null;
-        ballast?.Adjust(free, reserve);
+        ballast?.Adjust(free, surplus: free - reserve);
         var open = StoreOpening.Open(_folder, node, _options, _isDatabase ? Found?.Identity : null);
         var store = new RocksStore(_folder, open, _options, ballast);
         _folder = null;

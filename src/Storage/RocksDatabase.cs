@@ -145,13 +145,19 @@ internal sealed class RocksDatabase : IDisposable
         }
     }
 
-    /// <summary>Compactions that would take more than this, in bytes, do not begin.</summary>
-    /// <returns>The <see cref="DiskUse.MergeBytes"/>.</returns>
-    public long LimitCompactions(long freeBytes)
+    /// <summary>Compactions that would take more than the free space do not begin.</summary>
+    /// <returns>The same, with what compactions need; unchanged if the database is closed.</returns>
+    public DiskUse LimitCompactions(DiskUse disk)
     {
-        using var use = Use();
-        _limit.Adjust(freeBytes);
-        return _families.Max(family => CompactionLimit.MergeBytes(_database, family));
+        Interlocked.Increment(ref _uses);
+        using var use = new Usage(this);
+        if (_isClosed) return disk;
+        _limit.Adjust(disk.FreeBytes);
+        return disk with
+        {
+            MergeBytes = _families.Max(family => CompactionLimit.MergeBytes(_database, family)),
+            IsCompacting = Number("rocksdb.num-running-compactions") > 0,
+        };
     }
 
     /// <summary>

@@ -417,11 +417,8 @@ public sealed class RocksStore : IAcceptorStore
     private void Install(Key key, StoredRow? row, CommitInFlight inFlight) =>
         _cache.Install(key, row, () => ReferenceEquals(_inFlight, inFlight));
 
-    private DiskUse Measure()
-    {
-        var use = _folder.MeasureUse(withStore: _options.QuotaBytes is not null);
-        return _isDisposed ? use : use with { MergeBytes = _database.LimitCompactions(use.FreeBytes) };
-    }
+    private DiskUse Measure() =>
+        _database.LimitCompactions(_folder.MeasureUse(withStore: _options.QuotaBytes is not null));
 
     /// <summary>For the one thread that commits.</summary>
     private StoredRow? RowForWriter(Key key) =>

@@ -27,13 +27,36 @@ public class DiskReserveTests
     }
 
     [Theory]
-    [InlineData(808, DiskRoom.Ample)]
-    [InlineData(809, DiskRoom.Low)]
-    [InlineData(5000, DiskRoom.Full)]
-    public void Values_leave_room_for_a_compaction_that_has_outgrown_the_reserve(long merge, DiskRoom expected)
+    [InlineData(256, 808, DiskRoom.Ample, 744)]
+    [InlineData(256, 809, DiskRoom.Low, 128)]
+    [InlineData(256, 5000, DiskRoom.Full, 128)]
+    [InlineData(8, 966, DiskRoom.Ample, 992)]
+    [InlineData(8, 969, DiskRoom.Full, 4)]
+    public void Values_and_the_reclaimer_leave_room_for_a_merge_that_has_outgrown_the_reserve(
+        long reserved, long merge, DiskRoom room, long spare)
     {
         _use = _use with { MergeBytes = merge * MiB };
-        Assert.Equal(expected, Reserve().Room);
+        var reserve = Reserve(new StoreOptions { ReserveBytes = reserved * MiB }.On(_use.DiskBytes));
+        Assert.Equal((room, spare * MiB), (reserve.Room, reserve.Spare));
+    }
+
+    [Fact]
+    public void The_ballast_makes_way_for_a_merge_that_cannot_begin()
+    {
+        using var folder = new TempFolder();
+        var reserve = new DiskReserve(new() { Time = _time }, Measure, new(folder.Path, 128 * MiB));
+        Assert.True(IsHeld(free: 1000, merge: 400, isCompacting: false));
+        Assert.True(IsHeld(free: 380, merge: 400, isCompacting: true));
+        Assert.False(IsHeld(free: 380, merge: 400, isCompacting: false));
+        Assert.False(IsHeld(free: 520, merge: 450, isCompacting: true));
+        Assert.True(IsHeld(free: 520, merge: 10, isCompacting: false));
+
+        bool IsHeld(long free, long merge, bool isCompacting)
+        {
+            _use = _use with { MergeBytes = merge * MiB, IsCompacting = isCompacting };
+            RoomWith(reserve, free);
+            return File.Exists(folder[Ballast.FileName]);
+        }
     }
 
     [Theory]
