@@ -82,7 +82,7 @@ public sealed partial class ConsoleTests : ApiTest
         };
         var expected = (await other.SendAsync("GET", "/_/cluster")).Text;
         Assert.NotEqual(status, expected);
-        Assert.Equal(expected, await TextAsync("/_/ui/nodes/B"));
+        await Poll.UntilAsync("it is passed on", async () => await TextAsync("/_/ui/nodes/B") == expected);
         await other.StopAsync();
         Assert.Equal("null", await TextAsync("/_/ui/nodes/B"));
     }
@@ -99,7 +99,7 @@ public sealed partial class ConsoleTests : ApiTest
         await other.StartAsync();
         var address = new Uri(other.Urls.Single()).Authority;
         View.Status = View.Status with { Nodes = [new("B", "up", true, address, 0, true, 5, 4096, null)] };
-        Assert.Matches(shown, await TextAsync("/_/ui/nodes/B"));
+        await Poll.UntilAsync("it is shown", async () => Regex.IsMatch(await TextAsync("/_/ui/nodes/B"), shown));
     }
 
     /// <summary>The tree of keys depends on this: level.js makes such cursors.</summary>

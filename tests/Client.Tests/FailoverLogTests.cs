@@ -31,7 +31,7 @@ public sealed class FailoverLogTests
         await cluster.A.GoDownAsync();
         using var limit = new CancellationTokenSource(Limit);
         var log = new LogLines();
-        var client = cluster.Client(null, log);
+        var client = cluster.Client(null, log, new PatientTime());
         await client.GetStringAsync("k");
         await client.GetStringAsync("k");
         await cluster.B.GoDownAsync();

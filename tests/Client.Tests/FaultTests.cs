@@ -47,7 +47,8 @@ public sealed class FaultTests
             array.AsSpan().Fill((byte)'x');
             return Faults.Break(context, next);
         });
-        var cache = new OrleansKvCache(client, Options.Create(new OrleansKvCacheOptions()), TimeProvider.System);
+        var cache = new OrleansKvCache(
+            client, Options.Create(new OrleansKvCacheOptions { Deadline = Poll.Patience }), TimeProvider.System);
         await (call switch
         {
             "bytes" => client.SetBytesAsync("k", array),

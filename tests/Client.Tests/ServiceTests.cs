@@ -181,6 +181,7 @@ public sealed class ServiceTests
         await using var cluster = await KvCluster.StartAsync();
         using var host = Build(services =>
         {
+            services.AddSingleton<TimeProvider>(new PatientTime());
             services.AddOrleansKvHttp(o => o.Nodes.Add(cluster.A.Address));
             services.AddHealthChecks()
                 .AddOrleansKv(timeout: TimeSpan.FromSeconds(60))

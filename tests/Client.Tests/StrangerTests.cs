@@ -65,7 +65,8 @@ public sealed class StrangerTests
     {
         await using var cluster = await KvCluster.StartAsync();
         cluster.A.Fault = Answer(status, type, body);
-        var client = cluster.Client(o => (o.Retry.Deadline, o.Retry.RefusedPatience) = (Ms(300), Ms(50)));
+        var client = cluster.Client(
+            o => (o.Retry.Deadline, o.Retry.RefusedPatience) = (Ms(300), Ms(50)), time: new PatientTime());
         var set = Assert.IsType<WriteResult.Unknown>(await client.TrySetAsync("k", Text));
         Assert.Contains(cluster.A.Address, set.Reason);
         Assert.Contains(status == 301 ? "redirects to https://example.com/k" : $"answered {status}", set.Reason);

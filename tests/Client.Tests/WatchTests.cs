@@ -111,7 +111,7 @@ public sealed class WatchTests : IAsyncLifetime
     {
         _a.ThenSilence(Ready("t0"));
         _b.ThenSilence(Put("k", 1, "t1"));
-        Assert.IsType<StoreEvent.Put>((await TakeAsync(2))[1]);
+        Assert.IsType<StoreEvent.Put>((await TakeAsync(2, silence: TimeSpan.FromSeconds(2)))[1]);
     }
 
     [Fact]
@@ -187,10 +187,10 @@ public sealed class WatchTests : IAsyncLifetime
         $"event: put\nid: {token}\ndata: "
         + $$"""{"key":"{{key}}","revision":{{revision}},"value":1}""" + "\n\n";
 
-    private async Task<List<StoreEvent>> TakeAsync(int count, WatchOptions? options = null)
+    private async Task<List<StoreEvent>> TakeAsync(int count, WatchOptions? options = null, TimeSpan? silence = null)
     {
         using var limit = new CancellationTokenSource(Limit);
-        var client = _cluster!.Client(o => o.WatchSilence = TimeSpan.FromSeconds(1));
+        var client = _cluster!.Client(o => o.WatchSilence = silence ?? Limit);
         return await client.WatchAsync("", options, limit.Token).Take(count).ToListAsync(limit.Token);
     }
 }

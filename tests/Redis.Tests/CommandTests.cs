@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net.Http.Headers;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Time.Testing;
@@ -53,7 +54,7 @@ public sealed class CommandTests : RespTest
     {
         using var redis = new RealRedis();
         using var real = await redis.ConnectAsync();
-        foreach (var part in Parts.Keys) await RunAsync(real, part);
+        foreach (var part in Parts.Keys) await RunAsync(real, part, TimeProvider.System);
     }
 
     [Fact]
@@ -206,10 +207,20 @@ public sealed class CommandTests : RespTest
 
     private static string Beside(string file) => File.ReadAllText(Path.Combine(AppContext.BaseDirectory, file));
 
-    private static async Task RunAsync(RespClient client, string part)
+    /// <param name="clock">The server's, unless it stands still. A TTL is shorter by the time that has passed.</param>
+    private static async Task RunAsync(RespClient client, string part, TimeProvider? clock = null)
     {
         await client.AskAsync("FLUSHALL");
-        foreach (var row in Parts[part]) Assert.Equal((row[0], row[1]), (row[0], await client.AskAsync(row[0])));
+        var start = clock?.GetTimestamp() ?? 0;
+        foreach (var row in Parts[part])
+        {
+            var reply = await client.AskAsync(row[0]);
+            if (clock is not null && row[0].Split(' ') is ["TTL", _] && Number(row[1]) is > 0 and var whole)
+                Assert.InRange(Number(reply), whole - Math.Ceiling(clock.GetElapsedTime(start).TotalSeconds), whole);
+            else Assert.Equal((row[0], row[1]), (row[0], reply));
+        }
+
+        static int Number(string reply) => int.Parse(reply[1..], CultureInfo.InvariantCulture);
     }
 
     /// <summary>Any number of watches that begin and then report nothing.</summary>

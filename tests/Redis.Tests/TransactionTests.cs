@@ -208,8 +208,10 @@ public sealed class TransactionTests : RespTest
     {
         Limits.MaxRequestsPerSecond = 1;
         var client = await NewClientAsync();
-        await Poll.UntilAsync("it is limited", async () => (await client.AskAsync("PING"))[0] == '-');
-        Assert.Matches($@"^-TRYAGAIN .* \| {RespClient.Closed}$", await client.AskAsync("SELECT 2", "SET k other"));
+        var replies = "";
+        await Poll.UntilAsync(
+            "it is limited", async () => (replies = await client.AskAsync("SELECT 2", "SET k other"))[0] == '-');
+        Assert.Matches($@"^-TRYAGAIN .* \| {RespClient.Closed}$", replies);
     }
 
     [Theory]

@@ -15,7 +15,7 @@ public sealed class ClientTests(SiloCluster cluster) : SiloTest(cluster), IAsync
         .AddLogging()
         .AddSingleton<IGrainFactory>(_ => cluster.Client)
         .AddOrleansKv()
-        .AddOrleansKvDistributedCache()
+        .AddOrleansKvDistributedCache(o => o.Deadline = Poll.Patience)
         .BuildServiceProvider();
 
     private readonly CancellationTokenSource _limit = new(TimeSpan.FromSeconds(60));

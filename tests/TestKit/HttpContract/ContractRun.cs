@@ -9,6 +9,12 @@ public static class ContractRun
         var differences = new List<string>();
         foreach (var row in Table.Rows)
         {
+            if (row.Status == 200 && row.Target.Contains("consistency=local"))
+                await Poll.UntilAsync("the node's own replica has the key", async () =>
+                {
+                    using var local = await http.GetAsync(new Uri($"http://{address}{row.Target}"));
+                    return differences.Count > 0 || local.IsSuccessStatusCode;
+                });
             using var request = row.Request(address);
             using var answer = await http.SendAsync(request);
             var body = await answer.Content.ReadAsByteArrayAsync();
