@@ -101,17 +101,21 @@ internal sealed class SlotPool(ClusterContext cluster, KeyOwners owners, IPropos
     /// <returns>The revision at which the slot is open; 0 if it could not be opened.</returns>
     private async Task<long> AdoptAsync(SlotAttempt slot, Deadline deadline)
     {
-        // A slot that was never used has no value, and is opened in the same step that reads it.
-        var abort = Change.Set(cluster.Ids.Next(), SlotState.Empty, Condition.Absent);
+        var abort = FirstOpening();
         while (await proposers.ProposeAsync(slot.SlotKey, abort, deadline) is { Entry: { } entry } proposed)
         {
             if (proposed.Result is WriteResult.Committed opened) return opened.Revision;
             var (state, last) = (SlotState.Of(entry), slot with { Revision = entry.Revision - 1 });
             var releases = state.Record.Keys.Select(key => owners.StepAsync(key, state.ReleaseOf(last, key), deadline));
             if ((await Task.WhenAll(releases)).Any(released => released.Result is not WriteResult.Committed)) return 0;
-            abort = ForeignAttempts.Decision(cluster, slot with { Revision = entry.Revision }, SlotState.Empty);
+            abort = entry.IsTombstone
+                ? FirstOpening() // the last one had an unknown outcome, and no revision matches a key without a value
+                : ForeignAttempts.Decision(cluster, slot with { Revision = entry.Revision }, SlotState.Empty);
         }
         return 0;
+
+        // A slot that was never used has no value, and is opened in the same step that reads it.
+        Change FirstOpening() => Change.Set(cluster.Ids.Next(), SlotState.Empty, Condition.Absent);
     }
 
     private Task<Proposed> ProposeAsync(SlotAttempt attempt, Value record, Deadline deadline) =>
