@@ -25,11 +25,6 @@ public sealed class TransactionTests
         Assert.True(broken is null, broken);
     }
 
-    /// <summary>A node that loops here takes no simulated time, so only real time can end the test.</summary>
-    [Fact]
-    public async Task A_slot_whose_first_opening_has_an_unknown_outcome_is_opened_again() => Assert.Null(
-        await TestKit.Poll.Soon(Task.Run(() => ShellRun.Check(ShellPlan.FromSeed(263, "transactions-and-nodes")))));
-
     [Theory]
     [InlineData("transactions", 10)]
     [InlineData("transactions-and-clears", 5)]

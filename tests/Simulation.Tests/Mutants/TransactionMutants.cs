@@ -66,6 +66,8 @@ internal static class TransactionMutants
         Wrong("a new process uses a slot at the revision that it finds", "ANewProcessAdoptsItsSlots",
             new Edit(typeof(SlotPool), "AdoptAsync", "abort = entry",
                 "if (last.Slot >= 0) return entry.Revision; abort = entry")),
+        Wrong("a slot without a value is aborted at its revision", "AnUnknownOpeningIsRepeated",
+            new Edit(typeof(SlotPool), "AdoptAsync", "entry.IsTombstone", "entry.Revision < 0")),
         Wrong("a change does not wait for a lock", "AChangeWaitsForALock", DoesNotWait),
         Wrong("a lock is released before its abort is chosen", "AChangeWaitsForALock",
             new(typeof(ForeignAttempts), "EndLockAsync", "slot?.IsOpen(attempt) is true &&", "key.IsSystem &&"),

@@ -17,7 +17,7 @@ internal static class TransactionScenarios
         OneAcceptReleasesAndServes, AGetSeesThroughALock, AGetReadsAgain, AGetReadsTheSlotAtAMajority,
         ALockedValueExpiresThroughConsensus, ALockedTombstoneIsAValue, ALockedRowCountsOneRevisionMore,
         ALockDoesNotStay, KeysAreReadTwice, EqualReadsProveAnInstant, ARepeatIsAppliedOnce, AWaiterIsHandedBack,
-        AnOutdatedTransactionOnlyReads,
+        AnOutdatedTransactionOnlyReads, AnUnknownOpeningIsRepeated,
     }.Concat(FloorScenarios.All).ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -151,6 +151,16 @@ internal static class TransactionScenarios
         for (var i = 0; i < 2; i++)
             s.Do(s.C, host => host.Store.Transactions.Slots.TakeAsync(host.Cluster.Deadline).AsTask());
         Expect(("1", false), (s.Get(s.X), s.Commit(open, s.Y, late)), "X, and whether the late commit wins");
+    }
+
+    private static void AnUnknownOpeningIsRepeated(TransactionScript s)
+    {
+        var lease = s.Do(s.C, host =>
+            new SlotPool(host.Cluster, host.Store.Owners, new LosesFirstChange(host.Store.Proposers))
+                .TakeAsync(host.Cluster.Deadline).AsTask());
+        Expect(true, lease is not null, "the slot is open");
+        var write = s.WriteOf(s.Lock(lease!.Attempt, s.X), 1);
+        Expect((true, "1"), (s.Commit(lease.Attempt, s.X, write), s.Get(s.X)), "whether its commit wins, and X");
     }
 
     private static void AChangeWaitsForALock(TransactionScript s)
@@ -366,5 +376,18 @@ internal static class TransactionScenarios
         for (var i = 0; i < Limits.AppliedChanges; i++) s.Put(s.X, 10 + i);
         var late = Write(s, s.B, 2, first with { Age = 500 });
         Expect(change.Value, (late as WriteResult.Committed)?.Value, "the receipt of a late repeat");
+    }
+
+    /// <summary>As after a lost accept below a higher floor: only the identity is chosen.</summary>
+    private sealed class LosesFirstChange(IProposer real) : IProposer
+    {
+        private int _calls;
+
+        public async Task<Proposed> ProposeAsync(Key key, Change? change, Deadline deadline) => _calls++ == 0
+            ? new(new WriteResult.Unknown("It was lost."), (await real.ProposeAsync(key, null, deadline)).Entry)
+            : await real.ProposeAsync(key, change, deadline);
+
+        public Task<Proposed> StepAsync(Key key, LockStep lockStep, Deadline deadline) =>
+            real.StepAsync(key, lockStep, deadline);
     }
 }
