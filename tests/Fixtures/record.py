@@ -49,9 +49,11 @@ def start(name):
     return subprocess.Popen(["dotnet", program, *arguments], stdout=subprocess.DEVNULL)
 
 
-def send(method, target, body=None, kind="text/plain"):
+def send(method, target, body=None, kind="text/plain", age=None):
     """Repeats the request until the cluster takes it."""
     headers = {"Content-Type": kind} | ({} if target == "clear" else {"Idempotency-Key": str(uuid.uuid4())})
+    if age:
+        headers["Idempotency-Age"] = age
     for _ in range(300):
         try:
             request = urllib.request.Request(f"http://127.0.0.1:{ports[0]}/{target}", body, headers, method=method)
@@ -85,10 +87,14 @@ try:
     send("POST", "counter?op=increment&by=-65")
     send("PUT", "deleted", b"before the delete")
     send("DELETE", "deleted")
-    if json.loads(send("GET", "_/cluster")).get("featureLevel", 1) >= 3:
+    level = json.loads(send("GET", "_/cluster")).get("featureLevel", 1)
+    if level >= 3:
         for job in b"first", b"second":
             send("POST", "_/push?prefix=jobs/", job)
         send("POST", "_/take?prefix=jobs/")
+    if level >= 4:
+        time.sleep(10)  # a repeat is refused if its first attempt may be older than the clear
+        send("PUT", "repeated", b"once", age="0.1")
     send("GET", "_/keys")
     if command:
         subprocess.run([members if word == "{}" else word for word in command], check=True)

@@ -15,6 +15,7 @@ public sealed class FixtureTests
     [InlineData("level-1", 1)]
     [InlineData("level-2", 2)]
     [InlineData("level-3", 3)]
+    [InlineData("level-4", 4)]
     public void The_data_folder_of_a_killed_node_opens_whole(string format, int level)
     {
         using var folder = CopyOf(format);
@@ -36,10 +37,25 @@ public sealed class FixtureTests
             Live(SequenceKeys.KeyAt("jobs/", 1)), Text(SequenceKeys.KeyAt("jobs/", 2)), Text("_sequences/jobs/")));
     }
 
+    [Fact]
+    public void A_folder_of_level_4_keeps_its_repeat_log_and_its_count()
+    {
+        using var folder = CopyOf("level-4");
+        using var store = RocksStore.Open(folder.Path, NodeId.Parse("A"));
+        var (log, entry) = (RepeatLog.Of(store.Read(RepeatLog.Key)!.Entry), store.Read(Key.From("repeated"))!.Entry!);
+        var applied = Assert.Single(entry.Applied);
+        var first = new Change(applied.Id, entry.Value, default) { Fingerprint = applied.Fingerprint };
+
+        Assert.Equal((entry.LogRevision, store.State.Epoch), (log.Version.Revision, log.Version.Epoch));
+        Assert.False(log.FirstSentAfter(first).IsNone);
+        Assert.Equal(7, store.Keys);
+    }
+
     [Theory]
     [InlineData("level-1")]
     [InlineData("level-2")]
     [InlineData("level-3")]
+    [InlineData("level-4")]
     public async Task Messages_are_read_and_written_as_they_were_sent(string format)
     {
         var bytes = Read(format, "hello.bin");
