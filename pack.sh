@@ -2,7 +2,7 @@
 # Packs everything that is published: the client packages, and kv with the server as a .NET tool.
 #   ./pack.sh [--clients | --built] [FOLDER] [VERSION]
 # FOLDER: default obj/packages. VERSION: default the git tag v1.2.3 of this commit, or the next version as a
-# pre-release with the number of commits since: 0.4.0-dev.57.
+# pre-release with the number of commits since: 0.5.0-dev.57.
 # --clients: only the clients over HTTP and Orleans, in about a minute instead of ten.
 # --built: packs what the last Release build made, and the tool only for this machine; the tests use it.
 set -euo pipefail
