@@ -16,7 +16,7 @@ usage='./test.sh [options]     without options, the first tier: it needs only th
   --coverage            measure which lines and branches of src/ the tests reach, in obj/coverage'
 fail() { echo "$*" >&2; exit 1; }
 
-tier='' project='' requested='' coverage='' jobs=3 minutes=0
+tier='' project='' requested='' coverage='' overlap='' jobs=3 minutes=0
 while (($#)); do
   case $1 in
     --tier) tier=${2:-}; [[ $tier == [12] ]] || fail '--tier takes 1 or 2; --long adds the third.'; shift ;;
@@ -37,6 +37,7 @@ while (($#)); do
   shift
 done
 [[ $requested != *faults* && $requested != *etcd* ]] || project=Faults
+[[ -z ${KV_LONG:-} || -n $project || $jobs == 1 ]] || overlap=1
 [[ -z ${KV_LONG:-}${KV_SEEDS:-} ]] || minutes=$((24 * 60)) jobs=1 # one long test fills a small machine
 
 if [[ -n $requested ]]; then filter=${requested#|}
@@ -79,11 +80,22 @@ if [[ -z ${TMPDIR:-} && ${room:-0} -ge $((3 << 20)) ]] && ! grep -q ' /dev/shm .
 fi
 if [[ -n $requested ]]; then tail -q -f "$KV_REPORT" "$KV_RESULTS/progress.log" & watcher=$!; fi
 
+run() { # niceness, target, filter
+  nice -n "$1" dotnet test "$2" -c Release --no-build -m:$jobs -nr:false -tl:off --filter "$3" --logger trx \
+    --results-directory "$logs" ${coverage:+--settings tests/coverage.runsettings --collect 'XPlat Code Coverage'} \
+    --blame-hang-timeout $((10#$minutes + 15))m --blame-hang-dump-type none </dev/null
+}
+run_all() {
+  [[ -n $overlap ]] || { run 0 "$target" "$filter"; return; }
+  # The simulation has no deadlines in real time, so it can use the processor whenever the other tests wait.
+  # The pipe carries nothing. Unlike "&", it lets Ctrl+C end both.
+  { DOTNET_TieredPGO=1 run 19 tests/Simulation.Tests "$filter" >&3 |
+    run 0 "$target" "$filter&FullyQualifiedName!~OrleansKv.Simulation."; } 3>&1
+}
+
 echo "Testing. The full output and the reports are in obj/test."
 SECONDS=0 summary='^[A-Za-z]+! +- Failed: +([0-9]+), Passed: +([0-9]+), Skipped: +([0-9]+),.* - OrleansKv\.(.+)\.dll'
-dotnet test "$target" -c Release --no-build -m:$jobs -nr:false -tl:off --filter "$filter" --logger trx \
-  --results-directory "$logs" ${coverage:+--settings tests/coverage.runsettings --collect 'XPlat Code Coverage'} \
-  --blame-hang-timeout $((10#$minutes + 15))m --blame-hang-dump-type none </dev/null 2>&1 | tee "$logs/test.log" |
+run_all 2>&1 | tee "$logs/test.log" |
   while IFS= read -r line; do
     [[ $line =~ $summary ]] || continue
     set -- "${BASH_REMATCH[@]:1}"
