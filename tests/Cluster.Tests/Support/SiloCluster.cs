@@ -130,7 +130,8 @@ public sealed class SiloCluster : IAsyncLifetime
         return [.. silos.Select(silo => Running.Single(n => n.Silo!.SiloAddress.Equals(silo)))];
     }
 
-    private static bool IsConnected(SiloNode node) => node.Host.Cluster.Links.All(link => link.IsReachable);
+    /// <summary>Until a node knows that a restarted peer votes, it writes that peer's keys without a grain.</summary>
+    private static bool IsConnected(SiloNode node) => node.Host.Cluster.Links.All(link => link.IsVoting);
 
     /// <summary>A silo is made around the first node that has none.</summary>
     private async Task<SiloHandle> CreateAsync(string name, IConfiguration configuration)
