@@ -7,7 +7,30 @@ namespace OrleansKv.TestKit;
 public static class HeldPort
 {
     /// <returns>Null if an outgoing connection of another test has the port: it refuses as well.</returns>
-    public static Socket? Take(int port)
+    public static async Task<Socket?> TakeAsync(int port)
+    {
+        // A process that another test is starting has a copy of the listening socket until its program is loaded.
+        Socket? held = null;
+        await Poll.UntilAsync($"port {port} refuses connections", async () =>
+            (held = TryBind(port)) is not null || await RefusesAsync(port));
+        return held;
+    }
+
+    private static async Task<bool> RefusesAsync(int port)
+    {
+        using var probe = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            await probe.ConnectAsync(IPAddress.Loopback, port);
+            return false;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode == SocketError.ConnectionRefused;
+        }
+    }
+
+    private static Socket? TryBind(int port)
     {
         var held = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try

@@ -70,7 +70,7 @@ internal sealed class FakeServer : IAsyncDisposable
     {
         var address = new Uri(Address);
         await _app.StopAsync(new CancellationToken(cutsRequests));
-        _held = HeldPort.Take(address.Port);
+        _held = await HeldPort.TakeAsync(address.Port);
     }
 
     public async ValueTask DisposeAsync()

@@ -63,7 +63,7 @@ internal sealed class KvNode : IAsyncDisposable
         var port = new Uri(_app.Urls.First()).Port;
         using var stop = new CancellationTokenSource(TimeSpan.Zero);
         await _app.StopAsync(stop.Token);
-        _held = HeldPort.Take(port);
+        _held = await HeldPort.TakeAsync(port);
     }
 
     public async ValueTask DisposeAsync()
