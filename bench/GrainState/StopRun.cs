@@ -10,7 +10,7 @@ namespace OrleansKv.GrainState;
 /// round counts the changes that were lost. In the first round the states are new, later they exist.
 /// </summary>
 /// <remarks>
-/// --systems store,redis  --grains 100000  --rounds 2  --directory true  --timeout 30 (the hosts', in seconds)
+/// --systems store,redis  --grains 100000  --rounds 2  --directory true  --timeout 30 (of a stop, in seconds)
 /// --silos 3 (more have no replica)  --ports 4200 (the first of 16)  --log true (shows what the silos log)
 /// --steps "term 0; wait 0.3; pause store; wait 3; resume store; exit 0": what happens before all remaining silos get
 /// SIGTERM. A step is "wait SECONDS", or term, kill, pause, resume, start or exit (waits for it) with numbers of silos.

@@ -26,7 +26,8 @@ internal static class StopSilo
             .AddSimpleConsole(o => (o.SingleLine, o.TimestampFormat) = (true, "mm:ss.ff "))
             .SetMinimumLevel(LogLevel.Warning).AddFilter("OrleansKv.Embedded", LogLevel.Information);
         if (settings.GetValue<int?>("timeout") is { } seconds)
-            builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromSeconds(seconds));
+            builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromSeconds(seconds))
+                .Configure<GrainCollectionOptions>(o => o.DeactivationTimeout = TimeSpan.FromSeconds(seconds));
         builder.UseOrleans(silo => Configure(silo, settings));
         var host = builder.Build();
         var grains = host.Services.GetRequiredService<IGrainFactory>();
