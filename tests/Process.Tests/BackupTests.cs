@@ -18,7 +18,7 @@ public sealed class BackupTests(CommandLine kv) : IClassFixture<CommandLine>
         using var folder = new TempFolder();
         await kv.OkAsync("set greeting hello --ttl 3600");
         for (var i = 1; i < Visits; i++) await kv.OkAsync("incr visits", "");
-        var (home, commands) = (kv.Home, Commands());
+        var (home, commands, port) = (kv.Home, Commands(), FreePorts.NextCluster());
         Assert.Equal(["backup", "restore", "export", "up", "restore", "down"], commands.Select(c => c.Split(' ')[0]));
         foreach (var command in commands)
         {
@@ -28,7 +28,7 @@ public sealed class BackupTests(CommandLine kv) : IClassFixture<CommandLine>
                 continue;
             }
             var words = command.Replace("kv.backup", folder["kv.backup"], StringComparison.Ordinal)
-                .Replace("5000", $"{FreePorts.NextRange(400)}", StringComparison.Ordinal);
+                .Replace("5000", $"{port}", StringComparison.Ordinal);
             if (words == "down") await RestoredAsync(home);
             var run = await KvCommand.RunAsync(home, words);
             Assert.True(run.Code == 0, $"kv {words} ended with {run}");
@@ -46,7 +46,7 @@ public sealed class BackupTests(CommandLine kv) : IClassFixture<CommandLine>
         await BackupFiles.WriteAsync(file, 40, BackupFiles.Entry("saved"));
         Assert.Equal(3, (await KvCommand.RunAsync(kv.Home, $"up --detach --restore {file}")).Code);
 
-        var up = $"up --detach --standalone --ports {FreePorts.NextRange(400)} --restore {file}";
+        var up = $"up --detach --standalone --ports {FreePorts.NextCluster()} --restore {file}";
         var first = await KvCommand.RunAsync(home, up);
         Assert.True(first.Code == 0, first.ToString());
         CommandLine.Watch(home);

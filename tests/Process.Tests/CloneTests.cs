@@ -17,7 +17,7 @@ public sealed class CloneTests : IDisposable
     public async Task The_first_command_of_a_new_clone_builds_and_starts_a_cluster()
     {
         _clone = Clone("it's R&D; 100%20 Büro");
-        await KvAsync("up", "--detach", "--ports", $"{FreePorts.NextRange(400)}");
+        await KvAsync("up", "--detach", "--ports", $"{FreePorts.NextCluster()}");
         try
         {
             CommandLine.Watch(Path.Combine(_clone, ".kv"));

@@ -13,7 +13,7 @@ namespace OrleansKv.Processes;
 public sealed class TutorialTests : IAsyncLifetime
 {
     private readonly string _clone = Path.Combine(Reaper.Folder, Guid.NewGuid().ToString("N"), "clone");
-    private readonly int _port = FreePorts.NextRange(400);
+    private readonly int _port = FreePorts.NextCluster();
 
     public async Task InitializeAsync()
     {

@@ -107,7 +107,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     {
         var first = await ReleasedProgram.BuildAsync(ReleasedProgram.Sqlite);
         using var folder = new TempFolder();
-        var (home, port) = (folder.Path, FreePorts.NextRange(303));
+        var (home, port) = (folder.Path, FreePorts.NextCluster());
         var addresses = Enumerable.Range(port, 3).Select(number => $"127.0.0.1:{number}").ToArray();
         try
         {

@@ -12,7 +12,14 @@ public static class FreePorts
     private const int First = 11_000;
     private const int Blocks = 21;
     private const int Count = 1000;
-    private const int MostBlocksOfOneProcess = 4;
+    private const int RangeBlocks = 4;
+    private const int MostNodes = 8;
+
+    /// <summary>From the base port of "kv up" to the HTTP, Redis, peer, silo and gateway ports of node A.</summary>
+    private static readonly int[] ClusterOffsets = [0, 63, 100, 200, 300];
+
+    /// <summary>The base ports within a block, so that no two clusters share a port.</summary>
+    private static readonly int[] ClusterBases = [1, 9, 17, 25, 501, 509, 517, 525];
 
     private static readonly Lock Gate = new();
 
@@ -20,8 +27,9 @@ public static class FreePorts
     /// The first port of each block of this process stays in use, so that no other test process takes those behind it,
     /// also while their nodes are stopped.
     /// </summary>
-    private static readonly List<TcpListener> Guards = [];
+    private static readonly List<TcpListener> Guards = [], ClusterGuards = [];
 
+    private static int _clusters;
     private static int _block = -1;
     private static int _next = Count;
 
@@ -41,13 +49,38 @@ public static class FreePorts
     }
 
     /// <summary>
+    /// A value for "kv up --ports". Its ports are never given out again, because they can stay unbound for minutes, as
+    /// while a new clone builds.
+    /// </summary>
+    public static int NextCluster()
+    {
+        while (true)
+        {
+            var first = TakeCluster();
+            if (ClusterOffsets.SelectMany(offset => Enumerable.Range(first + offset, MostNodes)).All(IsFree))
+                return first;
+        }
+    }
+
+    private static int TakeCluster()
+    {
+        lock (Gate)
+        {
+            var (block, place) = Math.DivRem(_clusters, ClusterBases.Length);
+            if (block == ClusterGuards.Count) ClusterGuards.Add(TakeBlock());
+            _clusters++;
+            return ((IPEndPoint)ClusterGuards[block].LocalEndpoint).Port + ClusterBases[place];
+        }
+    }
+
+    /// <summary>
     /// No two ranges overlap until all ports were given out: tests that run at the same time may not have bound theirs.
     /// </summary>
     private static int Take(int length)
     {
         lock (Gate)
         {
-            if (_next + length > Count) (_block, _next) = ((_block + 1) % MostBlocksOfOneProcess, 1);
+            if (_next + length > Count) (_block, _next) = ((_block + 1) % RangeBlocks, 1);
             if (_block == Guards.Count) Guards.Add(TakeBlock());
             _next += length;
             return ((IPEndPoint)Guards[_block].LocalEndpoint).Port + _next - length;

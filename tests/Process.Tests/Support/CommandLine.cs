@@ -33,7 +33,7 @@ public sealed class CommandLine : IAsyncLifetime
     /// <summary>Starts the three nodes: HTTP, peer, silo and gateway ports lie a hundred apart.</summary>
     public async Task InitializeAsync()
     {
-        await OkAsync($"up --detach --ports {FreePorts.NextRange(400)}");
+        await OkAsync($"up --detach --ports {FreePorts.NextCluster()}");
         Watch(Home);
     }
 

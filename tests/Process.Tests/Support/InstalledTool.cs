@@ -59,7 +59,7 @@ public sealed class InstalledTool : IAsyncLifetime
         await OkAsync(
             "dotnet", Work, "tool", "install", "OrleansKv.Tool", "--version", Version, "--source", Packages,
             "--tool-path", Path.Combine(_root, "tools"));
-        await KvAsync("up", "--detach", "--ports", $"{FreePorts.NextRange(400)}");
+        await KvAsync("up", "--detach", "--ports", $"{FreePorts.NextCluster()}");
         CommandLine.Watch(Path.Combine(UserHome, ".local", "share", "orleanskv"));
     }
 

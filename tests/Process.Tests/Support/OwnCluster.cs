@@ -9,7 +9,7 @@ internal sealed class OwnCluster : IAsyncDisposable
 
     public CommandLine Kv { get; } = new();
 
-    public int BasePort { get; } = FreePorts.NextRange(330);
+    public int BasePort { get; } = FreePorts.NextCluster();
 
     public string Home => Kv.Home;
 
