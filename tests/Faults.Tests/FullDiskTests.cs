@@ -48,7 +48,7 @@ public sealed class FullDiskTests(ITestOutputHelper output) : IAsyncLifetime
         await FillAsync(a);
         await AssertOnlyValuesAreRefusedAsync("three", a, b, c);
         Assert.Equal(0, await c.TerminateAsync());
-        await c.StartAndServeAsync();
+        await Cluster.BringBackAsync(c);
         await KeepsFullAsync(Cluster.Nodes);
         await AssertOnlyValuesAreRefusedAsync("started", a, b, c);
 
@@ -76,7 +76,7 @@ public sealed class FullDiskTests(ITestOutputHelper output) : IAsyncLifetime
         await ShowsFullAsync(Cluster.Nodes);
         await AssertOnlyValuesAreRefusedAsync("filled");
         Assert.Equal(0, await Cluster.C.TerminateAsync());
-        await Cluster.C.StartAndServeAsync();
+        await Cluster.BringBackAsync(Cluster.C);
         await AssertOnlyValuesAreRefusedAsync("restarted");
 
         foreach (var disk in _disks.Values) disk.EmptyAll();

@@ -28,7 +28,7 @@ public sealed class ClientWatchTests(SharedCluster shared, ITestOutputHelper out
             var revision = await client.SetAsync("w/k", node.Name);
             await TellsAsync(watch, e => e is StoreEvent.Put p && p.Revision == revision
                 && TextOf(p) == $"\"{node.Name}\"");
-            await node.StartAndServeAsync();
+            await cluster.BringBackAsync(node);
         }
         await client.DeleteAsync("w/k");
         await TellsAsync(watch, e => e is StoreEvent.Deleted { Key: "w/k" });

@@ -71,7 +71,7 @@ public sealed class LockTests(BareCluster shared, ITestOutputHelper output) : Cl
             await held.DisposeAsync();
             await using (await waiting.Soon()) times.Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);
             await killing;
-            await node.StartAndServeAsync();
+            await cluster.BringBackAsync(node);
         }
         Print($"From the kill to the next holder, in ms: {string.Join(", ", times.Select(ms => $"{ms:0}"))}");
     }

@@ -15,7 +15,7 @@ public sealed class OldCopyTests(BareCluster shared, ITestOutputHelper output) :
         var (a, b, c) = (cluster.A, cluster.B, cluster.C);
         Assert.Equal(0, await a.TerminateAsync());
         var copy = AmnesiaTests.CopyOf(a.Data, "older");
-        await a.StartAndServeAsync();
+        await cluster.BringBackAsync(a);
         for (var i = 0; i < 20; i++) (await cluster.Nodes[i % 3].Client.PutAsync($"k{i}", $"{i}")).MustBe(201);
 
         await a.KillAsync();
@@ -52,8 +52,7 @@ public sealed class OldCopyTests(BareCluster shared, ITestOutputHelper output) :
         (await a.Client.PutAsync("k", "1")).MustBe(201);
         Assert.Equal(0, await a.TerminateAsync());
         var copy = AmnesiaTests.CopyOf(a.Data, "one-start-less");
-        await a.StartAndServeAsync();
-        await cluster.ReadyAsync();
+        await cluster.BringBackAsync(a);
         await a.KillAsync();
         a.Data = copy;
         a.Start();

@@ -118,11 +118,11 @@ public sealed class RefusalTests(
         await cluster.A.KillAsync();
         var config = cluster.WriteConfig("four.json", [.. cluster.Nodes, new Node("D", cluster.Home)]);
         cluster.A.Start(config);
-        await cluster.A.ReadyAsync();
+        await cluster.ReadyAsync();
         (await cluster.B.Client.PutAsync("k4", "1")).MustBe(201);
         await cluster.C.KillAsync();
         (await cluster.A.Client.ReadAsync("k4")).MustBe(200); // two of three voters, not of four nodes
-        await cluster.C.StartAndServeAsync();
+        await cluster.BringBackAsync(cluster.C);
         await cluster.A.KillAsync();
         (await cluster.B.Client.PutAsync("k", "1")).MustBe(201);
         await cluster.A.StartAndServeAsync();

@@ -68,8 +68,7 @@ public sealed class ReplacementTests(BareCluster shared, ITestOutputHelper outpu
             (await ProblemAsync(node))?.StartsWith($"{node.Name} has no vote", StringComparison.Ordinal) == true);
         Assert.Equal(0, await node.TerminateAsync());
         node.Data = current;
-        await node.StartAndServeAsync();
-        await cluster.ReadyAsync();
+        await cluster.BringBackAsync(node);
     }
 
     private static async Task<string?> ProblemAsync(Node node) =>

@@ -18,7 +18,7 @@ public sealed class RollingRestartTests(SharedCluster shared, ITestOutputHelper 
         {
             Assert.Equal(0, await node.TerminateAsync());
             Print($"while {node.Name} stopped: {clients.TakeLongest()}");
-            await node.StartAndServeAsync();
+            await cluster.BringBackAsync(node);
             await cluster.CaughtUpAsync(node, underLoad: true);
             Print($"while {node.Name} started: {clients.TakeLongest()}");
             await node.JoinedAsync();

@@ -84,7 +84,7 @@ public sealed class SecurityTests(SecuredCluster secured, ITestOutputHelper outp
         var recovered = Path.Combine(Cluster.Home, "kv.recovered");
         var run = await KvCommand.RunAsync(
             Cluster.Home, $"recover {Cluster.C.OwnData} {recovered} --i-accept-data-loss");
-        await Cluster.C.StartAndServeAsync();
+        await Cluster.BringBackAsync(Cluster.C);
         Assert.Contains("runs, and its disk belongs to the same cluster", run.Error);
         Assert.False(File.Exists(recovered));
     }

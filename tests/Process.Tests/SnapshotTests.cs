@@ -81,7 +81,7 @@ public sealed class SnapshotTests(BareCluster shared, ITestOutputHelper output) 
 
         await cluster.C.TerminateAsync();
         cluster.C.Program = ReleasedProgram.Today.Node;
-        await cluster.C.StartAndServeAsync();
+        await cluster.BringBackAsync(cluster.C);
         var before = writers.Acknowledged;
         await KvAsync(cluster, $"backup {File} --force");
         await AssertOneInstantAsync(before);

@@ -79,7 +79,7 @@ public sealed class ThreeNodeTests(PatientCluster shared, ITestOutputHelper outp
                 (await WriteAsync(others[i % 2], $"key{i}", $"\"{round}-{i}\"")).MustBe(200);
             (await WriteAsync(others[0], $"only{round}", "true")).MustBe(201);
             (await others[1].Client.DeleteAsync($"only{round}")).MustBe(204);
-            await killed.StartAndServeAsync();
+            await cluster.BringBackAsync(killed);
             foreach (var i in Enumerable.Range(0, 12))
                 await AllShowAsync(cluster.Nodes, $"key{i}", $"\"{round}-{i}\"");
             foreach (var node in cluster.Nodes) (await node.Client.GetAsync($"only{round}")).MustBe(404);

@@ -208,7 +208,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     {
         Assert.Equal(0, await node.TerminateAsync());
         node.Program = program.Node;
-        await node.StartAndServeAsync();
+        await cluster.BringBackAsync(node);
         await cluster.CaughtUpAsync(node, underLoad: true);
         await node.JoinedAsync();
         await load.GoOnAsync(writes: 100, TimeSpan.FromSeconds(2));

@@ -64,7 +64,7 @@ public sealed class WatchTests(SharedCluster shared, ITestOutputHelper output) :
                 await load.GoOnAsync(operations: 100, TimeSpan.FromSeconds(1));
                 await node.KillAsync();
                 await load.GoOnAsync(operations: 100, TimeSpan.FromSeconds(1));
-                await node.StartAndServeAsync();
+                await cluster.BringBackAsync(node);
             }
             await load.GoOnAsync(operations: 100, TimeSpan.FromSeconds(1));
             await load.StopAsync();

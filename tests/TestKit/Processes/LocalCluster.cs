@@ -58,9 +58,30 @@ public sealed class LocalCluster : IAsyncDisposable
         await JoinedAsync();
     }
 
-    public Task ReadyAsync() => Task.WhenAll(Nodes.Select(node => node.ReadyAsync()));
+    /// <summary>
+    /// Every node is ready and reaches both others, so any one may fail. A node that has just started is ready
+    /// earlier, before the others have reconnected to it.
+    /// </summary>
+    public async Task ReadyAsync()
+    {
+        await Task.WhenAll(Nodes.Select(node => node.ReadyAsync()));
+        await Task.WhenAll(Nodes.SelectMany(AllBut, (node, peer) => Poll.UntilAsync(
+            $"{node.Name} reaches {peer.Name}", async () => await StateAsync(node, peer) == "up", state: () => Log)));
+    }
 
-    public Task JoinedAsync() => Task.WhenAll(Nodes.Select(node => node.JoinedAsync()));
+    /// <summary>As <see cref="ReadyAsync"/>, and all silos are up.</summary>
+    public async Task JoinedAsync()
+    {
+        await Task.WhenAll(Nodes.Select(node => node.JoinedAsync()));
+        await ReadyAsync();
+    }
+
+    /// <summary>Starts the only node that is down, and waits until another one may fail.</summary>
+    public Task BringBackAsync(Node node)
+    {
+        node.Start();
+        return ReadyAsync();
+    }
 
     public Task KillAsync() => Task.WhenAll(Nodes.Select(node => node.KillAsync()));
 
@@ -69,9 +90,14 @@ public sealed class LocalCluster : IAsyncDisposable
     /// <summary>The others know that this node is down. Until then they may forward a change to it.</summary>
     public Task NoticeLossAsync(Node lost) => Task.WhenAll(AllBut(lost).Select(node => Poll.UntilAsync(
         $"{node.Name} notices that {lost.Name} is down",
-        async () => (await node.Client.GetAsync("/_/cluster")).MustBe(200).Json().GetProperty("nodes").EnumerateArray()
-            .Single(other => other.GetProperty("node").GetString() == lost.Name)
-            .GetProperty("state").GetString() != "up")));
+        async () => await StateAsync(node, lost) is not (null or "up"))));
+
+    /// <returns>What a node says about a peer; null if it does not answer.</returns>
+    private static async Task<string?> StateAsync(Node node, Node peer) =>
+        await node.Client.GetAsync("/_/cluster") is { IsSuccess: true } answer
+            ? answer.Json().GetProperty("nodes").EnumerateArray()
+                .Single(other => other.GetProperty("node").GetString() == peer.Name).GetProperty("state").GetString()
+            : null;
 
     /// <summary>This node has looked at everything the others stored up to a moment ago.</summary>
     /// <param name="underLoad">Then there is always something newer; else nothing is left to look at.</param>
