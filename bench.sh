@@ -87,7 +87,8 @@ if [[ ${arguments[0]:-} == store ]]; then
 fi
 if [[ ${arguments[0]:-} == grain-state ]]; then
   build bench/GrainState
-  exec dotnet "$root/bench/GrainState/bin/Release/net10.0/OrleansKv.GrainState.dll" "$home" "${arguments[@]:1}"
+  exec dotnet "$root/bench/GrainState/bin/Release/net10.0/OrleansKv.GrainState.dll" "$home" "${arguments[@]:1}" \
+    ${systems:+--systems "$systems"}
 fi
 if [[ ${arguments[0]:-} == micro ]]; then
   build bench/Micro
