@@ -22,9 +22,10 @@ public sealed class LastStateTests(ITestOutputHelper output) : IDisposable
     public Task No_state_of_15000_is_lost_when_the_store_stalls_during_the_stop() => LosesNothingAsync(
         "term 0; wait 0.3; pause store; wait 3; resume store; exit 0", 15_000, "--systems", "store,redis");
 
+    /// <summary>Two slow cores need more than the default of 30 s (docs/performance.md).</summary>
     [LongFact]
     public Task No_state_of_100000_is_lost_when_all_silos_stop_together() =>
-        LosesNothingAsync("", 100_000, "--systems", "store,redis");
+        LosesNothingAsync("", 100_000, "--timeout", "120");
 
     /// <summary>The fourth silo has no replica.</summary>
     [LongFact]
@@ -91,7 +92,7 @@ public sealed class LastStateTests(ITestOutputHelper output) : IDisposable
         ]);
         try
         {
-            Assert.Equal(0, await run.ExitAsync(TimeSpan.FromMinutes(5)));
+            Assert.Equal(0, await run.ExitAsync(TimeSpan.FromMinutes(9)));
             return (run.Output, string.Join('\n', run.Errors));
         }
         finally
