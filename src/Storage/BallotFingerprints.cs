@@ -27,7 +27,13 @@ internal sealed class BallotFingerprints(int slots)
     /// <summary>Bits of a change number in a slot: a million changes a second use them up in eight years.</summary>
     private const int ChangeBits = 48;
 
-    private readonly Slot[] _slots = new Slot[Math.Max(1, (slots + Ways - 1) / Ways) * Ways];
+    /// <summary>
+    /// Pinned, to keep it off the large object heap. The collector lets the garbage there grow about as large as what
+    /// is live, so backups and large values would take the memory of the table a second time.
+    /// </summary>
+    private readonly Slot[] _slots =
+        GC.AllocateArray<Slot>(Math.Max(1, (slots + Ways - 1) / Ways) * Ways, pinned: true);
+
     private readonly SipHash _hash = new(RandomNumber(), RandomNumber());
     private int _victim;
 

@@ -39,4 +39,16 @@ public sealed class CacheSizeTests
         int Known(long revision) =>
             keys.Count(key => store.IsKnownToHold(key, Samples.Accepted(revision, "x").Accepted, epoch: 1));
     }
+
+    /// <summary>Among the large objects, it would raise the amount of garbage that the collector tolerates.</summary>
+    [Fact]
+    public void The_table_of_ballots_is_on_the_pinned_heap()
+    {
+        const int Bytes = 64 << 20, PinnedHeap = 4;
+        var table = new BallotFingerprints(Bytes / BallotFingerprints.SlotBytes);
+        GC.Collect();
+        var pinned = GC.GetGCMemoryInfo(GCKind.FullBlocking).GenerationInfo[PinnedHeap];
+        Assert.InRange(pinned.SizeAfterBytes - pinned.FragmentationAfterBytes, Bytes, long.MaxValue);
+        GC.KeepAlive(table);
+    }
 }
