@@ -69,6 +69,10 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     public Task A_rolling_restart_upgrades_from_0_4_without_an_error_and_old_clients_keep_working() =>
         RollAsync(ReleasedProgram.Level3);
 
+    [LongFact]
+    public Task A_rolling_restart_upgrades_from_0_5_without_an_error_and_old_clients_keep_working() =>
+        RollAsync(ReleasedProgram.Level4);
+
     private async Task RollAsync(string commit)
     {
         var released = await ReleasedProgram.BuildAsync(commit);
@@ -81,7 +85,8 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             await released.KvAsync(home, $"backup {home}/old.backup");
             using var clients = new SteadyClients(cluster.Nodes);
             var rolling = Today.KvAsync(home, "restart --rolling");
-            await TransactThroughAsync(cluster, rolling, areNew: commit != ReleasedProgram.Level3);
+            await TransactThroughAsync(
+                cluster, rolling, areNew: commit is ReleasedProgram.Level1 or ReleasedProgram.Level2);
             output.WriteLine(await rolling);
             await RaisedAsync(cluster);
             await clients.StopAsync();
