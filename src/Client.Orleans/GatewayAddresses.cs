@@ -91,8 +91,10 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
 
     private static async Task<IPEndPoint[]> AnsweringAsync(IPEndPoint[] gateways)
     {
-        var answers = await Task.WhenAll(gateways.Select(AnswersAsync));
-        return [.. gateways.Where((_, i) => answers[i])];
+#pragma warning disable RS0030 // real sockets
+        var probes = await Task.WhenAll(gateways.Select(ip => GatewayProbe.RunAsync(ip, MaxWait, TimeProvider.System)));
+#pragma warning restore RS0030
+        return [.. gateways.Where((_, i) => probes[i] == ProbeResult.Answers)];
     }
 
     private static async Task<IPEndPoint[]> ResolveAsync(IReadOnlyList<(string Host, int Port)> named)
@@ -100,29 +102,6 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
         var resolved = await Task.WhenAll(named.Select(address => ResolveAsync(address.Host)));
         return [.. named.Zip(resolved).SelectMany(found => (found.Second ?? []).Select(ip =>
             new IPEndPoint(ip, found.First.Port))).Distinct()];
-    }
-
-    /// <summary>
-    /// The system accepts connections for a process that hangs. So the probe ends its side of the connection, and waits
-    /// until the gateway closes the other side.
-    /// </summary>
-    private static async Task<bool> AnswersAsync(IPEndPoint gateway)
-    {
-#pragma warning disable RS0030 // a real socket
-        using var limit = new CancellationTokenSource(MaxWait, TimeProvider.System);
-#pragma warning restore RS0030
-        using var socket = new Socket(gateway.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            await socket.ConnectAsync(gateway, limit.Token);
-            socket.Shutdown(SocketShutdown.Send);
-            await socket.ReceiveAsync(new byte[1], limit.Token);
-            return true;
-        }
-        catch (Exception e) when (e is SocketException or OperationCanceledException)
-        {
-            return e is SocketException { SocketErrorCode: SocketError.ConnectionReset };
-        }
     }
 
     /// <returns>Null if the name cannot be resolved now.</returns>

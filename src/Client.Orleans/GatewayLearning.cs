@@ -21,7 +21,8 @@ internal sealed class GatewayLearning(IServiceProvider services) : ILifecyclePar
         started =>
         {
             if (services.GetService<IGatewayListProvider>() is GatewayAddresses gateways)
-                _ = RunAsync(gateways, new(services.GetRequiredService<IGrainFactory>(), Time));
+                _ = RunAsync(gateways, new(
+                    services.GetRequiredService<IGrainFactory>(), services.GetRequiredService<GatewayWatch>(), Time));
             return Task.CompletedTask;
         },
         stopped =>

@@ -6,9 +6,18 @@ using OrleansKv.Grains;
 namespace OrleansKv.Client;
 
 /// <summary>Makes single calls of a store grain, and reports for each whether it may have taken effect.</summary>
-internal sealed class GrainAttempts(IGrainFactory grains, TimeProvider time)
+internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways, TimeProvider time)
 {
+    /// <summary>A node answers a watch without events after two seconds, and without a majority after four.</summary>
+    private static readonly TimeSpan WatchHeartbeat = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(6);
+
+    private static readonly AsyncLocal<bool> IsInAttempt = new();
+
     private IStoreGrain? _store;
+
+    /// <summary>Whether the grain call that is being made is one of these, which must not be retried again.</summary>
+    public static bool IsAttempt => IsInAttempt.Value;
 
     /// <summary>
     /// A host constructs its services before it starts its Orleans client, and the client knows no grains until it has
@@ -35,12 +44,13 @@ internal sealed class GrainAttempts(IGrainFactory grains, TimeProvider time)
     public Task<Attempt<WriteResult>> ChangeAsync(
         string key, KeyChange change, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(
-            (store, stop) => store.ChangeAsync(key, change, stop), Classify, maxWait, cancellation);
+            (store, stop) => store.ChangeAsync(key, change, stop), write => Classify(change, write), maxWait,
+            cancellation);
 
     public Task<Attempt<WriteResult>> PushAsync(
         string prefix, KeyChange put, TimeSpan maxWait, CancellationToken cancellation)
     {
-        return TryAsync<KeyWrite, WriteResult>(CallAsync, Classify, maxWait, cancellation);
+        return TryAsync<KeyWrite, WriteResult>(CallAsync, write => Classify(put, write), maxWait, cancellation);
 
         async Task<KeyWrite> CallAsync(IStoreGrain store, CancellationToken stop)
         {
@@ -110,6 +120,9 @@ internal sealed class GrainAttempts(IGrainFactory grains, TimeProvider time)
         }
     }
 
+    public Task<Attempt<WriteResult>> BeginClearAsync(TimeSpan maxWait, CancellationToken cancellation) =>
+        TryAsync<KeyWrite, WriteResult>((store, stop) => store.BeginClearAsync(stop), Classify, maxWait, cancellation);
+
     public Task<Attempt<WriteResult>> ClearEpochAsync(
         long epoch, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(
@@ -131,15 +144,26 @@ internal sealed class GrainAttempts(IGrainFactory grains, TimeProvider time)
             (store, stop) => store.GetStatusAsync(stop),
             status => new Attempt<ClusterStatus>.Answered(status, true), maxWait, cancellation);
 
+    /// <summary>A lost page is an unavailable one: the watch asks again with the same token.</summary>
+    public async Task<WatchPage> WatchAsync(KeyWatch watch, CancellationToken cancellation) =>
+        await TryAsync<WatchPage, WatchPage>(
+            (store, stop) => store.WatchAsync(watch, stop), page => new Attempt<WatchPage>.Answered(page, true),
+            WatchTimeout, cancellation, WatchHeartbeat).ConfigureAwait(false)
+            is Attempt<WatchPage>.Answered(var page, _) ? page : new() { Unavailable = "no silo could serve it" };
+
+    /// <param name="expected">How long the node may hold the call on purpose.</param>
     /// <exception cref="RequestRefusedException">The store rejected the arguments.</exception>
     private async Task<Attempt<TResult>> TryAsync<TReply, TResult>(
         Func<IStoreGrain, CancellationToken, Task<TReply>> call, Func<TReply, Attempt<TResult>> classify,
-        TimeSpan maxWait, CancellationToken cancellation)
+        TimeSpan maxWait, CancellationToken cancellation, TimeSpan expected = default)
     {
         if (FindStore() is not { } store)
             return new Attempt<TResult>.Refused("the Orleans client has not connected to the cluster yet");
         using var timeout = new CancellationTokenSource(maxWait, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        var lost = gateways.Lost;
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, lost, cancellation);
+        using var watched = gateways.WatchCall(expected);
+        IsInAttempt.Value = true;
         try
         {
             return classify(await call(store, linked.Token).WaitAsync(linked.Token).ConfigureAwait(false));
@@ -153,6 +177,8 @@ internal sealed class GrainAttempts(IGrainFactory grains, TimeProvider time)
         catch (Exception e) when (e is not (OutOfMemoryException or RequestRefusedException))
         {
             if (cancellation.IsCancellationRequested) throw Attempts.Canceled(e, cancellation);
+            if (lost.IsCancellationRequested)
+                return new Attempt<TResult>.Lost("the connection to a gateway was lost") { IsOfGateway = true };
             var reason = timeout.IsCancellationRequested ? $"no answer within {maxWait.TotalSeconds:0.#} s" : e.Message;
             return new Attempt<TResult>.Lost(reason)
             {
@@ -167,10 +193,16 @@ internal sealed class GrainAttempts(IGrainFactory grains, TimeProvider time)
         var result => new Attempt<ReadResult>.Answered(result, true),
     };
 
+    /// <summary>A change with a deadline of its own is not tried until the client's, if a node refuses it.</summary>
+    private static Attempt<WriteResult> Classify(KeyChange change, KeyWrite write) =>
+        change.Deadline != 0 && write.Kind == WriteKind.NotApplied
+            ? new Attempt<WriteResult>.Answered(write.ToResult(), false)
+            : Classify(write);
+
     private static Attempt<WriteResult> Classify(KeyWrite write) => write.ToResult() switch
     {
         WriteResult.NotApplied refused => new Attempt<WriteResult>.Busy(refused.Reason, null),
         WriteResult.Unknown { IsForgotten: false } unknown => new Attempt<WriteResult>.Lost(unknown.Reason),
-        var result => new Attempt<WriteResult>.Answered(result, result is WriteResult.Committed),
+        var result => new Attempt<WriteResult>.Answered(result, result is WriteResult.Committed or WriteResult.Unknown),
     };
 }

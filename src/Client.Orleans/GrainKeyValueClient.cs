@@ -9,28 +9,21 @@ namespace OrleansKv.Client;
 /// <summary>The client over Orleans, through the store grain of a connected node.</summary>
 internal sealed class GrainKeyValueClient : IChangeClient
 {
-    private const string Transport = "orleans";
-
     /// <summary>Keys in a page with values: with the longest values, a message of 32 MiB.</summary>
     private const int KeysWithValues = 32;
 
-    private static readonly string[] Cluster = ["the cluster"];
-
     private readonly OrleansKvOptions _options;
     private readonly ILogger _logger;
-    private readonly RetryLoop<string> _loop;
+    private readonly StoreCalls _calls;
     private readonly GrainAttempts _store;
     private readonly TimeProvider _time;
 
     public GrainKeyValueClient(
-        IGrainFactory grains, OrleansKvOptions options, ILogger<GrainKeyValueClient> logger,
+        IGrainFactory grains, GatewayWatch gateways, OrleansKvOptions options, ILogger<GrainKeyValueClient> logger,
         TimeProvider time)
     {
-        (_options, _logger, _time) = (options, logger, time);
-#pragma warning disable RS0030 // jitter of retries, which no test has to repeat
-        _loop = new(options.Retry, time, Random.Shared) { Transport = Transport, Failed = NoteFailure };
-#pragma warning restore RS0030
-        _store = new(grains, time);
+        (_options, _logger, _time, _store) = (options, logger, time, new(grains, gateways, time));
+        _calls = new(_store, options.Retry, logger, time);
     }
 
     public JsonSerializerOptions Json => _options.Json;
@@ -38,16 +31,9 @@ internal sealed class GrainKeyValueClient : IChangeClient
     public ILogger Logger => _logger;
 
     public async Task<ReadResult> TryGetAsync(
-        string key, ReadOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        var (valid, given) = (Key.Existing(key).Text, options.Checked());
-        var ended = await RunAsync<ReadResult>(
-            new("get", Repetition.Read, given.Deadline), (p, c) => _store.ReadAsync(valid, p, c),
-            cancellationToken).ConfigureAwait(false);
-        return ended is RetryResult<ReadResult>.Answered(var result, _)
-            ? result
-            : new ReadResult.Unavailable(ended.WhyNot);
-    }
+        string key, ReadOptions? options = null, CancellationToken cancellationToken = default) =>
+        await _calls.ReadAsync(Key.Existing(key).Text, options.Checked().Deadline, cancellationToken)
+            .ConfigureAwait(false);
 
     public async Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken) =>
         await ChangeAsync(operation.Prepare().Identified(), cancellationToken).ConfigureAwait(false);
@@ -57,12 +43,8 @@ internal sealed class GrainKeyValueClient : IChangeClient
         await SendAsync("push", SequenceCalls.Prepare(prefix, value, options).Identified(), _store.PushAsync,
             cancellationToken).ConfigureAwait(false);
 
-    public async Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default)
-    {
-        var clear = new ClearAttempts(_store, _time);
-        return ResultOf(await RunAsync<WriteResult>(
-            new("clear", Repetition.AtRevision), clear.NextAsync, cancellationToken).ConfigureAwait(false));
-    }
+    public Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default) =>
+        _calls.ClearAsync(cancellationToken);
 
     public async Task<IReadOnlyList<BatchResult>> BatchAsync(
         IReadOnlyList<BatchOperation> operations, TimeSpan? deadline = null,
@@ -83,7 +65,7 @@ internal sealed class GrainKeyValueClient : IChangeClient
             [.. prepared.If.Select(test => TransactionStep.From(test.Key, new(default, null, test.Condition)))],
             [.. prepared.Then.Select(step => TransactionStep.From(step.Key, step.Change))],
             [.. prepared.Else.Select(step => TransactionStep.From(step.Key, step.Change))], prepared.IdempotencyKey);
-        return prepared.EndOf(await RunAsync<TransactionResult>(
+        return prepared.EndOf(await _calls.RunAsync<TransactionResult>(
             prepared.AsOperation(),
             (p, c) => age.TryAsync(since => _store.TransactAsync(prepared, call with { Age = since ?? default }, p, c)),
             cancellationToken).ConfigureAwait(false));
@@ -98,9 +80,7 @@ internal sealed class GrainKeyValueClient : IChangeClient
     {
         ArgumentNullException.ThrowIfNull(query);
         query = query.Checked() with { Limit = values ? Math.Min(query.Limit, KeysWithValues) : query.Limit };
-        var page = Answer(await RunAsync<KeyPage>(
-            new("list", Repetition.Read), (p, c) => _store.ListAsync(query, values, p, c), cancellationToken)
-                .ConfigureAwait(false));
+        var page = StoreCalls.AnswerOf(await _calls.ListAsync(query, values, cancellationToken).ConfigureAwait(false));
         return new([.. page.Keys.Zip(page.Entries, EntryOf)], page.Cursor, Math.Max(page.Count, page.Keys.Count));
     }
 
@@ -109,50 +89,18 @@ internal sealed class GrainKeyValueClient : IChangeClient
         new GrainWatch(_store, _time, _logger, Key.CheckPrefix(prefix), options.Checked())
             .RunAsync(cancellationToken);
 
-    public async Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
-        Answer(await RunAsync<ClusterStatus>(
-            new("status", Repetition.Read), _store.StatusAsync, cancellationToken).ConfigureAwait(false));
+    public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
+        _calls.StatusAsync(cancellationToken);
 
     private Task<WriteResult> ChangeAsync(PreparedOperation operation, CancellationToken cancellationToken) =>
         SendAsync(operation.Change!.Operation.CallName, operation, _store.ChangeAsync, cancellationToken);
 
-    private async Task<WriteResult> SendAsync(
+    private Task<WriteResult> SendAsync(
         string name, PreparedOperation operation,
         Func<string, KeyChange, TimeSpan, CancellationToken, Task<Attempt<WriteResult>>> attempt,
-        CancellationToken cancellationToken)
-    {
-        var (age, change) = (new RepeatAge(_time), operation.Change!);
-        var sent = KeyChange.From(change);
-        return ResultOf(await RunAsync<WriteResult>(
-            new(name, Operation.OfChange(change.Condition), operation.Deadline),
-            (p, c) => age.TryAsync(since => attempt(
-                operation.Key.Text, since is { } passed ? sent.Repeated(passed) : sent, p, c)),
-            cancellationToken).ConfigureAwait(false));
-    }
-
-    private async Task<RetryResult<TReply>> RunAsync<TReply>(
-        Operation operation, Func<TimeSpan, CancellationToken, Task<Attempt<TReply>>> attempt,
-        CancellationToken cancellationToken)
-    {
-        var ended = await _loop.RunAsync<TReply>(
-            operation, Cluster, (_, maxWait, stop) => attempt(maxWait, stop), cancellationToken)
-                .ConfigureAwait(false);
-        if (ended is RetryResult<TReply>.Unknown(var reason)) _logger.OutcomeUnknown(operation.Name, reason);
-        return ended;
-    }
-
-    private void NoteFailure(string operation, string target, string reason, FailureCause cause)
-    {
-        ClientTelemetry.Failed(operation, Transport);
-        _logger.AttemptFailed(operation, reason);
-    }
-
-    private static WriteResult ResultOf(RetryResult<WriteResult> ended) =>
-        ended is RetryResult<WriteResult>.Answered(var result, _) ? result : ended.Unanswered;
-
-    /// <exception cref="StoreUnavailableException">There was none.</exception>
-    private static T Answer<T>(RetryResult<T> ended) =>
-        ended is RetryResult<T>.Answered(var reply, _) ? reply : throw new StoreUnavailableException(ended.WhyNot);
+        CancellationToken cancellationToken) => _calls.SendAsync(
+        new(name, Operation.OfChange(operation.Change!.Condition), operation.Deadline), operation.Key.Text,
+        KeyChange.From(operation.Change), attempt, cancellationToken);
 
     private static KeyEntry EntryOf(string key, KeyRead read) =>
         new(key, read.Revision, Bytes.ToValue(read.Value, read.ContentType), read.ExpiresAt);

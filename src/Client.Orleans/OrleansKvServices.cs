@@ -45,7 +45,7 @@ public static class OrleansKvServices
         void Connect(IClientBuilder client)
         {
             client.Configure<ClusterOptions>(o => o.ClusterId = o.ServiceId = ClusterName.Default);
-            // A call that was lost with its gateway ends after this time; by default, after 30 s.
+            // A call that was lost unnoticed ends after this time; by default, after 30 s.
             client.Configure<ClientMessagingOptions>(o => o.ResponseTimeout = TimeSpan.FromSeconds(5));
             // Until then, a client that finds the nodes in a database calls evicted ones; by default, for a minute.
             client.Configure<GatewayOptions>(o => o.GatewayListRefreshPeriod = GatewayAddresses.RefreshPeriod);
@@ -55,6 +55,7 @@ public static class OrleansKvServices
                 .AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>>(
                     s => s.GetRequiredService<ConnectionWait>());
             cluster(client);
+            GrainRetries.AddTo(client.Services);
         }
     }
 
@@ -96,12 +97,14 @@ public static class OrleansKvServices
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(gateways);
         client.Services.AddSingleton<IGatewayListProvider>(GatewayAddresses.Parse(gateways));
+        GrainRetries.AddTo(client.Services);
         return client.Configure<GatewayOptions>(o => o.GatewayListRefreshPeriod = GatewayAddresses.RefreshPeriod);
     }
 
     /// <summary>
     /// Adds the store as <see cref="IKeyValueClient"/> to a process that already has an Orleans client of the
-    /// store. If its Orleans belongs to another cluster, the start of the host fails.
+    /// store, and gives that client's calls of the grains the same retries. Call it after UseOrleansClient. If its
+    /// Orleans belongs to another cluster, the start of the host fails.
     /// </summary>
     /// <param name="services">The program's services.</param>
     /// <param name="configure">Sets the options of the store's client; null: the defaults.</param>
@@ -110,7 +113,10 @@ public static class OrleansKvServices
     {
         ArgumentNullException.ThrowIfNull(services);
         if (!services.Any(service => service.ServiceType == typeof(OwnOrleansClient)))
+        {
             SharedOrleansCheck.AddForGivenClient(services);
+            GrainRetries.AddTo(services);
+        }
         return services.AddClient(configure);
     }
 
@@ -132,6 +138,7 @@ public static class OrleansKvServices
         services.AddValidator<OrleansKvOptions, OrleansKvOptionsValidator>();
         services.TryAddSingleton<IKeyValueClient>(s => new GrainKeyValueClient(
             s.GetService<OwnOrleansClient>()?.Grains ?? s.GetRequiredService<IGrainFactory>(),
+            s.GetService<OwnOrleansClient>()?.Gateways ?? s.GetRequiredService<GatewayWatch>(),
             s.GetRequiredService<IOptions<OrleansKvOptions>>().Value,
             s.GetRequiredService<ILogger<GrainKeyValueClient>>(),
 #pragma warning disable RS0030 // the default for a caller without a clock of its own

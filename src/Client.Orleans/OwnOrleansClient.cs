@@ -30,6 +30,8 @@ internal sealed class OwnOrleansClient : IHostedLifecycleService, IDisposable, I
 
     public IGrainFactory Grains => _services.GetRequiredService<IGrainFactory>();
 
+    public GatewayWatch Gateways => _services.GetRequiredService<GatewayWatch>();
+
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
         foreach (var service in _services.GetServices<IHostedService>())

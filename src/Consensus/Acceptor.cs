@@ -159,7 +159,8 @@ public static class Acceptor
     private static Reply.ReadAnswer OnRead(ReplicaState state, Register? row, Request.Read m)
     {
         var (accepted, entry) = Current(state, row);
-        return new(accepted, accepted == m.Known ? null : entry);
+        var promised = m.WithPromise ? Promised(state, row, m.Key) : (Ballot?)null;
+        return new(accepted, accepted == m.Known ? null : entry) { Promised = promised };
     }
 
     /// <summary>

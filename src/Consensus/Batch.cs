@@ -12,16 +12,15 @@ public sealed class Batch
     /// </summary>
     private const int EntryBytes = Limits.ValueBytes + 2048;
 
-    /// <summary>The change must be looked up in a newer repeat log (rule R105). It never leaves the node.</summary>
-    internal static readonly WriteResult LogIsBehind = new WriteResult.NotApplied("The repeat log has changed.");
+    internal static readonly WriteResult.NotApplied AskOwner =
+        new("Another node uses the key.") { Cause = Cause.AskOwner };
 
-    /// <summary>The change must go to the owner of the key (rule R110). It never leaves the node.</summary>
-    internal static readonly WriteResult AskOwner = new WriteResult.NotApplied("Another node uses the key.");
+    private static readonly WriteResult.NotApplied LogIsBehind =
+        new("The repeat log has changed.") { Cause = Cause.RepeatLogIsBehind };
+
+    private static readonly WriteResult.NotApplied Waits = new("The key is locked.") { Cause = Cause.Locked };
 
     private static readonly WriteResult Forgotten = OutcomeTable.Forgotten;
-
-    /// <summary>No result: the change stays in the queue.</summary>
-    private static readonly WriteResult Waits = new WriteResult.NotApplied("The key is locked.");
 
     private readonly List<(Proposal Proposal, WriteResult Result, long Revision)> _items;
 
@@ -98,7 +97,7 @@ public sealed class Batch
             { Step: LockStep.Release release } => Release(release),
             _ => (Unaltered, null),
         };
-        if (ReferenceEquals(result, Waits)) return LeaveOut(proposal);
+        if (result is WriteResult.NotApplied { Cause: Cause.Locked }) return LeaveOut(proposal);
         if (after is not null) (Entry, IsAltered) = (after, true);
         _items.Add((proposal, result, after?.Revision ?? 0));
         return true;

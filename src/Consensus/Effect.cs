@@ -17,6 +17,9 @@ public abstract record Effect
     /// <param name="Entry">The chosen entry that the operation saw; null when none is proven chosen.</param>
     public sealed record Complete(Proposal Proposal, WriteResult Result, Entry? Entry) : Effect;
 
+    /// <summary>Answers a read that has asked for the entry chosen last (rule R123).</summary>
+    public sealed record Offer(ChosenQuery Query, ChosenEntry? Chosen) : Effect;
+
     /// <summary>An older transaction waits for the lock of this attempt: asks its node to abort it.</summary>
     public sealed record Wound(SlotAttempt Attempt) : Effect;
 

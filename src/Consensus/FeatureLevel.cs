@@ -26,9 +26,6 @@ public static class FeatureLevel
     /// </summary>
     public const int LegacyKeys = 2;
 
-    /// <summary>The grain of a key answers its own node with a result that is not converted to a message.</summary>
-    public const int OwnedWrites = 2;
-
     /// <summary>Attempts carry fences, and replicas are asked for dropped ids (rules R68 to R70).</summary>
     public const int Fences = 3;
 
@@ -74,8 +71,17 @@ public static class FeatureLevel
     /// <summary>Copies and digests in key order (rules R117, R118). Any peer that knows it is asked.</summary>
     public const int SortedCopies = 4;
 
+    /// <summary>Orleans' membership names the owners, and pongs carry it to nodes without a silo (rule R110).</summary>
+    public const int SiloOwners = 5;
+
+    /// <summary>A get asks the key's grain, and answers carry promises (rule R123).</summary>
+    public const int GrainReads = 5;
+
+    /// <summary>A forgotten outcome has a number of its own between peers.</summary>
+    public const int ForgottenOutcomes = 5;
+
     /// <summary>The highest level that this program knows.</summary>
-    public const int Latest = 4;
+    public const int Latest = 5;
 
     /// <summary>Whether the key is out of reach at this level, although it is no system key.</summary>
     public static bool Hides(int level, Key key) => level < LegacyKeys && key.IsLegacy;

@@ -67,14 +67,6 @@ public sealed class ParkedTerms
         return TryTake(last, configuration) ? (last, chosen) : null;
     }
 
-    /// <summary>A hint: whether a proposer of this process may still be using the term of this ballot.</summary>
-    public bool MayBeInUse(Ballot last, NodeId node)
-    {
-        var term = Parked.Of(last);
-        lock (_gate)
-            return last.Node == node && last.Boot >= _boot && !_newer.Contains(term) && !_older.Contains(term);
-    }
-
     private bool TryTake(Ballot last, long configuration)
     {
         var term = Parked.Of(last);

@@ -59,6 +59,9 @@ public sealed class Proposer(
     /// <summary>Until then a repeat may need the dropped ids, sooner than a slow replica keeps them (R108).</summary>
     private long _keepsIdsUntil;
 
+    /// <summary>The reads that wait for the accept in flight; null until one has.</summary>
+    private List<ChosenQuery>? _queries;
+
     private Entry? _accepting;
     private Batch? _batch;
 
@@ -117,6 +120,16 @@ public sealed class Proposer(
         _queue.AddLast(proposal);
         _earliestDeadline = Math.Min(_earliestDeadline, proposal.Deadline);
         if (_phase == Phase.Idle) Begin(now);
+    }
+
+    /// <summary>
+    /// Offers a read the entry chosen last (rule R123). An accept in flight is awaited: other replicas may already have
+    /// shown its entry to another read.
+    /// </summary>
+    public void AwaitChosen(ChosenQuery query)
+    {
+        if (_phase == Phase.Accepting) (_queries ??= []).Add(query);
+        else Offer(query);
     }
 
     /// <summary>Gives up the term, so that another proposer of this process can resume it (rule R12).</summary>
@@ -289,6 +302,7 @@ public sealed class Proposer(
         }
         if (_phase == Phase.Accepting) _chosen = _accepting;
         _accepting = null;
+        OfferToWaiting();
         if (_batch!.Items.Count > 0 || _queue.Count == 0) _failures = 0; // the identity alone is no progress
         CompleteBatch();
         Begin(now);
@@ -329,12 +343,27 @@ public sealed class Proposer(
             (_refused, _tally) = (new(_round, _batch!, _tally), new(_tally.Quorum));
         if (_isContested) EndGuests();
         DropTerm();
+        OfferToWaiting();
         _batch = null;
         _accepting = null;
         _phase = Phase.BackingOff;
         _failures++;
         var limit = Math.Min(timing.MaxBackOff, timing.MinBackOff << Math.Min(_failures, 10));
         _wakeAt = now + random.NextInt64(timing.MinBackOff, limit + 1);
+    }
+
+    private void OfferToWaiting()
+    {
+        _queries?.ForEach(Offer);
+        _queries?.Clear();
+    }
+
+    /// <summary>A term that is only prepared or claimed has chosen nothing, and a lost accept ends its term.</summary>
+    private void Offer(ChosenQuery query)
+    {
+        var isCurrent = _epoch == query.Epoch && _configuration == query.ConfigurationEpoch;
+        var chosen = isCurrent && _chosen is { IsUnwritten: false } entry ? new ChosenEntry(_ballot, entry) : null;
+        _effects.Enqueue(new Effect.Offer(query, chosen));
     }
 
     private void DropTerm()

@@ -1,12 +1,15 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// Counts the answers of one quorum read (rules R20 and R21). A majority with the same accepted ballot proves its
-/// entry chosen; none equals only none; anything else proves nothing.
+/// Counts the answers of one quorum read (rules R20, R21 and R123). A majority with the same accepted ballot proves its
+/// entry chosen; none equals only none. An entry that a grain offers is the newest if a majority has promised nothing
+/// above its term. Anything else proves nothing.
 /// </summary>
 public sealed class ReadTally(Quorum quorum)
 {
     private readonly List<(NodeId From, Ballot Accepted, Entry? Entry)> _answers = new(quorum.Fewest);
+    private List<(NodeId From, Ballot Promised)>? _promises;
+    private ChosenEntry? _offered;
     private NodeSet _heard;
 
     public ReadVerdict Verdict { get; private set; }
@@ -22,14 +25,36 @@ public sealed class ReadTally(Quorum quorum)
     /// <summary>The highest ballot whose entry is known: other replicas need not send that entry.</summary>
     public Ballot Known { get; private set; }
 
-    /// <summary>Counts the first reply of a voter, answer or failure; later ones are ignored.</summary>
+    /// <summary>Counts the first reply of a voter, answer or failure. Of later ones, only a promise counts.</summary>
     public void Add(NodeId from, Reply reply)
     {
-        if (Verdict == ReadVerdict.Chosen || !(quorum.Members - _heard).Contains(from)) return;
-        _heard = _heard.With(from);
-        if (reply is Reply.ReadAnswer answer) Count(from, answer);
-        if (reply is Reply.StaleEpoch over) StaleEpoch = Math.Max(StaleEpoch, over.Epoch);
+        if (Verdict == ReadVerdict.Chosen || !quorum.Members.Contains(from)) return;
+        if (reply is Reply.ReadAnswer { Promised: { } promised }) (_promises ??= new(1)).Add((from, promised));
+        if (!_heard.Contains(from))
+        {
+            _heard = _heard.With(from);
+            if (reply is Reply.ReadAnswer answer) Count(from, answer);
+            if (reply is Reply.StaleEpoch over) StaleEpoch = Math.Max(StaleEpoch, over.Epoch);
+        }
+        JudgeOffer();
         if (Verdict != ReadVerdict.Chosen && !CanStillAgree()) Verdict = ReadVerdict.Undecided;
+    }
+
+    /// <summary>Takes the offer of the key's grain, which must have got the question after the read began.</summary>
+    public void Add(ChosenEntry offered)
+    {
+        _offered = offered.Entry is null ? offered with { Entry = EntryOf(offered.Ballot) } : offered;
+        JudgeOffer();
+    }
+
+    private void JudgeOffer()
+    {
+        if (Verdict == ReadVerdict.Chosen || _offered is not (var ballot, { } entry) || _promises is null) return;
+        var loyal = default(NodeSet);
+        foreach (var (from, promised) in _promises)
+            if (promised.Term <= ballot.Term)
+                loyal = loyal.With(from);
+        if (quorum.IsMet(loyal)) (Verdict, Entry) = (ReadVerdict.Chosen, entry);
     }
 
     private void Count(NodeId from, Reply.ReadAnswer answer)
@@ -80,7 +105,7 @@ public enum ReadVerdict
     /// <summary>More answers may decide.</summary>
     Open,
 
-    /// <summary>A majority shows the same accepted ballot.</summary>
+    /// <summary>A majority shows the same accepted ballot, or confirms the term of a grain.</summary>
     Chosen,
 
     /// <summary>No majority can agree: ask the owner of the key, or propose the identity.</summary>

@@ -32,7 +32,11 @@ public abstract record Reply
 
     /// <param name="Accepted">None when absent, only promised, or of an older epoch.</param>
     /// <param name="Entry">Null when there is none, or when the reader already has it.</param>
-    public sealed record ReadAnswer(Ballot Accepted, Entry? Entry) : Reply;
+    public sealed record ReadAnswer(Ballot Accepted, Entry? Entry) : Reply
+    {
+        /// <summary>The highest ballot that the replica has promised for the key; null unless the read asks.</summary>
+        public Ballot? Promised { get; init; }
+    }
 
     public sealed record CurrentEpoch(long Epoch) : Reply;
 
@@ -41,5 +45,8 @@ public abstract record Reply
     {
         /// <summary>False: the request definitely did not reach the acceptor. It is not encoded.</summary>
         public bool WasSent { get; init; } = true;
+
+        /// <summary>The replica of this process refused a value for lack of room. It is not encoded.</summary>
+        public bool IsDiskFull { get; init; }
     }
 }

@@ -23,7 +23,11 @@ public abstract record Request(long Epoch)
     /// <param name="Known">
     /// The ballot of an entry that the reader already has: the answer then omits the entry.
     /// </param>
-    public sealed record Read(Key Key, long Epoch, Ballot Known) : OfKey(Key, Epoch);
+    public sealed record Read(Key Key, long Epoch, Ballot Known) : OfKey(Key, Epoch)
+    {
+        /// <summary>The answer is to name the promise as well (rule R123).</summary>
+        public bool WithPromise { get; init; }
+    }
 
     /// <summary>
     /// Removes the row if it has not changed since the decision and holds no live value (R27, R30).

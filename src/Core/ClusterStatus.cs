@@ -74,7 +74,7 @@ public sealed record ClusterStatus(
 
     /// <summary>
     /// The nodes that own keys, as the node that answers sees them: a change that is sent to its key's owner saves a
-    /// hop. Null without grains.
+    /// hop. Null in a cluster without silos.
     /// </summary>
     public IReadOnlyList<string>? Owners { get; init; }
 
@@ -181,7 +181,7 @@ public sealed record KeyDifference(string Key, IReadOnlyList<string> Nodes);
 /// <param name="Requests">
 /// HTTP requests for keys since the start of the process; the difference of two readings gives a rate.
 /// </param>
-/// <param name="OwnedShare">The share of all possible keys that this node owns; null without grains.</param>
+/// <param name="OwnedShare">The share of all possible keys that this node owns; null without silos.</param>
 /// <param name="ActiveGrains">Keys whose grain is in the memory of this node; null without grains.</param>
 public sealed record ProcessStatus(
     int Pid, double UptimeSeconds, long MemoryBytes, long Requests, double? OwnedShare,

@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.InteropServices;
 
 namespace OrleansKv;
 
@@ -37,8 +38,9 @@ public sealed class GhostKeys
         return true;
     }
 
-    /// <summary>Never 0, which marks an empty slot.</summary>
-    private static int Hash(Key key) => key.GetHashCode() is var hash and not 0 ? hash : 1;
+    /// <summary>Never 0, which marks an empty slot. Unlike that of a string, it is the same in every process.</summary>
+    private static int Hash(Key key) =>
+        (int)Crc32C.Of(MemoryMarshal.AsBytes(key.Text.AsSpan())) is var hash and not 0 ? hash : 1;
 
     private int Slot(int hash) => hash & (_hashes.Length - 1);
 }

@@ -57,7 +57,7 @@ public static class Limits
     /// <summary>Bytes of entries in one commit: bounds the time to the first answer.</summary>
     public const long CommitBytes = 16 * 1024 * 1024;
 
-    /// <summary>Bytes of entries that idle proposers keep in memory: a held term only saves a prepare.</summary>
+    /// <summary>Bytes that the keys in use take at a node whose caches are not configured.</summary>
     public const long IdleProposerBytes = 64 * 1024 * 1024;
 
     /// <summary>
@@ -66,7 +66,7 @@ public static class Limits
     /// </summary>
     public const int ParkedTerms = 1_000_000;
 
-    /// <summary>Key grains that one node keeps active: each takes about 14 kB.</summary>
+    /// <summary>Keys of which a node without grains remembers whether it was their only writer.</summary>
     public const int ActiveKeys = 4096;
 
     /// <summary>Requests waiting for the answers of one peer; the next one counts as not delivered.</summary>

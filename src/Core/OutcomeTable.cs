@@ -79,11 +79,11 @@ internal static class OutcomeTable
         Metric: "unknown");
 
     /// <summary>
-    /// Not a 504: clients and proxies repeat those, and this change must not be repeated. It shares its numbers with
-    /// the row above: peers recognize it by a fixed reason, grains by a flag.
+    /// Not a 504: clients and proxies repeat those, and this change must not be repeated. In the messages of grains
+    /// it shares its number with the row above, and has a flag.
     /// </summary>
     private static readonly OutcomeInfo OfForgotten = new(
-        Wire: 5, Grain: 4, Status: 500, "outcome-forgotten", Carries.Reason,
+        Wire: 17, Grain: 4, Status: 500, "outcome-forgotten", Carries.Reason,
         "The change may have taken effect, and a repeat would not be recognized",
         _ => "The key no longer records whether the change was applied: it had many changes meanwhile, or the store was"
             + " cleared. Read the key to find out; do not repeat the change.",

@@ -51,6 +51,8 @@ public abstract record WriteResult
     {
         /// <summary>Not null: the fence of the attempt kept it out, and another one may follow (rule R68).</summary>
         internal FenceReport? Fenced { get; init; }
+
+        internal Cause Cause { get; init; }
     }
 
     /// <summary>
@@ -74,4 +76,22 @@ public abstract record WriteResult
         /// </summary>
         internal bool RetryFailedCondition { get; init; }
     }
+}
+
+/// <summary>Why a change was not applied, where the node that proposed it acts on that. It is never sent.</summary>
+internal enum Cause
+{
+    Other,
+
+    /// <summary>The key is locked: the change stays in the queue of its proposer (rule R95).</summary>
+    Locked,
+
+    /// <summary>The change must be looked up in a newer repeat log (rule R105).</summary>
+    RepeatLogIsBehind,
+
+    /// <summary>The change is a repeat that cannot be noted (rule R104).</summary>
+    RepeatLogIsFull,
+
+    /// <summary>The change of a guest must go to the owner of the key (rule R110).</summary>
+    AskOwner,
 }

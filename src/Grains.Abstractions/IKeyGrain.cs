@@ -3,12 +3,13 @@ using Orleans.Concurrency;
 namespace OrleansKv.Grains;
 
 /// <summary>
-/// One key of the store: the virtual actor that holds its last chosen entry and proposes its changes.
+/// One key of the store: the virtual actor that holds its value, answers its gets and proposes its changes.
 /// </summary>
 /// <remarks>
 /// The grain's string key is the store's key. Requests interleave; the grain orders the changes itself. A
 /// call that is canceled ends with an <see cref="OperationCanceledException"/>; its change may have taken
-/// effect.
+/// effect. In an Orleans client that AddOrleansKv or UseGateways has set up, a call is retried under the id of its
+/// change when a node is lost, and ends with a result instead of an exception of Orleans.
 /// </remarks>
 [Alias("OrleansKv.Key")]
 public interface IKeyGrain : IGrainWithStringKey

@@ -3,13 +3,13 @@ using Orleans.Concurrency;
 namespace OrleansKv.Grains;
 
 /// <summary>
-/// The whole store, served by the node at which the call arrives: one activation on each node. It reads from its own
-/// replica and one peer, so that no read crosses the cluster twice, and it works around the owner of a key that is
-/// down.
+/// The whole store, served by the node at which the call arrives: one activation on each node. It takes a call to the
+/// grain of its key, and works around an owner that is down.
 /// </summary>
 /// <remarks>
 /// A call that is canceled ends with an <see cref="OperationCanceledException"/>; its change may have taken
-/// effect. Text that is not a valid key is an <see cref="ArgumentException"/>.
+/// effect. Text that is not a valid key is an <see cref="ArgumentException"/>. Calls are retried as those of
+/// <see cref="IKeyGrain"/> are.
 /// </remarks>
 [Alias("OrleansKv.Store")]
 public interface IStoreGrain : IGrainWithIntegerKey

@@ -50,27 +50,27 @@ public static class KeyGrainCalls
     /// <summary>Stores the text, whatever was there.</summary>
     public static Task<KeyWrite> TrySetAsync(
         this IKeyGrain key, string value, CancellationToken cancellationToken = default) =>
-        Checked(key).ChangeAsync(TextChanges.Set(value), cancellationToken);
+        Checked(key).ChangeAsync(TextChanges.Set(value), cancellationToken).OrUnknown();
 
     /// <summary>Stores the text; the condition fails if there is no such key.</summary>
     public static Task<KeyWrite> TryUpdateAsync(
         this IKeyGrain key, string value, CancellationToken cancellationToken = default) =>
-        Checked(key).ChangeAsync(TextChanges.Set(value, Condition.Exists), cancellationToken);
+        Checked(key).ChangeAsync(TextChanges.Set(value, Condition.Exists), cancellationToken).OrUnknown();
 
     /// <summary>Deletes the key; the condition fails if there is no such key.</summary>
     public static Task<KeyWrite> TryDeleteAsync(
         this IKeyGrain key, CancellationToken cancellationToken = default) =>
-        Checked(key).ChangeAsync(TextChanges.Delete(), cancellationToken);
+        Checked(key).ChangeAsync(TextChanges.Delete(), cancellationToken).OrUnknown();
 
     /// <summary>Adds to the integer of the key; the result's number is the sum.</summary>
     public static Task<KeyWrite> TryIncrementAsync(
         this IKeyGrain key, long by = 1, CancellationToken cancellationToken = default) =>
-        Checked(key).ChangeAsync(TextChanges.Increment(by), cancellationToken);
+        Checked(key).ChangeAsync(TextChanges.Increment(by), cancellationToken).OrUnknown();
 
     /// <summary>Sets when the key expires (null: never); the condition fails if there is no such key.</summary>
     public static Task<KeyWrite> TryTouchAsync(
         this IKeyGrain key, DateTimeOffset? expiresAt, CancellationToken cancellationToken = default) =>
-        Checked(key).ChangeAsync(TextChanges.Touch(expiresAt), cancellationToken);
+        Checked(key).ChangeAsync(TextChanges.Touch(expiresAt), cancellationToken).OrUnknown();
 
     /// <summary>Reads the value as text, linearizably.</summary>
     /// <returns>
@@ -79,7 +79,7 @@ public static class KeyGrainCalls
     /// <exception cref="StoreUnavailableException">No majority of the replicas answered in time.</exception>
     public static async Task<string?> GetTextAsync(
         this IKeyGrain key, CancellationToken cancellationToken = default) =>
-        TextChanges.TextOf(await Checked(key).GetAsync(cancellationToken));
+        await TextChanges.TextOfAsync(Checked(key).GetAsync(cancellationToken));
 
     private static IKeyGrain Checked(IKeyGrain key)
     {

@@ -1,9 +1,6 @@
 namespace OrleansKv.Grains;
 
-/// <summary>
-/// The operations through a node's store grain, which works around the owner of a key that is down: the right choice
-/// for most clients.
-/// </summary>
+/// <summary>The operations on any key, through a node's store grain.</summary>
 /// <remarks>
 /// The calls without "Try" throw a <see cref="KeyValueException"/> unless the change was committed, that is, is on
 /// the disks of a majority. The calls with "Try" return every outcome as a <see cref="KeyWrite"/>, which must be
@@ -61,28 +58,29 @@ public static class StoreGrainCalls
     /// <summary>Stores the text, whatever was there.</summary>
     public static Task<KeyWrite> TrySetAsync(
         this IStoreGrain store, string key, string value, CancellationToken cancellationToken = default) =>
-        Checked(store, key).ChangeAsync(key, TextChanges.Set(value), cancellationToken);
+        Checked(store, key).ChangeAsync(key, TextChanges.Set(value), cancellationToken).OrUnknown();
 
     /// <summary>Stores the text; the condition fails if there is no such key.</summary>
     public static Task<KeyWrite> TryUpdateAsync(
         this IStoreGrain store, string key, string value, CancellationToken cancellationToken = default) =>
-        Checked(store, key).ChangeAsync(key, TextChanges.Set(value, Condition.Exists), cancellationToken);
+        Checked(store, key).ChangeAsync(key, TextChanges.Set(value, Condition.Exists), cancellationToken)
+            .OrUnknown();
 
     /// <summary>Deletes the key; the condition fails if there is no such key.</summary>
     public static Task<KeyWrite> TryDeleteAsync(
         this IStoreGrain store, string key, CancellationToken cancellationToken = default) =>
-        Checked(store, key).ChangeAsync(key, TextChanges.Delete(), cancellationToken);
+        Checked(store, key).ChangeAsync(key, TextChanges.Delete(), cancellationToken).OrUnknown();
 
     /// <summary>Adds to the integer of the key; the result's number is the sum.</summary>
     public static Task<KeyWrite> TryIncrementAsync(
         this IStoreGrain store, string key, long by = 1, CancellationToken cancellationToken = default) =>
-        Checked(store, key).ChangeAsync(key, TextChanges.Increment(by), cancellationToken);
+        Checked(store, key).ChangeAsync(key, TextChanges.Increment(by), cancellationToken).OrUnknown();
 
     /// <summary>Sets when the key expires (null: never); the condition fails if there is no such key.</summary>
     public static Task<KeyWrite> TryTouchAsync(
         this IStoreGrain store, string key, DateTimeOffset? expiresAt,
         CancellationToken cancellationToken = default) =>
-        Checked(store, key).ChangeAsync(key, TextChanges.Touch(expiresAt), cancellationToken);
+        Checked(store, key).ChangeAsync(key, TextChanges.Touch(expiresAt), cancellationToken).OrUnknown();
 
     /// <summary>Reads the value as text, linearizably.</summary>
     /// <returns>
@@ -91,7 +89,7 @@ public static class StoreGrainCalls
     /// <exception cref="StoreUnavailableException">No majority of the replicas answered in time.</exception>
     public static async Task<string?> GetTextAsync(
         this IStoreGrain store, string key, CancellationToken cancellationToken = default) =>
-        TextChanges.TextOf(await Checked(store, key).GetAsync(key, cancellationToken));
+        await TextChanges.TextOfAsync(Checked(store, key).GetAsync(key, cancellationToken));
 
     private static IStoreGrain Checked(IStoreGrain store, string key)
     {

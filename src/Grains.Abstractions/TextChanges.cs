@@ -1,4 +1,5 @@
 using System.Text;
+using Orleans.Runtime;
 
 namespace OrleansKv.Grains;
 
@@ -22,9 +23,32 @@ internal static class TextChanges
         return KeyChange.From(Change.Touch(NewId(), expiresAt?.ToUnixTimeMilliseconds() ?? 0));
     }
 
-    /// <exception cref="StoreUnavailableException">No majority of the replicas answered in time.</exception>
-    public static string? TextOf(KeyRead read) =>
-        read.ToResult().OrThrow() is { } found ? Encoding.UTF8.GetString(found.Value.Bytes.Span) : null;
+    /// <summary>An Orleans client without the store's retries reports a lost call by an exception of its own.</summary>
+    public static async Task<KeyWrite> OrUnknown(this Task<KeyWrite> call)
+    {
+        try
+        {
+            return await call.ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OrleansException or TimeoutException)
+        {
+            return KeyWrite.From(new WriteResult.Unknown(e.Message));
+        }
+    }
+
+    /// <exception cref="StoreUnavailableException">No node, or no majority, answered in time.</exception>
+    public static async Task<string?> TextOfAsync(Task<KeyRead> call)
+    {
+        try
+        {
+            var read = await call.ConfigureAwait(false);
+            return read.ToResult().OrThrow() is { } found ? Encoding.UTF8.GetString(found.Value.Bytes.Span) : null;
+        }
+        catch (Exception e) when (e is OrleansException or TimeoutException)
+        {
+            throw new StoreUnavailableException(e.Message);
+        }
+    }
 
     /// <summary>A random id: a client has no start of its own.</summary>
     private static OperationId NewId() => OperationId.FromHash(

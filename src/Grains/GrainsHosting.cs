@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Hosting;
@@ -15,14 +14,13 @@ namespace OrleansKv.Grains;
 public static class GrainsHosting
 {
     /// <summary>
-    /// A call that arrives at a grain that is deactivating is forwarded to the next activation. If it were rejected,
-    /// its outcome would be unknown.
+    /// A call that arrives at a grain that is deactivating is forwarded to the next activation. If it were dropped, its
+    /// operation would wait until the node takes it back.
     /// </summary>
     private const int MaxForwards = 16;
 
     /// <summary>
-    /// Of a cache of Orleans that would have a place for a million grains. Only its own grains need it: where those
-    /// of the store are is computed.
+    /// The size of Orleans' cache of locations. Only its system grains use it, because those of the store are computed.
     /// </summary>
     private const int CachedLocations = 1000;
 
@@ -46,51 +44,11 @@ public static class GrainsHosting
         silo.Services.AddSingleton(services =>
             new ActiveNodes(
                 services.GetRequiredService<IClusterMembershipService>(), host.Cluster.Self,
-                services.GetRequiredService<ILocalSiloDetails>(), store, () => host.Yielding));
-        silo.Services.AddSingleton<ActiveKeys>();
+                services.GetRequiredService<ILocalSiloDetails>(), store));
         silo.Services.AddSingleton<WatchPages>();
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, GrainCalls>();
-        silo.Services.AddSingleton<IGrainDirectoryCache, ComputedLocations>();
+        silo.Services.AddSingleton<IGrainDirectoryCache, GrainLocations>();
         silo.AddGrainDirectory(ComputedDirectory.Name, (_, _) => new ComputedDirectory());
-        return silo.AddPlacementDirector<RendezvousPlacement, RendezvousDirector>();
-    }
-}
-
-/// <summary>
-/// Orleans asks this cache before it looks a grain up and places it. Where the store's grains belong is computed, so
-/// the answer is known immediately, even for a key whose grain is not active: the silo that gets the call activates it.
-/// </summary>
-internal sealed class ComputedLocations(ActiveNodes nodes) : IGrainDirectoryCache
-{
-    /// <summary>Nothing is stored.</summary>
-    public IEnumerable<(GrainAddress ActivationAddress, int Version)> KeyValues => [];
-
-    /// <returns>False while no silo is active; then Orleans places the grain.</returns>
-    public bool LookUp(GrainId key, [NotNullWhen(true)] out GrainAddress? result, out int version)
-    {
-        (result, version) = (null, 0);
-        if (SiloOf(key) is not { } silo) return false;
-        result = new() { GrainId = key, SiloAddress = silo };
-        return true;
-    }
-
-    public void AddOrUpdate(GrainAddress value, int version)
-    {
-    }
-
-    public bool Remove(GrainId key) => false;
-
-    public bool Remove(GrainAddress key) => false;
-
-    public void Clear()
-    {
-    }
-
-    private SiloAddress? SiloOf(GrainId grain)
-    {
-        if (grain.Type == StoreGrain.Type) return nodes.Nearest; // each silo has its own store grain
-        return grain.Type == KeyGrain.Type && nodes.Owner(grain.Key.ToString()!) is { } owner
-            ? nodes.Silos.GetValueOrDefault(owner)
-            : null;
+        return silo.AddPlacementDirector<RendezvousPlacement, GrainLocations>();
     }
 }

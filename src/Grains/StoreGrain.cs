@@ -17,25 +17,15 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
 {
     public static readonly GrainType Type = GrainType.Create(TypeName);
 
-    /// <summary>A client of a gateway may do everything. With TLS it has a certificate of the cluster.</summary>
-    internal static readonly Caller Client = new(Grant.Everything("an Orleans client"), DoorRules.Default);
-
     private const string TypeName = "store";
 
-    public async Task<KeyRead> GetAsync(string key, CancellationToken cancellationToken)
-    {
-        var read = await engine.GetAsync(Client, KeyOf(key, true), Consistency.Linearizable, cancellationToken);
-        return KeyRead.From(read.OrThrow(nameof(key)));
-    }
+    private static Caller Client => ClientCalls.Client;
 
-    public async Task<KeyWrite> ChangeAsync(string key, KeyChange change, CancellationToken cancellationToken)
-    {
-        ArgumentNullException.ThrowIfNull(change);
-        var valid = change.ToChange();
-        var (named, caller) = (KeyOf(key, valid.IsDelete), Client with { Deadline = new(change.Deadline) });
-        cancellationToken.ThrowIfCancellationRequested();
-        return KeyWrite.From((await engine.ChangeAsync(caller, named, valid, cancellationToken)).OrThrow(nameof(key)));
-    }
+    public Task<KeyRead> GetAsync(string key, CancellationToken cancellationToken) =>
+        ClientCalls.GetAsync(engine, key, cancellationToken);
+
+    public Task<KeyWrite> ChangeAsync(string key, KeyChange change, CancellationToken cancellationToken) =>
+        ClientCalls.ChangeAsync(engine, key, change, cancellationToken);
 
     public async Task<KeyWrite> PushAsync(string prefix, KeyChange put, CancellationToken cancellationToken)
     {
@@ -52,7 +42,7 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
         if (call.IdempotencyKey is { } given && !IdempotencyKeys.IsValid(given))
             throw new ArgumentException("The idempotency key is not valid.", nameof(call));
         var request = new TransactionRequest(
-            [.. call.If.Select(test => new KeyCondition(KeyOf(test.Key, true), test.Change!.ToChange().Condition))],
+            [.. call.If.Select(test => new KeyCondition(KeyOf(test.Key), test.Change!.ToChange().Condition))],
             [.. call.Then.Select(OperationOf)], [.. call.Else.Select(OperationOf)])
         {
             Idempotency = call.IdempotencyKey is { } text ? new(text, call.Age) : null,
@@ -61,7 +51,7 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
         var ended = (await engine.TransactAsync(Client, request, _ => 0, cancellationToken)).OrThrow();
         return new(KeyWrite.From(ended.Result), ended.Succeeded, [.. ended.Results.Select(ResultOf)], ended.RefusedAt);
 
-        KeyOperation OperationOf(TransactionStep step) => new(KeyOf(step.Key, true), step.Change?.ToChange());
+        KeyOperation OperationOf(TransactionStep step) => new(KeyOf(step.Key), step.Change?.ToChange());
 
         static StepResult ResultOf(OperationResult result) => new(
             result.Read is { } read ? KeyRead.From(read) : null,
@@ -104,9 +94,5 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken) =>
         Task.FromResult(view.Status with { BusyKeys = engine.Sampler.Busiest(Client.Grant) });
 
-    private Key KeyOf(string key, bool mustExist)
-    {
-        ArgumentNullException.ThrowIfNull(key);
-        return engine.KeyOf(Client, key, mustExist).OrThrow(nameof(key));
-    }
+    private Key KeyOf(string key) => ClientCalls.KeyOf(engine, key, mustExist: true);
 }

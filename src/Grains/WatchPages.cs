@@ -21,7 +21,7 @@ internal sealed class WatchPages(StoreEngine engine)
     /// <exception cref="OperationCanceledException">The client no longer waits for the page.</exception>
     public async Task<WatchPage> NextAsync(KeyWatch ask, CancellationToken cancellationToken)
     {
-        var opening = await engine.WatchAsync(StoreGrain.Client, ask.ToQuery(Heartbeat), cancellationToken);
+        var opening = await engine.WatchAsync(ClientCalls.Client, ask.ToQuery(Heartbeat), cancellationToken);
         return opening.OrThrow("prefix") switch
         {
             WatchOpening.Opened opened => await ReadAsync(opened.Events, ask.WithValues, cancellationToken),

@@ -32,9 +32,10 @@ internal sealed class EmbeddedLifecycle(
     private bool _isSiloUp;
 
     /// <summary>The nodes that are up, have a vote and are not stopping.</summary>
-    private NodeSet RemainingVoters => node.Host.Cluster.Where(link => link.IsVoting) - node.Host.Yielding;
+    private NodeSet RemainingVoters =>
+        node.Host.Cluster.Replicas.Where(link => link.IsVoting) - node.Host.Owners.Yielding;
 
-    private bool IsDispensable => node.Host.Cluster.Quorum.IsMet(RemainingVoters);
+    private bool IsDispensable => node.Host.Cluster.Replicas.Quorum.IsMet(RemainingVoters);
 
     private SiloAddress Self => services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
 
@@ -102,7 +103,7 @@ internal sealed class EmbeddedLifecycle(
         while (!RemainingVoters.IsEmpty && time.GetElapsedTime(since) < AnnounceTime)
             await Task.Delay(Pause, time, CancellationToken.None);
         var others = Others.Where(silo => silo.Status == SiloStatus.Active).Select(silo => silo.SiloAddress).ToArray();
-        if (RemainingVoters.IsEmpty && others.Length < cluster.Links.Count(link => link.IsVoting))
+        if (RemainingVoters.IsEmpty && others.Length < cluster.Replicas.Links.Count(link => link.IsVoting))
             return; // all are stopping
         if (others.Length == 0) return;
         var management = services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0);

@@ -80,8 +80,8 @@ internal sealed class EmbeddedNode(
 
     /// <summary>Whether the replicas that have a vote and work are a majority, as far as this node knows.</summary>
     public bool HasMajority =>
-        Host.Cluster.Quorum.IsMet(
-            Host.Cluster.Where(link => link.IsVoting && !(HasFailed && link.Node == Host.Cluster.Self)));
+        Host.Cluster.Replicas.Quorum.IsMet(
+            Host.Cluster.Replicas.Where(link => link.IsVoting && !(HasFailed && link.Node == Host.Cluster.Self)));
 
     /// <summary>What ended the host; null if nothing did.</summary>
     public Exception? Failure => EndsHost ? Volatile.Read(ref _failure) : null;
@@ -274,7 +274,7 @@ internal sealed class EmbeddedNode(
         if (Volatile.Read(ref _failure) is { } failure) throw new StartException(failure.Message, failure);
         if (change.Missing is { } missing) return Host.NoVoteReason is null ? missing + Absent() : missing;
         if (Host.IsReady)
-            return Host.Cluster.Level() >= FeatureLevel.Applications
+            return Host.Cluster.Node.Level >= FeatureLevel.Applications
                 ? null
                 : $"a new cluster needs all nodes{Absent()}";
         if (Host.NoVoteReason is null) return Host.Status.Problem + Absent();
@@ -287,8 +287,8 @@ internal sealed class EmbeddedNode(
     /// <summary>Users know the nodes by their addresses.</summary>
     private string Absent()
     {
-        var (voters, listed) = (Host.Cluster.Quorum.Members, _options.NodesOf(_options.Nodes));
-        var absent = Host.Cluster.Where(link => !link.IsReachable && link.Node != Host.Cluster.Self) & listed;
+        var (voters, listed) = (Host.Cluster.Replicas.Quorum.Members, _options.NodesOf(_options.Nodes));
+        var absent = Host.Cluster.Replicas.Where(link => !link.IsReachable && link.Node != Host.Cluster.Self) & listed;
         return (absent.IsEmpty ? "" : $"; no answer from {_options.Describe(absent)}")
             + ((voters - listed).IsEmpty ? "" : $"; Nodes lacks {voters - listed}: to remove a node, keep it there "
                 + "and name it in Leaving");

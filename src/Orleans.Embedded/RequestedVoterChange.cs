@@ -76,7 +76,7 @@ internal sealed class RequestedVoterChange(
     /// <returns>What it waits for; null if it has begun.</returns>
     private async Task<string?> BeginAsync(NodeSet add, NodeSet remove, CancellationToken cancellation)
     {
-        if (!host.IsReady || host.Cluster.Level() < FeatureLevel.Applications) return null; // the start reports it
+        if (!host.IsReady || host.Cluster.Node.Level < FeatureLevel.Applications) return null; // the start reports it
         NodeSet inUse = default;
         try
         {
@@ -98,7 +98,7 @@ internal sealed class RequestedVoterChange(
 
     private bool IsAbsent(NodeId node)
     {
-        if (host.Cluster.Where(link => link.IsVoting).Contains(node)) _absentSince.Remove(node);
+        if (host.Cluster.Replicas.Where(link => link.IsVoting).Contains(node)) _absentSince.Remove(node);
         else _absentSince.TryAdd(node, time.GetTimestamp());
         return _absentSince.TryGetValue(node, out var since) && time.GetElapsedTime(since) >= Absence;
     }

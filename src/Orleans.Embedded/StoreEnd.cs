@@ -56,7 +56,7 @@ internal sealed class StoreEnd(
         var ports = await Task.WhenAll(nodes.Select(async other =>
             (other.Key, State: await ProbeAsync(other.Key, other.Value, cancellation))));
         var left = NodeSet.Of(ports.Where(port => !IsGone(port.Key, port.State)).Select(port => port.Key));
-        if (node.HasReplica) return !node.Host.Cluster.Quorum.IsMet(left);
+        if (node.HasReplica) return !node.Host.Cluster.Replicas.Quorum.IsMet(left);
         if (left.Count >= Quorum.MajorityOf(nodes.Count)) return false;
         // The nodes may have changed since the list was written.
         using var patience = new CancellationTokenSource(AskTime, time);
@@ -66,7 +66,7 @@ internal sealed class StoreEnd(
     /// <summary>A node that answers without a vote is of no more use than one that refuses connections.</summary>
     private async Task<PortState> ProbeAsync(NodeId other, EndPoint address, CancellationToken cancellation) =>
         node.HasReplica
-        && node.Host.Cluster.Links.FirstOrDefault(each => each.Node == other) is { IsReachable: true } link
+        && node.Host.Cluster.Replicas.Links.FirstOrDefault(each => each.Node == other) is { IsReachable: true } link
             ? link.IsVoting ? PortState.Open : PortState.Refused
             : await Ports.ProbeAsync(address, cancellation);
 

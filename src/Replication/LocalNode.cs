@@ -9,8 +9,8 @@ namespace OrleansKv.Replication;
 
 /// <summary>This node as its peers see it.</summary>
 internal sealed class LocalNode(
-    Voters voters, Replica replica, NodeStore store, ReplicaHealth health, BackgroundWork background,
-    VoterChanges changes, INodeEnvironment machine, NumberRange range)
+    Voters voters, Replica replica, NodeOperations operations, OpenAttempts attempts, ReplicaHealth health,
+    BackgroundWork background, VoterChanges changes, INodeEnvironment machine, NumberRange range)
     : ILocalNode
 {
     private static readonly PeerReply.Unreachable NoVote = new("The disk of this node has no vote.");
@@ -49,20 +49,24 @@ internal sealed class LocalNode(
 
     public void Answer(PeerRequest request, Action<PeerReply> reply)
     {
+        if (replica.Store.Level < FeatureLevel.ForgottenOutcomes) reply = ForOlderPeers(reply);
         if (RefusalOf(request) is { } refusal) reply(refusal);
+        else if (request is PeerRequest.GrainRead get) operations.Reads.Answer(get, reply);
         else if (request is PeerRequest.Ping) reply(new PeerReply.Pong(health.OwnStatus));
         else if (request is PeerRequest.News announced) Answer(announced, reply);
-        else if (request is PeerRequest.ForOwner forward) Answer(forward, reply);
+        else if (request is PeerRequest.ForOwner forward) _ = operations.Forwarded.AnswerAsync(forward, reply);
         else if (request is PeerRequest.Reconfigure) reply(UpgradeFirst);
         else if (request is PeerRequest.ChangeVoters change) _ = AnswerAsync(change, reply);
         else if (request is PeerRequest.Drain drain) _ = AnswerAsync(drain, reply);
-        else if (request is PeerRequest.Message message) _ = store.Messages.AnswerAsync(message, reply);
+        else if (request is PeerRequest.Message message) _ = operations.Messages.AnswerAsync(message, reply);
         else if (request is PeerRequest.Wound wound) reply(Wound(wound.Attempt));
-        else if (request is PeerRequest.Cut cut) store.Snapshots.Chain.Answer(cut, reply);
+        else if (request is PeerRequest.Cut cut) operations.Snapshots.Chain.Answer(cut, reply);
         else if (request is PeerRequest.AskCopyPoint) reply(background.CopyPoint);
         else if (request is PeerRequest.Protocol) ReplicaRequestHandler.Answer(replica, request, reply);
         else Offload(request, reply);
     }
+
+    private static Action<PeerReply> ForOlderPeers(Action<PeerReply> reply) => answer => reply(answer.ForOlderPeer());
 
     /// <summary>
     /// Whether a node is answered but not believed, such as a removed one that is no longer listed. A node that is in
@@ -93,16 +97,16 @@ internal sealed class LocalNode(
 
     private async Task AnswerAsync(PeerRequest.Drain request, Action<PeerReply> reply)
     {
-        await store.Open.DrainAsync(request.ConfigurationEpoch);
+        await operations.Gate.DrainAsync(request.ConfigurationEpoch);
         reply(new PeerReply.Pong(health.OwnStatus));
     }
 
     private async Task AnswerAsync(PeerRequest.Next request, Action<PeerReply> reply) =>
-        reply(new PeerReply.Next(await store.Next.OfferAsync(request.Keys)));
+        reply(new PeerReply.Next(await operations.Next.OfferAsync(request.Keys)));
 
     private PeerReply.Pong Wound(SlotAttempt attempt)
     {
-        store.Wound(attempt);
+        attempts.Wound(attempt);
         return new(health.OwnStatus);
     }
 
@@ -110,13 +114,5 @@ internal sealed class LocalNode(
     {
         health.UpdatePeer(announced);
         reply(new PeerReply.Pong(health.OwnStatus));
-    }
-
-    /// <summary>Without a vote the operation is not started, and the reply says so.</summary>
-    private void Answer(PeerRequest.ForOwner request, Action<PeerReply> reply)
-    {
-        const string Starting = "The owner of the key is starting, or its disk has no vote.";
-        if (voters.HasVote) _ = store.Owners.AnswerAsync(request, reply);
-        else reply(KeyOwners.Refusal(request, Starting));
     }
 }

@@ -23,6 +23,9 @@ public static class NodeMetrics
         meter.CreateObservableCounter(
             "orleanskv.rounds", cluster.Rounds.Read, "{round}", "Round trips of this node to the replicas.");
         meter.CreateObservableCounter(
+            "orleanskv.reads", cluster.Rounds.ReadGets, "{get}",
+            "Linearizable gets that this node received, by whether the grain of the key answered.");
+        meter.CreateObservableCounter(
             "orleanskv.transaction.attempts", cluster.Transactions.ReadEnds, "{attempt}",
             "Attempts of this node at transactions that take locks.");
         meter.CreateObservableCounter(

@@ -10,50 +10,32 @@ namespace OrleansKv.Replication;
 
 /// <summary>Whether a replica can serve, and the status that it reports to clients and peers.</summary>
 internal sealed class ReplicaHealth(
-    ReplicaOptions options, IAcceptorStore disk, Voters voters, PeerLinks links,
-    ClusterContext cluster, CommitMonitor commits, BackgroundWork background, INodeEnvironment machine)
+    ReplicaOptions options, IAcceptorStore disk, Voters voters, PeerLinks links, ClusterContext cluster,
+    CommitMonitor commits, Availability own, LocalProposers local, BackgroundWork background, INodeEnvironment machine)
 {
-    private volatile bool _isStopping;
-
     /// <summary>
     /// Whether the rest of the node is about to serve. Until then, the nodes that it takes over from are not removed.
     /// </summary>
     public Func<bool> IsStarting { get; set; } = () => false;
 
-    public bool IsReady => !IsYielding && !IsFilling && HasMajority;
+    public bool IsReady => !own.IsYielding && !own.IsFilling && HasMajority;
 
     /// <summary>Whether this node has a vote, and so do enough reachable peers for a majority.</summary>
     public bool HasMajority =>
-        voters.HasVote && cluster.Quorum.IsMet(cluster.Where(link => link.IsVoting));
-
-    public NodeSet Yielding
-    {
-        get
-        {
-            var (quorum, self) = (cluster.Quorum, NodeSet.Of(options.Node));
-            // Added nodes get their keys when the change ends, so that keys move only once.
-            var all = (IsYielding || IsFilling ? self : default) | (self - quorum.Old.Counted);
-            foreach (var link in links.All)
-                if (link.IsYielding || !quorum.Old.Counted.Contains(link.Node))
-                    all = all.With(link.Node);
-            return all;
-        }
-    }
+        voters.HasVote && cluster.Replicas.Quorum.IsMet(cluster.Replicas.Where(link => link.IsVoting));
 
     /// <summary>For the answer to a ping.</summary>
     public PeerStatus OwnStatus => new(
-        voters.HasVote, disk.LastChange, disk.Keys ?? disk.Count, background.DiskBytes, cluster.UnixNow,
-        disk.State.Epoch, IsFull: disk.Room != DiskRoom.Ample, IsYielding)
+        voters.HasVote, disk.LastChange, disk.Keys ?? disk.Count, background.DiskBytes, cluster.StoreTime.OwnUnixNow,
+        disk.State.Epoch, IsFull: disk.Room != DiskRoom.Ample, own.IsYielding)
     {
-        IsFilling = IsFilling || IsAwaited,
+        IsFilling = own.IsFilling || IsAwaited,
+        ActiveSilos = disk.Level >= FeatureLevel.SiloOwners ? local.Grains?.ActiveSilos ?? default : default,
     };
 
     /// <summary>For GET /_/cluster.</summary>
-    public ClusterStatus Status => background.Clocks.AddTo(WithDisk(Report(IsReady, _isStopping, commits.HangsFor)));
-
-    private bool IsYielding => _isStopping || commits.HangsFor is not null;
-
-    private bool IsFilling => background.CatchUp.IsFilling;
+    public ClusterStatus Status =>
+        background.Clocks.AddTo(WithDisk(Report(IsReady, own.IsStopping, commits.HangsFor)));
 
     private bool IsAwaited => voters.Voting is { IsJoint: true } change && change.NewDisks.Contains(options.Node)
         && !(change.Current - change.Target).IsEmpty && IsStarting();
@@ -61,7 +43,7 @@ internal sealed class ReplicaHealth(
     /// <inheritdoc cref="ReplicaHost.PrepareToStopAsync"/>
     public async Task AnnounceStopAsync(CancellationToken cancellation)
     {
-        _isStopping = true;
+        own.BeginStop();
         await Task.WhenAll(links.All.Select(TellAsync));
 
         async Task TellAsync(PeerLink link)
@@ -70,7 +52,7 @@ internal sealed class ReplicaHealth(
             var timeout = TimeSpan.FromMilliseconds(options.Timing.Round);
             var news = new PeerRequest.News(options.Node, OwnStatus);
             if (!link.TrySend(news, _ => known.TrySetResult(), timeout)) return;
-            await Task.WhenAny(KnownAsync(), cluster.PauseAsync(options.Timing.Round, cancellation));
+            await Task.WhenAny(KnownAsync(), cluster.Clock.PauseAsync(options.Timing.Round, cancellation));
 
             // On the task itself, WhenAny would continue on the thread pool, which a simulated node does not have.
             async Task KnownAsync() => await known.Task;
@@ -120,7 +102,7 @@ internal sealed class ReplicaHealth(
             Removed = change.Standing == Standing.Removed,
             ApplicationKeys = disk.ApplicationKeys,
         };
-        return status.OrProblem(ProblemCodes.DisksFull, cluster.NoRoom?.Reason)
+        return status.OrProblem(ProblemCodes.DisksFull, cluster.Refusals.NoRoom?.Reason)
             .OrProblem(ProblemCodes.VoterChangeWaiting, Waiting(change))
             .OrProblem(ProblemCodes.NoAddress, Unlisted)
             .OrProblem(ProblemCodes.ReplicasDiffer, background.Verifier.Alarm);
@@ -131,7 +113,7 @@ internal sealed class ReplicaHealth(
         var node = options.Node;
         // Programs up to 0.4 recognize the first two by their opening words.
         if (voters.NoVoteReason is { } reason) return (ProblemCodes.NoVote, $"{node} has no vote: {reason}");
-        if (IsFilling)
+        if (own.IsFilling)
             return (ProblemCodes.Filling,
                 $"the new disk of {node} is being filled{(disk.Room >= DiskRoom.Full ? ", but it is full" : "")}");
         if (isReady) return null;
@@ -146,7 +128,7 @@ internal sealed class ReplicaHealth(
         var names = configuration.Current == configuration.Target
             ? configuration.Names
             : $"both {configuration.Current} and {configuration.Target}";
-        if (!cluster.Quorum.IsMet(cluster.Where(link => link.IsReachable).With(node)))
+        if (!cluster.Replicas.Quorum.IsMet(cluster.Replicas.Where(link => link.IsReachable).With(node)))
             return (ProblemCodes.NoMajority,
                 $"{node} does not reach a majority of {names}{(Unlisted is { } missing ? $": {missing}" : "")}");
         return voters.HasVote
@@ -155,7 +137,7 @@ internal sealed class ReplicaHealth(
                 $"{node} is waiting for the other nodes to confirm that its disk is current");
     }
 
-    private string? Unlisted => cluster.Quorum.Members - voters.Listed is { IsEmpty: false } missing
+    private string? Unlisted => cluster.Replicas.Quorum.Members - voters.Listed is { IsEmpty: false } missing
         ? $"the list of nodes has no address for the voter {missing}"
         : null;
 
@@ -176,7 +158,7 @@ internal sealed class ReplicaHealth(
         // Between a voter and a node that is none, there are only hellos.
         if (link is null || !isNamed || voters.IsOutside)
         {
-            var state = link is not { HasGreeted: true } ? "unreachable" : isNamed ? "up" : "not a voter";
+            var state = link is not { Connection.HasGreeted: true } ? "unreachable" : isNamed ? "up" : "not a voter";
             return new($"{node}", state, isNamed, http, null, null, null, null, null);
         }
         var votes = voters.VotingDisk(node) is not null;

@@ -39,32 +39,33 @@ public sealed class ReplicaHost : IAsyncDisposable
         var log = logs.CreateLogger<ReplicaHost>();
         Ids = new(options.Node, disk.Identity.Starts.Current.Id);
         _commits = new(options.Node, time, TimeSpan.FromMilliseconds(options.Timing.Suspicion), log);
-        Replica = new(disk, fatal, machine.Thread, _commits) { IsNeeded = () => Cluster!.NoRoom is not null };
+        Replica = new(disk, fatal, machine.Thread, _commits) { IsNeeded = HasNoMajorityRoom };
         _voters = new(options, Replica, log, fatal, time, noVote);
         _links = new(
             machine.Local(new LocalLink(options.Node, Replica, () => _voters.HasVote)),
             (node, peer) => new(node, peer, machine.Transport(node, peer), _voters, options.Timing, time, log));
         _links.Set(options.Nodes.Select(node => KeyValuePair.Create(node.Key, node.Value.Peer)));
-        Cluster = new(
-            options.Node, () => _links.WithOwn,
-            new NodeTerms(options.Node, disk, _voters), Ids, options.Timing, time, Seeds(seed),
-            () => _voters.HasVote)
-        {
-            Level = () => disk.Level,
-            Parked = new(options.ParkedTerms),
-            IsOutside = () => _voters.IsOutside,
-            IsSwitching = () => _voters.IsSwitching,
-            Yielding = () => Yielding,
-        };
-        Store = new(Cluster, Replica, _links);
-        SystemKeys = new(Cluster, Store.Quorum);
-        Watches = new(Replica, Store, Cluster, () => _background!.CatchUp.IsFilling ? null : _voters.Voting, log);
+        var terms = new NodeTerms(options.Node, disk, _voters);
+        Cluster = new(_voters, _links, terms, Ids, options.Timing, time, seed, new(options.ParkedTerms));
+        Proposers = new(Cluster, new(Cluster, Replica, options.ActiveKeyBytes));
+        var quorum = new QuorumOperations(Cluster, Replica, Proposers);
+        var pace = new CatchUpPace(options.CatchUpRecords, time, () => Replica.Served);
+        CatchUp = new(_links, Replica, quorum, Cluster, _voters, pace);
+        var availability = new Availability(_commits, CatchUp);
+        Owners = new(Cluster, _links, availability, Proposers);
+        Operations = new(Cluster, Replica, _links, quorum, Owners);
+        Store = new(Cluster, Replica, Operations);
+        SystemKeys = new(Cluster, quorum);
+        Watches = new(Replica, Operations, Cluster, () => CatchUp.IsFilling ? null : _voters.Voting, log);
         _voters.VoteLost += Watches.Interrupt;
         _voters.Switched += OnSwitched;
-        _background = new(options, Replica, _voters, _links, Cluster, Store, Watches, _commits, log, _stop.Token);
-        _health = new(options, disk, _voters, _links, Cluster, _commits, _background, machine);
+        _background = new(
+            options, Replica, _voters, _links, Cluster, Operations, CatchUp, Watches, _commits, log, _stop.Token);
+        _health = new(options, disk, _voters, _links, Cluster, _commits, availability, Proposers, _background, machine);
         _changes = new(Cluster, _voters, _links, _background.Driver.Succession);
-        Local = new(_voters, Replica, Store, _health, _background, _changes, machine, new(options.Node, time, log));
+        Local = new(
+            _voters, Replica, Operations, Cluster.Transactions, _health, _background, _changes, machine,
+            new(options.Node, time, log));
         _server = machine.Server(Local, logs);
     }
 
@@ -79,11 +80,16 @@ public sealed class ReplicaHost : IAsyncDisposable
 
     public NodeStore Store { get; }
 
+    public KeyOwners Owners { get; }
+
+    /// <summary>Where a silo attaches its grains.</summary>
+    public LocalProposers Proposers { get; }
+
     public SystemKeys SystemKeys { get; }
 
     public WatchHub Watches { get; }
 
-    public IPeerMessages Messages => Store.Messages;
+    public IPeerMessages Messages => Operations.Messages;
 
     /// <summary>The cluster whose store this is (rule R34); null until it is formed.</summary>
     public Guid? ClusterId => _voters.Configuration?.ClusterId;
@@ -93,12 +99,6 @@ public sealed class ReplicaHost : IAsyncDisposable
     /// it is stopping or its disk hangs, clients are to use other nodes.
     /// </summary>
     public bool IsReady => _health.IsReady;
-
-    /// <summary>
-    /// The nodes that must not own keys at present, because they are no voters, are still being filled or stopping, or
-    /// their disks hang.
-    /// </summary>
-    public NodeSet Yielding => _health.Yielding;
 
     /// <summary>Why this disk has no vote; null while it has one, or has not met the others yet.</summary>
     public string? NoVoteReason => _voters.NoVoteReason;
@@ -110,7 +110,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     public VoterStatus Voters => _background.Driver.Status;
 
     /// <summary>The old and the new voters; before a cluster is known, the nodes of the cluster file. Cheap.</summary>
-    public NodeSet Members => Cluster.Quorum.Members;
+    public NodeSet Members => Cluster.Replicas.Quorum.Members;
 
     /// <summary>Whether this disk was a voter and is none any more. It remembers that across restarts.</summary>
     public bool IsRemoved => _voters.Standing == Standing.Removed;
@@ -125,7 +125,9 @@ public sealed class ReplicaHost : IAsyncDisposable
     /// <summary>For tests.</summary>
     internal VoterChangeDriver Driver => _background.Driver;
 
-    internal CatchUpService CatchUp => _background.CatchUp;
+    internal CatchUpService CatchUp { get; }
+
+    internal NodeOperations Operations { get; }
 
     /// <summary>What answers the peers.</summary>
     internal LocalNode Local { get; }
@@ -142,7 +144,7 @@ public sealed class ReplicaHost : IAsyncDisposable
         var meter = meters.Create(NodeMetrics.MeterName);
         var commits = new CommitMetrics(meter);
         (Store.Metrics, _commits.Metrics) = (new(meter, Cluster.Time), commits);
-        NodeMetrics.Observe(meter, Cluster, Replica, Watches, _links, Store.Transactions);
+        NodeMetrics.Observe(meter, Cluster, Replica, Watches, _links, Operations.Transactions);
         if (Replica.Store is RocksStore store)
         {
             store.Synced = commits.Synced;
@@ -155,7 +157,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     public async Task StartAsync()
     {
         await _server.StartAsync();
-        _links.Start(link => _background.CatchUp.Follow(link, _stop.Token));
+        _links.Start(link => CatchUp.Follow(link, _stop.Token));
         _running = _background.RunAsync(() => _health.HasMajority);
         _voters.Start();
     }
@@ -168,7 +170,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     {
         var dropped = _voters.Listed - NodeSet.Of(nodes.Keys);
         if (dropped.Contains(Cluster.Self)) return $"it leaves out {Cluster.Self}, which is this node";
-        if (_voters.Known is not null && (dropped & Cluster.Quorum.Members) is { IsEmpty: false } voters)
+        if (_voters.Known is not null && (dropped & Cluster.Replicas.Quorum.Members) is { IsEmpty: false } voters)
             return $"it leaves out the voter {voters}: remove a node from the cluster first, then from the list";
         _links.Set(nodes.Select(node => KeyValuePair.Create(node.Key, node.Value.Peer)));
         _voters.Nodes = nodes;
@@ -208,7 +210,7 @@ public sealed class ReplicaHost : IAsyncDisposable
         await Watches.EndAsync();
         await _stop.CancelAsync();
         await _links.DisposeAsync(); // ends the waits for answers
-        await _background.CatchUp.EndedAsync();
+        await CatchUp.EndedAsync();
         await _running;
         await _background.Verifier.Running;
         await _server.DisposeAsync();
@@ -218,19 +220,12 @@ public sealed class ReplicaHost : IAsyncDisposable
         _stop.Dispose();
     }
 
+    private bool HasNoMajorityRoom() => Cluster.Refusals.NoRoom is not null;
+
     private void OnSwitched()
     {
         foreach (var link in _links.All) link.OnSwitched();
         Switched?.Invoke();
-    }
-
-    private static Func<int> Seeds(int seed)
-    {
-        var (gate, random) = (new Lock(), new Random(seed));
-        return () =>
-        {
-            lock (gate) return random.Next();
-        };
     }
 
     private sealed class NodeTerms(NodeId node, IAcceptorStore disk, Voters voters) : ITermSource

@@ -6,7 +6,6 @@ using Orleans;
 using Orleans.Runtime;
 using OrleansKv.Consensus;
 using OrleansKv.Engine;
-using OrleansKv.Grains.Placement;
 using OrleansKv.Hosting;
 using OrleansKv.Hosting.Backups;
 using OrleansKv.Hosting.Options;
@@ -21,7 +20,7 @@ namespace OrleansKv.Silo;
 
 /// <summary>
 /// Keeps the node's silo running: starts it, retries what fails, and replaces a silo that was declared dead or has
-/// lost its table. While no silo is up, the node serves without one: the grains make the store fast, not correct.
+/// lost its table. While no silo is up, the node serves without one, and other nodes own its keys.
 /// </summary>
 /// <param name="options">Null: the node runs without a silo.</param>
 /// <param name="fatal">Ends the node, if its membership can never work as configured.</param>
@@ -47,7 +46,6 @@ internal sealed class SiloRunner(
     private readonly CancellationTokenSource _stop = new();
     private readonly StoreSilos _silos = new(node, time);
     private volatile IReadOnlyDictionary<NodeId, NodeAddress> _nodes = node.Nodes;
-    private volatile ActiveNodes? _active;
     private volatile SiloState _state = options is null ? SiloState.None : SiloState.Starting;
     private volatile string? _problem;
     private Task _running = Task.CompletedTask;
@@ -58,14 +56,13 @@ internal sealed class SiloRunner(
     /// <summary>Why no silo will be up until someone does something; null: nothing is wrong, or it may pass.</summary>
     public string? Problem => _problem;
 
-    /// <summary>The share of all possible keys whose grains live on this node; null without grains.</summary>
-    public double? OwnedShare =>
-        _active is { } active ? Rendezvous.ShareOf(node.Node, active.Silos.Keys) : null;
+    /// <summary>The share of all possible keys that this node owns; null in a cluster without silos.</summary>
+    public double? OwnedShare => options is null ? null : Rendezvous.ShareOf(node.Node, host.Owners.Eligible.ToArray());
 
     /// <summary>Adds what clients need to follow the cluster: the owners of keys, and the gateways.</summary>
     public ClusterStatus AddTo(ClusterStatus status) => options is null ? status : status with
     {
-        Owners = _active?.Silos.Keys.Order().Select(owner => owner.ToString()).ToArray(),
+        Owners = [.. host.Owners.Eligible.ToArray().Select(owner => owner.ToString())],
         Nodes = [.. status.Nodes.Select(listed => listed with
         {
             Gateway = _nodes.GetValueOrDefault(NodeId.Parse(listed.Node))?.Gateway,
@@ -193,13 +190,12 @@ internal sealed class SiloRunner(
     /// <returns>When this node stops, or its silo was declared dead or has lost its table or address.</returns>
     private async Task ServeAsync(SiloHost orleans, Task<string> dead, AddressWatch? address)
     {
-        _active = orleans.Services.GetRequiredService<ActiveNodes>();
         (_state, _problem) = (SiloState.Up, null);
         _downs.Clear();
         Log.SiloUp(_log, node.Node);
         using var serving = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         var table = orleans.Services.GetRequiredService<IMembershipTable>();
-        var voters = new VoterWatch(node.Node, table, () => host.Cluster.Quorum);
+        var voters = new VoterWatch(node.Node, table, () => host.Cluster.Replicas.Quorum);
         var first = await Task.WhenAny(
             dead, WatchTable(orleans, serving.Token) ?? dead, voters.UntilRemovedAsync(time, serving.Token),
             address?.UntilMovedAsync(time, serving.Token) ?? dead);
@@ -207,8 +203,8 @@ internal sealed class SiloRunner(
         else if (first is Task<string> { IsCompletedSuccessfully: true } ended)
             Log.SiloReplaced(_log, node.Node, await ended);
         await serving.CancelAsync();
-        host.Store.Grains = null;
-        (_active, _state) = (null, SiloState.Down);
+        if (host.Proposers.Grains is { } grains) host.Proposers.Detach(grains);
+        _state = SiloState.Down;
     }
 
     /// <returns>Null for a table in the store, which cannot be replaced while the node runs.</returns>
@@ -222,7 +218,7 @@ internal sealed class SiloRunner(
     }
 
     /// <summary>The silo cannot leave the membership table, because the other nodes have stopped before.</summary>
-    private bool IsAlone => options!.Membership == MembershipOptions.Quorum && !host.Cluster.ReachesMajority;
+    private bool IsAlone => options!.Membership == MembershipOptions.Quorum && !host.Cluster.Replicas.ReachesMajority;
 
     private Task WaitAsync(TimeSpan pause) =>
         Task.Delay(pause, time, _stop.Token).ContinueWith(_ => { }, TaskScheduler.Default);

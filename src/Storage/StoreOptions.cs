@@ -10,6 +10,9 @@ public sealed record StoreOptions
     /// <summary>This part of the memory for caches is not the store's: it keeps the terms of idle keys.</summary>
     public const int ShareOfTerms = 8;
 
+    /// <summary>This part is not the store's either: it holds the keys that are in use, with their grains.</summary>
+    public const int ShareOfActiveKeys = 8;
+
     private const long MinReserve = 2 << 20;
     private const long UsualReserve = 64 << 20;
     private const long MaxRowBytes = 32 << 20;
@@ -122,7 +125,7 @@ public sealed record StoreOptions
             MemtableBytes = memtables,
             CacheBytes = rows,
             BallotFingerprints = (int)(ballots / Storage.BallotFingerprints.SlotBytes),
-            BlockCacheBytes = bytes - memtables - rows - ballots - (bytes / ShareOfTerms),
+            BlockCacheBytes = bytes - memtables - rows - ballots - (bytes / ShareOfTerms) - (bytes / ShareOfActiveKeys),
         };
     }
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using OrleansKv.Client;
+using OrleansKv.Consensus;
 using OrleansKv.TestKit.Histories;
 using Xunit.Abstractions;
 
@@ -92,7 +93,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             await clients.StopAsync();
             output.WriteLine($"{clients.Count} operations, {clients.Failures.Count} errors");
             Assert.Empty(clients.Failures);
-            Assert.Contains("feature level 4", await Today.KvAsync(home, "status"));
+            Assert.Contains($"feature level {FeatureLevel.Latest}", await Today.KvAsync(home, "status"));
             await UseAsync(released, home, cluster.Nodes.Select(node => node.Http));
             await Today.KvAsync(home, "clear --yes");
             await Today.KvAsync(home, $"restore {home}/old.backup");
@@ -222,7 +223,8 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     private static async Task RaisedAsync(LocalCluster cluster)
     {
         foreach (var node in cluster.Nodes)
-            await Poll.UntilAsync($"{node.Name} has raised its level", async () => await LevelAsync(node) == 4);
+            await Poll.UntilAsync(
+                $"{node.Name} has raised its level", async () => await LevelAsync(node) == FeatureLevel.Latest);
     }
 
     private static async Task<int> LevelAsync(Node node) =>

@@ -15,6 +15,7 @@ public static class ReplyCodec
         ReadAnswer = 6,
         CurrentEpoch = 7,
         Unreachable = 8,
+        ReadAnswerWithPromise = 9,
     }
 
     public static void Write(ByteWriter to, Reply reply)
@@ -42,9 +43,10 @@ public static class ReplyCodec
                 to.Number(m.Epoch);
                 break;
             case Reply.ReadAnswer m:
-                to.Byte((byte)Kind.ReadAnswer);
+                to.Byte((byte)(m.Promised is null ? Kind.ReadAnswer : Kind.ReadAnswerWithPromise));
                 EntryCodec.Write(to, m.Accepted);
                 EntryCodec.WriteOptional(to, m.Entry);
+                if (m.Promised is { } promised) EntryCodec.Write(to, promised);
                 break;
             case Reply.CurrentEpoch m:
                 to.Byte((byte)Kind.CurrentEpoch);
@@ -70,6 +72,7 @@ public static class ReplyCodec
             Kind.Rejected => new Reply.Rejected(EntryCodec.ReadBallot(ref from)),
             Kind.StaleEpoch => new Reply.StaleEpoch(from.Number()),
             Kind.ReadAnswer => ReadAnswer(ref from),
+            Kind.ReadAnswerWithPromise => ReadAnswer(ref from) with { Promised = EntryCodec.ReadBallot(ref from) },
             Kind.CurrentEpoch => new Reply.CurrentEpoch(from.Number()),
             Kind.Unreachable => new Reply.Unreachable(from.Reason()),
             _ => throw new CodecException($"Reply kind {(byte)kind} is unknown."),

@@ -17,6 +17,7 @@ public static class RequestCodec
         RaiseFloor = 8,
         PrepareShare = 9,
         PrepareWholeShare = 10,
+        ReadWithPromise = 11,
     }
 
     public static void Write(ByteWriter to, Request request)
@@ -34,7 +35,7 @@ public static class RequestCodec
                 Head(to, Kind.Confirm, m, m.Term);
                 break;
             case Request.Read m:
-                Head(to, Kind.Read, m, m.Known);
+                Head(to, m.WithPromise ? Kind.ReadWithPromise : Kind.Read, m, m.Known);
                 break;
             case Request.Erase m:
                 Head(to, Kind.Erase, m, m.Accepted);
@@ -71,7 +72,7 @@ public static class RequestCodec
         if (kind == Kind.PrepareWholeShare) return ReadPrepareShare(ref from) with { CoversApplications = true };
         var (epoch, key) = (from.Number(), EntryCodec.ReadKey(ref from));
         var ballot = EntryCodec.ReadBallot(ref from);
-        if (ballot.IsNone && kind is not (Kind.Read or Kind.Erase))
+        if (ballot.IsNone && kind is not (Kind.Read or Kind.ReadWithPromise or Kind.Erase))
             throw new CodecException("A request has no ballot.");
         return kind switch
         {
@@ -79,6 +80,7 @@ public static class RequestCodec
             Kind.Accept => ReadAccept(ref from, key, epoch, ballot),
             Kind.Confirm => new Request.Confirm(key, epoch, ballot),
             Kind.Read => new Request.Read(key, epoch, ballot),
+            Kind.ReadWithPromise => new Request.Read(key, epoch, ballot) { WithPromise = true },
             Kind.Erase => new Request.Erase(key, epoch, ballot),
             _ => throw new CodecException($"Request kind {(byte)kind} is unknown."),
         };

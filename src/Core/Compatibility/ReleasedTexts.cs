@@ -4,13 +4,19 @@ using System.Text.RegularExpressions;
 namespace OrleansKv;
 
 /// <summary>
-/// The messages that nodes up to 0.4 send in place of a code. These copies never change, however the messages of this
+/// The messages that older nodes send in place of a code. These copies never change, however the messages of this
 /// version are worded.
 /// </summary>
 internal static partial class ReleasedTexts
 {
-    /// <summary>Between peers, this reason marks an unknown outcome as forgotten.</summary>
-    public const string Forgotten = "An earlier attempt may have been applied; the entry no longer has its id.";
+    /// <summary>Between peers below feature level 5, this reason marks an unknown outcome as forgotten.</summary>
+    private const string Forgotten = "An earlier attempt may have been applied; the entry no longer has its id.";
+
+    public static WriteResult ForOlderPeer(WriteResult result) =>
+        result is WriteResult.Unknown { IsForgotten: true } ? new WriteResult.Unknown(Forgotten) : result;
+
+    public static WriteResult FromOlderPeer(WriteResult result) =>
+        result is WriteResult.Unknown(Forgotten) unknown ? unknown with { IsForgotten = true } : result;
 
     /// <returns>Null unless it is one of the problems that programs act on.</returns>
     public static string? CodeOfProblem(string node, string? problem) =>

@@ -3,24 +3,22 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Grains.Placement;
 
-/// <summary>
-/// The nodes whose silos are active in this silo's view of the membership; a silo's name is its node's. A node that is
-/// stopping, or whose disk hangs, owns no keys although its silo is active.
-/// </summary>
+/// <summary>The nodes whose silos are active in this silo's view of the membership.</summary>
 /// <param name="self">The node of this silo.</param>
 /// <param name="local">This silo: whatever the membership says, no other one is this node.</param>
 /// <param name="store">Silos of other stores are left out.</param>
-/// <param name="yielding">The nodes that must own no keys, as <see cref="Replication.ReplicaHost.Yielding"/>.</param>
+/// <remarks>A silo has the name of its node.</remarks>
 public sealed class ActiveNodes(
-    IClusterMembershipService membership, NodeId self, ILocalSiloDetails local, IStoreSilos store,
-    Func<NodeSet> yielding)
+    IClusterMembershipService membership, NodeId self, ILocalSiloDetails local, IStoreSilos store)
 {
     private volatile Snapshot _latest =
-        new(MembershipVersion.MinValue, 0, default, new Dictionary<NodeId, SiloAddress>(), [], local.SiloAddress);
+        new(MembershipVersion.MinValue, 0, new Dictionary<NodeId, SiloAddress>(), default, local.SiloAddress);
 
     private sealed record Snapshot(
-        MembershipVersion Version, int StoreVersion, NodeSet Yielding, IReadOnlyDictionary<NodeId, SiloAddress> Silos,
-        NodeId[] Nodes, SiloAddress Nearest);
+        MembershipVersion Version, int StoreVersion, IReadOnlyDictionary<NodeId, SiloAddress> Silos, NodeSet Nodes,
+        SiloAddress Nearest);
+
+    public NodeSet Nodes => Latest.Nodes;
 
     public IReadOnlyDictionary<NodeId, SiloAddress> Silos => Latest.Silos;
 
@@ -31,21 +29,17 @@ public sealed class ActiveNodes(
     {
         get
         {
-            var (current, version, without) = (membership.CurrentSnapshot, store.Version, yielding());
-            var latest = _latest;
-            if (latest.Version != current.Version || latest.StoreVersion != version || latest.Yielding != without)
-                _latest = latest = Take(current, version, without);
+            var (current, version, latest) = (membership.CurrentSnapshot, store.Version, _latest);
+            if (latest.Version != current.Version || latest.StoreVersion != version)
+                _latest = latest = Take(current, version);
             return latest;
         }
     }
 
-    /// <summary>The owner of a key; null while no silo is active.</summary>
-    public NodeId? Owner(string key) => Rendezvous.Owner(key, Latest.Nodes);
-
     /// <summary>
     /// A node that restarted may appear twice for a moment: the silo with the later generation is the live one.
     /// </summary>
-    private Snapshot Take(ClusterMembershipSnapshot current, int version, NodeSet without)
+    private Snapshot Take(ClusterMembershipSnapshot current, int version)
     {
         var silos = new Dictionary<NodeId, SiloAddress>();
         var isActive = false;
@@ -55,12 +49,11 @@ public sealed class ActiveNodes(
             var isLocal = member.SiloAddress.Equals(local.SiloAddress);
             isActive |= isLocal;
             if (node == self ? !isLocal : !store.Contains(node, member.SiloAddress)) continue;
-            if (without.Contains(node)) continue;
             if (!silos.TryGetValue(node, out var other) || other.Generation < member.SiloAddress.Generation)
                 silos[node] = member.SiloAddress;
         }
         var nearest = isActive ? local.SiloAddress : silos.Values.FirstOrDefault() ?? local.SiloAddress;
-        return new(current.Version, version, without, silos, [.. silos.Keys], nearest);
+        return new(current.Version, version, silos, NodeSet.Of(silos.Keys), nearest);
     }
 }
 

@@ -87,7 +87,7 @@ internal sealed class NodeBackups
             : 0;
         Volatile.Write(ref _stored, stored);
         var unsaved = Volatile.Read(ref _unsaved);
-        if (unsaved == 0 || _replica.Cluster.Level() < FeatureLevel.BackupTimes) return;
+        if (unsaved == 0 || _replica.Cluster.Node.Level < FeatureLevel.BackupTimes) return;
         // A time in the future came from a wrong clock, and is replaced.
         if (stored >= unsaved && (stored == unsaved || stored <= _time.GetUtcNow().ToUnixTimeMilliseconds()))
         {

@@ -35,6 +35,7 @@ public sealed record NodeOptions(
         ScrubBytes = (Disk ?? new()).ScrubBytes,
         VerifyBytes = (Disk ?? new()).VerifyBytes,
         ParkedTerms = Consensus.ParkedTerms.Within((Disk ?? new()).CacheBytes / Storage.StoreOptions.ShareOfTerms),
+        ActiveKeyBytes = (Disk ?? new()).CacheBytes / Storage.StoreOptions.ShareOfActiveKeys,
         CatchUpRecords = (Disk ?? new()).CatchUpRecordsPerSecond,
         Advice = Advice,
     };

@@ -29,26 +29,25 @@ internal sealed class BackgroundWork
     private long _diskBytes;
 
     public BackgroundWork(
-        ReplicaOptions options, Replica replica, Voters voters, PeerLinks links,
-        ClusterContext cluster, NodeStore store, WatchHub watches, CommitMonitor commits, ILogger log,
+        ReplicaOptions options, Replica replica, Voters voters, PeerLinks links, ClusterContext cluster,
+        NodeOperations operations, CatchUpService catchUp, WatchHub watches, CommitMonitor commits, ILogger log,
         CancellationToken stop)
     {
         (_replica, _voters, _cluster) = (replica, voters, cluster);
         (_watches, _commits, _stop) = (watches, commits, stop);
         Clocks = new(cluster.Self, cluster.StoreTime, log);
-        var pace = new CatchUpPace(options.CatchUpRecords, cluster.Time, () => replica.Served);
-        CatchUp = new(links, replica, store.Quorum, cluster, voters, pace);
+        CatchUp = catchUp;
         _sharePreparer = new(cluster, links, CatchUp);
-        Driver = new(cluster, voters, links, replica, store, CatchUp, log);
+        Driver = new(cluster, voters, links, replica, operations, CatchUp, log);
         _levels = new(links, replica, cluster, voters, log);
-        _slots = store.Transactions.Slots;
-        _expirer = new(replica, store, cluster, log);
+        _slots = operations.Transactions.Slots;
+        _expirer = new(replica, operations.Quorum, cluster, log);
         if (replica.Store is RocksStore rocks && options.ScrubBytes is > 0 and var rate)
             Scrubber = new(rocks, cluster, rate, log, replica.Fail);
         Verifier = new(
-            cluster, replica, store.Quorum, options.VerifyBytes, () => Scrubber?.Status.Progress is not null, log,
+            cluster, replica, operations.Quorum, options.VerifyBytes, () => Scrubber?.Status.Progress is not null, log,
             stop);
-        _eraser = new(replica.Store, new(cluster, store.Quorum), cluster, log, replica.Fail)
+        _eraser = new(replica.Store, new(cluster, operations.Quorum), cluster, log, replica.Fail)
         {
             IsFilling = () => CatchUp.IsFilling,
         };
@@ -112,7 +111,7 @@ internal sealed class BackgroundWork
         while (!_stop.IsCancellationRequested && !_voters.IsServing)
         {
             if (hasMajority()) _voters.Serve();
-            await _cluster.PauseAsync(_cluster.Timing.Ping, _stop);
+            await _cluster.Clock.PauseAsync(_cluster.Timing.Ping, _stop);
         }
     }
 
@@ -125,7 +124,7 @@ internal sealed class BackgroundWork
         for (var storing = Task.CompletedTask; !_stop.IsCancellationRequested;)
         {
             MeasureStore();
-            await _cluster.PauseAsync(TickInterval, _stop);
+            await _cluster.Clock.PauseAsync(TickInterval, _stop);
             _commits.Report();
             CatchUp.Tick();
             _cluster.RecordClears();
@@ -138,7 +137,8 @@ internal sealed class BackgroundWork
     /// <summary>Does nothing else: what waits for the disk would look like a pause.</summary>
     private async Task DetectPausesAsync()
     {
-        for (; !_stop.IsCancellationRequested; _cluster.Pauses.Tick()) await _cluster.PauseAsync(TickInterval, _stop);
+        for (; !_stop.IsCancellationRequested; _cluster.Pauses.Tick())
+            await _cluster.Clock.PauseAsync(TickInterval, _stop);
     }
 
     private void MeasureStore()

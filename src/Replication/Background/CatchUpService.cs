@@ -23,13 +23,13 @@ internal sealed class CatchUpService(
     /// Whether this replica has everything that the reachable peers had stored one interval ago. Nothing is known of an
     /// unreachable peer.
     /// </summary>
-    public bool IsCaughtUp => HasCaughtUpWith(cluster.Quorum.Members);
+    public bool IsCaughtUp => HasCaughtUpWith(cluster.Replicas.Quorum.Members);
 
     /// <inheritdoc cref="SortedCopy.PageRows"/>
     public int PageRows { get; set; } = Limits.PageKeys;
 
     /// <summary>Whether a seal would make it refuse entries that it has missed, and need a proposal for each.</summary>
-    public bool IsBehind => IsFilling || !HasCaughtUpWith(cluster.Quorum.Old.Counted);
+    public bool IsBehind => IsFilling || !HasCaughtUpWith(cluster.Replicas.Quorum.Old.Counted);
 
     /// <summary>
     /// Whether the disk was added to the cluster and has not caught up since. It votes, but owns no keys, serves no
@@ -40,10 +40,10 @@ internal sealed class CatchUpService(
         get
         {
             if (_isFilled || voters.Voting is not { } configuration) return false;
-            var quorum = cluster.Quorum;
+            var quorum = cluster.Replicas.Quorum;
             var isNew = configuration.Find(cluster.Self) is { Joined: > 1 } && replica.Store.State.Seal.IsNone
-                && (configuration.IsJoint || cluster.Level() >= FeatureLevel.Handovers);
-            var voting = cluster.Where(link => link.IsVoting) & quorum.Old.Counted;
+                && (configuration.IsJoint || cluster.Node.Level >= FeatureLevel.Handovers);
+            var voting = cluster.Replicas.Where(link => link.IsVoting) & quorum.Old.Counted;
             if (!isNew || (quorum.Old.HasMajority(voting) && IsUpToDateWith(voting))) _isFilled = true;
             return !_isFilled;
         }
@@ -101,7 +101,7 @@ internal sealed class CatchUpService(
                     cancellation);
                 Interlocked.CompareExchange(ref _peers[link.Node.Number], null, peer);
             }
-            await cluster.PauseAsync(cluster.Timing.Ping, cancellation);
+            await cluster.Clock.PauseAsync(cluster.Timing.Ping, cancellation);
         }
     }
 
@@ -109,8 +109,8 @@ internal sealed class CatchUpService(
     private bool HasTurn(NodeId peer)
     {
         if (!IsFilling) return true;
-        var old = cluster.Quorum.Old.Counted;
-        var before = cluster.Where(link => link.IsVoting && Rank(link.Node).CompareTo(Rank(peer)) < 0);
+        var old = cluster.Replicas.Quorum.Old.Counted;
+        var before = cluster.Replicas.Where(link => link.IsVoting && Rank(link.Node).CompareTo(Rank(peer)) < 0);
         return IsUpToDateWith(before & old);
 
         (bool, int, NodeId) Rank(NodeId node) =>
@@ -131,7 +131,8 @@ internal sealed class CatchUpService(
         && (known.Find(cluster.Self)?.Joined > 1 || known.Find(peer.Node)?.Joined > 1)
         && (IsFilling || replica.Store.Room < DiskRoom.Full);
 
-    private bool HasCaughtUpWith(NodeSet peers) => IsUpToDateWith(peers & cluster.Where(link => link.IsReachable));
+    private bool HasCaughtUpWith(NodeSet peers) =>
+        IsUpToDateWith(peers & cluster.Replicas.Where(link => link.IsReachable));
 
     private bool IsUpToDateWith(NodeSet peers) =>
         peers.Where(node => node != cluster.Self && For(node) is not { IsCaughtUp: true }).IsEmpty;

@@ -46,5 +46,6 @@ internal sealed class ClearedRowEraser(IAcceptorStore store, ClusterContext clus
     private async Task<bool> EraseAsync(Key key, long epoch) =>
         store.IsKnownToHaveValue(key)
         || store.Read(key) is not { Entry: { } entry } row || entry.Epoch >= ClearEpochs.Of(key, epoch)
-        || await cluster.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster) is Reply.Acceptance;
+        || await cluster.Replicas.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster)
+            is Reply.Acceptance;
 }

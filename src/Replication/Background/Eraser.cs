@@ -58,7 +58,7 @@ internal sealed class Eraser(
             var more = false;
             try
             {
-                more = cluster.MayPropose()
+                more = cluster.Node.HasVote
                     && (store.CountKeys() | await _cleared.WalkAsync() | (!IsFilling() && await WalkAsync()));
             }
             catch (StoreException e)
@@ -71,8 +71,8 @@ internal sealed class Eraser(
                 if (_throttle.IsDue(e.Message)) Log.ErasingFailed(log, cluster.Self, e.Message);
             }
             // A handover waits until the rows are counted (rule R74).
-            var isUrgent = _cleared.IsErasing || (cluster.Quorum.IsJoint && store.HighestOfAll is null);
-            await cluster.PauseAsync(!more ? LongPause : isUrgent ? 1 : ShortPause, cancellation);
+            var isUrgent = _cleared.IsErasing || (cluster.Replicas.Quorum.IsJoint && store.HighestOfAll is null);
+            await cluster.Clock.PauseAsync(!more ? LongPause : isUrgent ? 1 : ShortPause, cancellation);
         }
     }
 
@@ -80,8 +80,8 @@ internal sealed class Eraser(
     /// <returns>True if there may be more.</returns>
     internal async Task<bool> WalkAsync()
     {
-        var old = _age.LastAgedChange(cluster.Now, store.LastChange);
-        var overdue = _overdueAge.LastAgedChange(cluster.Now, store.LastChange);
+        var old = _age.LastAgedChange(cluster.Clock.Now, store.LastChange);
+        var overdue = _overdueAge.LastAgedChange(cluster.Clock.Now, store.LastChange);
         if (_walked >= old && ++_pauses > PausesBetweenWalks)
             (_walked, _pauses, _firstLeft) = (Math.Min(_walked, _firstLeft - 1), 0, long.MaxValue);
         if (_walked >= old) return false;
@@ -105,7 +105,7 @@ internal sealed class Eraser(
         if (store.IsKnownToHaveValue(key)) return false;
         if (store.Read(key) is not { Entry: null or { IsVacant: true } } row) return false;
         if (row.Entry is not { } entry)
-            await cluster.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster);
+            await cluster.Replicas.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster);
         else if (entry.Epoch == epoch && (isOverdue || tombstones.IsResponsible(key)))
             await tombstones.EraseAsync(key, epoch, row.Accepted);
         return true;

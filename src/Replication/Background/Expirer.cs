@@ -15,7 +15,7 @@ namespace OrleansKv.Replication.Background;
 /// others leave it alone for as long as that node is seen to delete keys.
 /// </summary>
 internal sealed class Expirer(
-    Replica replica, NodeStore store, ClusterContext cluster, ILogger log, int bound = Expirer.MaxKeys)
+    Replica replica, QuorumOperations store, ClusterContext cluster, ILogger log, int bound = Expirer.MaxKeys)
 {
     /// <summary>Keys in memory, about 200 bytes each. If more keys expire, the store is walked repeatedly.</summary>
     private const int MaxKeys = 50_000;
@@ -57,7 +57,7 @@ internal sealed class Expirer(
     /// <summary>
     /// A moment ago more keys were due than are deleted at a time. Other nodes and watchers may still be at them.
     /// </summary>
-    public bool HasBacklog => cluster.Now < Volatile.Read(ref _busyUntil);
+    public bool HasBacklog => cluster.Clock.Now < Volatile.Read(ref _busyUntil);
 
     /// <summary>
     /// A message for the operator about the oldest lock that this node could not release, or null.
@@ -69,7 +69,7 @@ internal sealed class Expirer(
         : null;
 
     /// <summary>The clock of this node alone expires nothing (rule R48).</summary>
-    private long Now => cluster.Clock.Earliest;
+    private long Now => cluster.StoreTime.Median.Earliest;
 
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -79,7 +79,7 @@ internal sealed class Expirer(
             try
             {
                 TakeAnnounced();
-                if (cluster.MayPropose()) await RunOnceAsync(cancellation);
+                if (cluster.Node.HasVote) await RunOnceAsync(cancellation);
             }
             catch (StoreException e)
             {
@@ -95,7 +95,7 @@ internal sealed class Expirer(
                 if (_throttle.IsDue(e.Message)) Log.ExpiringFailed(log, cluster.Self, e.Message);
             }
             var isDueSoon = _expiries.EarliestDue <= Now + (2 * IdlePause);
-            await cluster.PauseAsync(isDueSoon ? Pause : IdlePause, cancellation);
+            await cluster.Clock.PauseAsync(isDueSoon ? Pause : IdlePause, cancellation);
         }
         replica.Committed -= Announce;
     }
@@ -127,7 +127,7 @@ internal sealed class Expirer(
             for (; deleting.Count < Parallel && _expiries.TryTake(now, out var key); taken++)
                 if (DueEntry(key, now) is { } overdue)
                     deleting.Add(ExpireAsync(key, overdue));
-            if (deleting.Count == Parallel) Volatile.Write(ref _busyUntil, cluster.Now + IdlePause);
+            if (deleting.Count == Parallel) Volatile.Write(ref _busyUntil, cluster.Clock.Now + IdlePause);
             if (taken == 0) return;
             await Task.WhenAll(deleting).WaitAsync(cancellation);
             TakeAnnounced();
@@ -157,7 +157,7 @@ internal sealed class Expirer(
             if (page.Count < Page) break;
             walked = page[^1].Change;
             await ExpireDueAsync(cancellation);
-            await cluster.PauseAsync(WalkPause, cancellation);
+            await cluster.Clock.PauseAsync(WalkPause, cancellation);
             TakeAnnounced();
         }
         _isWalked = !cancellation.IsCancellationRequested;
@@ -213,7 +213,7 @@ internal sealed class Expirer(
     private List<NodeId> NodesBefore(Key key)
     {
         var own = Rendezvous.Weight(key, cluster.Self);
-        return [.. cluster.Links.Where(link => link is { IsReachable: true, IsFilling: false })
+        return [.. cluster.Replicas.Links.Where(link => link is { IsReachable: true, IsFilling: false })
             .Select(link => link.Node).Where(node => Rendezvous.Weight(key, node) > own)
             .OrderByDescending(node => Rendezvous.Weight(key, node))];
     }

@@ -40,7 +40,7 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
         if ((_seal ??= await SurveyAsync()) is not { } seal)
             return $"no majority of {joint.Current} has counted its rows and answered";
         var request = new Request.Seal(cluster.Terms.Epoch, seal.Ballot, seal.Revision);
-        return await (_disputed is null && cluster.Level() >= FeatureLevel.SortedCopies
+        return await (_disputed is null && cluster.Node.Level >= FeatureLevel.SortedCopies
             ? CompareAsync(request)
             : ProveEachAsync(request));
     }
@@ -51,7 +51,8 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
         {
             ConfigurationEpoch = joint.ConfigurationEpoch,
         };
-        var answers = await Majority.AskAsync(cluster, request, reply => reply as PeerReply.Heads, cluster.Deadline);
+        var answers =
+            await Majority.AskAsync(cluster, request, reply => reply as PeerReply.Heads, cluster.Clock.Deadline);
         if (answers is not [{ Of: var first }, ..]) return NoAnswer;
         if (answers.All(answer => answer.Of == first)) Advance(first.Rows, first.Last);
         else _disputed = first;
@@ -65,7 +66,7 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
             ConfigurationEpoch = joint.ConfigurationEpoch,
         };
         var pages = await Majority.AskEachAsync(
-            cluster, request, reply => reply as PeerReply.HandedOver, cluster.Deadline);
+            cluster, request, reply => reply as PeerReply.HandedOver, cluster.Clock.Deadline);
         if (pages is null) return NoAnswer;
         var last = pages.Select(page => page.Answer.Last).OfType<string>().Min(KeyOrder.Instance);
         var keys = HeldBy(pages, last);
@@ -90,7 +91,7 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
     {
         var request = new PeerRequest.Highest { ConfigurationEpoch = joint.ConfigurationEpoch };
         var answers = await Majority.AskAsync(
-            FixedQuorum.OfOld(cluster, _quorum), request, reply => reply as PeerReply.Highest, cluster.Deadline);
+            FixedQuorum.OfOld(cluster, _quorum), request, reply => reply as PeerReply.Highest, cluster.Clock.Deadline);
         return answers is null
             ? null
             : new(answers.Max(highest => highest.Of.Ballot).Seal(), answers.Max(highest => highest.Of.Revision));

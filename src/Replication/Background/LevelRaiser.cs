@@ -23,7 +23,7 @@ internal sealed class LevelRaiser(
     {
         while (!cancellation.IsCancellationRequested && replica.Store.Level < FeatureLevel.Latest)
         {
-            await cluster.PauseAsync(Pause, cancellation);
+            await cluster.Clock.PauseAsync(Pause, cancellation);
             if (!cancellation.IsCancellationRequested && Next > replica.Store.Level) await RaiseAsync(Next);
         }
     }

@@ -97,7 +97,7 @@ internal sealed class PeerCatchUp(
                 IsCaughtUp = false;
                 until = 0;
             }
-            await cluster.PauseAsync(isWaiting ? cluster.Timing.Ping : cluster.Timing.CatchUp, cancellation);
+            await cluster.Clock.PauseAsync(isWaiting ? cluster.Timing.Ping : cluster.Timing.CatchUp, cancellation);
         }
     }
 
@@ -263,7 +263,7 @@ internal sealed class PeerCatchUp(
         WaitAsync(pace.After(0, fetched, Interlocked.Exchange(ref _fetchedBytes, 0), _speed), cancellation);
 
     private Task WaitAsync(int milliseconds, CancellationToken cancellation) =>
-        milliseconds == 0 ? Task.CompletedTask : cluster.PauseAsync(milliseconds, cancellation);
+        milliseconds == 0 ? Task.CompletedTask : cluster.Clock.PauseAsync(milliseconds, cancellation);
 
     private bool IsNewer(ChangedKey changed) =>
         !changed.Accepted.IsNone && !IsHeld(changed) && changed.Accepted > Held(changed.Key);
@@ -327,7 +327,7 @@ internal sealed class PeerCatchUp(
             Reply.Acceptance or Reply.StaleEpoch => true,
             Reply.Rejected => Held(key) >= accepted ? true : null,
             // A delete must not be skipped: it may be what makes room.
-            _ when ReferenceEquals(reply, Replica.DiskFull) && !entry.IsVacant => _isSkipping = true,
+            Reply.Unreachable { IsDiskFull: true } when !entry.IsVacant => _isSkipping = true,
             _ => false,
         };
     }

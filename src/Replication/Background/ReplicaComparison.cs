@@ -98,8 +98,8 @@ internal sealed class ReplicaComparison(
     private async Task CompareAsync(string? after, string? end, CancellationToken cancellation)
     {
         var keys = new HashSet<Key>();
-        string[] prefixes = cluster.Level() < FeatureLevel.Applications ? [""] : ["", Applications.Prefix];
-        foreach (var link in cluster.Links)
+        string[] prefixes = cluster.Node.Level < FeatureLevel.Applications ? [""] : ["", Applications.Prefix];
+        foreach (var link in cluster.Replicas.Links)
             foreach (var prefix in prefixes)
                 await AddKeysAsync(keys, link, prefix, after, end, cancellation);
         var all = keys.Select(key => new KeyComparison(key)).ToList();
@@ -127,15 +127,15 @@ internal sealed class ReplicaComparison(
     /// <summary>Looks at the open keys again, with pauses for catch-up, until all are settled.</summary>
     private async Task SettleAsync(CancellationToken cancellation)
     {
-        for (var end = cluster.Now + SettleTimeout; _open.Count > 0 && cluster.Now < end;)
+        for (var end = cluster.Clock.Now + SettleTimeout; _open.Count > 0 && cluster.Clock.Now < end;)
         {
-            await cluster.PauseAsync(cluster.Timing.CatchUp, cancellation);
+            await cluster.Clock.PauseAsync(cluster.Timing.CatchUp, cancellation);
             if (cancellation.IsCancellationRequested) return;
             var before = _open.Count;
             var open = _open.ToArray();
             _open.Clear();
             foreach (var page in open.Chunk(Page)) _open.AddRange(await CompareOnceAsync(page, cancellation));
-            if (_open.Count < before) end = cluster.Now + SettleTimeout;
+            if (_open.Count < before) end = cluster.Clock.Now + SettleTimeout;
         }
         if (_open.Exists(key => !key.IsDifferent))
             throw new IOException("a replica is still catching up, so its newest entries cannot be compared");
@@ -154,7 +154,7 @@ internal sealed class ReplicaComparison(
         for (var i = 0; i < keys.Length; i++)
         {
             var (key, wasDifferent) = (keys[i], keys[i].IsDifferent);
-            var held = cluster.Links.Zip(answers, (link, answer) =>
+            var held = cluster.Replicas.Links.Zip(answers, (link, answer) =>
                 new HeldCopy(link.Node, answer.Epoch, answer.Examined, answer.Held[i]));
             var verdict = key.Add([.. held]);
             if (verdict == ComparisonVerdict.Same)
@@ -186,31 +186,31 @@ internal sealed class ReplicaComparison(
         if (_owed < 1) return;
         var pause = (int)_owed;
         _owed -= pause;
-        await cluster.PauseAsync(pause, cancellation);
+        await cluster.Clock.PauseAsync(pause, cancellation);
     }
 
     /// <returns>The answers of all voters, in the order of the links.</returns>
     private async Task<T[]> AskAllAsync<T>(PeerRequest request, CancellationToken cancellation) where T : PeerReply
     {
         // The replica of this node answers on this thread, so it is asked last.
-        var others = cluster.Links.Skip(1).Select(link => AskAsync<T>(link, request, cancellation)).ToArray();
-        var own = await AskAsync<T>(cluster.Links[0], request, cancellation);
+        var others = cluster.Replicas.Links.Skip(1).Select(link => AskAsync<T>(link, request, cancellation)).ToArray();
+        var own = await AskAsync<T>(cluster.Replicas.Links[0], request, cancellation);
         return [own, .. await Task.WhenAll(others)];
     }
 
     private async Task<T> AskAsync<T>(IReplicaLink link, PeerRequest request, CancellationToken cancellation)
         where T : PeerReply
     {
-        var end = cluster.Now + MaxAbsence;
+        var end = cluster.Clock.Now + MaxAbsence;
         while (true)
         {
             var answer = await link.AskAsync(request with { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch })
                 .WaitAsync(cancellation);
             if (answer is T wanted) return wanted;
             if (IsOutdated()) throw new IOException("the voters were changed meanwhile");
-            if (cluster.Now >= end || !cluster.MayPropose())
+            if (cluster.Clock.Now >= end || !cluster.Node.HasVote)
                 throw new IOException($"{link.Node} does not answer: all replicas are needed");
-            await cluster.PauseAsync(cluster.Timing.Ping, cancellation);
+            await cluster.Clock.PauseAsync(cluster.Timing.Ping, cancellation);
         }
     }
 }

@@ -32,16 +32,16 @@ internal sealed class RunFinder(Replica replica, ClusterContext cluster)
         for (var idle = BusyRounds; !cancellation.IsCancellationRequested;)
         {
             for (var waited = 0; waited < MaxDeferral && isExpiring(); waited += IdlePause)
-                await cluster.PauseAsync(IdlePause, cancellation);
+                await cluster.Clock.PauseAsync(IdlePause, cancellation);
             idle = await RunOnceAsync(cancellation) ? 0 : Math.Min(idle + 1, BusyRounds);
-            await cluster.PauseAsync(idle < BusyRounds ? BusyPause : IdlePause, cancellation);
+            await cluster.Clock.PauseAsync(idle < BusyRounds ? BusyPause : IdlePause, cancellation);
         }
     }
 
     /// <returns>False if there was no hint.</returns>
     internal async Task<bool> RunOnceAsync(CancellationToken cancellation)
     {
-        if (!cluster.MayPropose() || !cluster.ReachesMajority || _scan.NeedsOlderProgram) return false;
+        if (!cluster.Node.HasVote || !cluster.Replicas.ReachesMajority || _scan.NeedsOlderProgram) return false;
         var hints = replica.Runs.TakeHints();
         foreach (var hint in hints.Where(hint => !replica.Runs.Contains(hint)))
         {

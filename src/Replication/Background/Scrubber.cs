@@ -35,7 +35,7 @@ internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long ra
         var pause = FirstPause;
         while (true)
         {
-            await cluster.PauseAsync((int)pause.TotalMilliseconds, cancellation);
+            await cluster.Clock.PauseAsync((int)pause.TotalMilliseconds, cancellation);
             if (cancellation.IsCancellationRequested || store.Loss is not null) return;
             var began = cluster.Time.GetTimestamp();
             var isComplete = await TryPassAsync(began, cancellation);
@@ -87,7 +87,7 @@ internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long ra
             var (more, read) = await Task.Run(() => (scrub.Step(out var bytes), bytes), CancellationToken.None);
             if (!more) return null;
             if (store.IsShortOfSpace) return "the disk is nearly full, and the files that a scrub holds are in the way";
-            await cluster.PauseAsync((int)(read * 1000 / rate), cancellation);
+            await cluster.Clock.PauseAsync((int)(read * 1000 / rate), cancellation);
         }
         return "the node stops";
     }

@@ -17,36 +17,37 @@ internal sealed class SharePreparer(ClusterContext cluster, PeerLinks peers, Cat
     {
         while (!cancellation.IsCancellationRequested)
         {
-            if (cluster.MayPropose() && IsPossible && catchUp.IsCaughtUp && !IsPrepared)
+            if (cluster.Node.HasVote && IsPossible && catchUp.IsCaughtUp && !IsPrepared)
             {
                 cluster.Share = null; // the new promise ends a term that is still valid
                 cluster.Share = await TryPrepareAsync(cancellation);
             }
-            await cluster.PauseAsync(cluster.Timing.CatchUp, cancellation);
+            await cluster.Clock.PauseAsync(cluster.Timing.CatchUp, cancellation);
         }
     }
 
-    private bool CoversApplications => cluster.Level() >= FeatureLevel.ApplicationShares;
+    private bool CoversApplications => cluster.Node.Level >= FeatureLevel.ApplicationShares;
 
     private bool IsPrepared =>
         cluster.Share is { } share && share.IsValid(cluster.Terms) && share.CoversApplications == CoversApplications;
 
     /// <summary>Each attempt writes a promise to this disk.</summary>
     private bool IsPossible =>
-        cluster.Quorum.IsMet(NodeSet.Of(peers.All.Where(CanPromise).Select(link => link.Node)).With(cluster.Self));
+        cluster.Replicas.Quorum.IsMet(
+            NodeSet.Of(peers.All.Where(CanPromise).Select(link => link.Node)).With(cluster.Self));
 
     private bool CanPromise(PeerLink link) =>
         link.IsVoting && link.TakesShareTerms && (!CoversApplications || link.Level >= FeatureLevel.ApplicationShares);
 
     private async Task<ShareTerm?> TryPrepareAsync(CancellationToken cancellation)
     {
-        var (epoch, quorum, links) = (cluster.Terms.Epoch, cluster.Quorum, peers.All);
+        var (epoch, quorum, links) = (cluster.Terms.Epoch, cluster.Replicas.Quorum, peers.All);
         if (quorum.IsJoint) return null;
         var request = new Request.PrepareShare(epoch, cluster.Terms.NewTerm(), quorum.Members)
         {
             CoversApplications = CoversApplications,
         };
-        if (!await PromisesAsync(cluster.Links[0], request)) return null;
+        if (!await PromisesAsync(cluster.Replicas.Links[0], request)) return null;
         var floors = await Task.WhenAll(links.Select(link => SettleAsync(link, request, cancellation)));
         var settled = NodeSet.Of(links.Where((_, i) => floors[i] is not null).Select(link => link.Node));
         return quorum.IsMet(settled.With(cluster.Self))
@@ -71,7 +72,7 @@ internal sealed class SharePreparer(ClusterContext cluster, PeerLinks peers, Cat
         for (var pauses = 0; !copy.HasCopied(asked); pauses++)
         {
             if (pauses == MaxWait || cancellation.IsCancellationRequested) return null;
-            await cluster.PauseAsync(cluster.Timing.CatchUp, cancellation);
+            await cluster.Clock.PauseAsync(cluster.Timing.CatchUp, cancellation);
         }
         return await link.AskAsync(PeerRequest.AskCopyPoint.Instance) is PeerReply.CopyPoint { IsTidy: true } point
             && point.Epoch == request.Epoch

@@ -24,9 +24,9 @@ internal sealed class SlotCleaner(Replica replica, SlotPool slots, ClusterContex
     {
         while (true)
         {
-            await cluster.PauseAsync(Pause, cancellation);
+            await cluster.Clock.PauseAsync(Pause, cancellation);
             if (cancellation.IsCancellationRequested) return;
-            if (!cluster.MayPropose() || replica.TryRead(Records) is not { } records) continue;
+            if (!cluster.Node.HasVote || replica.TryRead(Records) is not { } records) continue;
             _seen = records.ToDictionary(slot => slot, slot => _seen.GetValueOrDefault(slot) + 1);
             foreach (var (slot, looks) in _seen)
                 if (looks > (slot.Node == cluster.Self ? 1 : ForeignLooks) && !cancellation.IsCancellationRequested)

@@ -96,7 +96,7 @@ internal sealed class SortedCopy(
     {
         var bytes = fetched.Sum(row => (long)(row.Entry.Value?.Bytes.Length ?? 0));
         var pause = pace.After(step) + pace.After(examined, fetched.Count, bytes, factor: 1);
-        return pause == 0 ? Task.CompletedTask : cluster.PauseAsync(pause, cancellation);
+        return pause == 0 ? Task.CompletedTask : cluster.Clock.PauseAsync(pause, cancellation);
     }
 
     private Task<PeerReply> AskForPageAsync(string? after) =>

@@ -43,7 +43,7 @@ internal sealed class Succession(ClusterContext cluster, Voters voters, PeerLink
             : current.ToQuorum();
         using var proposer = new KeyProposer(KeyOf(current), FixedQuorum.OfOld(cluster, quorum));
         var change = next is null ? null : Change.Set(cluster.Ids.Next(), Encode(next), Condition.Absent);
-        var proposed = await proposer.ProposeAsync(change, cluster.RoundEnd);
+        var proposed = await proposer.ProposeAsync(change, cluster.Clock.RoundEnd);
         if (proposed.Entry?.Value is not { } value) return null;
         var chosen = Decode(value);
         await voters.FollowAsync(chosen);

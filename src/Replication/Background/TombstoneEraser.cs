@@ -12,13 +12,13 @@ internal sealed class TombstoneEraser(ClusterContext cluster, QuorumOperations s
 {
     /// <summary>Whether this node is the voter responsible for the key, so that voters do not interfere.</summary>
     public bool IsResponsible(Key key) =>
-        Rendezvous.Owner(key.Text, [.. cluster.Links.Select(link => link.Node)]) == cluster.Self;
+        Rendezvous.Owner(key.Text, [.. cluster.Replicas.Links.Select(link => link.Node)]) == cluster.Self;
 
     /// <summary>Not while the voters are changed: a disk that gets its vote back would lack it (rule R77).</summary>
     public async Task EraseAsync(Key key, long epoch, Ballot accepted)
     {
-        var quorum = cluster.Quorum;
-        var links = cluster.LinksOf(quorum);
+        var quorum = cluster.Replicas.Quorum;
+        var links = cluster.Replicas.LinksOf(quorum);
         if (quorum.IsJoint || !links.All(link => link.IsReachable && !link.IsFilling)) return;
         var answers = await AskAllAsync(new Request.Read(key, epoch, accepted));
         if (!answers.All(answer => answer is Reply.ReadAnswer)) return;

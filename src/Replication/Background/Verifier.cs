@@ -41,8 +41,8 @@ internal sealed class Verifier(
     /// <returns>Why not; null if one is in progress now.</returns>
     public string? Begin(long bytesPerSecond)
     {
-        if (!cluster.MayPropose()) return $"{cluster.Self} has no vote: ask another node.";
-        var quorum = cluster.Quorum;
+        if (!cluster.Node.HasVote) return $"{cluster.Self} has no vote: ask another node.";
+        var quorum = cluster.Replicas.Quorum;
         if (quorum.IsJoint) return "The voters are being changed: compare the replicas once that is done.";
         lock (_gate)
         {
@@ -55,7 +55,7 @@ internal sealed class Verifier(
             _current = new(FixedQuorum.Of(cluster, quorum), store.RepairAsync, replica.Store.Count)
             {
                 Rate = bytesPerSecond,
-                IsOutdated = () => cluster.Quorum.ConfigurationEpoch != quorum.ConfigurationEpoch,
+                IsOutdated = () => cluster.Replicas.Quorum.ConfigurationEpoch != quorum.ConfigurationEpoch,
             };
             _running = RunAsync(_current, cluster.Time.GetTimestamp());
             return null;
@@ -70,10 +70,10 @@ internal sealed class Verifier(
     {
         for (var pause = FirstPause; rate > 0 && !stop.IsCancellationRequested;)
         {
-            await cluster.PauseAsync((int)pause.TotalMilliseconds, stop);
+            await cluster.Clock.PauseAsync((int)pause.TotalMilliseconds, stop);
             if (stop.IsCancellationRequested) break;
             pause = ShortPause;
-            var isMine = cluster.Links.Min(link => link.Node) == cluster.Self;
+            var isMine = cluster.Replicas.Links.Min(link => link.Node) == cluster.Self;
             if (!isMine || isScrubbing() || Begin(rate) is not null) continue;
             var began = cluster.Time.GetTimestamp();
             var left = await _running ? Interval - cluster.Time.GetElapsedTime(began) : ShortPause;

@@ -13,7 +13,7 @@ namespace OrleansKv.Replication.Background;
 /// the handover once the new disks are filled, and cancels a change whose new voters are gone (rule R76).
 /// </summary>
 internal sealed class VoterChangeDriver(
-    ClusterContext cluster, Voters voters, PeerLinks links, Replica replica, NodeStore store,
+    ClusterContext cluster, Voters voters, PeerLinks links, Replica replica, NodeOperations operations,
     CatchUpService catchUp, ILogger log)
 {
     private volatile Handover? _handover;
@@ -52,8 +52,9 @@ internal sealed class VoterChangeDriver(
     {
         get
         {
-            var filling = cluster.Where(link => link.Node == cluster.Self ? catchUp.IsFilling : link.IsFilling);
-            var silent = cluster.Where(link => link is { IsReachable: true, IsVoting: false });
+            var filling =
+                cluster.Replicas.Where(link => link.Node == cluster.Self ? catchUp.IsFilling : link.IsFilling);
+            var silent = cluster.Replicas.Where(link => link is { IsReachable: true, IsVoting: false });
             return filling | (silent & (voters.Known?.NewDisks ?? default));
         }
     }
@@ -65,7 +66,7 @@ internal sealed class VoterChangeDriver(
             var mine = voters.Voting;
             if (mine is null || !mine.Equals(_configuration)) Restart(mine);
             if (mine is not null && await StepAsync(mine)) continue;
-            await cluster.PauseAsync(
+            await cluster.Clock.PauseAsync(
                 mine?.IsJoint == true ? cluster.Timing.Ping : cluster.Timing.CatchUp, cancellation);
         }
     }
@@ -73,7 +74,7 @@ internal sealed class VoterChangeDriver(
     private void Restart(ClusterConfiguration? mine)
     {
         (_configuration, _handover, _problem, _wasProposed, _isDrained) = (mine, null, null, false, false);
-        _hadMajorityAt = _wereReachedAt = cluster.Now;
+        _hadMajorityAt = _wereReachedAt = cluster.Clock.Now;
     }
 
     /// <returns>True if the next step is due now.</returns>
@@ -83,13 +84,13 @@ internal sealed class VoterChangeDriver(
         (var isInterrupted, _wasProposed) = (_wasProposed, Succession.IsProposed(mine));
         if (isInterrupted) await Succession.DecideAsync(mine, null);
         if (!mine.IsJoint || !mine.Equals(voters.Voting)) return false;
-        var (quorum, voting) = (mine.ToQuorum(), cluster.Where(link => link.IsVoting));
+        var (quorum, voting) = (mine.ToQuorum(), cluster.Replicas.Where(link => link.IsVoting));
         // Without a majority of the old voters, it may be this node that is cut off.
-        if (quorum.New.HasMajority(voting) || !quorum.Old.HasMajority(voting)) _hadMajorityAt = cluster.Now;
-        if ((mine.NewDisks - voting).IsEmpty) _wereReachedAt = cluster.Now;
+        if (quorum.New.HasMajority(voting) || !quorum.Old.HasMajority(voting)) _hadMajorityAt = cluster.Clock.Now;
+        if ((mine.NewDisks - voting).IsEmpty) _wereReachedAt = cluster.Clock.Now;
         if ((_problem = ProblemOf(mine, voting)) is not null)
         {
-            if (cluster.Now - _hadMajorityAt >= Patience) await CancelAsync(mine, mine.Target - voting);
+            if (cluster.Clock.Now - _hadMajorityAt >= Patience) await CancelAsync(mine, mine.Target - voting);
             return false;
         }
         return Filling.IsEmpty && IsFirst(quorum.Old.Counted & voting) && await HandOverAsync(mine);
@@ -98,11 +99,11 @@ internal sealed class VoterChangeDriver(
     private string? ProblemOf(ClusterConfiguration mine, NodeSet voting)
     {
         var outdated = Succession.Outdated(mine)
-            | cluster.Where(link => link is PeerLink { Level: > 0 and < FeatureLevel.Handovers });
+            | cluster.Replicas.Where(link => link is PeerLink { Level: > 0 and < FeatureLevel.Handovers });
         if (!outdated.IsEmpty) return $"an older program has begun it, so {outdated} must be up and upgraded";
         var quorum = mine.ToQuorum();
         if (!quorum.IsMet(voting)) return $"{cluster.Self} does not reach {quorum.Members - voting}";
-        return mine.NewDisks - voting is { IsEmpty: false } absent && cluster.Now - _wereReachedAt < Patience
+        return mine.NewDisks - voting is { IsEmpty: false } absent && cluster.Clock.Now - _wereReachedAt < Patience
             ? $"{cluster.Self} does not reach {absent}"
             : null;
     }
@@ -114,7 +115,7 @@ internal sealed class VoterChangeDriver(
     private async Task<bool> HandOverAsync(ClusterConfiguration mine)
     {
         if (catchUp.IsBehind) return false;
-        var handover = _handover ??= new(cluster, mine, store.Quorum.RepairAsync) { PageRows = PageRows };
+        var handover = _handover ??= new(cluster, mine, operations.Quorum.RepairAsync) { PageRows = PageRows };
         if (!handover.IsDone) return (_problem = await handover.StepAsync()) is null;
         if (!_isDrained) await Task.WhenAll((mine.Current - mine.Target).ToArray().Select(DrainAsync));
         _isDrained = true; // only once: while the decision fails, the old voters must serve
@@ -123,7 +124,7 @@ internal sealed class VoterChangeDriver(
 
         Task DrainAsync(NodeId leaving)
         {
-            if (leaving == cluster.Self) return store.Open.DrainAsync(mine.ConfigurationEpoch);
+            if (leaving == cluster.Self) return operations.Gate.DrainAsync(mine.ConfigurationEpoch);
             var request = new PeerRequest.Drain { ConfigurationEpoch = mine.ConfigurationEpoch };
             return links.Find(leaving)?.AskAsync(request, cluster) ?? Task.CompletedTask;
         }
@@ -139,7 +140,7 @@ internal sealed class VoterChangeDriver(
     {
         if (filling.IsEmpty)
             return _handover is { } handover ? Math.Min(1, handover.Proven / Math.Max(1.0, replica.Store.Count)) : null;
-        var keys = cluster.Links.ToDictionary(link => link.Node, link => link.Node == cluster.Self
+        var keys = cluster.Replicas.Links.ToDictionary(link => link.Node, link => link.Node == cluster.Self
             ? replica.Store.Keys ?? replica.Store.Count
             : (link as PeerLink)?.Status?.Keys ?? 0);
         return keys.Values.Max() is > 0 and var all

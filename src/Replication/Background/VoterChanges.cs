@@ -23,9 +23,9 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
                 : await AskVoterAsync(change);
             // A new configuration ends all streams, perhaps before the answer has arrived.
             if (result.Refusal is not null && HasReplaced(change, before) is { } replaced) return replaced;
-            var isPatient = cluster.Time.GetElapsedTime(since) < patience || cluster.IsSwitching();
+            var isPatient = cluster.Time.GetElapsedTime(since) < patience || cluster.Node.IsSwitching;
             if (!result.MayPass || !isPatient || stop.IsCancellationRequested) return result;
-            await cluster.PauseAsync(RetryPause, stop);
+            await cluster.Clock.PauseAsync(RetryPause, stop);
         }
     }
 
@@ -57,7 +57,7 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     {
         var self = cluster.Self;
         if (voters.Known is not { } known) return new(default, false, $"{self} belongs to no cluster yet.", true);
-        if (cluster.IsOutside()) return new(known.Target, false, $"{self} is no voter: ask one of {known.Target}.");
+        if (cluster.Node.IsOutside) return new(known.Target, false, $"{self} is no voter: ask one of {known.Target}.");
         var voting = links.All.Where(link => link.IsVoting).ToArray();
         if (voting.FirstOrDefault(link => link.TakesHandovers) is { } voter
             && await voter.AskAsync(new PeerRequest.ChangeVoters(change)) is PeerReply.VotersChanged answer)
@@ -72,10 +72,11 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     /// <summary>The hellos of open streams may be days old, and cluster files have changed since.</summary>
     private async Task<Survey> SurveyAsync(ClusterConfiguration mine, VoterChange change)
     {
-        var voting = cluster.Where(link => link.IsVoting);
-        var outdated = cluster.Where(link => link is PeerLink { Level: > 0 and < FeatureLevel.Handovers });
+        var voting = cluster.Replicas.Where(link => link.IsVoting);
+        var outdated = cluster.Replicas.Where(link => link is PeerLink { Level: > 0 and < FeatureLevel.Handovers });
         var asked = change.Replace | (mine.IsJoint ? default : voting | (change.Add - mine.Current));
-        var hellos = await Task.WhenAll(links.All.Where(link => asked.Contains(link.Node)).Select(l => l.GreetAsync()));
+        var hellos = await Task.WhenAll(
+            links.All.Where(link => asked.Contains(link.Node)).Select(link => link.Connection.GreetAsync()));
         return new(
             cluster.Self, voters.Listed, voting, outdated & voting,
             hellos.OfType<Hello>().ToDictionary(hello => hello.Node));
@@ -90,7 +91,8 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     {
         foreach (var disk in next.Next.Except(next.Voters))
         {
-            var answer = links.Find(disk.Node) is { } link ? await link.GreetAsync(invited: disk.DiskId) : null;
+            var answer =
+                links.Find(disk.Node) is { } link ? await link.Connection.GreetAsync(invited: disk.DiskId) : null;
             if (answer is null)
                 return $"{disk.Node} does not accept being added: check that it is up, and runs this version.";
             if (answer.DiskId != disk.DiskId || answer.IsLost || !mine.Equals(answer.Configuration))

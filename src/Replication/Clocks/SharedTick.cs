@@ -27,6 +27,11 @@ public static class SharedTick
         return TimeSpan.FromMilliseconds(end - now);
     }
 
+    /// <summary>Waits for an aligned pause. Returns immediately, without an exception, when canceled.</summary>
+    internal static async Task PauseAsync(int milliseconds, TimeProvider time, CancellationToken cancellation) =>
+        await Task.Delay(Align(milliseconds, time), time, cancellation)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
     /// <returns>A pause that ends at the first short tick after the end of the requested one.</returns>
     public static TimeSpan After(TimeSpan pause, TimeProvider time)
     {

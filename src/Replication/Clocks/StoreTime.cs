@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Clocks;
 
@@ -6,9 +7,9 @@ namespace OrleansKv.Replication.Clocks;
 /// The time of day by which keys expire: the median of the clocks of all voters (rule R46). Timers and timestamps are
 /// those of the machine.
 /// </summary>
-public sealed class StoreTime(TimeProvider machine, Func<ImmutableArray<IVoterClock>> voters) : TimeProvider
+public sealed class StoreTime(TimeProvider machine, IVoterClocks voters) : TimeProvider
 {
-    public ImmutableArray<IVoterClock> Voters => voters();
+    public ImmutableArray<IVoterClock> Voters => voters.Clocks;
 
     /// <summary>By the clock of this node alone: it decides about no expiry. Never before 1970.</summary>
     public long OwnUnixNow => Math.Max(0, machine.GetUtcNow().ToUnixTimeMilliseconds());
@@ -27,12 +28,21 @@ public sealed class StoreTime(TimeProvider machine, Func<ImmutableArray<IVoterCl
 
     public override long TimestampFrequency => machine.TimestampFrequency;
 
+    /// <summary>Whether the entry has expired by the clocks of a majority (rule R48).</summary>
+    public bool IsDue(Entry entry) => entry.ExpiresAt != 0 && entry.IsOverdue(Median.Earliest);
+
     public override DateTimeOffset GetUtcNow() => DateTimeOffset.FromUnixTimeMilliseconds(Median.Earliest);
 
     public override long GetTimestamp() => machine.GetTimestamp();
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
         machine.CreateTimer(callback, state, dueTime, period);
+}
+
+/// <summary>The clocks that give the time of the store.</summary>
+public interface IVoterClocks
+{
+    ImmutableArray<IVoterClock> Clocks { get; }
 }
 
 /// <summary>A voter as one of the clocks of the cluster.</summary>

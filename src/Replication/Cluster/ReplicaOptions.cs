@@ -24,6 +24,9 @@ public sealed record ReplicaOptions(
     /// <summary>Idle keys whose next write needs no prepare.</summary>
     public int ParkedTerms { get; init; } = Limits.ParkedTerms;
 
+    /// <summary>Memory for the keys that are in use: their grains, proposers and values.</summary>
+    public long ActiveKeyBytes { get; init; } = Limits.IdleProposerBytes;
+
     /// <summary>Null: the commands of kv.</summary>
     public VoteAdvice? Advice { get; init; }
 }

@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Cluster;
 /// <summary>
 /// Who votes, as this node knows it: the configuration, its own vote, and the disks of its peers.
 /// </summary>
-internal sealed class Voters : ILocalIdentity
+internal sealed class Voters : ILocalIdentity, INodeState
 {
     private readonly ReplicaOptions _options;
     private readonly Replica _replica;
@@ -81,7 +81,6 @@ internal sealed class Voters : ILocalIdentity
     /// <inheritdoc cref="Operations.ClusterContext.IsOutside"/>
     public bool IsOutside => NoVoteReason is not null && _known is { } known && known.Find(_options.Node) is null;
 
-    /// <inheritdoc cref="Operations.ClusterContext.IsSwitching"/>
     public bool IsSwitching => Volatile.Read(ref _switchedAt) is not 0 and var at && !IsOutside
         && _time.GetElapsedTime(at).TotalMilliseconds < _options.Timing.Round;
 

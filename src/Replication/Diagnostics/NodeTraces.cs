@@ -17,24 +17,11 @@ public static class NodeTraces
 
     private static readonly ActivitySource Source = new(SourceName);
 
-    /// <summary>Whether anything collects spans.</summary>
-    public static bool IsOn => Source.HasListeners();
-
-    /// <summary>The sampled span of the calling code as a W3C traceparent; null if there is none.</summary>
-    public static string? CurrentId => Sampled?.Id;
-
-    internal static TraceParent? Current => Sampled is { } span ? new(span.TraceId, span.SpanId) : null;
-
-    private static Activity? Sampled =>
-        IsOn && Activity.Current is { Recorded: true } span ? span : null;
+    /// <summary>The sampled span of the calling code; null if there is none.</summary>
+    internal static TraceParent? Current =>
+        Source.HasListeners() && Activity.Current is { Recorded: true } span ? new(span.TraceId, span.SpanId) : null;
 
     /// <summary>Begins the span of the calling async method, which disposes it.</summary>
-    /// <param name="parent">A W3C traceparent; null: there is no trace.</param>
-    public static Activity? Enter(string name, string? parent, NodeId node) =>
-        parent is not null && ActivityContext.TryParse(parent, null, isRemote: true, out var context)
-            ? Source.StartActivity(name, ActivityKind.Server, context)?.SetTag(Node, node.ToString())
-            : null;
-
     internal static Activity? Enter(string name, TraceParent? parent, NodeId node) => parent is null
         ? null
         : Source.StartActivity(name, ActivityKind.Server, parent.Context)?.SetTag(Node, node.ToString());
@@ -51,6 +38,10 @@ public static class NodeTraces
         Activity.Current = current;
         return span is null ? null : new(span, answers);
     }
+
+    /// <summary>Begins the span of a call of a key's grain.</summary>
+    internal static OpenSpan? BeginGrain(TraceParent? parent, NodeId node) =>
+        Begin("grain", ActivityKind.Server, parent, node);
 
     internal static string NameOf(Request request) => request switch
     {

@@ -3,7 +3,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Diagnostics;
 
-/// <summary>Counts the round trips of this node to the replicas.</summary>
+/// <summary>Counts the round trips of this node to the replicas, and the ways that its gets took.</summary>
 public sealed class RoundCounts
 {
     private const string Kind = "orleanskv.round";
@@ -12,6 +12,16 @@ public sealed class RoundCounts
         [new(Kind, "read"), new(Kind, "prepare"), new(Kind, "accept"), new(Kind, "confirm")];
 
     private readonly long[] _counts = new long[Kinds.Length];
+    private long _grainGets;
+    private long _majorityGets;
+
+    internal void CountGet(bool isByGrain) => Interlocked.Increment(ref isByGrain ? ref _grainGets : ref _majorityGets);
+
+    internal IEnumerable<Measurement<long>> ReadGets() =>
+    [
+        new(Volatile.Read(ref _grainGets), new KeyValuePair<string, object?>("path", "grain")),
+        new(Volatile.Read(ref _majorityGets), new KeyValuePair<string, object?>("path", "majority")),
+    ];
 
     internal void Count(Request request)
     {

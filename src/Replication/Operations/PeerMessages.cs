@@ -10,7 +10,7 @@ internal sealed class PeerMessages(ClusterContext cluster) : IPeerMessages
     public async Task<IReadOnlyDictionary<string, byte[]>> AskAllAsync(byte[] message)
     {
         var request = new PeerRequest.Message(message);
-        var asked = cluster.Links.Where(link => link.Node != cluster.Self)
+        var asked = cluster.Replicas.Links.Where(link => link.Node != cluster.Self)
             .Select(link => (link.Node, Reply: link.AskAsync(request, cluster))).ToArray();
         var answers = new Dictionary<string, byte[]>();
         foreach (var (node, reply) in asked)

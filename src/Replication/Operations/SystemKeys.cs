@@ -2,8 +2,8 @@ namespace OrleansKv.Replication.Operations;
 
 /// <summary>
 /// What the store keeps in itself, such as the table of silos: keys that no clear touches (rule R50) and that no client
-/// sees (rule R51). For the node's own use: it reads from the replicas and proposes from here, never through grains,
-/// so it works before the silo is up.
+/// sees (rule R51). For the node's own use: it reads from the replicas and proposes from here, without grains, so it
+/// works before the silo is up.
 /// </summary>
 /// <remarks>
 /// Names are without the prefix of system keys. Every call ends within the timeout of an operation
@@ -18,12 +18,12 @@ public sealed class SystemKeys : ISystemStore
     internal SystemKeys(ClusterContext cluster, QuorumOperations store)
     {
         (_cluster, _store) = (cluster, store);
-        _lister = new(cluster, key => store.ReadAsync(key, cluster.Deadline));
+        _lister = new(cluster, key => store.ReadAsync(key, cluster.Clock.Deadline));
     }
 
     /// <returns>Found or Absent, both linearizable; Unavailable if no majority answered.</returns>
     public Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken) =>
-        _store.ReadAsync(KeyOf(name), _cluster.Deadline).WaitAsync(cancellationToken);
+        _store.ReadAsync(KeyOf(name), _cluster.Clock.Deadline).WaitAsync(cancellationToken);
 
     /// <summary>What this node's replica has, without asking others: it may be old, or never be chosen.</summary>
     public Value? Peek(string name) => _store.Peek(KeyOf(name));
@@ -66,7 +66,7 @@ public sealed class SystemKeys : ISystemStore
     }
 
     private Task<WriteResult> ChangeAsync(string name, Change change, CancellationToken cancellationToken) =>
-        _store.ChangeAsync(KeyOf(name), change, _cluster.Deadline).WaitAsync(cancellationToken);
+        _store.ChangeAsync(KeyOf(name), change, _cluster.Clock.Deadline).WaitAsync(cancellationToken);
 
     /// <exception cref="ArgumentException">The name is not valid, or in no range of system keys.</exception>
     private static Key KeyOf(string name) =>

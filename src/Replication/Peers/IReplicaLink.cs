@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Replication.Peers;
@@ -35,3 +36,13 @@ public interface IReplicaLink : IVoterClock
     internal void Send(PeerRequest.Protocol request, IReplyReceiver receiver) =>
         Send(request, answer => receiver.Receive(Node, answer.ToReply()));
 }
+
+/// <summary>The links to all nodes that have an address.</summary>
+public interface IReplicaLinks
+{
+    /// <summary>The link to the replica of this process comes first.</summary>
+    ImmutableArray<IReplicaLink> WithOwn { get; }
+}
+
+/// <summary>Links that never change.</summary>
+internal sealed record FixedLinks(ImmutableArray<IReplicaLink> WithOwn) : IReplicaLinks;

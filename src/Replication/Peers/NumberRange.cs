@@ -34,6 +34,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
     public string? ProblemOf(PeerRequest request) => Logged(request switch
     {
         PeerRequest.Protocol m => ProblemOf(m.Request),
+        PeerRequest.GrainRead m => ProblemOf(m.Read),
         PeerRequest.Forward m => ProblemOf(m),
         PeerRequest.ForwardStep m => Check("deadline", m.Deadline, LastTime)
             ?? Check("expiry", (m.Step as LockStep.Release)?.Write?.ExpiresAt ?? 0, LastTime)
@@ -52,6 +53,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
     private string? ProblemOf(PeerReply reply) => reply switch
     {
         PeerReply.Protocol m => ProblemOf(m.Reply),
+        PeerReply.GrainAnswer m => ProblemOf(m.Seen) ?? ProblemOf(m.Chosen?.Entry),
         PeerReply.Pong m => ProblemOf(m.Status),
         PeerReply.Changes m => m.Keys.Select(changed =>
             Check("change number", changed.Change, Limits.LastChange) ?? ProblemOf(changed.Accepted))

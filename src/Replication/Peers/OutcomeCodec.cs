@@ -39,7 +39,6 @@ internal static class OutcomeCodec
             return;
         }
         var (outcome, revision, reason) = OutcomeTable.Describe(result);
-        if (result is WriteResult.Unknown { IsForgotten: true }) reason = ReleasedTexts.Forgotten;
         to.Byte(outcome.Wire);
         if (outcome.Carries == Carries.Revision) to.Number(revision ?? 0);
         if (outcome.Carries == Carries.Reason) to.Reason(reason);
@@ -65,10 +64,9 @@ internal static class OutcomeCodec
     private static WriteResult ReadFailure(ref ByteReader from, byte kind)
     {
         var outcome = OutcomeTable.FromWire(kind) ?? throw new CodecException($"Write result kind {kind} is unknown.");
-        var result = outcome.ToResult(
+        return ReleasedTexts.FromOlderPeer(outcome.ToResult(
             outcome.Carries == Carries.Revision ? from.Number() : null,
-            outcome.Carries == Carries.Reason ? from.Reason() : null);
-        return result is WriteResult.Unknown(ReleasedTexts.Forgotten) ? OutcomeTable.Forgotten : result;
+            outcome.Carries == Carries.Reason ? from.Reason() : null));
     }
 
     public static void Write(ByteWriter to, ReadResult result)

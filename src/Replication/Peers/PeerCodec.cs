@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Consensus.Codec;
 using OrleansKv.Replication.Diagnostics;
@@ -41,7 +42,11 @@ internal static class PeerCodec
         Step = 50,
         Wound = 51,
         Message = 56,
+        GrainRead = 60,
     }
+
+    /// <summary>A flag in the last byte of a status: the active silos follow.</summary>
+    private const int WithSilos = 4;
 
     public static void Write(ByteWriter to, PeerRequest request)
     {
@@ -55,6 +60,10 @@ internal static class PeerCodec
             case PeerRequest.Protocol m:
                 to.Byte((byte)Kind.Protocol);
                 RequestCodec.Write(to, m.Request);
+                break;
+            case PeerRequest.GrainRead m:
+                to.Byte((byte)Kind.GrainRead);
+                RequestCodec.Write(to, m.Read);
                 break;
             case PeerRequest.Ping:
                 to.Byte((byte)Kind.Ping);
@@ -193,59 +202,50 @@ internal static class PeerCodec
         return ReadRequest(ref from, (Kind)from.Byte(), configuration) with { Trace = trace };
     }
 
+    /// <summary>The frequent requests get their configuration without a copy.</summary>
     private static PeerRequest ReadRequest(ref ByteReader from, Kind kind, long configuration)
     {
-        return kind switch
-        {
-            Kind.Protocol => new PeerRequest.Protocol(RequestCodec.Read(ref from))
-            {
-                ConfigurationEpoch = configuration,
-            },
-            Kind.Ping => PeerRequest.Ping.Instance,
-            Kind.Changes => new PeerRequest.Changes(from.Number(), Count(from.Number()))
-            {
-                ConfigurationEpoch = configuration,
-            },
-            Kind.Scan => ReadScan(ref from) with { ConfigurationEpoch = configuration },
-            Kind.Digest => ComparisonCodec.ReadDigestRequest(ref from) with { ConfigurationEpoch = configuration },
-            Kind.Copies => new PeerRequest.Copies(ListingCodec.ReadKeys(ref from))
-            {
-                ConfigurationEpoch = configuration,
-            },
-            Kind.Rows => ListingCodec.ReadRowsRequest(ref from) with { ConfigurationEpoch = configuration },
-            Kind.Ballots => new PeerRequest.Ballots(ListingCodec.ReadKeys(ref from))
-            {
-                ConfigurationEpoch = configuration,
-            },
-            Kind.Page => PageCodec.ReadRequest(ref from) with { ConfigurationEpoch = configuration },
-            Kind.Cut => PageCodec.ReadCut(ref from) with { ConfigurationEpoch = configuration },
-            Kind.Count => PageCodec.ReadCountRequest(ref from) with { ConfigurationEpoch = configuration },
-            Kind.Release => new PeerRequest.Release(from.Number()),
-            Kind.Entries => new PeerRequest.Entries(ListingCodec.ReadKeys(ref from))
-            {
-                ConfigurationEpoch = configuration,
-            },
-            Kind.Highest => new PeerRequest.Highest { ConfigurationEpoch = configuration },
-            Kind.HandOver => HandoverCodec.ReadHandOver(ref from) with { ConfigurationEpoch = configuration },
-            Kind.Heads => HandoverCodec.ReadHeadsRequest(ref from) with { ConfigurationEpoch = configuration },
-            Kind.Copy => HandoverCodec.ReadCopy(ref from) with { ConfigurationEpoch = configuration },
-            Kind.Drain => new PeerRequest.Drain { ConfigurationEpoch = configuration },
-            Kind.ChangeVoters => HandoverCodec.ReadChange(ref from),
-            Kind.Next => new PeerRequest.Next(ListingCodec.ReadSelection(ref from)),
-            Kind.CopyPoint => PeerRequest.AskCopyPoint.Instance,
-            Kind.Reconfigure => new PeerRequest.Reconfigure(from.Node(), from.Guid()),
-            Kind.News => new PeerRequest.News(from.Node(), ReadStatus(ref from)),
-            Kind.ForwardedRead =>
-                new PeerRequest.Forward(EntryCodec.ReadKey(ref from), null, from.Number()),
-            Kind.ForwardedChange => ReadForwardedChange(ref from),
-            Kind.Step =>
-                new PeerRequest.ForwardStep(EntryCodec.ReadKey(ref from), LockCodec.ReadStep(ref from), from.Number()),
-            Kind.Wound => new PeerRequest.Wound(LockCodec.ReadAttempt(ref from)),
-            Kind.Message => new PeerRequest.Message(from.Bytes(Limits.FrameBytes).ToArray()),
-            Kind.Recall => new PeerRequest.Recall(RecallCodec.ReadQuery(ref from)),
-            _ => throw new CodecException($"Peer request kind {(byte)kind} is unknown."),
-        };
+        if (kind == Kind.Protocol)
+            return new PeerRequest.Protocol(RequestCodec.Read(ref from)) { ConfigurationEpoch = configuration };
+        if (kind == Kind.GrainRead)
+            return new PeerRequest.GrainRead(ReadGet(ref from)) { ConfigurationEpoch = configuration };
+        var request = ReadRequest(ref from, kind);
+        return request.IsOfConfiguration ? request with { ConfigurationEpoch = configuration } : request;
     }
+
+    private static PeerRequest ReadRequest(ref ByteReader from, Kind kind) => kind switch
+    {
+        Kind.Ping => PeerRequest.Ping.Instance,
+        Kind.Changes => new PeerRequest.Changes(from.Number(), Count(from.Number())),
+        Kind.Scan => ReadScan(ref from),
+        Kind.Digest => ComparisonCodec.ReadDigestRequest(ref from),
+        Kind.Copies => new PeerRequest.Copies(ListingCodec.ReadKeys(ref from)),
+        Kind.Rows => ListingCodec.ReadRowsRequest(ref from),
+        Kind.Ballots => new PeerRequest.Ballots(ListingCodec.ReadKeys(ref from)),
+        Kind.Page => PageCodec.ReadRequest(ref from),
+        Kind.Cut => PageCodec.ReadCut(ref from),
+        Kind.Count => PageCodec.ReadCountRequest(ref from),
+        Kind.Release => new PeerRequest.Release(from.Number()),
+        Kind.Entries => new PeerRequest.Entries(ListingCodec.ReadKeys(ref from)),
+        Kind.Highest => new PeerRequest.Highest(),
+        Kind.HandOver => HandoverCodec.ReadHandOver(ref from),
+        Kind.Heads => HandoverCodec.ReadHeadsRequest(ref from),
+        Kind.Copy => HandoverCodec.ReadCopy(ref from),
+        Kind.Drain => new PeerRequest.Drain(),
+        Kind.ChangeVoters => HandoverCodec.ReadChange(ref from),
+        Kind.Next => new PeerRequest.Next(ListingCodec.ReadSelection(ref from)),
+        Kind.CopyPoint => PeerRequest.AskCopyPoint.Instance,
+        Kind.Reconfigure => new PeerRequest.Reconfigure(from.Node(), from.Guid()),
+        Kind.News => new PeerRequest.News(from.Node(), ReadStatus(ref from)),
+        Kind.ForwardedRead => new PeerRequest.Forward(EntryCodec.ReadKey(ref from), null, from.Number()),
+        Kind.ForwardedChange => ReadForwardedChange(ref from),
+        Kind.Step =>
+            new PeerRequest.ForwardStep(EntryCodec.ReadKey(ref from), LockCodec.ReadStep(ref from), from.Number()),
+        Kind.Wound => new PeerRequest.Wound(LockCodec.ReadAttempt(ref from)),
+        Kind.Message => new PeerRequest.Message(from.Bytes(Limits.FrameBytes).ToArray()),
+        Kind.Recall => new PeerRequest.Recall(RecallCodec.ReadQuery(ref from)),
+        _ => throw new CodecException($"Peer request kind {(byte)kind} is unknown."),
+    };
 
     public static void Write(ByteWriter to, PeerReply reply)
     {
@@ -254,6 +254,12 @@ internal static class PeerCodec
             case PeerReply.Protocol m:
                 to.Byte((byte)Kind.Protocol);
                 ReplyCodec.Write(to, m.Reply);
+                break;
+            case PeerReply.GrainAnswer m:
+                to.Byte((byte)Kind.GrainRead);
+                ReplyCodec.Write(to, m.Seen);
+                EntryCodec.Write(to, m.Chosen?.Ballot ?? Ballot.None);
+                if (m.Chosen is { } chosen) EntryCodec.WriteOptional(to, chosen.Entry);
                 break;
             case PeerReply.Pong m:
                 to.Byte((byte)Kind.Ping);
@@ -380,6 +386,7 @@ internal static class PeerCodec
         return kind switch
         {
             Kind.Protocol => PeerReply.Protocol.Of(ReplyCodec.Read(ref from)),
+            Kind.GrainRead => new PeerReply.GrainAnswer(ReplyCodec.Read(ref from), ReadChosen(ref from)),
             Kind.Ping => new PeerReply.Pong(ReadStatus(ref from)),
             Kind.Changes => ReadChanges(ref from),
             Kind.Scan => new PeerReply.Scan(ListingCodec.ReadKeys(ref from)),
@@ -409,6 +416,14 @@ internal static class PeerCodec
         };
     }
 
+    private static Request.Read ReadGet(ref ByteReader from) =>
+        RequestCodec.Read(ref from) as Request.Read ?? throw new CodecException("A grain is only asked to read.");
+
+    private static ChosenEntry? ReadChosen(ref ByteReader from) =>
+        EntryCodec.ReadBallot(ref from) is { IsNone: false } ballot
+            ? new(ballot, EntryCodec.ReadOptional(ref from))
+            : null;
+
     private static PeerRequest.Forward ReadForwardedChange(ref ByteReader from)
     {
         var (key, deadline) = (EntryCodec.ReadKey(ref from), from.Number());
@@ -436,14 +451,18 @@ internal static class PeerCodec
         to.Number(status.UnixTime);
         to.Number(status.Epoch);
         to.Flag(status.IsFull);
-        to.Byte((byte)(status.IsYielding ? 1 : status.IsFilling ? 2 : 0));
+        var reason = status.IsYielding ? 1 : status.IsFilling ? 2 : 0;
+        to.Byte((byte)(status.ActiveSilos.IsEmpty ? reason : reason | WithSilos));
+        if (!status.ActiveSilos.IsEmpty) to.UInt32(status.ActiveSilos.Bits);
     }
 
     private static PeerStatus ReadStatus(ref ByteReader from)
     {
         var status = new PeerStatus(
             from.Flag(), from.Number(), from.Number(), from.Number(), from.Number(), from.Number(), from.Flag());
-        return from.Byte() switch
+        var last = from.Byte();
+        if ((last & WithSilos) != 0) status = status with { ActiveSilos = new(from.UInt32()) };
+        return (last & ~WithSilos) switch
         {
             0 => status,
             1 => status with { IsYielding = true },

@@ -5,7 +5,8 @@ namespace OrleansKv.Replication.Peers;
 /// <summary>The links to all other nodes of the cluster file, which may change while the node runs.</summary>
 /// <param name="own">The link to the replica of this process.</param>
 /// <param name="create">Takes a node and its address for peers.</param>
-internal sealed class PeerLinks(IReplicaLink own, Func<NodeId, string, PeerLink> create) : IAsyncDisposable
+internal sealed class PeerLinks(IReplicaLink own, Func<NodeId, string, PeerLink> create)
+    : IReplicaLinks, IAsyncDisposable
 {
     private readonly Lock _gate = new();
     private readonly List<Task> _closing = [];

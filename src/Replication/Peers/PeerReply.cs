@@ -18,6 +18,15 @@ public abstract record PeerReply
         _ => new Reply.Unreachable($"{GetType().Name} is not an answer of the protocol."),
     };
 
+    /// <summary>The reply as a release below <see cref="FeatureLevel.ForgottenOutcomes"/> can read it.</summary>
+    internal PeerReply ForOlderPeer() => this switch
+    {
+        Written m => new Written(ReleasedTexts.ForOlderPeer(m.Result)),
+        Stepped m => m with { Result = ReleasedTexts.ForOlderPeer(m.Result) },
+        Recalled({ Result: { } result } m) => new Recalled(m with { Result = ReleasedTexts.ForOlderPeer(result) }),
+        _ => this,
+    };
+
     /// <summary>The answer of an acceptor as a reply to a peer.</summary>
     public static PeerReply From(Reply answer) =>
         answer is Reply.Unreachable lost ? new Unreachable(lost.Reason) : Protocol.Of(answer);
@@ -28,6 +37,11 @@ public abstract record PeerReply
 
         internal static Protocol Of(Reply reply) => reply is Reply.Acceptance ? Acceptance : new(reply);
     }
+
+    /// <summary>The answer of a key's grain to a get (rule R123).</summary>
+    /// <param name="Seen">The answer of the owner's replica.</param>
+    /// <param name="Chosen">Null if the replicas agree, or the grain has no term.</param>
+    internal sealed record GrainAnswer(Reply Seen, ChosenEntry? Chosen) : PeerReply;
 
     /// <param name="Entry">The chosen entry; null if none is proven, and after a release.</param>
     public sealed record Stepped(WriteResult Result, Entry? Entry) : PeerReply;

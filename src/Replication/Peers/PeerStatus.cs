@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>The status of a node, in every pong.</summary>
@@ -8,10 +10,13 @@ namespace OrleansKv.Replication.Peers;
 /// </param>
 /// <param name="IsFull">The node refuses values because its disk is nearly full.</param>
 /// <param name="IsYielding">The node is stopping or its disk hangs: others are to own its keys.</param>
-public readonly record struct PeerStatus(
+public sealed record PeerStatus(
     bool HasVote, long LastChange, long Keys, long DiskBytes, long UnixTime, long Epoch, bool IsFull,
     bool IsYielding = false)
 {
     /// <summary>Its disk is new, and has not caught up yet. Only sent while it is not yielding anyway.</summary>
     public bool IsFilling { get; init; }
+
+    /// <summary>The silos that are active in the view of its own silo; empty if that is down (rule R110).</summary>
+    public NodeSet ActiveSilos { get; init; }
 }

@@ -14,7 +14,8 @@ public sealed class Replica : IDisposable
     private const int MaxBatch = 4096;
 
     /// <summary>The answer to a value while the disk has no room for it; everything else is still accepted.</summary>
-    internal static readonly Reply.Unreachable DiskFull = new("The replica's disk is nearly full.");
+    internal static readonly Reply.Unreachable DiskFull =
+        new("The replica's disk is nearly full.") { IsDiskFull = true };
 
     private static readonly Reply.Unreachable QueueFull = new("The replica's queue is full.");
     private static readonly Reply.Unreachable Stopped = new("The replica has stopped.");
@@ -265,7 +266,7 @@ public sealed class Replica : IDisposable
     /// reply is the one that the acceptor would give with the row.
     /// </summary>
     private Reply? TryAnswerFromMemory(ReplicaState state, Request request) =>
-        request is Request.Read { Known: { IsNone: false } known } read
+        request is Request.Read { Known: { IsNone: false } known, WithPromise: false } read
         && request.Epoch == ClearEpochs.Of(read.Key, state.Epoch)
         && _store.IsKnownToHold(read.Key, known, request.Epoch)
             ? new Reply.ReadAnswer(known, null)

@@ -69,7 +69,7 @@ internal sealed class ChangeFeed(
             {
                 await _wake.WaitAsync(cancellation);
                 Volatile.Write(ref _isAwake, 0);
-                if (cluster.Now - since >= Window) (since, work) = (cluster.Now, 0);
+                if (cluster.Clock.Now - since >= Window) (since, work) = (cluster.Clock.Now, 0);
                 var from = Volatile.Read(ref _end);
                 ReadNew();
                 work += ReadWork + (Volatile.Read(ref _end) - from) + (Volatile.Read(ref _readers) / WatchersPerChange);
@@ -215,7 +215,7 @@ internal sealed class ChangeFeed(
             foreach (var changed in page.Where(changed => changed.Change > _end && HasEntry(changed)))
                 _recent.Add(new(changed.Change, changed.Key));
             _end = Math.Max(_end, Math.Max(whole, page.Count > 0 ? page[^1].Change : 0));
-            if (whole > 0) _watermarks.Add(_end, peers, cluster.Now);
+            if (whole > 0) _watermarks.Add(_end, peers, cluster.Clock.Now);
             if (page.Count == 0 && epoch == _epoch) return;
             _epoch = epoch;
             _more.TrySetResult();

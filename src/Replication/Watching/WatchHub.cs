@@ -24,14 +24,14 @@ public sealed class WatchHub : IWatchable, IDisposable
     /// The configuration of the cluster; null while this node has no vote, or is filling.
     /// </param>
     internal WatchHub(
-        Replica replica, NodeStore store, ClusterContext cluster, Func<ClusterConfiguration?> configuration,
+        Replica replica, NodeOperations operations, ClusterContext cluster, Func<ClusterConfiguration?> configuration,
         ILogger log)
     {
         (_replica, _cluster, _configuration) = (replica, cluster, configuration);
-        var settling = new SettlingReader(store.Quorum, replica, cluster);
+        var settling = new SettlingReader(operations.Quorum, replica, cluster);
         _reads = new(settling.RunAsync, () => replica.Store.LastChange, _stop.Token);
         _feed = new(replica, cluster, CatchUpProgress, log);
-        _context = new(replica, cluster, _feed, _reads, store.Lister);
+        _context = new(replica, cluster, _feed, _reads, operations.Lister);
     }
 
     /// <summary>Whether a watch that resumes with this token continues a snapshot.</summary>
@@ -68,7 +68,7 @@ public sealed class WatchHub : IWatchable, IDisposable
         if (_configuration() is not { } configuration)
             return new WatchOpening.Unavailable($"{_cluster.Self} has no vote, or has not caught up yet.");
         if (_stop.IsCancellationRequested) return new WatchOpening.Unavailable($"{_cluster.Self} is stopping.");
-        if (_cluster.LacksMajority)
+        if (_cluster.Replicas.LacksMajority)
             return new WatchOpening.Unavailable($"{_cluster.Self} reaches no majority of the replicas.");
         if (Count >= MaxWatchers)
             return new WatchOpening.Unavailable($"{_cluster.Self} already has {MaxWatchers} watches.");
@@ -150,7 +150,7 @@ public sealed class WatchHub : IWatchable, IDisposable
     {
         var positions = VersionVector.None;
         var configuration = _configuration();
-        foreach (var link in _cluster.Links)
+        foreach (var link in _cluster.Replicas.Links)
         {
             if (link.Node == _cluster.Self || configuration?.DiskOf(link.Node) is not { } disk) continue;
             var change = _replica.Store.Progress(link.Node, disk);

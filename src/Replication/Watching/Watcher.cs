@@ -57,7 +57,7 @@ internal sealed class Watcher
     {
         (_context, _prefix, _token, _resync) = (context, query.Prefix, start, resync);
         _heartbeat = query.Heartbeat ?? context.Cluster.Timing.Heartbeat;
-        _lastEventAt = context.Cluster.Now;
+        _lastEventAt = context.Cluster.Clock.Now;
         _staleUpTo = context.Reads.Ticket;
         _isNew = query.Token is null;
         _watermarksAfter = _isNew ? context.Feed.WatermarkNumber : long.MaxValue;
@@ -148,7 +148,7 @@ internal sealed class Watcher
                     var entry = candidate.Chosen ?? await _context.Reads.ReadAsync(key, 0, ticket, cancellation);
                     if (entry is { Lock: not null }) entry = await CaughtUpAsync(key, entry, cancellation);
                     _token = _token with { After = key.Text };
-                    if (entry is null or { IsTombstone: true } || Cluster.IsDue(entry)) continue;
+                    if (entry is null or { IsTombstone: true } || Cluster.StoreTime.IsDue(entry)) continue;
                     if (await ClearBeforeAsync(entry.Epoch, cancellation) is { } clear) yield return clear;
                     if (MustDeliver(key, entry)) yield return NewEvent(key, entry);
                 }
@@ -170,7 +170,7 @@ internal sealed class Watcher
     {
         ProvenEntry? visible;
         while ((visible = await ForeignAttempts.VisibleAsync(
-            Cluster, key, locked, Cluster.Deadline, async () => new(await ReadAsync()))) is null)
+            Cluster, key, locked, Cluster.Clock.Deadline, async () => new(await ReadAsync()))) is null)
             await PauseAsync(cancellation);
         if (visible.Entry?.Revision == locked.Revision) return locked;
         while (true)
@@ -212,7 +212,7 @@ internal sealed class Watcher
     {
         while (_resync is null)
         {
-            var rest = _heartbeat - (Cluster.Now - _lastEventAt);
+            var rest = _heartbeat - (Cluster.Clock.Now - _lastEventAt);
             if (rest <= 0) yield return NewEvent(WatchKind.Idle);
             else await foreach (var change in NextAsync(TimeSpan.FromMilliseconds(rest), cancellation))
                 yield return change;
@@ -303,7 +303,7 @@ internal sealed class Watcher
 
     private WatchEvent NewEvent(WatchKind kind, long revision = 0, string? reason = null)
     {
-        _lastEventAt = Cluster.Now;
+        _lastEventAt = Cluster.Clock.Now;
         return new(kind, _token.Encode(), Revision: revision, Reason: reason);
     }
 

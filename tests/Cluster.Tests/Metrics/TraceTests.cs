@@ -50,6 +50,32 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
         Assert.DoesNotContain(ours, span => span.TagObjects.Any(tag => $"{tag.Value}".Contains(key)));
     }
 
+    [Theory]
+    [InlineData(0, "A"), InlineData(1, "B")]
+    public async Task An_HTTP_get_of_a_key_that_is_read_again_reaches_its_grain(int owner, string name)
+    {
+        var (spans, key) = (new Spans(), Cluster.NewKey(Cluster.Nodes[owner].Id));
+        using var traces = Sdk.CreateTracerProviderBuilder().AddNode().SetSampler(new AlwaysOnSampler())
+            .AddInMemoryExporter(spans).Build();
+        await using var api = await StartApiAsync(Cluster.Nodes[0]);
+        using var http = new HttpClient { BaseAddress = new(api.Urls.First()) };
+
+        (await http.GetAsync(key)).Dispose();
+        Assert.Empty(await Cluster.ActivationsAsync(key));
+        await Poll.UntilAsync("a grain answers", async () =>
+        {
+            (await http.GetAsync(key)).Dispose();
+            return spans.All.Any(span => span.DisplayName == "grain");
+        });
+
+        Assert.Equal([Cluster.Nodes[owner]], await Cluster.ActivationsAsync(key));
+        var grain = spans.All.First(span => span.DisplayName == "grain");
+        await Poll.UntilAsync("the get has ended", () => Ancestors(grain, spans.All).Count() == 2);
+        Assert.Equal(
+            [$"grain {name}", "GET "],
+            Ancestors(grain, spans.All).Select(span => $"{span.DisplayName} {NodeOf(span)}"));
+    }
+
     private static string NodeOf(Activity span) => $"{span.GetTagItem("orleanskv.node")}";
 
     private static bool IsWhole(Activity[] spans) =>

@@ -19,11 +19,10 @@ public sealed class DuplicateActivationTests(SiloCluster cluster) : SiloTest(clu
             node.View.Hide(Cluster.Nodes.Where(n => n != node).Select(n => n.Id));
         var history = new Chain();
 
-        // The stores would send all changes to one owner, so each node calls its own silo.
+        // Each node sees only its own silo, and takes itself for the owner.
         await Task.WhenAll(Cluster.Nodes.Select(node => history.IncrementAsync(
             $"{node.Id}", Increments, () => node.ReadAsync(key),
-            (text, at) => node.Host.Store.Grains!.ChangeAsync(
-                Key.From(key), ConditionalSet(text, at), node.Host.Cluster.Deadline))));
+            (text, at) => node.ChangeAsync(key, ConditionalSet(text, at)))));
 
         Assert.Equal(3, (await Cluster.ActivationsAsync(key)).Count);
         history.AssertHolds(await Cluster.Nodes[0].ReadAsync(key));
@@ -40,8 +39,8 @@ public sealed class DuplicateActivationTests(SiloCluster cluster) : SiloTest(clu
             using var proposer = new KeyProposer(key, node.Host.Cluster);
             var operations = new KeyOperations(node.Host.Cluster, proposer);
             await history.IncrementAsync(
-                $"{node.Id}", Increments, () => operations.ReadAsync(key, node.Host.Cluster.Deadline),
-                (text, at) => operations.ChangeAsync(key, ConditionalSet(text, at), node.Host.Cluster.Deadline));
+                $"{node.Id}", Increments, () => operations.ReadAsync(key, node.Host.Cluster.Clock.Deadline),
+                (text, at) => operations.ChangeAsync(key, ConditionalSet(text, at), node.Host.Cluster.Clock.Deadline));
         }));
 
         history.AssertHolds(await Cluster.Nodes[2].ReadAsync(key.Text));

@@ -1,5 +1,4 @@
 using OrleansKv.Cluster.Tests.Support;
-using Orleans.Runtime;
 using OrleansKv.Grains;
 using Xunit.Abstractions;
 
@@ -46,9 +45,9 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
 
         foreach (var key in keys)
         {
-            var owner = b.ActiveNodes.Owner(key);
+            var owner = b.OwnerOf(key);
             Assert.NotEqual(leaving.Id, owner);
-            Assert.All(new[] { leaving, c }, node => Assert.Equal(owner, node.ActiveNodes.Owner(key)));
+            Assert.All(new[] { leaving, c }, node => Assert.Equal(owner, node.OwnerOf(key)));
             foreach (var (node, text) in new[] { (b, "1"), (leaving, "2"), (c, "3") })
             {
                 Assert.IsType<WriteResult.Committed>(await node.SetAsync(key, text));
@@ -74,26 +73,49 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
             await c.SetAsync(key, "after");
             var now = Assert.Single(await Cluster.ActivationsAsync(key));
             if (Cluster.Owner(key) != lost) Assert.Equal(Cluster.Owner(key), now);
-            Assert.Equal(b.ActiveNodes.Owner(key), now.Id);
+            Assert.Equal(b.OwnerOf(key), now.Id);
         }
     }
 
     [Fact]
-    public async Task A_client_continues_when_a_node_is_lost()
+    public async Task The_verdict_of_Orleans_alone_moves_a_key_until_the_silo_has_joined_again()
     {
-        var lost = Cluster.Nodes[1];
+        var (dead, b, c) = (Cluster.Nodes[0], Cluster.Nodes[1], Cluster.Nodes[2]);
+        var key = Cluster.NewKey(dead.Id);
+        Assert.Equal(dead.Id, await ProposerAsync(b, key));
+
+        await Cluster.KillSiloAsync(dead);
+        await Poll.UntilAsync("all know the verdict", () => Cluster.Nodes.All(node => node.OwnerOf(key) != dead.Id));
+
+        Assert.All(b.Host.Cluster.Replicas.Links, link => Assert.True(link.IsVoting));
+        foreach (var node in Cluster.Nodes) Assert.Equal(c.OwnerOf(key), await ProposerAsync(node, key));
+        Assert.Equal(c.OwnerOf(key), Assert.Single(await Cluster.ActivationsAsync(key)).Id);
+
+        await Cluster.MakeWholeAsync();
+        foreach (var node in Cluster.Nodes) Assert.Equal(dead.Id, await ProposerAsync(node, key));
+    }
+
+    [Fact]
+    public async Task Calls_of_the_grains_are_applied_once_and_answered_when_a_node_is_lost()
+    {
         var keys = Cluster.Nodes.Select(n => Cluster.NewKey(n.Id)).ToArray();
-        // The client may still know a gateway that another test has stopped.
-        foreach (var key in keys) await Poll.UntilAsync("the key is there", () => TrySetAsync(key, "before"));
-
-        await Cluster.KillAsync(lost);
-
-        foreach (var key in keys)
+        using var stop = new CancellationTokenSource();
+        var counting = Task.WhenAll(keys.Select(async key =>
         {
-            var took = await Poll.UntilAsync("the client's change is committed", () => TrySetAsync(key, "after"));
-            output.WriteLine($"committed after {took.TotalMilliseconds:0} ms");
-            Assert.Equal("after", await Cluster.Client.GetStore().GetTextAsync(key));
-        }
+            var (grain, store, sum) = (Cluster.Client.GetGrain<IKeyGrain>(key), Cluster.Client.GetStore(), 0);
+            for (var after = 0; after < 10; after += stop.IsCancellationRequested ? 1 : 0)
+            {
+                Assert.Equal(++sum, await grain.IncrementAsync());
+                Assert.Equal(++sum, await store.IncrementAsync(key));
+                Assert.Equal($"{sum}", await grain.GetTextAsync());
+            }
+        }));
+        await Poll.UntilAsync("they count", async () => await Cluster.Nodes[0].TextAsync(keys[1]) is not null);
+
+        await Cluster.KillAsync(Cluster.Nodes[1]);
+        await stop.CancelAsync();
+
+        await counting.Soon();
     }
 
     [Fact]
@@ -145,16 +167,12 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
         foreach (var key in keys) Assert.True(await last.TextAsync(key) is "before" or "after");
     }
 
-    private async Task<bool> TrySetAsync(string key, string text)
+    /// <returns>The node that proposed a put.</returns>
+    private async Task<NodeId> ProposerAsync(SiloNode at, string key)
     {
-        try
-        {
-            return (await Cluster.Client.GetStore().TrySetAsync(key, text)).Kind == WriteKind.Committed;
-        }
-        catch (Exception e) when (e is OrleansException or TimeoutException)
-        {
-            return false; // the client's gateway is the lost node
-        }
+        Assert.IsType<WriteResult.Committed>(await at.SetAsync(key, "v"));
+        await Cluster.ReplicatedAsync(key);
+        return Cluster.Running[0].Host.Replica.Store.Read(Key.From(key))!.Accepted.Node;
     }
 
     /// <returns>How many changes were committed; every one was.</returns>

@@ -11,7 +11,7 @@ public sealed class PlacementTests(SiloCluster cluster) : SiloTest(cluster)
 
     [Fact]
     public void All_silos_agree_on_every_keys_owner() => Assert.All(ManyKeys, key =>
-        Assert.All(Cluster.Nodes, n => Assert.Equal(Cluster.Owner(key).Id, n.ActiveNodes.Owner(key))));
+        Assert.All(Cluster.Nodes, n => Assert.Equal(Cluster.Owner(key).Id, n.OwnerOf(key))));
 
     [Fact]
     public void Keys_are_spread_about_evenly()
@@ -67,7 +67,7 @@ public sealed class PlacementTests(SiloCluster cluster) : SiloTest(cluster)
         var (owner, caller) = (Cluster.Nodes[0], Cluster.Nodes[2]);
         var key = Cluster.NewKey(owner.Id);
         caller.View.Hide(owner.Id, caller.Id);
-        var first = await caller.Grains.GetGrain<IKeyGrain>(key).SetAsync("value");
+        var first = Assert.IsType<WriteResult.Committed>(await caller.SetAsync(key, "value")).Revision;
         await Poll.UntilAsync("it is gone", async () => await Cluster.ActivationsAsync(key) is []);
 
         caller.View.Hide();

@@ -7,6 +7,7 @@ using Orleans.Serialization;
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Grains;
 using OrleansKv.Hosting.Options;
+using OrleansKv.Replication.Operations;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Membership;
 
@@ -50,38 +51,12 @@ public sealed class TwoStoresTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_call_that_reaches_another_silo_keeps_its_first_time_its_fence_and_its_result()
+    public void A_call_of_a_node_that_reaches_another_silo_carries_nothing()
     {
         using var services = new ServiceCollection().AddSerializer().BuildServiceProvider();
         var wire = services.GetRequiredService<Serializer>();
-        var repeat = Change.Set(StoreText.NewId(), StoreText.Of("v")) with { SentAfter = 12_345 };
-        Assert.Equal(12_345, wire.Deserialize<Change>(wire.SerializeToArray(repeat))!.SentAfter);
-        var attempt = repeat with { Fence = new(300, 2, new(12_000)) { IsClosing = true } };
-        Assert.Equal(attempt.Fence, wire.Deserialize<Change>(wire.SerializeToArray(attempt))!.Fence);
-        WriteResult[] results = [new WriteResult.Committed(7, true), new FenceReport(3, 2, new(7, new(9))).ToResult()];
-        foreach (var result in results)
-            Assert.Equal(
-                result, await wire.Deserialize<OwnedWrite>(wire.SerializeToArray(new OwnedWrite(result))).Result);
-    }
-
-    [Fact]
-    public async Task A_grain_carries_out_nothing_for_another_cluster_or_without_its_id()
-    {
-        var (mine, other) = (_stores[0].Nodes[0], _stores[1].Nodes[0].Host.ClusterId!.Value);
-        var grain = _stores[0].Grains[0].GetGrain<IOwnedKeyGrain>("k");
-        foreach (var cluster in new[] { other, Guid.Empty })
-        {
-            var write = await grain.ChangeAsync(Change.Set(StoreText.NewId(), StoreText.Of("v")), 0, 0, cluster);
-            Assert.IsType<WriteResult.NotApplied>(write.ToResult());
-            var owned = await grain.ProposeAsync(Change.Set(StoreText.NewId(), StoreText.Of("v")), 0, 0, cluster);
-            Assert.IsType<WriteResult.NotApplied>(await owned.Result);
-            Assert.IsType<ReadResult.Unavailable>((await grain.ReadAsync(0, 0, cluster)).ToResult());
-        }
-        Assert.Null(await mine.TextAsync("k"));
-        var own = Change.Set(StoreText.NewId(), StoreText.Of("v"));
-        var written = await grain.ChangeAsync(own, 0, 0, mine.Host.ClusterId!.Value);
-        Assert.IsType<WriteResult.Committed>(written.ToResult());
-        Assert.Equal("v", await mine.TextAsync("k"));
+        var call = new Local<ProposerCall>(new(Change.Set(StoreText.NewId(), StoreText.Of("v")), default));
+        Assert.Null(wire.Deserialize<Local<ProposerCall>>(wire.SerializeToArray(call)).Value);
     }
 
     /// <summary>Through each node of each store, and in each way: as HTTP does, and as Orleans clients do.</summary>

@@ -6,12 +6,15 @@ using Orleans.Configuration;
 using Orleans.Hosting;
 using Orleans.Runtime;
 using Orleans.TestingHost;
+using OrleansKv.Client;
 using OrleansKv.Consensus;
 using OrleansKv.Grains;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Hosting.Options;
+using OrleansKv.Replication.Operations;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Membership;
+using OrleansKv.Storage;
 using OrleansKv.TestKit.Memory;
 using OrleansKv.TestKit.Stores;
 
@@ -23,8 +26,9 @@ namespace OrleansKv.Cluster.Tests.Support;
 /// </summary>
 public sealed class SiloCluster : IAsyncLifetime
 {
-    /// <summary>The limit of active grains on a silo: low, so that every test meets evicted ones.</summary>
-    public const int MostActive = 32;
+    /// <summary>The limit of active grains with the smallest cache, in which every test meets evicted ones.</summary>
+    public const int MostActive =
+        (DiskOptions.SmallestCache << 20) / StoreOptions.ShareOfActiveKeys / ProposerCache.EntryBytes;
 
     private readonly TempFolder _folder = new();
     private readonly Lock _gate = new();
@@ -77,6 +81,7 @@ public sealed class SiloCluster : IAsyncLifetime
         builder.Properties["Orleans:Clustering:ProviderType"] = "AdoNet";
         builder.Properties["Orleans:Clustering:Invariant"] = Membership.Invariant;
         builder.Properties["Orleans:Clustering:ConnectionString"] = Membership.ConnectionString;
+        builder.AddClientBuilderConfigurator<WithRetries>();
         _silos = builder.Build();
         await _silos.DeployAsync();
     }
@@ -98,21 +103,26 @@ public sealed class SiloCluster : IAsyncLifetime
         }
         foreach (var node in Nodes) await node.SeesAsync(Ids);
         await Poll.UntilAsync("the replicas reach each other", () => Nodes.All(IsConnected));
+        await Poll.UntilAsync("the level is raised", () =>
+            Nodes.All(n => n.Status.FeatureLevel == FeatureLevel.Latest));
     }
 
     /// <summary>Kills the whole node, silo and replica, without a handover.</summary>
-    public async Task KillAsync(SiloNode node)
+    public Task KillAsync(SiloNode node) => Task.WhenAll(node.StopReplicaAsync(), KillSiloAsync(node));
+
+    /// <summary>Kills only the silo: the replica keeps answering, so only Orleans can notice.</summary>
+    public async Task KillSiloAsync(SiloNode node)
     {
         var silo = node.Silo!;
         node.Silo = null;
-        await Task.WhenAll(node.StopReplicaAsync(), _silos!.KillSiloAsync(silo));
+        await _silos!.KillSiloAsync(silo);
         lock (_gate) _taken.Remove(node.Id);
     }
 
     /// <summary>Starts the node again on the disk it had.</summary>
     public async Task RestartAsync(SiloNode node)
     {
-        await node.StartReplicaAsync();
+        if (!node.HasReplica) await node.StartReplicaAsync();
         await _silos!.StartAdditionalSiloAsync(startAdditionalSiloOnNewPort: true);
     }
 
@@ -131,7 +141,7 @@ public sealed class SiloCluster : IAsyncLifetime
     }
 
     /// <summary>Until a node knows that a restarted peer votes, it writes that peer's keys without a grain.</summary>
-    private static bool IsConnected(SiloNode node) => node.Host.Cluster.Links.All(link => link.IsVoting);
+    private static bool IsConnected(SiloNode node) => node.Host.Cluster.Replicas.Links.All(link => link.IsVoting);
 
     /// <summary>A silo is made around the first node that has none.</summary>
     private async Task<SiloHandle> CreateAsync(string name, IConfiguration configuration)
@@ -153,12 +163,17 @@ public sealed class SiloCluster : IAsyncLifetime
         silo.ConfigureLogging(logging => logging.AddProvider(Log));
         silo.Services.AddSingleton<TimeProvider>(node.Clock);
         silo.AddOrleansKvGrains(node.Host, node.Engine, node, EverySilo.Instance);
-        silo.Services.AddSingleton(new ActiveKeys(MostActive, Limits.IdleProposerBytes));
         silo.Services.AddSingleton<PartialView>();
         silo.Services.AddSingleton(services =>
             new ActiveNodes(
                 services.GetRequiredService<PartialView>(), node.Id, services.GetRequiredService<ILocalSiloDetails>(),
-                EverySilo.Instance, () => node.Host.Yielding));
+                EverySilo.Instance));
+    }
+
+    private sealed class WithRetries : IClientBuilderConfigurator
+    {
+        public void Configure(IConfiguration configuration, IClientBuilder clientBuilder) =>
+            GrainRetries.AddTo(clientBuilder.Services);
     }
 
     /// <summary>No other store has silos in the table of the tests.</summary>

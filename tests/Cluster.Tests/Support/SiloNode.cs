@@ -36,6 +36,8 @@ public sealed class SiloNode(
 
     public ReplicaHost Host => _host ?? throw new InvalidOperationException($"{id} is down.");
 
+    public bool HasReplica => _host is not null;
+
     public StoreEngine Engine => _engine ?? throw new InvalidOperationException($"{id} has not started.");
 
     /// <summary>The store as this node's engine would use it.</summary>
@@ -61,7 +63,7 @@ public sealed class SiloNode(
     public async Task StartReplicaAsync()
     {
         _disk = RocksStore.Open(folder, id);
-        var options = new NodeOptions(id, folder, nodes, Patient.Timing);
+        var options = new NodeOptions(id, folder, nodes, Patient.Timing, new(CacheMiB: DiskOptions.SmallestCache));
         _host = NodeEnvironment.NewReplica(options, _disk, NullLoggerFactory.Instance, Steady, OnFatal);
         _engine = NodeEnvironment.NewEngine(_host, new(), log?.CreateLogger(AuditLog.Category));
         await _host.StartAsync();
@@ -72,6 +74,8 @@ public sealed class SiloNode(
         var host = Interlocked.Exchange(ref _host, null);
         if (host is not null) await host.DisposeAsync();
     }
+
+    public NodeId OwnerOf(string key) => Host.Owners.OwnerOf(Key.From(key));
 
     public Task SeesAsync(params NodeId[] active) => Poll.UntilAsync(
         $"{id} sees {string.Join(',', active)}", () => ActiveNodes.Silos.Keys.ToHashSet().SetEquals(active));

@@ -60,6 +60,7 @@ public sealed class GoldenTests
         { new Request.Accept(Name, 1, Second, Tombstone), "02" + "01" + KeyHex + BallotHex + DeadHex },
         { new Request.Confirm(Name, 1, Second), "03" + "01" + KeyHex + BallotHex },
         { new Request.Read(Name, 1, default), "04" + "01" + KeyHex + NoBallotHex },
+        { new Request.Read(Name, 1, Second) { WithPromise = true }, "0B" + "01" + KeyHex + BallotHex },
         { new Request.AskEpoch(), "05" },
         { new Request.InstallEpoch(128), "06" + "8001" },
         { new Request.RaiseFloor(300), "08" + "AC02" },
@@ -82,6 +83,7 @@ public sealed class GoldenTests
         { new Reply.StaleEpoch(2), "05" + "02" },
         { new Reply.ReadAnswer(Second, Tombstone), "06" + BallotHex + "01" + DeadHex },
         { new Reply.ReadAnswer(Second, null), "06" + BallotHex + "00" },
+        { new Reply.ReadAnswer(default, null) { Promised = Second }, "09" + NoBallotHex + "00" + BallotHex },
         { new Reply.CurrentEpoch(2), "07" + "02" },
         { new Reply.Unreachable("gone"), "08" + "04676F6E65" },
     };

@@ -123,7 +123,8 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
         builder.Services.AddEngine(Engine).AddKeyValueApi()
             .AddSingleton<IClusterView>(new FixedView()).AddSingleton<IClusterControl>(new ScriptedControl())
             .AddRedis(
-                new(() => _replica.Cluster.UnixNow, _ => _ => { }), _replica.Messages, new(NullLoggerFactory.Instance));
+                new(() => _replica.Cluster.StoreTime.OwnUnixNow, _ => _ => { }), _replica.Messages,
+                new(NullLoggerFactory.Instance));
         _server = builder.Build();
         _server.MapKeyValueApi();
         await _server.StartAsync();

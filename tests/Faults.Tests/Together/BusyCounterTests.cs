@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using OrleansKv.Client;
+using OrleansKv.Grains;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Faults.Together;
@@ -11,20 +13,32 @@ public sealed class BusyCounterTests(ITestOutputHelper output)
     [UnixFact, Tier(2)]
     public Task The_count_is_exact_and_every_outcome_known_through_a_few_pauses_and_kills() => RunAsync(2, every: 100);
 
+    [UnixFact, Tier(2)]
+    public Task The_same_holds_for_callers_of_the_grain() => RunAsync(2, every: 100, overOrleans: true);
+
+    [LongFact]
+    public Task The_same_holds_for_callers_of_the_grain_through_20_pauses_and_20_kills() =>
+        RunAsync(20, every: 1, overOrleans: true);
+
     [LongFact]
     public Task The_count_is_exact_and_every_outcome_known_through_50_pauses_and_50_kills() => RunAsync(50, every: 1);
 
     /// <param name="every">Milliseconds between two calls of a caller, at least.</param>
-    private async Task RunAsync(int faults, int every)
+    private async Task RunAsync(int faults, int every, bool overOrleans = false)
     {
         await using var cluster = new LocalCluster(membership: "quorum");
         await cluster.StartAsync();
         var ownerId = Rendezvous.Owner("count", cluster.Nodes.Select(node => NodeId.Parse(node.Name)).ToArray());
         var (owner, random) = (cluster.Nodes.Single(node => node.Name == $"{ownerId}"), new Random(Settings.Seed));
         using var client = new HttpKeyValueClient(new() { Nodes = { cluster.A.Http, cluster.B.Http, cluster.C.Http } });
+        await using var orleans = overOrleans
+            ? new RemoteOrleansClient(cluster.Nodes.Select(node => node.Gateway), Process.Start)
+            : null;
         await using var callers = new Callers();
         var counter = new Counter("count", callers);
-        callers.Start("increments", CallerCount, every, () => counter.IncrementAsync(client));
+        callers.Start("increments", CallerCount, every, () => orleans is null
+            ? counter.IncrementAsync(client)
+            : counter.IncrementAsync(key => orleans.IncrementAsync(nameof(IKeyGrain), key)));
         await RecoverAsync();
         for (var i = 1; i <= faults; i++)
         {

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using OrleansKv.Client;
 
 namespace OrleansKv.Faults.Together;
@@ -6,14 +7,17 @@ namespace OrleansKv.Faults.Together;
 /// <summary>Loops that call the store at a steady pace, and everything that they should not have seen.</summary>
 internal sealed class Callers : IAsyncDisposable
 {
+    private const string Beginning = "the start";
+
     private readonly ConcurrentDictionary<string, int> _rounds = [];
     private readonly ConcurrentQueue<string> _violations = [];
     private readonly List<Task> _loops = [];
     private volatile bool _isStopping;
     private int _refused;
+    private (TimeSpan Took, string Name, string Phase) _longest;
 
     /// <summary>The current fault, for the messages.</summary>
-    public string Phase { get; set; } = "the start";
+    public string Phase { get; set; } = Beginning;
 
     public bool HasViolations => !_violations.IsEmpty;
 
@@ -57,7 +61,8 @@ internal sealed class Callers : IAsyncDisposable
 
     public override string ToString() => string.Join('\n', [
         $"{string.Join(", ", _rounds.Select(kind => $"{kind.Value} {kind.Key}"))}; {_refused} refused, "
-        + $"{_violations.Count} violations",
+        + $"{_violations.Count} violations; longest: {_longest.Took.TotalSeconds:0.00} s of {_longest.Name}, "
+        + $"in {_longest.Phase}",
         .. _violations.Take(10), .. _violations.Skip(10).TakeLast(10),
     ]);
 
@@ -68,7 +73,12 @@ internal sealed class Callers : IAsyncDisposable
         {
             try
             {
+                var began = Stopwatch.GetTimestamp();
                 await round();
+                var took = Stopwatch.GetElapsedTime(began);
+                lock (_violations)
+                    if (took > _longest.Took && Phase != Beginning)
+                        _longest = (took, name, Phase);
                 _rounds.AddOrUpdate(name, 1, (_, count) => count + 1);
             }
             catch (Exception e) when (e is ChangeNotAppliedException or StoreUnavailableException or LockLostException)

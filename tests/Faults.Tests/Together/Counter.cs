@@ -7,9 +7,12 @@ internal sealed class Counter(string key, Callers callers)
 {
     private readonly HashSet<long> _sums = [];
 
-    public async Task IncrementAsync(IKeyValueClient client)
+    public Task IncrementAsync(IKeyValueClient client) => IncrementAsync(name => client.IncrementAsync(name));
+
+    /// <param name="increment">Gets the key, and returns the sum.</param>
+    public async Task IncrementAsync(Func<string, Task<long>> increment)
     {
-        var sum = await client.IncrementAsync(key);
+        var sum = await increment(key);
         lock (_sums) callers.Check(_sums.Add(sum), $"two increments of {key} returned {sum}");
     }
 

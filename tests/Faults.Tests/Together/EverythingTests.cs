@@ -16,8 +16,9 @@ public sealed class EverythingTests(ITestOutputHelper output)
         using var store = cluster.NewClient();
         using var bank = cluster.NewClient(Shop.Bank);
         using var copy = cluster.NewClient(Maintenance.Copy);
+        await using var orleans = cluster.NewOrleansClient();
         await using var callers = new Callers();
-        await using var shop = new Shop(store, bank, callers);
+        await using var shop = new Shop(store, bank, orleans, callers);
         var (maintenance, time) = (new Maintenance(cluster, copy, callers), Stopwatch.StartNew());
         try
         {

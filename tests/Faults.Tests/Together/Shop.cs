@@ -1,12 +1,14 @@
 using System.Collections.Concurrent;
 using System.Text;
 using OrleansKv.Client;
+using OrleansKv.Grains;
 
 namespace OrleansKv.Faults.Together;
 
 /// <summary>A program with counters, transfers, a queue, a lease and a watch, and its own record of each.</summary>
 /// <param name="bank">For the application that has the accounts.</param>
-internal sealed class Shop(IKeyValueClient store, IKeyValueClient bank, Callers callers) : IAsyncDisposable
+internal sealed class Shop(IKeyValueClient store, IKeyValueClient bank, RemoteOrleansClient orleans, Callers callers)
+    : IAsyncDisposable
 {
     public const string Bank = "bank", Jobs = "jobs/";
 
@@ -29,6 +31,8 @@ internal sealed class Shop(IKeyValueClient store, IKeyValueClient bank, Callers 
         await PushAsync();
         _watching = WatchAsync();
         callers.Start("increments", 6, every: 100, () => _busy.IncrementAsync(store));
+        foreach (var way in new[] { nameof(IKeyGrain), nameof(IStoreGrain), nameof(IKeyValueClient) })
+            callers.Start(way, 2, every: 200, () => _busy.IncrementAsync(key => orleans.IncrementAsync(way, key)));
         callers.Start("rare increments", 1, every: 700, () => _quiet.IncrementAsync(store));
         callers.Start("transfers", 3, every: 200, TransferAsync);
         callers.Start("audits", 1, every: 500, AuditAsync);

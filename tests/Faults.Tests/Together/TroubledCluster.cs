@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json;
 using OrleansKv.Client;
 using OrleansKv.Faults.Network;
@@ -44,6 +45,9 @@ internal sealed class TroubledCluster : IAsyncDisposable
             ConnectCallback = (context, cancellation) => NodeClient.ConnectAsync(_network, context, cancellation),
         },
     });
+
+    public RemoteOrleansClient NewOrleansClient() =>
+        new(_voters.Select(node => node.Gateway), start => _network.AtClients(() => Process.Start(start)));
 
     public Task<ProgramRun> KvAsync(string words)
     {

@@ -95,7 +95,7 @@ public sealed class EraserTests : IDisposable
         var key = Kept("k");
         await _three.SetAsync(key);
         await _three.SettleAsync(key);
-        await _three.Store.ClearAsync(0, _three.Cluster.Deadline);
+        await _three.Store.ClearAsync(0, _three.Cluster.Clock.Deadline);
         await _three.SetAsync(Kept("later"));
         _three.Cut(1);
         _three.Cut(2);

@@ -67,12 +67,10 @@ public sealed class ExpirerTests : IAsyncLifetime
         foreach (var key in keys)
             await bench.Store.ChangeAsync(
                 key, OrleansKv.Change.Set(bench.Cluster.Ids.Next(), Bench.Text("1"), expiresAt: 1),
-                bench.Cluster.Deadline);
+                bench.Cluster.Clock.Deadline);
         await Poll.UntilAsync("the replica has all", () => keys.All(key => bench.Row(0, key)?.Entry is not null));
         var log = Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance;
-        var alone = new Peers.PeerLinks(bench.Cluster.Links[0], (_, _) => throw new InvalidOperationException());
-        var expirer = new Expirer(
-            bench.OwnReplica, new(bench.Cluster, bench.OwnReplica, alone), bench.Cluster, log, bound: 4);
+        var expirer = new Expirer(bench.OwnReplica, bench.Store, bench.Cluster, log, bound: 4);
         // A turn takes what it knows; the others are found by the walks between.
         using var stop = new CancellationTokenSource();
         var running = expirer.RunAsync(stop.Token);

@@ -236,12 +236,12 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
         _own.PutAll(Samples.Keys(_had = 2000), 1, "x");
         Theirs.PutAll(Samples.Keys(_had + Missed), 1, "x");
         _catchUp = Make(Rate);
-        var began = _bench.Cluster.Now;
+        var began = _bench.Cluster.Clock.Now;
         Start();
         await PassUntilAsync(
             () =>
             {
-                var allowed = Burst + (Rate * (_bench.Cluster.Now - began) / 1000);
+                var allowed = Burst + (Rate * (_bench.Cluster.Clock.Now - began) / 1000);
                 Assert.InRange(Fetched, 0, allowed + 16);
                 return _catchUp.IsCaughtUp;
             },

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
@@ -10,7 +11,7 @@ namespace OrleansKv.Replication.Background;
 /// <summary>
 /// Three replicas in memory, and the group of the first one; any link can be cut.
 /// </summary>
-internal sealed class ThreeReplicas : ITermSource, IDisposable
+internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
 {
     private readonly TermAllocator _terms = new(new(1), () => 1);
     private readonly Link[] _links;
@@ -19,9 +20,8 @@ internal sealed class ThreeReplicas : ITermSource, IDisposable
     {
         _links = [.. Enumerable.Range(1, 3).Select(n => new Link(new((byte)n)))];
         Cluster = new(
-            new(1), () => [.. _links], this, new(new(1), Guid.NewGuid()), new(Grace: Grace), Time, () => 1,
-            () => true);
-        Store = new(Cluster, _links[0].Replica);
+            this, new FixedLinks([.. _links]), this, new(new(1), Guid.NewGuid()), new(Grace: Grace), Time, 1, new());
+        Store = new(Cluster, OwnReplica, new(Cluster, new(Cluster, OwnReplica, Limits.IdleProposerBytes)));
     }
 
     public const int Grace = 10_000;
@@ -35,6 +35,14 @@ internal sealed class ThreeReplicas : ITermSource, IDisposable
     public Replica OwnReplica => _links[0].Replica;
 
     public IAcceptorStore Own => _links[0].Replica.Store;
+
+    public bool HasVote => true;
+
+    public bool IsOutside => false;
+
+    public bool IsSwitching => false;
+
+    public int Level => FeatureLevel.First;
 
     public long Epoch => Own.State.Epoch;
 
@@ -87,7 +95,7 @@ internal sealed class ThreeReplicas : ITermSource, IDisposable
     }
 
     private Task<WriteResult> Change(Key key, Change change) =>
-        Store.ChangeAsync(key, change, Cluster.Deadline);
+        Store.ChangeAsync(key, change, Cluster.Clock.Deadline);
 
     private sealed class Link(NodeId node) : IReplicaLink
     {

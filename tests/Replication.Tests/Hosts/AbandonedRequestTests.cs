@@ -131,7 +131,7 @@ public sealed class AbandonedRequestTests : IAsyncLifetime
     {
         await Poll.UntilAsync("the abandoned work has ended", () => _cluster.Hosts.Values.All(host => host is
         {
-            Store.Transactions: { Queued: 0, Slots.Users: 0 },
+            Operations.Transactions: { Queued: 0, Slots.Users: 0 },
             Cluster.Waiting.Count: 0, Watches.Count: 0, Replica.Snapshots.Count: 0,
         }));
         Assert.Empty(Held());

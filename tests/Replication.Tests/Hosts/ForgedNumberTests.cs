@@ -57,7 +57,7 @@ public sealed class ForgedNumberTests
         await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
         await using (var forger = await Forger.ConnectAsync(cluster, pretended: "C", victim: "A"))
         {
-            var highest = cluster["A"].Cluster.UnixNow * 1000;
+            var highest = cluster["A"].Cluster.StoreTime.OwnUnixNow * 1000;
             var ballot = new Ballot(highest, NodeId.Parse("C"), 1, 0);
             var promised = await forger.AskAsync(Protocol(new Request.Prepare(Attacked, 1, ballot)));
             Assert.IsType<Reply.Promise>(Assert.IsType<PeerReply.Protocol>(promised).Reply);

@@ -17,11 +17,11 @@ public sealed class HandoverTests
     public async Task A_node_that_prepares_to_stop_is_not_ready_its_peers_know_and_it_still_serves()
     {
         await using var cluster = await TestCluster.FormedAsync(Names);
-        Assert.All(Names, name => Assert.Equal(default, cluster[name].Yielding));
+        Assert.All(Names, name => Assert.Equal(default, cluster[name].Owners.Yielding));
 
         await cluster["C"].PrepareToStopAsync();
 
-        Assert.All(Names, name => Assert.Equal(NodeSet.Of([Node("C")]), cluster[name].Yielding));
+        Assert.All(Names, name => Assert.Equal(NodeSet.Of([Node("C")]), cluster[name].Owners.Yielding));
         Assert.False(cluster["C"].IsReady);
         Assert.Equal("C is stopping", cluster["C"].Status.Problem);
         Assert.Equal("stopping", cluster["C"].Status.ProblemCode);
@@ -31,7 +31,8 @@ public sealed class HandoverTests
         await cluster.StopAsync("C");
         await cluster.StartAsync("C");
         await cluster.ReadyAsync(Names);
-        await Poll.UntilAsync("C may own keys again", () => Names.All(name => cluster[name].Yielding == default));
+        await Poll.UntilAsync("C may own keys again", () =>
+            Names.All(name => cluster[name].Owners.Yielding == default));
     }
 
     [Fact]
@@ -48,7 +49,7 @@ public sealed class HandoverTests
         foreach (var (at, i) in Names.Select((name, i) => (name, i + 1)))
             Assert.IsType<WriteResult.Committed>(await cluster.SetAsync(at, "k", $"{i}"));
         await Poll.UntilAsync(
-            "all know that C's disk hangs", () => Names.All(name => cluster[name].Yielding.Contains(Node("C"))));
+            "all know that C's disk hangs", () => Names.All(name => cluster[name].Owners.Yielding.Contains(Node("C"))));
         Assert.False(cluster["C"].IsReady);
         Assert.StartsWith("the disk of C hangs: ", cluster["C"].Status.Problem, StringComparison.Ordinal);
         Assert.Equal("disk-hangs", cluster["C"].Status.ProblemCode);
@@ -60,7 +61,8 @@ public sealed class HandoverTests
 
         disk.Unblock();
         await Poll.UntilAsync("C is ready again", () => cluster["C"].IsReady);
-        await Poll.UntilAsync("C may own keys again", () => Names.All(name => cluster[name].Yielding == default));
+        await Poll.UntilAsync("C may own keys again", () =>
+            Names.All(name => cluster[name].Owners.Yielding == default));
         await Poll.UntilAsync(
             "C has what was written meanwhile",
             async () => await cluster.GetAsync("C", "k", Consistency.Local) == "C");
@@ -76,7 +78,7 @@ public sealed class HandoverTests
         await cluster.StopAsync("B");
         await cluster.StopAsync("C");
         await cluster.StartAsync("B");
-        await Poll.UntilAsync("A reaches B", () => cluster["A"].Cluster.ReachesMajority);
+        await Poll.UntilAsync("A reaches B", () => cluster["A"].Cluster.Replicas.ReachesMajority);
         await Poll.UntilAsync(
             "A says why it is not ready", () => cluster["A"].Status.Problem is
                 "A reaches a majority of A,B,C, but too few of them have a vote yet");

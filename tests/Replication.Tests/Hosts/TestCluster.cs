@@ -81,7 +81,7 @@ internal sealed class TestCluster : IAsyncDisposable
         foreach (var disk in cluster.Disks.Values) disk.Commit(new() { Level = level });
         foreach (var name in names) await cluster.StartAsync(name);
         await Poll.UntilAsync(
-            "all vote", () => cluster.Hosts.Values.All(host => host.Cluster.Links.All(link => link.IsVoting)));
+            "all vote", () => cluster.Hosts.Values.All(host => host.Cluster.Replicas.Links.All(link => link.IsVoting)));
         return cluster;
     }
 
@@ -114,7 +114,7 @@ internal sealed class TestCluster : IAsyncDisposable
     public async Task<WriteResult> SetAsync(string at, string key, string text, int ttl = 0)
     {
         var store = this[at].Store;
-        var expiresAt = ttl == 0 ? 0 : this[at].Cluster.UnixNow + ttl;
+        var expiresAt = ttl == 0 ? 0 : this[at].Cluster.StoreTime.OwnUnixNow + ttl;
         var change = Change.Set(this[at].Ids.Next(), Bench.Text(text), expiresAt: expiresAt);
         return await store.ChangeAsync(Key.From(key), change, CancellationToken.None).AsTask().Soon();
     }

@@ -239,7 +239,7 @@ public sealed class ThreeHostsTests
         for (var turn = 0; turn < 3; turn++)
         {
             await cluster.StopAsync("B");
-            await Poll.UntilAsync("the break is noticed", () => !cluster["A"].Cluster.Links[1].IsReachable);
+            await Poll.UntilAsync("the break is noticed", () => !cluster["A"].Cluster.Replicas.Links[1].IsReachable);
             await cluster.StartAsync("B");
             await cluster.ReadyAsync("A", "B");
             var write = await cluster.SetAsync("B", "k", $"{turn}");

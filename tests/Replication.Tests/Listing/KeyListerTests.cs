@@ -147,7 +147,7 @@ public sealed class KeyListerTests
         var page = await ListAsync("", null, 1000);
         Assert.Empty(page.Keys);
         Assert.NotNull(page.Cursor);
-        Assert.True(_bench.Cluster.Now < 2 * _bench.Cluster.Timing.Operation);
+        Assert.True(_bench.Cluster.Clock.Now < 2 * _bench.Cluster.Timing.Operation);
     }
 
     [Fact]

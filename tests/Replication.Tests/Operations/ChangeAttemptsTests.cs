@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Hosts;
+using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Operations;
 
@@ -9,16 +10,24 @@ public sealed class ChangeAttemptsTests : IAsyncLifetime
 {
     private static readonly Key K = TestCluster.KeyOwnedBy("B");
 
-    private readonly HeldGrains _grains = new();
+    private readonly FakeGrains _grains = new("ABC");
     private TestCluster _cluster = null!;
+    private KeyProposer _direct = null!;
 
     public async Task InitializeAsync()
     {
         _cluster = await TestCluster.AtLevelAsync(FeatureLevel.Fences);
-        foreach (var host in _cluster.Hosts.Values) host.Store.Grains = _grains;
+        _cluster["A"].Proposers.Attach(new FakeGrains("ABC") { Works = true });
+        _cluster["B"].Proposers.Attach(_grains);
+        _cluster["C"].Proposers.Attach(new FakeGrains("ABC") { Works = true });
+        _direct = new(K, _cluster["B"].Cluster, _cluster["B"].Replica);
     }
 
-    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+    public async Task DisposeAsync()
+    {
+        _direct.Dispose();
+        await _cluster.DisposeAsync();
+    }
 
     [Theory]
     [InlineData("A")]
@@ -26,7 +35,7 @@ public sealed class ChangeAttemptsTests : IAsyncLifetime
     public async Task A_change_whose_owner_is_lost_is_repeated(string at)
     {
         var changing = IncrementAsync(at);
-        await _grains.First.Task.Soon();
+        await FirstAttemptAsync();
         await _cluster.StopAsync("B");
         Assert.Equal(1, Assert.IsType<WriteResult.Committed>(await changing).Number);
     }
@@ -37,11 +46,11 @@ public sealed class ChangeAttemptsTests : IAsyncLifetime
     public async Task The_first_attempt_is_kept_out_long_after_its_repeat(string at)
     {
         var changing = IncrementAsync(at);
-        var first = await _grains.First.Task.Soon();
-        _grains.Answer.SetException(new TimeoutException());
+        var first = await FirstAttemptAsync();
+        _grains.Answer.SetResult(new WriteResult.Unknown("No majority answered."));
         Assert.Equal(1, Assert.IsType<WriteResult.Committed>(await changing).Number);
         await OthersAsync(40);
-        Assert.IsType<WriteResult.NotApplied>(await ProposeAsync("B", first));
+        Assert.IsType<WriteResult.NotApplied>(await ProposeAtOwnerAsync(first));
         Assert.Equal("41", await _cluster.GetAsync("C", K.Text));
     }
 
@@ -52,7 +61,7 @@ public sealed class ChangeAttemptsTests : IAsyncLifetime
     {
         await OthersAsync(20);
         var changing = IncrementAsync("A");
-        var applied = await ProposeAsync("B", await _grains.First.Task.Soon());
+        var applied = await ProposeAtOwnerAsync(await FirstAttemptAsync());
         await OthersAsync(later);
         await _cluster.StopAsync("B");
         Assert.Equal(applied, await changing);
@@ -63,7 +72,7 @@ public sealed class ChangeAttemptsTests : IAsyncLifetime
     public async Task A_change_that_was_not_applied_is_repeated_however_many_overtook_it()
     {
         var changing = IncrementAsync("A");
-        await _grains.First.Task.Soon();
+        await FirstAttemptAsync();
         await OthersAsync(100);
         _grains.Answer.SetResult(new WriteResult.Unknown("The owner is stopping."));
         await _cluster.StopAsync("B");
@@ -74,9 +83,9 @@ public sealed class ChangeAttemptsTests : IAsyncLifetime
     public async Task After_a_clear_the_outcome_stays_unknown()
     {
         var changing = IncrementAsync("A");
-        await ProposeAsync("B", await _grains.First.Task.Soon());
+        await ProposeAtOwnerAsync(await FirstAttemptAsync());
         Assert.IsType<WriteResult.Committed>(await _cluster["C"].Store.ClearAsync(0, CancellationToken.None));
-        _grains.Answer.SetException(new TimeoutException());
+        _grains.Answer.SetResult(new WriteResult.Unknown("No majority answered."));
         Assert.True(Assert.IsType<WriteResult.Unknown>(await changing).IsForgotten);
         Assert.Null(await _cluster.GetAsync("C", K.Text));
     }
@@ -84,7 +93,7 @@ public sealed class ChangeAttemptsTests : IAsyncLifetime
     [Fact]
     public async Task A_fence_that_the_terms_have_passed_is_moved()
     {
-        foreach (var host in _cluster.Hosts.Values) host.Store.Grains = null;
+        _grains.Works = true;
         _cluster["A"].Cluster.Terms.Observe(new(10 * ChangeAttempts.Reach, NodeId.Parse("C"), 1, 0));
         Assert.Equal(1, Assert.IsType<WriteResult.Committed>(await IncrementAsync("A")).Number);
         Assert.Equal(2, Assert.IsType<WriteResult.Committed>(await IncrementAsync("B")).Number);
@@ -95,32 +104,21 @@ public sealed class ChangeAttemptsTests : IAsyncLifetime
     private Task<WriteResult> IncrementAsync(string at) =>
         _cluster[at].Store.ChangeAsync(K, Increment(at), CancellationToken.None).AsTask().Soon();
 
-    private Task<WriteResult> ProposeAsync(string at, Change change) =>
-        _cluster[at].Store.Quorum.ChangeAsync(K, change, _cluster[at].Cluster.Deadline).Soon();
+    /// <summary>The grain keeps this one, and lets all later ones through.</summary>
+    private async Task<Change> FirstAttemptAsync()
+    {
+        var first = await _grains.First.Task.Soon();
+        _grains.Works = true;
+        return first.Change!;
+    }
+
+    private Task<WriteResult> ProposeAtOwnerAsync(Change change) =>
+        new KeyOperations(_cluster["B"].Cluster, _direct)
+            .ChangeAsync(K, change, _cluster["B"].Cluster.Clock.Deadline).Soon();
 
     private async Task OthersAsync(int count)
     {
-        var results = await Task.WhenAll(Enumerable.Range(0, count).Select(_ => ProposeAsync("B", Increment("B"))));
+        var results = await Task.WhenAll(Enumerable.Range(0, count).Select(_ => ProposeAtOwnerAsync(Increment("B"))));
         Assert.All(results, result => Assert.IsType<WriteResult.Committed>(result));
-    }
-
-    /// <summary>B owns the key. Its grain keeps what it gets, and answers all calls alike.</summary>
-    private sealed class HeldGrains : IKeyGrains
-    {
-        public TaskCompletionSource<Change> First { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public TaskCompletionSource<WriteResult> Answer { get; } = new();
-
-        public int Active => 0;
-
-        public NodeId? OwnerOf(Key key) => NodeId.Parse("B");
-
-        public Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline)
-        {
-            First.TrySetResult(change);
-            return Answer.Task;
-        }
-
-        public Task<ReadResult> ReadAsync(Key key, Deadline deadline) => throw new TimeoutException();
     }
 }

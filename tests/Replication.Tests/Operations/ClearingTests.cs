@@ -25,7 +25,7 @@ public sealed class ClearingTests
             ? new PeerReply.Unreachable("lost")
             : null;
         var clearing = RunAsync();
-        while (!clearing.IsCompleted && _bench.Cluster.Now < 2000) _bench.Pass(10);
+        while (!clearing.IsCompleted && _bench.Cluster.Clock.Now < 2000) _bench.Pass(10);
         Assert.Equal(new WriteResult.Committed(2, false), await clearing.Soon());
         Assert.Equal([2], _bench.Links[1].Of<Request.InstallEpoch>().Select(m => m.Epoch).Distinct());
         Assert.Equal(4, _bench.Links[1].Of<Request.InstallEpoch>().Count());
@@ -106,19 +106,19 @@ public sealed class ClearingTests
     private static bool Is<T>(PeerRequest request) => request is PeerRequest.Protocol { Request: T };
 
     private Task<WriteResult> RunAsync(long floor = 0) =>
-        new Clearing(_bench.Cluster).RunAsync(floor, null, _bench.Cluster.Deadline).Soon();
+        new Clearing(_bench.Cluster).RunAsync(floor, null, _bench.Cluster.Clock.Deadline).Soon();
 
     /// <summary>Lets time pass until it has ended, which it does by its deadline.</summary>
     private async Task<WriteResult> EndAsync()
     {
-        var deadline = _bench.Cluster.Deadline;
+        var deadline = _bench.Cluster.Clock.Deadline;
         var clearing = new Clearing(_bench.Cluster).RunAsync(0, null, deadline);
         using var breath = new PeriodicTimer(TimeSpan.FromMilliseconds(1));
         while (!clearing.IsCompleted)
         {
             _bench.Pass(10);
             await breath.WaitForNextTickAsync(); // its continuations run on the pool, which may be busy
-            Assert.InRange(_bench.Cluster.Now, 0, deadline.Milliseconds + 1000);
+            Assert.InRange(_bench.Cluster.Clock.Now, 0, deadline.Milliseconds + 1000);
         }
         return await clearing;
     }

@@ -57,14 +57,15 @@ public sealed class ClockTests : IDisposable
         _bench.SetClocks(b, c);
         await ChangeAsync(Lasting("a", Minute));
         var found = Assert.IsType<ReadResult.Found>(await ReadAsync());
-        Assert.Equal(_bench.Cluster.UnixNow + from + Minute, found.ExpiresAt!.Value.ToUnixTimeMilliseconds());
+        Assert.Equal(_bench.Cluster.StoreTime.OwnUnixNow + from + Minute,
+            found.ExpiresAt!.Value.ToUnixTimeMilliseconds());
     }
 
     [Fact]
     public async Task A_change_with_a_time_to_live_waits_until_the_clocks_of_a_majority_are_known()
     {
         _bench.SetClocks(null, null);
-        var change = _operations.ChangeAsync(K, Lasting("a", Minute), _bench.Cluster.Deadline);
+        var change = _operations.ChangeAsync(K, Lasting("a", Minute), _bench.Cluster.Clock.Deadline);
         _bench.Pass(50);
         Assert.False(change.IsCompleted);
         _bench.SetClocks(0, null);
@@ -76,8 +77,8 @@ public sealed class ClockTests : IDisposable
     public async Task Without_a_majority_of_clocks_a_time_to_live_is_refused_and_everything_else_is_served()
     {
         _bench.SetClocks(null, null);
-        var change = _operations.ChangeAsync(K, Lasting("a", Minute), _bench.Cluster.Deadline);
-        while (!change.IsCompleted && _bench.Cluster.Now < 10_000) _bench.Pass(10);
+        var change = _operations.ChangeAsync(K, Lasting("a", Minute), _bench.Cluster.Clock.Deadline);
+        while (!change.IsCompleted && _bench.Cluster.Clock.Now < 10_000) _bench.Pass(10);
         Assert.Contains("clocks", Assert.IsType<WriteResult.NotApplied>(await change.Soon()).Reason);
         Assert.IsType<WriteResult.Committed>(await ChangeAsync(_bench.Set("a")));
     }
@@ -87,7 +88,7 @@ public sealed class ClockTests : IDisposable
     private Change Increment() => Change.Increment(_bench.Cluster.Ids.Next(), 1);
 
     private Task<WriteResult> ChangeAsync(Change change) =>
-        _operations.ChangeAsync(K, change, _bench.Cluster.Deadline).Soon();
+        _operations.ChangeAsync(K, change, _bench.Cluster.Clock.Deadline).Soon();
 
-    private Task<ReadResult> ReadAsync() => _operations.ReadAsync(K, _bench.Cluster.Deadline).Soon();
+    private Task<ReadResult> ReadAsync() => _operations.ReadAsync(K, _bench.Cluster.Clock.Deadline).Soon();
 }

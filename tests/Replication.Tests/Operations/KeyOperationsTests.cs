@@ -45,8 +45,8 @@ public sealed class KeyOperationsTests : IDisposable
             request is PeerRequest.Protocol { Request: Request.Accept }
                 ? new PeerReply.Unreachable("lost")
                 : null;
-        var reading = _operations.ReadAsync(Key.From("k"), _bench.Cluster.Deadline);
-        while (!reading.IsCompleted && _bench.Cluster.Now < 10_000) _bench.Pass(50);
+        var reading = _operations.ReadAsync(Key.From("k"), _bench.Cluster.Clock.Deadline);
+        while (!reading.IsCompleted && _bench.Cluster.Clock.Now < 10_000) _bench.Pass(50);
         Assert.IsType<ReadResult.Unavailable>(await reading.Soon());
     }
 
@@ -64,11 +64,12 @@ public sealed class KeyOperationsTests : IDisposable
     public async Task A_value_written_before_the_expiry_takes_effect_survives_it()
     {
         await SetAsync("a", ttl: 1000);
-        var overdue = (await _proposer.ProposeAsync(null, _bench.Cluster.Deadline).Soon()).Entry;
+        var overdue = (await _proposer.ProposeAsync(null, _bench.Cluster.Clock.Deadline).Soon()).Entry;
         _bench.Pass(1000);
         await SetAsync("b", ttl: 0);
         Assert.Null(
-            await _operations.ResultOrExpireAsync(Key.From("k"), overdue, _bench.Cluster.Deadline).AsTask().Soon());
+            await _operations.ResultOrExpireAsync(Key.From("k"), overdue, _bench.Cluster.Clock.Deadline).AsTask()
+                .Soon());
         Assert.IsType<ReadResult.Found>(await ReadAsync());
     }
 
@@ -113,19 +114,19 @@ public sealed class KeyOperationsTests : IDisposable
         var increment = Change.Increment(_bench.Cluster.Ids.Next(), 1, Condition.At(1));
         Assert.Equal(
             new WriteResult.ConditionFailed(2),
-            await operations.ChangeAsync(Key.From("k"), increment, _bench.Cluster.Deadline).Soon());
+            await operations.ChangeAsync(Key.From("k"), increment, _bench.Cluster.Clock.Deadline).Soon());
     }
 
     private Task<WriteResult> IncrementAsync() =>
         ChangeAsync(Change.Increment(_bench.Cluster.Ids.Next(), 1));
 
     private Task<WriteResult> SetAsync(string text, long ttl) =>
-        ChangeAsync(_bench.Set(text, expiresAt: ttl == 0 ? 0 : _bench.Cluster.UnixNow + ttl));
+        ChangeAsync(_bench.Set(text, expiresAt: ttl == 0 ? 0 : _bench.Cluster.StoreTime.OwnUnixNow + ttl));
 
     private Task<WriteResult> ChangeAsync(Change change) =>
-        _operations.ChangeAsync(Key.From("k"), change, _bench.Cluster.Deadline).Soon();
+        _operations.ChangeAsync(Key.From("k"), change, _bench.Cluster.Clock.Deadline).Soon();
 
-    private Task<ReadResult> ReadAsync() => _operations.ReadAsync(Key.From("k"), _bench.Cluster.Deadline).Soon();
+    private Task<ReadResult> ReadAsync() => _operations.ReadAsync(Key.From("k"), _bench.Cluster.Clock.Deadline).Soon();
 
     private sealed class Answers(Queue<Proposed> answers) : IProposer
     {

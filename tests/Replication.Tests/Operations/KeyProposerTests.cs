@@ -31,12 +31,12 @@ public sealed class KeyProposerTests : IDisposable
     {
         using var own = new Replica(_bench.Links[0].Store, e => Assert.Fail(e.Message));
         using (var first = new KeyProposer(K, _bench.Cluster, own))
-            await first.ProposeAsync(_bench.Set("a"), _bench.Cluster.Deadline).Soon();
+            await first.ProposeAsync(_bench.Set("a"), _bench.Cluster.Clock.Deadline).Soon();
         _bench.Forget();
         using var next = new KeyProposer(K, _bench.Cluster, own);
-        var read = await next.ProposeAsync(null, _bench.Cluster.Deadline).Soon();
+        var read = await next.ProposeAsync(null, _bench.Cluster.Clock.Deadline).Soon();
         Assert.Equal("a", Bench.TextOf(read.Entry));
-        await next.ProposeAsync(_bench.Set("b"), _bench.Cluster.Deadline).Soon();
+        await next.ProposeAsync(_bench.Set("b"), _bench.Cluster.Clock.Deadline).Soon();
         Assert.Empty(_bench.Links[1].Of<Request.Prepare>());
         Assert.Single(_bench.Links[1].Of<Request.Accept>());
     }
@@ -46,13 +46,13 @@ public sealed class KeyProposerTests : IDisposable
     {
         using var own = new Replica(_bench.Links[0].Store, e => Assert.Fail(e.Message));
         var first = new KeyProposer(K, _bench.Cluster, own);
-        await first.ProposeAsync(_bench.Set("a"), _bench.Cluster.Deadline).Soon();
+        await first.ProposeAsync(_bench.Set("a"), _bench.Cluster.Clock.Deadline).Soon();
         _bench.Links[1].Holds = _bench.Links[2].Holds = true;
-        var open = first.ProposeAsync(_bench.Set("b"), _bench.Cluster.Deadline);
+        var open = first.ProposeAsync(_bench.Set("b"), _bench.Cluster.Clock.Deadline);
         first.Dispose();
         _bench.Forget();
         using var next = new KeyProposer(K, _bench.Cluster, own);
-        var read = next.ProposeAsync(null, _bench.Cluster.Deadline);
+        var read = next.ProposeAsync(null, _bench.Cluster.Clock.Deadline);
         Assert.Single(_bench.Links[0].Of<Request.Prepare>());
         _bench.Links[1].Release();
         _bench.Links[2].Release();
@@ -65,7 +65,7 @@ public sealed class KeyProposerTests : IDisposable
     {
         await Set("a").Soon();
         _bench.Forget();
-        var read = await _proposer.ProposeAsync(null, _bench.Cluster.Deadline).Soon();
+        var read = await _proposer.ProposeAsync(null, _bench.Cluster.Clock.Deadline).Soon();
         Assert.Equal("a", Bench.TextOf(read.Entry));
         Assert.IsType<Request.Confirm>(Assert.Single(_bench.Links[2].Of<Request>()));
     }
@@ -132,7 +132,7 @@ public sealed class KeyProposerTests : IDisposable
     [Fact]
     public async Task A_node_without_a_vote_proposes_nothing()
     {
-        _bench.MayPropose = false;
+        _bench.HasVote = false;
         Assert.IsType<WriteResult.NotApplied>((await Set("a").Soon()).Result);
         Assert.All(_bench.Links, link => Assert.Empty(link.Requests));
     }
@@ -167,20 +167,20 @@ public sealed class KeyProposerTests : IDisposable
     public async Task Answers_on_many_threads_lose_no_operation()
     {
         var changes = Enumerable.Range(0, 200)
-            .Select(i => Task.Run(() => _proposer.ProposeAsync(_bench.Set($"{i}"), _bench.Cluster.Deadline)));
+            .Select(i => Task.Run(() => _proposer.ProposeAsync(_bench.Set($"{i}"), _bench.Cluster.Clock.Deadline)));
         var results = await Task.WhenAll(changes).Soon();
         var revisions = results.Select(r => Assert.IsType<WriteResult.Committed>(r.Result).Revision).Order();
         Assert.Equal(Enumerable.Range(1, 200).Select(i => (long)i), revisions);
     }
 
     private Task<Proposed> Set(string text) =>
-        _proposer.ProposeAsync(_bench.Set(text), _bench.Cluster.Deadline);
+        _proposer.ProposeAsync(_bench.Set(text), _bench.Cluster.Clock.Deadline);
 
     /// <summary>In steps: one leap would fire only the timers that are due already.</summary>
     private async Task PassUntil(Task done)
     {
-        var deadline = _bench.Cluster.Deadline;
-        while (!_bench.Cluster.IsPast(deadline)) _bench.Pass(50);
+        var deadline = _bench.Cluster.Clock.Deadline;
+        while (!_bench.Cluster.Clock.IsPast(deadline)) _bench.Pass(50);
         await done.Soon();
     }
 }

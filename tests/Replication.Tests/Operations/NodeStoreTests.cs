@@ -19,67 +19,52 @@ public sealed class NodeStoreTests
 {
     private static readonly Key K = TestCluster.KeyOwnedBy("B");
     private static readonly NodeId A = NodeId.Parse("A");
-    private static readonly NodeId B = NodeId.Parse("B");
     private static readonly WriteResult Committed = new WriteResult.Committed(7, true);
 
-    [Fact]
-    public async Task A_change_of_a_key_that_this_node_owns_goes_to_its_grain_with_its_deadline()
+    [Theory]
+    [InlineData("A"), InlineData("B")]
+    public async Task A_change_goes_to_the_grain_of_its_owner_with_its_deadline(string owner)
     {
         await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
-        var (a, grains) = (cluster["A"], new FakeGrains(A));
-        a.Store.Grains = grains;
+        var (a, grains) = (cluster["A"], new FakeGrains(owner));
+        a.Proposers.Attach(new FakeGrains(owner));
+        cluster[owner].Proposers.Attach(grains);
         var change = Set(a);
         var changing = ChangeAsync(a, change);
-        var (key, came, deadline) = await grains.Changed.Task.Soon();
-        Assert.Equal((K, change), (key, came));
-        Assert.InRange(a.Cluster.Until(deadline), 1, a.Cluster.Timing.Operation);
-        grains.Result.SetResult(Committed);
+        var call = await grains.First.Task.Soon();
+        Assert.Equal((change.Id, change.Value), (call.Change!.Id, call.Change.Value));
+        Assert.InRange(cluster[owner].Cluster.Clock.Until(new(call.Deadline)), 1, a.Cluster.Timing.Operation);
+        grains.Answer.SetResult(Committed);
         Assert.Equal(Committed, await changing);
     }
 
     [Theory]
-    [InlineData(FeatureLevel.Times, false)]
-    [InlineData(FeatureLevel.Fences, true)]
-    public async Task A_bulk_change_skips_the_grain_only_for_a_new_key_and_once_all_nodes_know_the_hint(
-        int level, bool skips)
+    [InlineData(FeatureLevel.Times, false, true)]
+    [InlineData(FeatureLevel.Fences, false, false)]
+    [InlineData(FeatureLevel.Fences, true, true)]
+    public async Task A_bulk_change_activates_no_grain_once_all_nodes_know_the_hint(
+        int level, bool isActive, bool reachesGrain)
     {
         await using var cluster = await TestCluster.AtLevelAsync(level);
-        var (a, b, grains) = (cluster["A"], cluster["B"], new FakeGrains(B));
-        (a.Store.Grains, b.Store.Grains) = (new FakeGrains(B), grains);
-        grains.Result.SetResult(Committed);
-        Assert.Equal(skips, await ChangeAsync(a, Set(a) with { IsBulk = true }) != Committed);
-        await Poll.UntilAsync("the owner has stored it", () => !skips || b.Replica.Store.Read(K)?.Entry is not null);
-        Assert.Equal(Committed, await ChangeAsync(a, Set(a) with { IsBulk = true }));
-    }
-
-    [Theory]
-    [InlineData(false), InlineData(true)]
-    public async Task A_bulk_delete_skips_the_grain_unless_a_proposer_holds_the_term(bool isHeld)
-    {
-        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Fences, TestCluster.Undisturbed);
-        var (b, grains) = (cluster["B"], new FakeGrains(B));
-        using var proposer = new KeyProposer(K, b.Cluster, b.Replica);
-        await proposer.ProposeAsync(Set(b), b.Cluster.Deadline);
-        if (!isHeld) proposer.Dispose();
-        await Poll.UntilAsync("the owner has stored it", () => b.Replica.Store.Read(K)?.Entry?.Value is not null);
-        b.Store.Grains = grains;
-        grains.Result.SetResult(Committed);
-        Assert.Equal(isHeld, await ChangeAsync(b, Change.Delete(b.Ids.Next()) with { IsBulk = true }) == Committed);
+        var (a, b, grains) = (cluster["A"], cluster["B"], new FakeGrains("B"));
+        a.Proposers.Attach(new FakeGrains("B"));
+        b.Proposers.Attach(grains);
+        if (isActive) b.Proposers.Cache.Attach(K, new Activation());
+        grains.Answer.SetResult(Committed);
+        Assert.Equal(reachesGrain, await ChangeAsync(a, Set(a) with { IsBulk = true }) == Committed);
     }
 
     [Fact]
-    public async Task A_change_of_a_key_of_another_node_goes_to_its_grain_there()
+    public async Task A_call_that_the_silo_loses_is_taken_back_and_applied_once()
     {
         await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
-        var (a, b, grains) = (cluster["A"], cluster["B"], new FakeGrains(B));
-        (a.Store.Grains, b.Store.Grains) = (new FakeGrains(B), grains);
-        var change = Set(a);
-        var changing = ChangeAsync(a, change);
-        var (key, came, deadline) = await grains.Changed.Task.Soon();
-        Assert.Equal((K, change), (key, came));
-        Assert.InRange(b.Cluster.Until(deadline), 1, b.Cluster.Timing.Operation);
-        grains.Result.SetResult(Committed);
-        Assert.Equal(Committed, await changing);
+        var (a, grains) = (cluster["A"], new FakeGrains("A") { LosesCalls = true });
+        a.Proposers.Attach(grains);
+        var committed = await ChangeAsync(a, Change.Increment(a.Ids.Next(), 1));
+        Assert.Equal(1, Assert.IsType<WriteResult.Committed>(committed).Number);
+        a.Proposers.Cache.Attach(K, new Activation()).Propose(await grains.First.Task);
+        Assert.Equal(0, a.Cluster.Waiting.Count);
+        Assert.Equal("1", await cluster.GetAsync("A", K.Text));
     }
 
     /// <remarks>docs/internals/protocol.md, rule R17.</remarks>
@@ -111,31 +96,30 @@ public sealed class NodeStoreTests
     {
         await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
         var a = cluster["A"];
-        a.Store.Grains = new FakeGrains(B);
+        a.Proposers.Attach(new FakeGrains("B"));
         Assert.Equal(new WriteResult.Committed(1, true), await ChangeAsync(a, Set(a)));
         Assert.Equal("v", await cluster.GetAsync("A", K.Text));
     }
 
     /// <summary>Two nodes may see different silos for a moment.</summary>
     [Fact]
-    public async Task A_forwarded_change_is_not_forwarded_again()
+    public async Task A_forwarded_change_goes_through_the_grain_of_its_receiver_and_no_further()
     {
         await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
-        var (a, b) = (cluster["A"], cluster["B"]);
-        (a.Store.Grains, b.Store.Grains) = (new FakeGrains(B), new FakeGrains(A));
-        Assert.Equal(new WriteResult.Committed(1, true), await ChangeAsync(a, Set(a)));
+        var atB = new FakeGrains("A");
+        Attach(cluster, new("B"), atB);
+        atB.Answer.SetResult(Committed);
+        Assert.Equal(Committed, await ChangeAsync(cluster["A"], Set(cluster["A"])));
     }
 
-    [Theory]
-    [InlineData("B")]
-    [InlineData("Z")]
-    public async Task A_change_that_cannot_be_sent_to_its_owner_is_proposed_by_this_node(string owner)
+    [Fact]
+    public async Task A_change_that_cannot_be_sent_to_its_owner_is_proposed_by_this_node()
     {
         await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
         var a = cluster["A"];
         await cluster.StopAsync("B");
-        await Poll.UntilAsync("the break is noticed", () => !a.Cluster.Links[1].IsReachable);
-        a.Store.Grains = new FakeGrains(NodeId.Parse(owner));
+        await Poll.UntilAsync("the break is noticed", () => !a.Cluster.Replicas.Links[1].IsReachable);
+        a.Proposers.Attach(new FakeGrains("B") { Works = true });
         Assert.Equal(new WriteResult.Committed(1, true), await ChangeAsync(a, Set(a)));
     }
 
@@ -143,36 +127,26 @@ public sealed class NodeStoreTests
     public async Task A_change_whose_owner_is_lost_is_unknown_and_is_not_proposed_again()
     {
         await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
-        var (a, grains) = (cluster["A"], new FakeGrains(B));
-        (a.Store.Grains, cluster["B"].Store.Grains) = (new FakeGrains(B), grains);
+        var (a, grains) = (cluster["A"], new FakeGrains("B"));
+        Attach(cluster, new("B"), grains);
         var changing = ChangeAsync(a, Set(a));
-        await grains.Changed.Task.Soon();
+        await grains.First.Task.Soon();
         await cluster.StopAsync("B");
         Assert.IsType<WriteResult.Unknown>(await changing);
         Assert.Null(await cluster.GetAsync("A", K.Text));
     }
 
     [Fact]
-    public async Task A_grain_that_fails_leaves_the_change_unknown_unless_the_chosen_entry_has_it()
+    public async Task A_grain_that_throws_leaves_the_change_unknown_unless_the_chosen_entry_has_it()
     {
         await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
-        var (a, change) = (cluster["A"], Set(cluster["A"]));
-        a.Store.Grains = new FakeGrains(A) { Result = Failed() };
+        var (a, change, failing) = (cluster["A"], Set(cluster["A"]), new FakeGrains("B"));
+        Attach(cluster, new("B") { Works = true }, failing);
+        failing.Answer.SetException(new InvalidOperationException("a bug"));
         Assert.IsType<WriteResult.Unknown>(await ChangeAsync(a, change));
-        Assert.IsType<WriteResult.Committed>(await a.Store.Quorum.ChangeAsync(K, change, a.Cluster.Deadline));
-        a.Store.Grains = new FakeGrains(A) { Result = Failed() };
+        Assert.IsType<WriteResult.Committed>(
+            await a.Operations.Quorum.ChangeAsync(K, change, a.Cluster.Clock.Deadline));
         Assert.Equal(new WriteResult.Committed(1, true), await ChangeAsync(a, change));
-    }
-
-    [Fact]
-    public async Task A_failing_grain_of_an_owner_does_not_break_the_stream()
-    {
-        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
-        var a = cluster["A"];
-        (a.Store.Grains, cluster["B"].Store.Grains) = (new FakeGrains(B), new FakeGrains(B) { Result = Failed() });
-        Assert.IsType<WriteResult.Unknown>(await ChangeAsync(a, Set(a)));
-        a.Store.Grains = null;
-        Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("A", "other", "v"));
     }
 
     [Fact]
@@ -180,10 +154,10 @@ public sealed class NodeStoreTests
     {
         await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
         var b = cluster["B"];
-        var late = b.Cluster.UnixNow - 5000;
+        var late = b.Cluster.StoreTime.OwnUnixNow - 5000;
         var (written, shown) = (Reply(), Reply());
-        await b.Store.Owners.AnswerAsync(new PeerRequest.Forward(K, Set(b), late), written.SetResult).Soon();
-        await b.Store.Owners.AnswerAsync(new PeerRequest.Forward(K, null, late), shown.SetResult).Soon();
+        await b.Operations.Forwarded.AnswerAsync(new PeerRequest.Forward(K, Set(b), late), written.SetResult).Soon();
+        await b.Operations.Forwarded.AnswerAsync(new PeerRequest.Forward(K, null, late), shown.SetResult).Soon();
         var result = Assert.IsType<PeerReply.Written>(await written.Task).Result;
         Assert.IsType<WriteResult.NotApplied>(result);
         Assert.IsType<ReadResult.Unavailable>(Assert.IsType<PeerReply.Shown>(await shown.Task).Result);
@@ -213,13 +187,14 @@ public sealed class NodeStoreTests
     public async Task Grains_that_were_replaced_do_not_detach_the_new_ones()
     {
         await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Times);
-        var (store, old, current) = (cluster["A"].Store, new FakeGrains(A), new FakeGrains(A));
-        store.Grains = old;
-        store.Grains = current;
-        store.Detach(old);
-        Assert.Same(current, store.Grains);
-        store.Detach(current);
-        Assert.Null(store.Grains);
+        var (node, old, current) = (cluster["A"].Proposers, new FakeGrains("A"), new FakeGrains("A"));
+        node.Attach(old);
+        node.Attach(current);
+        node.Cache.Attach(K, new Activation());
+        node.Detach(old);
+        Assert.Equal((current, 1), (node.Grains, node.Cache.Grains));
+        node.Detach(current);
+        Assert.Equal((null, 0, false), (node.Grains, node.Cache.Grains, node.Cache.Contains(K)));
     }
 
     private static Change Set(ReplicaHost host) => Change.Set(host.Ids.Next(), Bench.Text("v"));
@@ -227,30 +202,9 @@ public sealed class NodeStoreTests
     private static Task<WriteResult> ChangeAsync(ReplicaHost host, Change change) =>
         host.Store.ChangeAsync(K, change, CancellationToken.None).AsTask().Soon();
 
-    private static TaskCompletionSource<WriteResult> Failed()
+    private static void Attach(TestCluster cluster, FakeGrains atA, FakeGrains atB)
     {
-        var failed = new TaskCompletionSource<WriteResult>();
-        failed.SetException(new InvalidOperationException("a bug"));
-        return failed;
-    }
-
-    private sealed class FakeGrains(NodeId owner) : IKeyGrains
-    {
-        public int Active => 0;
-
-        public TaskCompletionSource<(Key, Change, Deadline)> Changed { get; } = new();
-
-        public TaskCompletionSource<WriteResult> Result { get; init; } = new();
-
-        public NodeId? OwnerOf(Key key) => owner;
-
-        public Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline)
-        {
-            Changed.TrySetResult((key, change, deadline));
-            return Result.Task;
-        }
-
-        public Task<ReadResult> ReadAsync(Key key, Deadline deadline) =>
-            Task.FromResult<ReadResult>(new ReadResult.Absent());
+        cluster["A"].Proposers.Attach(atA);
+        cluster["B"].Proposers.Attach(atB);
     }
 }

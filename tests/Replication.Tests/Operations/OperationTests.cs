@@ -15,13 +15,12 @@ public sealed class OperationTests : IDisposable
     private readonly Bench _bench = new();
     private readonly KeyProposer _proposer;
     private readonly KeyOperations _operations;
-    private int _level = FeatureLevel.Latest;
 
     public OperationTests()
     {
-        var cluster = _bench.Cluster with { Level = () => _level };
-        _proposer = new(K, cluster);
-        _operations = new(cluster, _proposer);
+        _bench.Level = FeatureLevel.Latest;
+        _proposer = new(K, _bench.Cluster);
+        _operations = new(_bench.Cluster, _proposer);
     }
 
     public void Dispose() => _proposer.Dispose();
@@ -68,7 +67,7 @@ public sealed class OperationTests : IDisposable
     [MemberData(nameof(OperationCases.Names), MemberType = typeof(OperationCases))]
     public async Task Only_what_level_1_knows_is_proposed_at_level_1(string name)
     {
-        _level = FeatureLevel.First;
+        _bench.Level = FeatureLevel.First;
         var (given, change) = await ArrangeAsync(name);
         _bench.Forget();
         var result = await ChangeAsync(change);
@@ -87,7 +86,7 @@ public sealed class OperationTests : IDisposable
     {
         await using var cluster = new TestCluster("A", "B", "C");
         await cluster.StartAsync("A");
-        cluster["A"].Store.Grains = new NoGrains();
+        cluster["A"].Proposers.Attach(new FakeGrains("B"));
         foreach (var change in OperationCases.All.Select(found => found.Spelling.Change).Where(c => !IsOfFirstLevel(c)))
         {
             var result = await cluster["A"].Store.ChangeAsync(K, change, default);
@@ -148,20 +147,8 @@ public sealed class OperationTests : IDisposable
     }
 
     private Task<WriteResult> ChangeAsync(Change change) =>
-        _operations.ChangeAsync(K, change, _bench.Cluster.Deadline).Soon();
+        _operations.ChangeAsync(K, change, _bench.Cluster.Clock.Deadline).Soon();
 
     private async Task<Value?> ValueAsync() =>
-        (await _operations.ReadAsync(K, _bench.Cluster.Deadline).Soon()).OrThrow()?.Value;
-
-    private sealed class NoGrains : IKeyGrains
-    {
-        public int Active => 0;
-
-        public NodeId? OwnerOf(Key key) => throw new InvalidOperationException("The change was about to be routed.");
-
-        public Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline) =>
-            throw new NotSupportedException();
-
-        public Task<ReadResult> ReadAsync(Key key, Deadline deadline) => throw new NotSupportedException();
-    }
+        (await _operations.ReadAsync(K, _bench.Cluster.Clock.Deadline).Soon()).OrThrow()?.Value;
 }

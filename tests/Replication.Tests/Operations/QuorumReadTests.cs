@@ -113,7 +113,7 @@ public sealed class QuorumReadTests
     }
 
     private Task<ProvenEntry?> ReadAsync() =>
-        QuorumRead.RunAsync(_bench.Cluster, K, _bench.Cluster.Deadline).Soon();
+        QuorumRead.RunAsync(_bench.Cluster, K, _bench.Cluster.Clock.Deadline).Soon();
 
     private IEnumerable<Request.Read> Asked() =>
         _bench.Links[1..].SelectMany(link => link.Of<Request.Read>());

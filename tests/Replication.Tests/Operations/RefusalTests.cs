@@ -59,10 +59,10 @@ public sealed class RefusalTests : IDisposable
     {
         await ProposeAsync().Soon();
         foreach (var link in _bench.Links) link.Store.Room = DiskRoom.Full;
-        var read = await _proposer.ProposeAsync(null, _bench.Cluster.Deadline).Soon();
+        var read = await _proposer.ProposeAsync(null, _bench.Cluster.Clock.Deadline).Soon();
         Assert.IsType<WriteResult.Committed>(read.Result);
         var delete = Change.Delete(_bench.Cluster.Ids.Next());
-        var deleted = await _proposer.ProposeAsync(delete, _bench.Cluster.Deadline).Soon();
+        var deleted = await _proposer.ProposeAsync(delete, _bench.Cluster.Clock.Deadline).Soon();
         Assert.IsType<WriteResult.Committed>(deleted.Result);
         foreach (var link in _bench.Links) link.Store.Room = DiskRoom.Ample;
         Assert.IsType<WriteResult.Committed>((await ProposeAsync().Soon()).Result);
@@ -88,7 +88,7 @@ public sealed class RefusalTests : IDisposable
         var changes = new List<Task<Proposed>>();
         while (changes.Count < 1000 && !changes.Exists(c => c.IsCompleted))
             changes.Add(_proposer.ProposeAsync(
-                big with { Id = _bench.Cluster.Ids.Next() }, _bench.Cluster.Deadline));
+                big with { Id = _bench.Cluster.Ids.Next() }, _bench.Cluster.Clock.Deadline));
         Assert.InRange(changes.Count, 100, 200);
         Assert.IsType<WriteResult.NotApplied>((await changes[^1]).Result);
         while (!changes.TrueForAll(c => c.IsCompleted)) _bench.Pass(100);
@@ -97,7 +97,7 @@ public sealed class RefusalTests : IDisposable
     }
 
     private Task<Proposed> ProposeAsync() => _proposer.ProposeAsync(
-        Change.Set(_bench.Cluster.Ids.Next(), Bench.Text("x")), _bench.Cluster.Deadline);
+        Change.Set(_bench.Cluster.Ids.Next(), Bench.Text("x")), _bench.Cluster.Clock.Deadline);
 
     /// <summary>Lets the clock run on and the waiting code run, if it is to.</summary>
     private async Task PassAsync(Task pending)

@@ -16,13 +16,15 @@ public sealed class RepeatTimeTests
         int quiet, bool isSaid, bool isApplied)
     {
         var (bench, key) = (new Bench(), Key.From("busy"));
-        var group = bench.Cluster with { Level = () => FeatureLevel.Times };
+        bench.Level = FeatureLevel.Times;
+        var group = bench.Cluster;
         using var proposer = new KeyProposer(key, group);
         var store = new KeyOperations(group, proposer);
-        for (var i = 0; i <= Limits.AppliedChanges; i++) await store.ChangeAsync(key, bench.Set("v"), group.Deadline);
+        for (var i = 0; i <= Limits.AppliedChanges; i++)
+            await store.ChangeAsync(key, bench.Set("v"), group.Clock.Deadline);
         bench.Pass(quiet);
-        var repeat = bench.Set("v") with { Age = 1, SentAfter = isSaid ? group.Clock.Earliest : 0 };
-        var result = await store.ChangeAsync(key, group.WithSentAfter(repeat), group.Deadline);
+        var repeat = bench.Set("v") with { Age = 1, SentAfter = isSaid ? group.StoreTime.Median.Earliest : 0 };
+        var result = await store.ChangeAsync(key, group.RepeatLog.WithSentAfter(repeat), group.Clock.Deadline);
         Assert.Equal(isApplied, result is WriteResult.Committed);
     }
 }

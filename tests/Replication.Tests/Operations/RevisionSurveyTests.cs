@@ -80,9 +80,9 @@ public sealed class RevisionSurveyTests : IDisposable
     [Fact]
     public async Task Without_a_majority_or_without_a_vote_there_is_no_answer()
     {
-        _bench.MayPropose = false;
+        _bench.HasVote = false;
         Assert.Null(await RunAsync());
-        (_bench.MayPropose, B.IsReachable) = (true, false);
+        (_bench.HasVote, B.IsReachable) = (true, false);
         var running = RunAsync();
         _bench.Pass(_bench.Cluster.Timing.Operation);
         Assert.Null(await running);

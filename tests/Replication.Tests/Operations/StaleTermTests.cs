@@ -20,7 +20,8 @@ public sealed class StaleTermTests : IDisposable
         for (var i = 0; i < 2 * Limits.AppliedChanges; i++)
         {
             var change = Change.Set(_three.Cluster.Ids.Next(), Support.Bench.Text("other"));
-            Assert.IsType<WriteResult.Committed>((await other.ProposeAsync(change, _three.Cluster.Deadline)).Result);
+            Assert.IsType<WriteResult.Committed>((await other.ProposeAsync(change, _three.Cluster.Clock.Deadline))
+                .Result);
         }
         Assert.IsType<WriteResult.Committed>(await _three.SetAsync(Moved));
     }

@@ -110,7 +110,8 @@ public sealed class SystemKeysTests : IAsyncLifetime
     public async Task System_keys_are_written_although_the_disks_are_full()
     {
         foreach (var disk in _cluster.Disks.Values) disk.Room = DiskRoom.Full;
-        await Poll.UntilAsync("all know it", () => _cluster.Hosts.Values.All(host => host.Cluster.NoRoom is not null));
+        await Poll.UntilAsync("all know it", () =>
+            _cluster.Hosts.Values.All(host => host.Cluster.Refusals.NoRoom is not null));
         await CommittedAsync(SetAsync("A", "k", "1", null));
         Assert.IsNotType<WriteResult.Committed>(await _cluster.SetAsync("A", "k", "1"));
     }

@@ -130,7 +130,7 @@ public sealed class TransactionTests
         await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Transactions);
         var slot = new SlotAttempt(NodeId.Parse("A"), 0, 0);
         await RunAsync(cluster, "A", _ => [Put(0, 1), Put(1, 1)]);
-        await cluster["B"].Store.Transactions.Slots.EmptyAsync(slot);
+        await cluster["B"].Operations.Transactions.Slots.EmptyAsync(slot);
         await Poll.UntilAsync("it is empty", () =>
             cluster.Disks["B"].Read(slot.SlotKey)?.Entry?.Value?.Bytes.Length == 0);
         Assert.Equal(TransactionRules.Done, await RunAsync(cluster, "A", keys => [Put(0, keys.Sum(Number))]));

@@ -98,6 +98,7 @@ public sealed class GoldenTests
                 Name, new LockStep.Release(new(B, 5, 300), new(null, 0, new(Id, 7, false, 0))), Time),
             "32" + KeyHex + "02" + "0205AC02" + "01" + "00" + "00" + "00010207" + TimeHex
         },
+        { new PeerRequest.GrainRead(new(Name, 1, Second)), "3C" + "04" + "01" + KeyHex + BallotHex },
         { new PeerRequest.Wound(new(B, 5, 300)), "33" + "0205AC02" },
         {
             new PeerRequest.Recall(new(Name, Id, 0xdeadbeef, new(Time), new(300, new(5)))),
@@ -137,6 +138,12 @@ public sealed class GoldenTests
             new PeerReply.Copied([new(Name, 3, Second, new(3, 7, Some, 0, 7, []))], "z"),
             "25" + "01" + KeyHex + BallotHex + "03070007" + "01" + ValueHex + "00" + "017A"
         },
+        { new PeerReply.GrainAnswer(new Reply.ReadAnswer(Second, null), null), "3C" + "06" + BallotHex + "00" + "00" },
+        {
+            new PeerReply.GrainAnswer(new Reply.StaleEpoch(2), new(Second, new(3, 7, Some, 0, 7, []))),
+            "3C" + "0502" + BallotHex + "01" + "03070007" + "01" + ValueHex + "00"
+        },
+        { new PeerReply.Pong(Status with { ActiveSilos = new(6) }), "02" + StatusHex[..^2] + "05" + "06000000" },
         { new PeerReply.Next(Z), "18" + "01" + "017A" },
         { new PeerReply.Message([1, 2]), "38" + "020102" },
         { new PeerReply.Recalled(new(null, new(300, new(Time)))), "19" + "00" + "AC02" + TimeHex },

@@ -125,13 +125,23 @@ public sealed class PeerCodecTests
             Assert.Equal(read, Assert.IsType<PeerReply.Shown>(Through(new PeerReply.Shown(read))).Result);
     }
 
-    [Theory]
-    [InlineData("reworded", true)]
-    [InlineData("An earlier attempt may have been applied; the entry no longer has its id.", false)]
-    public void A_forgotten_outcome_is_recognized_in_any_wording_and_as_0_4_sends_it(string reason, bool isMarked)
+    [Fact]
+    public void A_forgotten_outcome_is_recognized_in_any_wording_and_as_0_5_sends_it()
     {
-        var sent = new PeerReply.Written(new WriteResult.Unknown(reason) { IsForgotten = isMarked });
-        Assert.Equal(OutcomeTable.Forgotten, Assert.IsType<PeerReply.Written>(Through(sent)).Result);
+        var reworded = new WriteResult.Unknown("reworded") { IsForgotten = true };
+        Assert.Equal(reworded, Assert.IsType<PeerReply.Written>(Through(new PeerReply.Written(reworded))).Result);
+        var released = new WriteResult.Unknown(
+            "An earlier attempt may have been applied; the entry no longer has its id.");
+        foreach (var with in new Func<WriteResult, PeerReply>[]
+        {
+            result => new PeerReply.Written(result),
+            result => new PeerReply.Stepped(result, null),
+            result => new PeerReply.Recalled(new(result, new(7, new(5)))),
+        })
+        {
+            Assert.Equal(with(released), with(reworded).ForOlderPeer());
+            Assert.Equal(with(released with { IsForgotten = true }), Through(with(released)));
+        }
     }
 
     [Fact]

@@ -20,6 +20,7 @@ namespace OrleansKv.Replication.Peers;
 public sealed class PeerLinkTests : IAsyncDisposable
 {
     private static readonly ReplicationTiming Quick = new(Ping: 20, Suspicion: 60_000);
+    private static readonly PeerStatus Ordinary = new(false, 0, 0, 0, 0, 0, false);
     private static readonly ClusterConfiguration Cluster = new(
         Guid.NewGuid(), 1, [new(NodeId.Parse("A"), Guid.NewGuid()), new(NodeId.Parse("B"), Guid.NewGuid())]);
 
@@ -52,8 +53,8 @@ public sealed class PeerLinkTests : IAsyncDisposable
         await ConnectAsync();
         _b.IsSilent = true;
         await Poll.UntilAsync("a ping waits", () => !_b.UnansweredPings.IsEmpty);
-        _link.Update(new() { IsYielding = true });
-        _b.UnansweredPings.First()(new PeerReply.Pong(default));
+        _link.Update(Ordinary with { IsYielding = true });
+        _b.UnansweredPings.First()(new PeerReply.Pong(Ordinary));
         await Ask().Soon(); // its answer follows the pong
         Assert.True(_link.IsYielding);
         _b.IsSilent = false;
@@ -380,7 +381,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
         {
             if (request is not PeerRequest.Ping && Holds) Held.Enqueue((request, reply));
             else if (request is not PeerRequest.Ping) reply(new PeerReply.Changes([]));
-            else if (!IsSilent) reply(new PeerReply.Pong(default));
+            else if (!IsSilent) reply(new PeerReply.Pong(Ordinary));
             else UnansweredPings.Enqueue(reply);
         }
     }

@@ -96,14 +96,14 @@ public sealed class CutChainTests : IDisposable
     {
         var bench = new Bench(voters: 6);
         var (old, next) = (new NodeSet(0b1110), new NodeSet(0b111_0000));
-        var joint = bench.Cluster.Quorum with { Old = new(old), New = new(next) };
+        var joint = bench.Cluster.Replicas.Quorum with { Old = new(old), New = new(next) };
         for (var turn = 0; turn < 6; turn++)
         {
-            var chain = bench.Cluster.SmallestQuorum(joint, _ => true, turn)!.Value;
+            var chain = bench.Cluster.Replicas.SmallestQuorum(joint, _ => true, turn)!.Value;
             Assert.Equal((true, 2, 2), (chain.Contains(Bench.A), (chain & old).Count, (chain & next).Count));
         }
         bench.Links[4].IsReachable = bench.Links[5].IsReachable = false;
-        Assert.Null(bench.Cluster.SmallestQuorum(joint, _ => true, 0));
+        Assert.Null(bench.Cluster.Replicas.SmallestQuorum(joint, _ => true, 0));
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
 
@@ -10,17 +11,16 @@ namespace OrleansKv.Replication.Support;
 /// <summary>
 /// Three replicas that answer immediately, a clock that the test moves, and the group of one node.
 /// </summary>
-internal sealed class Bench : ITermSource
+internal sealed class Bench : ITermSource, INodeState
 {
     private readonly TermAllocator _terms = new(A, () => 1);
 
-    public Bench(int voters = 3)
+    public Bench(int voters = 3, ParkedTerms? parked = null)
     {
         Links = [.. Enumerable.Range(1, voters).Select(number => new InstantLink(new((byte)number)))];
         Quorum = Quorum.Of(NodeSet.First(voters), 0);
         var links = ImmutableArray<IReplicaLink>.CastUp(Links);
-        Cluster = new(
-            A, () => links, this, new(A, Guid.NewGuid()), new(), Time, () => 7, () => MayPropose);
+        Cluster = new(this, new FixedLinks(links), this, new(A, Guid.NewGuid()), new(), Time, 7, parked ?? new());
     }
 
     public static NodeId A { get; } = NodeId.Parse("A");
@@ -31,7 +31,13 @@ internal sealed class Bench : ITermSource
 
     public ClusterContext Cluster { get; }
 
-    public bool MayPropose { get; set; } = true;
+    public bool HasVote { get; set; } = true;
+
+    public bool IsOutside => false;
+
+    public bool IsSwitching => false;
+
+    public int Level { get; set; } = FeatureLevel.First;
 
     public long Epoch => Links[0].Store.State.Epoch;
 
@@ -70,7 +76,7 @@ internal sealed class Bench : ITermSource
         {
             var lead = leads[i];
             Links[i + 1].Shows = () => lead is { } ahead
-                ? new(Cluster.UnixNow + ahead, Cluster.UnixNow + ahead)
+                ? new(Cluster.StoreTime.OwnUnixNow + ahead, Cluster.StoreTime.OwnUnixNow + ahead)
                 : ClockReading.Unknown;
         }
     }

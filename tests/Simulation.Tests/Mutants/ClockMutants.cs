@@ -10,17 +10,19 @@ internal static class ClockMutants
     public static IEnumerable<Mutant> All =>
     [
         new("one clock decides what has expired", 100, new Edit(
-            typeof(ClusterContext), "IsDue", "entry.IsOverdue(Clock.Earliest)", "entry.IsOverdue(UnixNow)"))
+            typeof(StoreTime), "IsDue", "entry.IsOverdue(Median.Earliest)", "entry.IsOverdue(OwnUnixNow)"))
         {
             Theme = "clocks",
         },
         new("a change that expires a value on its way asks no other clock", 200, new Edit(
-            typeof(KeyOperations), "OverdueEntry", "&& cluster.IsDue(entry)", "&& entry.IsOverdue(cluster.UnixNow)"))
+            typeof(KeyOperations), "OverdueEntry", "&& cluster.StoreTime.IsDue(entry)",
+            "&& entry.IsOverdue(cluster.StoreTime.OwnUnixNow)"))
         {
             Theme = "clocks",
         },
         new("a batch that expires and writes in one accept asks no other clock", 200,
-            new Edit(typeof(KeyOperations), "ChangeAsync", "new(cluster.Clock.Earliest)", "new(cluster.UnixNow)"),
+            new Edit(typeof(KeyOperations), "ChangeAsync", "new(cluster.StoreTime.Median.Earliest)",
+                "new(cluster.StoreTime.OwnUnixNow)"),
             new Edit(
                 typeof(Batch), "Decide", "if (!change.Condition.Holds(Entry))",
                 """
@@ -32,7 +34,7 @@ internal static class ClockMutants
         },
         new("a time to live counts by the clock of the proposer", 100, new Edit(
             typeof(KeyOperations), "WaitForClocksAsync", "{ IsKnown: true, Latest: var now }) return now;",
-            "{ IsKnown: true }) return cluster.UnixNow;"))
+            "{ IsKnown: true }) return cluster.StoreTime.OwnUnixNow;"))
         {
             Theme = "clocks",
         },
@@ -62,7 +64,7 @@ internal static class RepeatMutants
             Theme = "repeats",
         },
         new("the age of a repeat has no slack", 1000, new Edit(
-            typeof(ClusterContext), "WithSentAfter", "+ AgeSlack", ""))
+            typeof(RepeatLogCopy), "WithSentAfter", "+ AgeSlack", ""))
         {
             Theme = "repeats",
         },

@@ -166,14 +166,10 @@ internal static class CoreMutants
             new Edit(typeof(Proposer), "Accept", "_chosen = null;", "(_previous, _chosen) = (_chosen, null);"),
             new Edit(
                 typeof(Proposer), "Lost",
-                """
-                DropTerm();
-                _batch = null;
-                """,
+                "DropTerm();",
                 """
                 if (_phase == Phase.Accepting && _previous is not null) _chosen = _previous;
                 else DropTerm();
-                _batch = null;
                 """)),
     ];
 }

@@ -11,7 +11,7 @@ internal static class FenceMutants
         new("a change without an answer is simply sent again", 100, new Edit(
             typeof(ChangeAttempts), "SettleAsync", "var closing =",
             """
-            if (!cluster.IsPast(deadline)) return (new FenceReport(0, fence.Epoch, default).ToResult(), failed);
+            if (!cluster.Clock.IsPast(deadline)) return (new FenceReport(0, fence.Epoch, default).ToResult(), failed);
             var closing =
             """))
         {

@@ -20,6 +20,7 @@ internal static class ReplicationMutants
         .. VoterChangeMutants.All,
         .. RetryMutants.All,
         .. GroupMutants.All,
+        .. GrainMutants.All,
     ];
 
     private static IEnumerable<Mutant> Written =>

@@ -51,7 +51,7 @@ internal static class TransactionMutants
         Wrong("an unknown commit is only read", "AnUnknownCommitIsSettled", new Edit(
             typeof(SlotPool), "DecideAsync", "if (first.Result is not WriteResult.Unknown)",
             """
-            if (await QuorumRead.RunAsync(cluster, attempt.SlotKey, new(cluster.Now + 5)) is var read
+            if (await QuorumRead.RunAsync(cluster, attempt.SlotKey, new(cluster.Clock.Now + 5)) is var read
                 && !(read?.Entry?.Revision > attempt.Revision))
             """)),
         Wrong("a release ignores the base", "ALateLockWritesNothing",
@@ -91,7 +91,7 @@ internal static class TransactionMutants
             typeof(ForeignAttempts), "ReadAsync",
                 "await QuorumRead.RunAsync(cluster, attempt.SlotKey, deadline) is { } read",
             """
-            await cluster.Links[0].AskAsync(new Request.Read(attempt.SlotKey, 0, Ballot.None), cluster)
+            await cluster.Replicas.Links[0].AskAsync(new Request.Read(attempt.SlotKey, 0, Ballot.None), cluster)
                 is Reply.ReadAnswer read
             """)),
         Wrong("an overdue value under a lock is absent without its expiry", "ALockedValueExpiresThroughConsensus",

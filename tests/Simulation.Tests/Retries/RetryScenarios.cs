@@ -60,7 +60,7 @@ internal static class RetryScenarios
         this TransactionScript s, params RetriedCall[] calls)
     {
         var owner = s.World.OwnerOf(Counter);
-        s.Do(owner, host => host.Cluster.ReadRepeatLogAsync(host.Cluster.Deadline));
+        s.Do(owner, host => host.Cluster.ReadRepeatLogAsync(host.Cluster.Clock.Deadline));
         owner.Process!.Pause(1500);
         s.Pass(1000);
         var answers = Array.ConvertAll(calls, call => s.Succeed(s.Other(owner), call, age: 900));
@@ -124,7 +124,7 @@ internal static class RetryScenarios
     {
         var (owner, _) = s.RepeatElsewhere(Increment("i"));
         s.Do(s.Other(owner), host =>
-            host.Store.Quorum.ChangeAsync(Counter, Change.Delete(s.World.NewId()), host.Cluster.Deadline));
+            host.Operations.Quorum.ChangeAsync(Counter, Change.Delete(s.World.NewId()), host.Cluster.Clock.Deadline));
         s.Until("the key is erased", () => s.World.Nodes.All(node => node.Disk.Content.Read(Counter) is null));
         Expect(Forgotten, s.Send(owner, Increment("i")), "the first attempt");
     }
@@ -185,7 +185,7 @@ internal static class RetryScenarios
         var first = Array.ConvertAll(Calls, call => s.Succeed(s.A, call));
         var many = Enumerable.Range(0, RepeatLog.Capacity)
             .Select(_ => s.World.NewPut() with { FirstSentAfter = new(s.World.EarliestClock) }).ToArray();
-        s.Do(s.A, host => host.Cluster.GetRepeatLogAsync(many, [], host.Cluster.Deadline).AsTask());
+        s.Do(s.A, host => host.Cluster.GetRepeatLogAsync(many, [], host.Cluster.Clock.Deadline).AsTask());
         foreach (var (call, answer) in Calls.Zip(first)) Expect(answer, s.Send(s.B, call, age: 500), call.Name);
         foreach (var lost in new[] { Increment("1"), Transfer("2"), Push("3"), Take("4") })
             Expect(Refused, s.Send(s.B, lost, age: 500), "a repeat without a note");

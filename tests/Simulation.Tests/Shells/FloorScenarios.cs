@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Shells;
@@ -34,8 +36,9 @@ internal static class FloorScenarios
     {
         s.Until("A has a share term", () => s.A.Host!.Cluster.Share is not null);
         var all = s.B.Host!.Cluster;
-        var withoutA = all with { Listed = () => all.Links.RemoveAll(link => link.Node == s.A.Id && !isBack()) };
-        var page = s.Do(s.B, host => new FloorRaise(withoutA, host.Store.Quorum, Floor, "").RunAsync(null, default));
+        var withoutA = all.With(new WithoutNode(all.Replicas, s.A.Id, isBack), all.Terms, all.Node);
+        var page =
+            s.Do(s.B, host => new FloorRaise(withoutA, host.Operations.Quorum, Floor, "").RunAsync(null, default));
         Expect((null, 0L), (page.Error, s.A.Disk.Content.State.Floor.Revision), "a raise that A has missed");
         return [.. Enumerable.Range(0, 99).Select(i => Key.From($"new{i}")).Where(key => s.World.OwnerOf(key) == s.A)];
     }
@@ -102,5 +105,10 @@ internal static class FloorScenarios
         Expect(true, s.Chosen(other).Revision < Floor, "another application is left alone");
 
         static Key Of(string application, string key) => Applications.Stored(application, Key.From(key));
+    }
+
+    private sealed class WithoutNode(ReplicaSet all, NodeId absent, Func<bool> isBack) : IReplicaLinks
+    {
+        public ImmutableArray<IReplicaLink> WithOwn => all.Links.RemoveAll(link => link.Node == absent && !isBack());
     }
 }

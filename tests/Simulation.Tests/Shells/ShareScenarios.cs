@@ -78,7 +78,7 @@ internal static class ShareScenarios
     {
         var key = KeysOf(s, s.B)[0];
         foreach (var node in s.World.Nodes) node.Process!.Run(() => _ = node.Host!.PrepareToStopAsync());
-        s.Until("all are stopping", () => s.A.Host!.Yielding == s.World.Voters);
+        s.Until("all are stopping", () => s.A.Host!.Owners.Yielding == s.World.Voters);
         Expect((s.B.Id, true), Put(s, key, 1), "a first write");
     }
 

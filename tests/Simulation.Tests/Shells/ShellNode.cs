@@ -1,7 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Shells;
@@ -10,7 +9,6 @@ namespace OrleansKv.Simulation.Shells;
 internal sealed class ShellNode
 {
     private readonly ShellWorld _world;
-    private readonly Dictionary<(Key, int), ShellGrain> _grains = [];
 
     public ShellNode(ShellWorld world, NodeId id)
     {
@@ -24,6 +22,9 @@ internal sealed class ShellNode
     /// <summary>Null while it is down.</summary>
     public Process? Process { get; private set; }
     public ReplicaHost? Host { get; private set; }
+
+    /// <summary>Null if the node is an embedded one.</summary>
+    public ShellSilo? Silo { get; private set; }
 
     /// <summary>Null until it listens.</summary>
     public SimulatedServer? Server { get; set; }
@@ -55,7 +56,7 @@ internal sealed class ShellNode
             Host = new(
                 options, store, new NotedLogs(_world), time, e => Died(process, e), null,
                 _world.Dice.Random.Next(), machine);
-            if (_world.Plan.HasGrains) Host.Store.Grains = new ShellGrains(_world, this);
+            Silo = _world.Plan.HasGrains ? new(_world, process, Host) : null;
             Host.Driver.PageRows = Host.CatchUp.PageRows = 1 + (_world.Plan.Seed % 4);
             if (_world.Plan.HasRanges) Host.Replica.Runs.ShortestRun = 1;
             var starting = Host.StartAsync();
@@ -92,25 +93,6 @@ internal sealed class ShellNode
         ClockError = error;
     }
 
-    /// <summary>The activation of a key on this node; number 1 is a second one of the same grain.</summary>
-    public ShellGrain Grain(Key key, int number)
-    {
-        if (!_grains.TryGetValue((key, number), out var grain))
-            grain = _grains[(key, number)] = new(key, Host!, isDuplicate: number > 0);
-        var giveUp = _world.Plan.GiveUp;
-        if (giveUp > 0 && _world.Dice.Chance(giveUp))
-            _world.Loop.After(_world.Dice.Around(_world.Plan.ThinkTime), () => GiveUp(key, number, grain));
-        return grain;
-    }
-
-    /// <summary>Whatever it does; the next call makes another.</summary>
-    private void GiveUp(Key key, int number, ShellGrain grain)
-    {
-        if (_grains.GetValueOrDefault((key, number)) != grain) return; // gone already, or of a life before
-        _grains.Remove((key, number));
-        Process!.Run(grain.GiveUp);
-    }
-
     /// <summary>The effect of a failed disk: the node ends immediately.</summary>
     private void Died(Process process, Exception why)
     {
@@ -126,64 +108,10 @@ internal sealed class ShellNode
 
     private void Stop()
     {
-        _grains.Clear();
         Disk.Remembered.Note(_world, Host?.Seen);
         var process = Process;
         (Process, Host, Server) = (null, null, null);
         process?.Kill();
         if (process is not null) _world.Network.Ended(process);
     }
-}
-
-/// <summary>
-/// A node's grains, as its silo has them: each key's activation is asked, and now and then a second one.
-/// </summary>
-internal sealed class ShellGrains(ShellWorld world, ShellNode node) : IKeyGrains
-{
-    public int Active => 0;
-
-    public NodeId? OwnerOf(Key key) => world.OwnerOf(key).Id;
-
-    public Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline) =>
-        !world.IsCalm && world.Dice.Chance(world.Plan.GrainFails)
-            ? FailAsync(key, change, deadline)
-            : Activation(key).ChangeAsync(change, deadline);
-
-    public Task<ReadResult> ReadAsync(Key key, Deadline deadline) => Activation(key).ReadAsync(deadline);
-
-    private Task<WriteResult> FailAsync(Key key, Change change, Deadline deadline)
-    {
-        var call = new TaskCompletionSource<WriteResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var (process, dice, most) = (node.Process!, world.Dice, world.Plan.Timing.Operation / 3);
-        process.Schedule(dice.Pick(0, dice.Around(most)), () => _ = Activation(key).ChangeAsync(change, deadline));
-        process.Schedule(dice.Pick(0, dice.Around(most)), () => call.SetException(new TimeoutException()));
-        return call.Task;
-    }
-
-    private ShellGrain Activation(Key key) =>
-        node.Grain(key, world.Dice.Chance(world.Plan.Duplicate) ? 1 : 0);
-}
-
-/// <summary>A key's activation as the Orleans nodes have it: one proposer, until it is given up.</summary>
-internal sealed class ShellGrain
-{
-    private readonly HeldProposer _held;
-    private readonly KeyOperations _operations;
-    private readonly Key _key;
-
-    /// <param name="isDuplicate">It has a proposer of its own, which competes with that of its node.</param>
-    public ShellGrain(Key key, ReplicaHost host, bool isDuplicate)
-    {
-        _key = key;
-        _held = (isDuplicate ? new(host.Cluster, host.Replica) : host.Store.Proposers).Hold(key, _ => { });
-        _operations = new(host.Cluster, _held.Proposer);
-    }
-
-    /// <summary>What it has begun it ends; nothing more is asked of it.</summary>
-    public void GiveUp() => _held.Dispose();
-
-    public Task<WriteResult> ChangeAsync(Change change, Deadline deadline) =>
-        _operations.ChangeAsync(_key, change, deadline);
-
-    public Task<ReadResult> ReadAsync(Deadline deadline) => _operations.ReadAsync(_key, deadline);
 }

@@ -103,8 +103,14 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>The share of calls a while after which the activation is given up.</summary>
     public double GiveUp { get; init; }
 
-    /// <summary>The share of calls of a grain that fail, while their change is carried out earlier or later.</summary>
+    /// <summary>
+    /// The share of calls of a grain that are late or lost; and of forwarded changes that get no answer, while they are
+    /// carried out earlier or later.
+    /// </summary>
     public double GrainFails { get; init; }
+
+    /// <summary>Mean time between two changes of a silo's view, in which it may also fail; 0: all see all.</summary>
+    public long ViewEvery { get; init; }
     public double Retry { get; init; }
     public double Hedge { get; init; }
     public double Impostor { get; init; }

@@ -26,10 +26,11 @@ internal sealed class ShellRequests(ShellWorld world)
             world, attempt, result => End(result, received), () => End(new WriteResult.Unknown("No answer."), 0));
         call.Send(node, Patience(), isRouted ? null : Limit, host =>
         {
-            received = host.Cluster.Clock.Earliest;
+            received = host.Cluster.StoreTime.Median.Earliest;
             return isRouted
                 ? host.Store.ChangeAsync(key, change, CancellationToken.None).AsTask()
-                : host.Store.Quorum.ChangeAsync(key, host.Cluster.WithSentAfter(change), host.Cluster.Deadline);
+                : host.Operations.Quorum.ChangeAsync(key, host.Cluster.RepeatLog.WithSentAfter(change),
+                    host.Cluster.Clock.Deadline);
         });
 
         void End(WriteResult result, long at)
@@ -69,7 +70,7 @@ internal sealed class ShellRequests(ShellWorld world)
             world, attempt, End, () => End(new ReadResult.Unavailable("No answer.")));
         call.Send(node, Patience(), isRouted ? null : Limit, host => isRouted
             ? host.Store.GetAsync(key, Consistency.Linearizable, CancellationToken.None).AsTask()
-            : host.Store.Quorum.ReadAsync(key, host.Cluster.Deadline));
+            : host.Operations.Quorum.ReadAsync(key, host.Cluster.Clock.Deadline));
 
         void End(ReadResult result)
         {

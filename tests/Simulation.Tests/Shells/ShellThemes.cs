@@ -32,6 +32,9 @@ internal static class ShellThemes
             ["owners-and-clocks"] = plan => Owners(plan) with { AllClocksAreWrong = true, ClockError = 7_200_000 },
             ["owners-and-clears"] = plan => Owners(plan) with { Clear = 0.04, Clients = 4 },
             ["owners-and-erasing"] = OwnersAndErasing,
+            ["grains"] = Grains,
+            ["grains-and-clears"] = plan => Grains(plan) with { Clear = 0.03 },
+            ["grains-and-changes"] = plan => Changing(Grains(plan)),
             [ValueChanges.Theme] = plan => plan with { IsOnValues = true, HasTimes = true, Impostor = 0 },
             ["system-keys"] = SystemKeys,
             ["transactions"] = Transactions,
@@ -319,6 +322,31 @@ internal static class ShellThemes
         PauseFor = 500,
         PartitionEvery = plan.Seed % 3 == 2 ? 300 : 0,
         Timing = plan.Timing with { Operation = 1500, Suspicion = 150, Grace = 60_000 },
+    };
+
+    /// <summary>Many gets of few keys that are being written, while the silos disagree about their owners.</summary>
+    private static ShellPlan Grains(ShellPlan plan) => plan with
+    {
+        HasFences = true,
+        HasTimes = true,
+        HasSystemKey = false,
+        Keys = Math.Min(plan.Keys, 2),
+        Clients = 6,
+        OperationsPerClient = 30,
+        ThinkTime = 5,
+        Read = 0.7,
+        Routed = 0.8,
+        Retry = 0,
+        Hedge = 0,
+        Impostor = 0,
+        Clear = 0,
+        List = 0,
+        SlowSync = 0.1,
+        SlowSyncTime = 60,
+        GiveUp = plan.GiveUp / 10,
+        GrainFails = plan.Duplicate / 10,
+        ViewEvery = plan.Seed % 2 * 200,
+        Timing = plan.Timing with { Hedge = 30 },
     };
 
     /// <summary>Keys that are deleted, and their tombstones erased, while a node still waits for an answer.</summary>

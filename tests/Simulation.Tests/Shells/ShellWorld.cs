@@ -49,6 +49,9 @@ internal sealed class ShellWorld : SimulatedWorld
     /// <summary>The voters by the newest configuration; during a change, the old ones.</summary>
     public NodeSet Voters => Witness.Cluster?.Current ?? NodeSet.First(Plan.Voters);
 
+    /// <summary>How many gets were passed to a grain.</summary>
+    public int GrainReads { get; set; }
+
     /// <summary>For scenarios: no disk has counted its rows, so no handover begins.</summary>
     public bool HoldsHandovers { get; set; }
 

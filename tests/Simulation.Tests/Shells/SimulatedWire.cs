@@ -170,6 +170,13 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
 
     public void Answer(PeerRequest request, Action<PeerReply> reply)
     {
+        var (dice, most) = (world.Dice, world.Plan.Timing.Operation / 3);
+        if (request is PeerRequest.Forward { Change: not null } && !world.IsCalm && dice.Chance(world.Plan.GrainFails))
+        {
+            process.Schedule(dice.Pick(0, dice.Around(most)), () => self.Answer(request, _ => { }));
+            process.Schedule(dice.Pick(0, dice.Around(most)), () => reply(new PeerReply.Unreachable("It is lost.")));
+            return;
+        }
         var key = ((request as PeerRequest.Protocol)?.Request as Request.OfKey)?.Key;
         if (request is PeerRequest.Protocol asked) world.Note(key, $"{node.Id} is asked: {asked.Request}");
         self.Answer(request, answer =>

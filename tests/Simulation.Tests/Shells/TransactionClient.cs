@@ -69,7 +69,7 @@ internal sealed class TransactionClient(ShellWorld world, int number)
         TransactionPlan PlanFor(ReplicaHost host) => new(shape.Keys, shape.MayWrite, async (found, now) =>
         {
             var updates = Decide(shape, request, states = found, now);
-            if (world.Dice.Chance(0.1)) await host.Cluster.PauseAsync((int)world.Dice.Around(50), default);
+            if (world.Dice.Chance(0.1)) await host.Cluster.Clock.PauseAsync((int)world.Dice.Around(50), default);
             return new(updates, new[] { receipt });
         })
         {

@@ -98,13 +98,14 @@ internal static class TransactionScenarios
     /// <summary>The commit reaches its own replica alone, and the others are back just after its deadline.</summary>
     private static void AnUnknownCommitIsSettled(TransactionScript s)
     {
-        var lease = s.Do(s.C, host => host.Store.Transactions.Slots.TakeAsync(host.Cluster.Deadline).AsTask())!;
+        var lease =
+            s.Do(s.C, host => host.Operations.Transactions.Slots.TakeAsync(host.Cluster.Clock.Deadline).AsTask())!;
         var write = s.WriteOf(s.Lock(lease.Attempt, s.X), 1);
         var record = LockCodec.WriteRecord(new Dictionary<Key, LockedWrite> { [s.X] = write })!;
         s.A.Process!.Pause(60);
         s.B.Process!.Pause(60);
         var (_, hasWon) = s.Do(s.C, host =>
-            host.Store.Transactions.Slots.DecideAsync(lease.Attempt, record, new(host.Cluster.Now + 30)));
+            host.Operations.Transactions.Slots.DecideAsync(lease.Attempt, record, new(host.Cluster.Clock.Now + 30)));
         s.Pass(100);
         Expect(s.Get(s.X) == "1", hasWon, "the commit has won");
     }
@@ -135,9 +136,10 @@ internal static class TransactionScenarios
         var finish = Hold(s, [1, 1]);
         s.World.OwnerOf(key).Process!.Pause(Suspicion / 2);
         finish();
-        var next = s.Do(s.C, host => host.Store.Transactions.Slots.TakeAsync(host.Cluster.Deadline).AsTask())!;
+        var next =
+            s.Do(s.C, host => host.Operations.Transactions.Slots.TakeAsync(host.Cluster.Clock.Deadline).AsTask())!;
         s.Do(s.C, host =>
-            host.Store.Transactions.Slots.DecideAsync(next.Attempt, SlotState.Empty, host.Cluster.Deadline));
+            host.Operations.Transactions.Slots.DecideAsync(next.Attempt, SlotState.Empty, host.Cluster.Clock.Deadline));
         var read = s.Do(s.C, host => host.Store.GetAsync(key, Consistency.Linearizable, default).AsTask());
         Expect(true, read is ReadResult.Found, "the acknowledged write is there");
     }
@@ -149,15 +151,15 @@ internal static class TransactionScenarios
         var open = s.Open(1);
         var late = s.WriteOf(s.Lock(open, s.Y), 2);
         for (var i = 0; i < 2; i++)
-            s.Do(s.C, host => host.Store.Transactions.Slots.TakeAsync(host.Cluster.Deadline).AsTask());
+            s.Do(s.C, host => host.Operations.Transactions.Slots.TakeAsync(host.Cluster.Clock.Deadline).AsTask());
         Expect(("1", false), (s.Get(s.X), s.Commit(open, s.Y, late)), "X, and whether the late commit wins");
     }
 
     private static void AnUnknownOpeningIsRepeated(TransactionScript s)
     {
         var lease = s.Do(s.C, host =>
-            new SlotPool(host.Cluster, host.Store.Owners, new LosesFirstChange(host.Store.Proposers))
-                .TakeAsync(host.Cluster.Deadline).AsTask());
+            new SlotPool(host.Cluster, host.Operations.Forwarding, new LosesFirstChange(host.Proposers))
+                .TakeAsync(host.Cluster.Clock.Deadline).AsTask());
         Expect(true, lease is not null, "the slot is open");
         var write = s.WriteOf(s.Lock(lease!.Attempt, s.X), 1);
         Expect((true, "1"), (s.Commit(lease.Attempt, s.X, write), s.Get(s.X)), "whether its commit wins, and X");
@@ -184,7 +186,8 @@ internal static class TransactionScenarios
         var (attempt, young, old) = (s.Open(), s.Open(61), s.Open(62));
         var locked = s.Lock(attempt, s.X);
         foreach (var waiter in new KeyLock[] { new(young, s.World.LatestClock + 1), new(old, s.World.LatestClock) })
-            s.Begin(s.A, host => host.Store.Owners.StepAsync(s.X, new LockStep.Take(waiter), host.Cluster.Deadline));
+            s.Begin(s.A, host =>
+                host.Operations.Forwarding.StepAsync(s.X, new LockStep.Take(waiter), host.Cluster.Clock.Deadline));
         s.BeginPut(s.X, 2);
         s.Pass(20);
         var before = s.A.Disk.Content.Read(s.X)!.Accepted;
@@ -203,9 +206,9 @@ internal static class TransactionScenarios
         var owner = Rendezvous.Owner(s.X.Text, [.. s.World.Nodes.Select(node => node.Id)]);
         s.Lock(holder, s.X);
         var waiting = s.Begin(s.World.Nodes.First(node => node.Id != owner), host =>
-            host.Store.Quorum.Operations.StepAsync(s.X, TakeFor(stray), host.Cluster.Deadline));
+            host.Operations.Quorum.Operations.StepAsync(s.X, TakeFor(stray), host.Cluster.Clock.Deadline));
         s.Pass(10);
-        s.Begin(s.A, host => host.Store.Owners.StepAsync(s.X, TakeFor(next), host.Cluster.Deadline));
+        s.Begin(s.A, host => host.Operations.Forwarding.StepAsync(s.X, TakeFor(next), host.Cluster.Clock.Deadline));
         s.Pass(10);
         s.Release(holder, s.X, null);
         s.Open();
@@ -251,7 +254,8 @@ internal static class TransactionScenarios
         s.Release(attempt, s.X, write);
         s.Open();
         var shown = s.Do(s.A, host => ForeignAttempts.VisibleAsync(
-            host.Cluster, s.X, locked, host.Cluster.Deadline, () => host.Store.Quorum.TryReadEntryAsync(s.X)));
+            host.Cluster, s.X, locked, host.Cluster.Clock.Deadline,
+            () => host.Operations.Quorum.TryReadEntryAsync(s.X)));
         Expect("1", TransactionHistory.TextOf(shown?.Entry?.Value), "what it shows");
     }
 

@@ -74,7 +74,7 @@ internal sealed class TransactionScript
     {
         foreach (var node in nodes) node.Start();
         Until("all are ready", () =>
-            World.Nodes.All(node => node.Host is { IsReady: true, Cluster.Clock.IsKnown: true }));
+            World.Nodes.All(node => node.Host is { IsReady: true, Cluster.StoreTime.Median.IsKnown: true }));
     }
 
     public void Until(string what, Func<bool> holds)
@@ -178,8 +178,8 @@ internal sealed class TransactionScript
     public Entry Chosen(Key key) => Step(key, null).Entry!;
 
     private Proposed Step(Key key, LockStep? step) =>
-        Do(B, host => host.Store.Owners.StepAsync(key, step, host.Cluster.Deadline));
+        Do(B, host => host.Operations.Forwarding.StepAsync(key, step, host.Cluster.Clock.Deadline));
 
     private Proposed Propose(SlotAttempt attempt, Change change) =>
-        Do(B, host => host.Store.Quorum.Proposers.ProposeAsync(attempt.SlotKey, change, host.Cluster.Deadline));
+        Do(B, host => host.Proposers.ProposeAsync(attempt.SlotKey, change, host.Cluster.Clock.Deadline));
 }

@@ -189,7 +189,8 @@ internal static class VoterChangeScenarios
         {
             stage.Pass(1000);
             stage.Crash(away);
-            if (stage.Ask(at, host => host.Store.Quorum.ReadAsync(key, host.Cluster.Deadline)) is ReadResult.Found)
+            if (stage.Ask(at, host => host.Operations.Quorum.ReadAsync(key, host.Cluster.Clock.Deadline))
+                is ReadResult.Found)
                 throw new Violation(key, $"{at} reads without {away}");
             stage.Start(away);
             stage.Expect(at, key, 2);

@@ -36,7 +36,7 @@ public sealed class Samples(int seed)
             0 => new Request.Prepare(Key(), epoch, Used()),
             1 => new Request.Accept(Key(), epoch, Used(), Entry(epoch)),
             2 => new Request.Confirm(Key(), epoch, Used()),
-            3 => new Request.Read(Key(), epoch, Ballot()),
+            3 => new Request.Read(Key(), epoch, Ballot()) { WithPromise = epoch % 2 == 0 },
             4 => new Request.AskEpoch(),
             5 => new Request.Erase(Key(), epoch, Ballot()),
             6 => new Request.RaiseFloor(_random.NextInt64(Limits.RevisionFloor + 1)),
@@ -61,7 +61,7 @@ public sealed class Samples(int seed)
         3 => new Reply.Rejected(Ballot()),
         4 => new Reply.StaleEpoch(Number()),
         5 => _random.Next(2) == 0
-            ? new Reply.ReadAnswer(Ballot(), null)
+            ? new Reply.ReadAnswer(Ballot(), null) { Promised = _random.Next(2) == 0 ? null : Ballot() }
             : new Reply.ReadAnswer(Used(), Entry(Number())),
         6 => new Reply.CurrentEpoch(Number()),
         _ => new Reply.Unreachable("no route to B"),

@@ -1,17 +1,29 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>For rounds that count by one quorum, whatever the configuration of the node is by then.</summary>
-internal sealed class FixedQuorum(ITermSource terms, Quorum quorum) : ITermSource
+internal sealed class FixedQuorum(ITermSource terms, INodeState node, Quorum quorum) : ITermSource, INodeState
 {
     public long Epoch => terms.Epoch;
 
     public Quorum Quorum => quorum;
 
+    public bool HasVote => node.HasVote;
+
+    public bool IsOutside => node.IsOutside;
+
+    public bool IsSwitching => false;
+
+    public int Level => node.Level;
+
     /// <summary>Its requests fail once the replicas have left the configuration of the quorum (rule R45).</summary>
-    public static ClusterContext Of(ClusterContext cluster, Quorum quorum) =>
-        cluster with { Terms = new FixedQuorum(cluster.Terms, quorum), IsSwitching = () => false };
+    public static ClusterContext Of(ClusterContext cluster, Quorum quorum)
+    {
+        var counting = new FixedQuorum(cluster.Terms, cluster.Node, quorum);
+        return cluster.With(cluster.Replicas.Listed, counting, counting);
+    }
 
     /// <summary>Counts by the old voters alone (rules R72 and R74).</summary>
     public static ClusterContext OfOld(ClusterContext cluster, Quorum quorum) =>

@@ -1,4 +1,6 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Replication.Operations;
 
@@ -6,36 +8,61 @@ namespace OrleansKv.Replication.Operations;
 /// This node's copy of the <see cref="RepeatLog"/> (rules R104 to R107). While clients repeat nothing, a change only
 /// looks at the copy.
 /// </summary>
-internal sealed class RepeatLogCopy(ClusterContext cluster)
+internal sealed class RepeatLogCopy(
+    INodeState node, ITermSource terms, OperationClock clock, StoreTime storeTime, ReplicationTiming timing)
 {
+    /// <summary>
+    /// In milliseconds: the longest time for which a request may wait between its client and this node, which refuses
+    /// what it finds after a longer pause, and a second by which the time of the store may be set back meanwhile.
+    /// </summary>
+    private const long AgeSlack = 5000 + ClockSlack;
+    private const long ClockSlack = 1000;
+
     /// <summary>The result of a repeat that cannot be noted, and whose first attempt is not found.</summary>
     public static readonly WriteResult Full = new WriteResult.NotApplied(
         $"Clients have retried {RepeatLog.Capacity:N0} changes within five minutes. This retry was not applied, but "
-        + "its first attempt may still be: retry later.");
+        + "its first attempt may still be: retry later.")
+    { Cause = Cause.RepeatLogIsFull };
 
     private volatile Copy? _copy;
 
-    public bool IsInUse => cluster.Level() >= FeatureLevel.RepeatLog;
+    public bool IsInUse => node.Level >= FeatureLevel.RepeatLog;
 
     /// <summary>
     /// Null if it must be read again: a key may have been erased since, with the sign of a repeat (rule R107).
     /// </summary>
     public RepeatLog? Current =>
-        _copy is var (log, readAt) && cluster.Now - readAt < cluster.Timing.Grace / 2 ? log : null;
+        _copy is var (log, readAt) && clock.Now - readAt < timing.Grace / 2 ? log : null;
 
-    public bool LacksClear => IsInUse && (_copy?.Log ?? RepeatLog.Empty).Version.Epoch < cluster.Terms.Epoch;
+    public bool LacksClear => IsInUse && (_copy?.Log ?? RepeatLog.Empty).Version.Epoch < terms.Epoch;
 
     /// <summary>The changes that need a newer copy.</summary>
     public Lanes<Key, Waiter> Waiting { get; } = new();
 
-    /// <param name="readAt">When its read began, on <see cref="ClusterContext.Now"/>.</param>
+    /// <param name="readAt">When its read began, on <see cref="OperationClock.Now"/>.</param>
     public void Keep(RepeatLog log, long readAt) => _copy = new(log, readAt);
+
+    /// <summary>
+    /// Turns the age of a repeat that has just arrived into the time after which its first attempt was sent, by the
+    /// clocks of a majority (rule R60). If it says when a node received that attempt, no delay has to be assumed.
+    /// </summary>
+    public Change WithSentAfter(Change change)
+    {
+        if (change.RepeatAge == TimeSpan.Zero) return change;
+        if (node.Level < FeatureLevel.Times) return change with { FirstSentAfter = UnixTime.None };
+        var age = change.RepeatAge.WholeMilliseconds() + AgeSlack;
+        // The ids of an entry are lost with its tombstone, which is erased when it is that old.
+        var now = storeTime.Median.Earliest;
+        var received = Math.Min(change.FirstSentAfter.Milliseconds, now);
+        var sentAfter = age < timing.Grace ? Math.Max(now - age, received - ClockSlack) : 0;
+        return change with { FirstSentAfter = sentAfter > 0 ? new(sentAfter) : Change.SentLongAgo };
+    }
 
     /// <summary>The change as the log knows it: an attempt whose repeat is noted is a repeat itself (R105).</summary>
     public Change LookUp(RepeatLog log, Change change)
     {
         var (own, noted) = (change.FirstSentAfter, log.FirstSentAfter(change));
-        if (!noted.IsNone && cluster.Clock.Latest - noted.Milliseconds >= cluster.Timing.Grace)
+        if (!noted.IsNone && storeTime.Median.Latest - noted.Milliseconds >= timing.Grace)
             noted = Change.SentLongAgo;
         var isEarlier = !noted.IsNone && (own.IsNone || noted.Milliseconds < own.Milliseconds);
         return isEarlier

@@ -10,7 +10,7 @@ internal static class ReplicaLinkExtensions
 
     /// <returns>The reply; Unreachable when none arrives within the timeout of a round.</returns>
     public static async Task<Reply> AskAsync(this IReplicaLink link, Request request, ClusterContext cluster) =>
-        Content(await link.AskAsync(cluster.Ask(request), cluster));
+        Content(await link.AskAsync(cluster.Replicas.Ask(request), cluster));
 
     /// <inheritdoc cref="AskAsync(IReplicaLink, Request, ClusterContext)"/>
     public static Task<PeerReply> AskAsync(this IReplicaLink link, PeerRequest request, ClusterContext cluster) =>

@@ -20,7 +20,7 @@ internal sealed class VoterLinks
 
     public Quorum Quorum { get; }
 
-    /// <inheritdoc cref="ClusterContext.Links"/>
+    /// <inheritdoc cref="ReplicaSet.Links"/>
     public ImmutableArray<IReplicaLink> Links { get; }
 
     /// <summary>Those that give the time: until a change has ended, the clocks of the old voters (rule R46).</summary>

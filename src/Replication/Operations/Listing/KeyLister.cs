@@ -39,17 +39,17 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
     public async ValueTask<ListResult> RunAsync(ListQuery query, CancellationToken cancellation)
     {
         if (query.Descending && Scan.NeedsOlderProgram) return NotBackward;
-        var page = new Page(query, enough: cluster.Now + (cluster.Timing.Operation / 2));
+        var page = new Page(query, enough: cluster.Clock.Now + (cluster.Timing.Operation / 2));
         var (rest, values, rescans) = (KeySelection.Of(query), page.IsCount ? Limits.PageKeys : query.Limit, 0);
-        var deadline = cluster.Deadline;
-        for (; !cluster.IsPast(deadline); values = Math.Min(Growth * values, Limits.PageKeys))
+        var deadline = cluster.Clock.Deadline;
+        for (; !cluster.Clock.IsPast(deadline); values = Math.Min(Growth * values, Limits.PageKeys))
         {
             if (await NextAsync(page, rest, values).WaitAsync(cancellation) is not { } candidates) break;
             if (await FillAsync(page, candidates, cancellation) is { } ended) return ended;
             // Other workers took what was there. A queue is empty only if nothing has been added meanwhile.
             if (page.LacksNext && candidates.Keys.Any(key => key.IsHeld) && ++rescans <= MaxRescans) continue;
             if (candidates.Rest is not { } more) return page.Result(null);
-            if (candidates.Last is { } last && cluster.Now >= page.Enough) return page.Result(last);
+            if (candidates.Last is { } last && cluster.Clock.Now >= page.Enough) return page.Result(last);
             rest = more;
         }
         return NoMajority;
@@ -83,12 +83,12 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
                 return new([], null, lost.Reason);
             if (page.Add(candidates.AsSpan(first..next), results) is { } last) return page.Result(last);
             if (found.Counted > 0) continue; // they lie between the candidates, so no cursor can part them
-            if (cluster.Now >= page.Enough || page.IsLarge) return page.Result(candidates[next - 1].Key.Text);
+            if (cluster.Clock.Now >= page.Enough || page.IsLarge) return page.Result(candidates[next - 1].Key.Text);
         }
         return null;
     }
 
-    /// <param name="enough">When it ends, on <see cref="ClusterContext.Now"/>.</param>
+    /// <param name="enough">When it ends, on <see cref="OperationClock.Now"/>.</param>
     private sealed class Page(ListQuery query, long enough)
     {
         private readonly List<ListedKey> _found = [];

@@ -63,7 +63,8 @@ internal sealed class NextKeys(
 
     private async Task<Key?> AskAsync(KeySelection keys)
     {
-        var nodes = cluster.Links.Where(link => link is { IsVoting: true, TakesRanges: true, IsFilling: false })
+        var nodes = cluster.Replicas.Links
+            .Where(link => link is { IsVoting: true, TakesRanges: true, IsFilling: false })
             .ToArray();
         var chosen = Rendezvous.Owner(keys.Span.From, [.. nodes.Select(link => link.Node)]);
         if (chosen is null || chosen == cluster.Self) return await OfferAsync(keys);
@@ -100,7 +101,7 @@ internal sealed class NextKeys(
     {
         lock (_gate)
         {
-            for (var now = cluster.Now; _ending.TryPeek(out var old) && old.Until <= now; _ending.Dequeue())
+            for (var now = cluster.Clock.Now; _ending.TryPeek(out var old) && old.Until <= now; _ending.Dequeue())
                 if (_offers.GetValueOrDefault(old.Key).Until == old.Until)
                     _offers.Remove(old.Key);
             _waiting.Remove(keys, out var callers);
@@ -119,7 +120,7 @@ internal sealed class NextKeys(
         lock (_gate)
         {
             if (_offers.TryGetValue((from, key), out var offer) && revision <= offer.Revision) return false;
-            offer = _offers[(from, key)] = new(revision, cluster.Now + Lease);
+            offer = _offers[(from, key)] = new(revision, cluster.Clock.Now + Lease);
             _ending.Enqueue(((from, key), offer.Until));
             return true;
         }

@@ -93,7 +93,7 @@ internal static class QuorumPage
                     same = same.With(nodes[i]);
             if (!quorum.IsMet(same)) continue;
             if (row.Entry is not { } entry) return null;
-            var chosen = entry.Lock is null && !cluster.IsDue(entry) ? entry : null;
+            var chosen = entry.Lock is null && !cluster.StoreTime.IsDue(entry) ? entry : null;
             return new(merge.Key, IsHeld: true, IsHeldByAll: false) { Chosen = chosen };
         }
         return new(merge.Key, isHeld, IsHeldByAll: false);

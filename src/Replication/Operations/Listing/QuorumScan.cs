@@ -10,8 +10,9 @@ internal sealed class QuorumScan(ClusterContext cluster)
 {
     /// <summary>Only with the help of a node that runs an older program is there a majority.</summary>
     public bool NeedsOlderProgram =>
-        cluster.Links.Any(link => link is { IsReachable: true, TakesRanges: false })
-        && !cluster.Quorum.IsMet(cluster.Where(link => link is { IsVoting: true, TakesRanges: true }));
+        cluster.Replicas.Links.Any(link => link is { IsReachable: true, TakesRanges: false })
+        && !cluster.Replicas.Quorum.IsMet(
+            cluster.Replicas.Where(link => link is { IsVoting: true, TakesRanges: true }));
 
     /// <summary>The union of the next rows of a majority, as far as all of them have come.</summary>
     /// <param name="values">Each replica stops after so many rows with a value.</param>
@@ -21,13 +22,13 @@ internal sealed class QuorumScan(ClusterContext cluster)
         if (keys.Span.IsEmpty) return new([], null);
         IReadOnlyList<PeerReply.Rows>? pages;
         // A new configuration ends every round, and the peers may have it before this node knows.
-        for (var deadline = cluster.Deadline; ;)
+        for (var deadline = cluster.Clock.Deadline; ;)
         {
             pages = NeedsOlderProgram
                 ? await AskOlderAsync(keys, values, deadline)
                 : await AskAsync(keys, values, deadline);
             if (pages is not null) break;
-            if (!await cluster.AwaitMajorityAsync(deadline)) return null;
+            if (!await cluster.Replicas.AwaitMajorityAsync(deadline)) return null;
         }
         var covered = pages.Aggregate(keys.Span, (span, page) => span.UpTo(page.End, keys.Descending));
         var rows = pages.SelectMany(page => page.Keys).Where(row => covered.Contains(row.Key.Text));
@@ -71,9 +72,9 @@ internal sealed class QuorumScan(ClusterContext cluster)
         foreach (var chunk in keys.Chunk(Limits.PageKeys))
         {
             var ask = new PeerRequest.Ballots(chunk) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
-            if (await cluster.Links[0].AskAsync(ask) is not PeerReply.Ballots own) break;
+            if (await cluster.Replicas.Links[0].AskAsync(ask) is not PeerReply.Ballots own) break;
             var others = await Majority.AskAsync(
-                cluster, ask, reply => Comparable(reply, own), cluster.RoundEnd, own);
+                cluster, ask, reply => Comparable(reply, own), cluster.Clock.RoundEnd, own);
             if (others is null) break;
             absent.UnionWith(chunk.Where((_, i) =>
                 !own.Held[i].HasValue && others.All(other => other.Held[i] == own.Held[i])));

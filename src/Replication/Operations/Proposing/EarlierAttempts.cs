@@ -36,13 +36,13 @@ internal static class EarlierAttempts
     /// </summary>
     public static async Task<Recollection> RecallAsync(ClusterContext cluster, IdQuery query, Deadline deadline)
     {
-        var (links, isCutShort) = (cluster.Links, false);
+        var (links, isCutShort) = (cluster.Replicas.Links, false);
         for (var (turn, useless) = (0, 0); useless < links.Length && !query.Horizon.Covers(query.Mark); turn++)
         {
             useless++;
             var link = links[turn % links.Length];
-            var isLate = cluster.IsPast(deadline) && link.Node != cluster.Self;
-            if (!isLate && !link.IsReachable && cluster.ReachesMajority) continue;
+            var isLate = cluster.Clock.IsPast(deadline) && link.Node != cluster.Self;
+            if (!isLate && !link.IsReachable && cluster.Replicas.ReachesMajority) continue;
             if (isLate
                 || await link.AskAsync(new PeerRequest.Recall(query), cluster) is not PeerReply.Recalled(var answer))
             {

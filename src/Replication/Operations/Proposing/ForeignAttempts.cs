@@ -28,11 +28,12 @@ internal static class ForeignAttempts
     public static async Task<bool> EndLockAsync(
         ClusterContext cluster, IProposer proposer, Key key, SlotAttempt attempt, bool mustEnd)
     {
-        var slot = await ShareReadAsync(cluster, attempt, cluster.Deadline);
+        var slot = await ShareReadAsync(cluster, attempt, cluster.Clock.Deadline);
         if (slot?.IsOpen(attempt) is true && (mustEnd || LinkOf(cluster, attempt) is not { IsReachable: true }))
-            slot = await ProposeAsync(cluster, attempt, Decision(cluster, attempt, SlotState.Empty), cluster.Deadline);
+            slot = await ProposeAsync(
+                cluster, attempt, Decision(cluster, attempt, SlotState.Empty), cluster.Clock.Deadline);
         if (slot is null || slot.IsOpen(attempt)) return false;
-        var released = await proposer.StepAsync(key, slot.ReleaseOf(attempt, key), cluster.Deadline);
+        var released = await proposer.StepAsync(key, slot.ReleaseOf(attempt, key), cluster.Clock.Deadline);
         return released.Result is WriteResult.Committed;
     }
 
@@ -61,11 +62,11 @@ internal static class ForeignAttempts
     private static async Task<SlotState?> ShareReadAsync(ClusterContext cluster, SlotAttempt attempt, Deadline deadline)
     {
         var (readers, reader) = (cluster.Transactions.Readers, new SlotReader());
-        using var limit = cluster.At(deadline, () => reader.TrySetResult(null));
+        using var limit = cluster.Clock.At(deadline, () => reader.TrySetResult(null));
         if (readers.Add(attempt, reader))
             _ = readers.RunAsync(attempt, async round =>
             {
-                var slot = await ReadAsync(cluster, attempt, cluster.Deadline).OffScheduler();
+                var slot = await ReadAsync(cluster, attempt, cluster.Clock.Deadline).OffScheduler();
                 round.ForEach(one => one.TrySetResult(slot));
             });
         return await reader.Task;
@@ -91,5 +92,5 @@ internal static class ForeignAttempts
     }
 
     private static IReplicaLink? LinkOf(ClusterContext cluster, SlotAttempt attempt) =>
-        cluster.Links.FirstOrDefault(link => link.Node == attempt.Node);
+        cluster.Replicas.Links.FirstOrDefault(link => link.Node == attempt.Node);
 }

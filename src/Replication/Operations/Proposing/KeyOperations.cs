@@ -16,11 +16,11 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 
     public async Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline)
     {
-        if (FeatureLevel.Refusal(cluster.Level(), change) is { } tooEarly) return tooEarly;
+        if (FeatureLevel.Refusal(cluster.Node.Level, change) is { } tooEarly) return tooEarly;
         if (change.TimeToLive != TimeSpan.Zero || IsTimed(change))
         {
             if (await WaitForClocksAsync(deadline) is not { } now)
-                return cluster.NoVote ?? (cluster.ReachesMajority ? ClocksUnknown : cluster.NoMajority);
+                return cluster.Refusals.Explain(ClocksUnknown);
             change = Stamped(change, now).ExpiringFrom(new(now));
         }
         var usesLog = UsesLog(key, change);
@@ -29,14 +29,14 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             if (usesLog && (change.Log is null || (seen is [var entry] && change.Log.IsBehind(entry))))
             {
                 if (await cluster.GetRepeatLogAsync([change], seen, deadline) is not { } log)
-                    return cluster.Unanswered;
+                    return cluster.Refusals.Unanswered;
                 change = cluster.RepeatLog.LookUp(log, change);
                 if (log.Lacks(change)) return await FindAsync(key, change, deadline) ?? RepeatLogCopy.Full;
             }
-            if (change.BuildsOnValue) change = change with { ProposedAt = new(cluster.Clock.Earliest) };
+            if (change.BuildsOnValue) change = change with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
             var proposed = await proposer.ProposeAsync(key, change, deadline).OffScheduler();
             var (result, chosen) = proposed;
-            if (ReferenceEquals(result, Batch.LogIsBehind)) seen = [chosen!];
+            if (result is WriteResult.NotApplied { Cause: Cause.RepeatLogIsBehind }) seen = [chosen!];
             else if (result is WriteResult.Unknown { IsForgotten: true } && usesLog && change.IsRepeat)
             {
                 // The log does not know of this clear, which may have taken the change's own accept.
@@ -64,7 +64,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         if (step is null) return await proposer.ProposeAsync(key, null, deadline).OffScheduler();
         while (true)
         {
-            if (step is LockStep.Take take) step = take with { ProposedAt = new(cluster.Clock.Earliest) };
+            if (step is LockStep.Take take) step = take with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
             var proposed = await proposer.StepAsync(key, step, deadline).OffScheduler();
             if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
             else if (!proposed.Result.MetOverdue()) return proposed;
@@ -79,7 +79,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         {
             var visible = await ForeignAttempts.VisibleAsync(cluster, key, locked, deadline, async () =>
                 (await proposer.ProposeAsync(key, null, deadline)).Proven);
-            if (visible is null) return new ReadResult.Unavailable(ClusterContext.NoAnswer);
+            if (visible is null) return new ReadResult.Unavailable(Refusals.NoAnswer);
             proposed = proposed with { Entry = visible.Entry };
         }
         return proposed.Result switch
@@ -87,7 +87,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             WriteResult.Committed =>
                 await ResultOrExpireAsync(key, proposed.Entry, deadline) ?? await ReadAsync(key, deadline),
             WriteResult.NotApplied lost => new ReadResult.Unavailable(lost.Reason),
-            _ => new ReadResult.Unavailable(ClusterContext.NoAnswer),
+            _ => new ReadResult.Unavailable(Refusals.NoAnswer),
         };
     }
 
@@ -95,18 +95,18 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     /// <returns>Null if it was overdue, and another change came before its expiry: read again.</returns>
     public async ValueTask<ReadResult?> ResultOrExpireAsync(Key key, Entry? entry, Deadline deadline)
     {
-        if (entry is null || !cluster.IsDue(entry)) return ResultOf(entry, confirmed: true);
+        if (entry is null || !cluster.StoreTime.IsDue(entry)) return ResultOf(entry, confirmed: true);
         return await ExpireAsync(key, entry, deadline) switch
         {
             WriteResult.Committed => new ReadResult.Absent(),
             WriteResult.ConditionFailed => null,
-            _ => new ReadResult.Unavailable(ClusterContext.NoAnswer),
+            _ => new ReadResult.Unavailable(Refusals.NoAnswer),
         };
     }
 
     /// <summary>The tombstone keeps the expiry, by which a watcher distinguishes expiry from deletion.</summary>
     public static Change Expiry(ClusterContext cluster, Entry overdue) =>
-        Change.Delete(cluster.Ids.Next(), overdue.Revision) with { Expiry = new(overdue.ExpiresAt) };
+        Change.Delete(cluster.Ids.Next(), overdue.Revision) with { Expiry = new(overdue.ExpiresAt), IsBulk = true };
 
     public static ReadResult ResultOf(Entry? entry, bool confirmed)
     {
@@ -125,10 +125,10 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     private async Task<WriteResult?> FindAsync(Key key, Change change, Deadline deadline) =>
         await ChosenAsync(key, deadline) is { } read
             ? await EarlierAttempts.FindAsync(cluster, key, change, EarlierAttempts.EntryOf(read), deadline)
-            : cluster.Unanswered;
+            : cluster.Refusals.Unanswered;
 
     /// <summary>Whether its id is recorded with a time.</summary>
-    private bool IsTimed(Change change) => change.Fence is not null || cluster.Level() >= FeatureLevel.Times;
+    private bool IsTimed(Change change) => change.Fence is not null || cluster.Node.Level >= FeatureLevel.Times;
 
     /// <summary>Notes that the change has been sent by now (rule R60).</summary>
     private Change Stamped(Change change, long now) => IsTimed(change) ? change with { LastSentBy = new(now) } : change;
@@ -142,9 +142,9 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     {
         for (var waited = 0; ; waited += ClockPause)
         {
-            if (cluster.Clock is { IsKnown: true, Latest: var now }) return now;
-            if (cluster.Until(deadline) <= ClockPause) return null;
-            if (waited >= MajorityTimeout && cluster.LacksMajority) return null;
+            if (cluster.StoreTime.Median is { IsKnown: true, Latest: var now }) return now;
+            if (cluster.Clock.Until(deadline) <= ClockPause) return null;
+            if (waited >= MajorityTimeout && cluster.Replicas.LacksMajority) return null;
             await Task.Delay(TimeSpan.FromMilliseconds(ClockPause), cluster.Time);
         }
     }
@@ -155,7 +155,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     /// </summary>
     private Entry? OverdueEntry(Proposed proposed) =>
         proposed is { Result: WriteResult.ConditionFailed, Entry: { } entry }
-        && cluster.IsDue(entry)
+        && cluster.StoreTime.IsDue(entry)
             ? entry
             : null;
 

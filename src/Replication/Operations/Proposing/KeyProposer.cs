@@ -29,7 +29,7 @@ public sealed class KeyProposer : IProposer, IDisposable
     private Effect.Inquire? _inquiry;
 
     /// <summary>The operation whose trace the rounds belong to; null without a sampled one.</summary>
-    private volatile Operation? _traced;
+    private volatile ProposerCall? _traced;
     private bool _disposed;
 
     /// <param name="own">
@@ -45,7 +45,7 @@ public sealed class KeyProposer : IProposer, IDisposable
             RoundTimeout = cluster.Timing.Round,
             LockPatience = cluster.Timing.Suspicion,
         };
-        _proposer = new Proposer(key, cluster.Terms, new Random(cluster.Seed()), timing)
+        _proposer = new Proposer(key, cluster.Terms, new Random(cluster.Seeds.Next()), timing)
         {
             DroppedIds = own?.DroppedIds,
         };
@@ -53,26 +53,33 @@ public sealed class KeyProposer : IProposer, IDisposable
     }
 
     /// <summary>Applies a change, or with null reads with proof.</summary>
-    public Task<Proposed> ProposeAsync(Change? change, Deadline deadline) => ProposeAsync(change, null, deadline);
-
-    /// <summary>The same, or a step of a transaction.</summary>
-    internal Task<Proposed> ProposeAsync(Change? change, LockStep? step, Deadline deadline)
-    {
-        if (_cluster.NoVote is { } noVote) return Task.FromResult(new Proposed(noVote, null));
-        if (FeatureLevel.Hides(_cluster.Level(), _key))
-            return Task.FromResult(new Proposed(NoLegacyKeys, null));
-        if ((change is { IsDelete: false } || step is LockStep.Take) && !_key.IsVital && _cluster.NoRoom is { } full)
-            return Task.FromResult(new Proposed(full, null));
-        return _cluster.ReachesMajority
-            ? SubmitAsync(change, step, deadline)
-            : SubmitOnceReachedAsync(change, step, deadline);
-    }
+    public Task<Proposed> ProposeAsync(Change? change, Deadline deadline) => Submit(new(change, deadline));
 
     Task<Proposed> IProposer.ProposeAsync(Key key, Change? change, Deadline deadline) =>
         Of(key).ProposeAsync(change, deadline);
 
     Task<Proposed> IProposer.StepAsync(Key key, LockStep lockStep, Deadline deadline) =>
-        Of(key).ProposeAsync(null, lockStep, deadline);
+        Of(key).Submit(new(null, deadline) { Step = lockStep });
+
+    /// <returns>The task of the call.</returns>
+    internal Task<Proposed> Submit(ProposerCall call)
+    {
+        if (RefusalOf(call) is { } refusal) call.Complete(refusal);
+        else if (_cluster.Replicas.ReachesMajority) Enqueue(call);
+        else _ = EnqueueOnceReachedAsync(call);
+        return call.Task;
+    }
+
+    /// <inheritdoc cref="Proposer.AwaitChosen"/>
+    internal void AwaitChosen(ChosenQuery query)
+    {
+        lock (_gate)
+        {
+            _proposer.AwaitChosen(query);
+            if (!QueueEffects()) return;
+        }
+        ExecuteEffects();
+    }
 
     private KeyProposer Of(Key key) =>
         key == _key ? this : throw new ArgumentException($"This is the proposer of '{_key}'.", nameof(key));
@@ -98,45 +105,58 @@ public sealed class KeyProposer : IProposer, IDisposable
         }
     }
 
-    private Task<Proposed> SubmitAsync(Change? change, LockStep? step, Deadline deadline)
+    private WriteResult? RefusalOf(ProposerCall call)
     {
-        if (!_cluster.Waiting.TryEnter(Operation.BytesOf(change, step)))
-        {
-            var refused = new WriteResult.NotApplied("Too many operations are waiting at this node.");
-            return Task.FromResult(new Proposed(refused, null));
-        }
-        var operation = new Operation(change, deadline, _cluster.Waiting, NodeTraces.Current) { Step = step };
-        if (operation.Trace is not null) _traced = operation;
-        var found = _initialTerm?.Find() ?? default;
-        lock (_gate)
-        {
-            Submit(operation, found, _cluster.Now);
-            if (!QueueEffects()) return operation.Task;
-        }
-        ExecuteEffects();
-        return operation.Task;
+        if (_cluster.Refusals.NoVote is { } noVote) return noVote;
+        if (FeatureLevel.Hides(_cluster.Node.Level, _key)) return NoLegacyKeys;
+        var needsRoom = call.Change is { IsDelete: false } || call.Step is LockStep.Take;
+        return needsRoom && !_key.IsVital ? _cluster.Refusals.NoRoom : null;
     }
 
     /// <summary>Nothing has been sent yet.</summary>
-    private async Task<Proposed> SubmitOnceReachedAsync(Change? change, LockStep? step, Deadline deadline) =>
-        await _cluster.AwaitMajorityAsync(deadline)
-            ? await SubmitAsync(change, step, deadline)
-            : new(_cluster.NoMajority, null);
+    private async Task EnqueueOnceReachedAsync(ProposerCall call)
+    {
+        if (await _cluster.Replicas.AwaitMajorityAsync(new(call.Deadline)).OffScheduler()) Enqueue(call);
+        else call.Complete(_cluster.Refusals.NoMajority);
+    }
+
+    private void Enqueue(ProposerCall call)
+    {
+        if (!_cluster.Waiting.TryEnter(call.ValueBytes))
+        {
+            call.Complete(new WriteResult.NotApplied("Too many operations are waiting at this node."));
+            return;
+        }
+        if (call.Trace is not null) _traced = call;
+        var found = _initialTerm?.Find() ?? default;
+        lock (_gate)
+        {
+            Enqueue(call, found, _cluster.Clock.Now);
+            if (!QueueEffects()) return;
+        }
+        ExecuteEffects();
+    }
 
     /// <summary>
     /// Once disposed, it has no timer left to end an operation by its deadline, unless others still wait: perhaps for
     /// this release.
     /// </summary>
-    private void Submit(Operation operation, (Register? Row, ShareClaim? Claim) found, long now)
+    private void Enqueue(ProposerCall call, (Register? Row, ShareClaim? Claim) found, long now)
     {
-        if (_disposed && !(operation.Step is LockStep.Release && _proposer.Pending > 0))
+        if (_disposed && !(call.Step is LockStep.Release && _proposer.Pending > 0))
         {
             found.Claim?.Release();
-            operation.Complete(new(new WriteResult.NotApplied("The key's proposer has ended."), null));
+            Complete(call, new WriteResult.NotApplied("The key's proposer has ended."), null);
             return;
         }
         _initialTerm?.ApplyTo(found, _proposer);
-        _proposer.Submit(operation, now);
+        _proposer.Submit(call, now);
+    }
+
+    private void Complete(ProposerCall call, WriteResult result, Entry? chosen)
+    {
+        _cluster.Waiting.Leave(call.ValueBytes);
+        call.Complete(result, chosen);
     }
 
     private void Receive(NodeId from, long round, Reply reply)
@@ -144,7 +164,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         lock (_gate)
         {
             if (from == _cluster.Self && reply is Reply.Acceptance) _initialTerm?.EndClaim();
-            _proposer.Receive(from, round, reply, _cluster.Now);
+            _proposer.Receive(from, round, reply, _cluster.Clock.Now);
             if (!QueueEffects()) return;
         }
         ExecuteEffects();
@@ -184,7 +204,10 @@ public sealed class KeyProposer : IProposer, IDisposable
             case Effect.Complete done:
                 if (_traced == done.Proposal) _traced = null;
                 if (done.Proposal.WaitsFor is not null) _cluster.Transactions.CountWait();
-                ((Operation)done.Proposal).Complete(new(done.Result, done.Entry));
+                Complete((ProposerCall)done.Proposal, done.Result, done.Entry);
+                break;
+            case Effect.Offer offer:
+                offer.Query.Take(offer.Chosen);
                 break;
             case Effect.Broadcast send:
                 _cluster.Rounds.Count(send.Request);
@@ -227,7 +250,7 @@ public sealed class KeyProposer : IProposer, IDisposable
             Trace = span?.Context,
         };
         var round = new Round(this, send, _initialTerm?.Claim, span);
-        foreach (var link in _cluster.LinksOf(send.Quorum)) link.Send(request, round);
+        foreach (var link in _cluster.Replicas.LinksOf(send.Quorum)) link.Send(request, round);
     }
 
     private OpenSpan? BeginSpan(Effect.Broadcast send) => _traced is { } operation
@@ -245,7 +268,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         var due = _proposer.WakeAt;
         if (due >= _timerAt) return;
         _timerAt = due;
-        var pause = (int)Math.Clamp(due - _cluster.Now, 1, int.MaxValue);
+        var pause = (int)Math.Clamp(due - _cluster.Clock.Now, 1, int.MaxValue);
         _timer.Change(SharedTick.Align(pause, _cluster.Time), Timeout.InfiniteTimeSpan);
     }
 
@@ -254,8 +277,8 @@ public sealed class KeyProposer : IProposer, IDisposable
         lock (_gate)
         {
             _timerAt = long.MaxValue;
-            if (_cluster.IsOutside()) _proposer.Abandon(); // its clients are to use another node without delay
-            _proposer.Tick(_cluster.Now);
+            if (_cluster.Node.IsOutside) _proposer.Abandon(); // its clients are to use another node without delay
+            _proposer.Tick(_cluster.Clock.Now);
             if (!QueueEffects()) return;
         }
         ExecuteEffects();
@@ -275,30 +298,4 @@ public sealed class KeyProposer : IProposer, IDisposable
             proposer.Receive(from, sent.Round, reply);
         }
     }
-
-    private sealed class Operation(Change? change, Deadline deadline, WaitingOperations waiting, TraceParent? trace)
-        : Proposal(change, deadline.Milliseconds)
-    {
-        private readonly TaskCompletionSource<Proposed> _done =
-            new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public Task<Proposed> Task => _done.Task;
-
-        public TraceParent? Trace => trace;
-
-        public static int BytesOf(Change? change, LockStep? step) =>
-            (change?.Value ?? (step as LockStep.Release)?.Write?.Value)?.Bytes.Length ?? 0;
-
-        public void Complete(Proposed result)
-        {
-            waiting.Leave(BytesOf(Change, Step));
-            _done.SetResult(result);
-        }
-    }
-}
-
-/// <param name="Entry">The chosen entry the proposer saw; null when there is no proof of one.</param>
-public readonly record struct Proposed(WriteResult Result, Entry? Entry)
-{
-    internal ProvenEntry? Proven => Entry is null ? null : new(Entry);
 }

@@ -28,13 +28,14 @@ internal static class RepeatLogRounds
     /// <summary>Called once a second: the sooner a clear is recorded, the fewer repeats it leaves in doubt.</summary>
     public static void RecordClears(this ClusterContext cluster)
     {
-        if (cluster.RepeatLog.LacksClear && cluster.MayPropose()) _ = cluster.ReadRepeatLogAsync(cluster.Deadline);
+        if (cluster.RepeatLog.LacksClear && cluster.Node.HasVote)
+            _ = cluster.ReadRepeatLogAsync(cluster.Clock.Deadline);
     }
 
     private static async Task<RepeatLog?> WaitAsync(
         ClusterContext cluster, RepeatLogCopy.Waiter waiter, Deadline deadline)
     {
-        using var limit = cluster.At(deadline, () => waiter.TrySetResult(null));
+        using var limit = cluster.Clock.At(deadline, () => waiter.TrySetResult(null));
         var lane = cluster.RepeatLog.Waiting;
         if (lane.Add(RepeatLog.Key, waiter)) _ = lane.RunAsync(RepeatLog.Key, group => RunAsync(cluster, group));
         return await waiter.Task.OffScheduler();
@@ -42,7 +43,7 @@ internal static class RepeatLogRounds
 
     private static async Task RunAsync(ClusterContext cluster, List<RepeatLogCopy.Waiter> group)
     {
-        var began = cluster.Now;
+        var began = cluster.Clock.Now;
         var log = await UpdateAsync(cluster, [.. group.SelectMany(one => one.Changes)], group.Max(one => one.Epoch))
             .OffScheduler();
         if (log is not null) cluster.RepeatLog.Keep(log, began);
@@ -52,7 +53,7 @@ internal static class RepeatLogRounds
     /// <summary>Reads the log, and adds what it lacks by compare-and-set.</summary>
     private static async Task<RepeatLog?> UpdateAsync(ClusterContext cluster, Change[] changes, long epoch)
     {
-        var deadline = cluster.Deadline;
+        var deadline = cluster.Clock.Deadline;
         using var proposer = new KeyProposer(RepeatLog.Key, cluster);
         var operations = new KeyOperations(cluster, proposer);
         for (var read = await operations.ChosenAsync(RepeatLog.Key, deadline); read is not null;)
@@ -62,7 +63,7 @@ internal static class RepeatLogRounds
             // From then on no repeat is applied in an older epoch, so the next version has all of those (rule R106).
             if (log.Version.Epoch < epoch && !await Majority.InstallAsync(cluster, epoch)) return null;
             if (await operations.WaitForClocksAsync(deadline) is not { } latest) return null;
-            if (log.With(changes, epoch, cluster.Clock.Earliest, latest) is not { } next) return log;
+            if (log.With(changes, epoch, cluster.StoreTime.Median.Earliest, latest) is not { } next) return log;
             var unchanged = log.Version.Revision is > 0 and var revision ? Condition.At(revision) : Condition.Absent;
             read = (await proposer.ProposeAsync(Change.Set(cluster.Ids.Next(), next, unchanged), deadline)).Proven;
         }

@@ -20,15 +20,15 @@ internal static class Majority
         ClusterContext cluster, PeerRequest request, Func<PeerReply, T?> pick, Deadline deadline, T? own = null)
         where T : class
     {
-        var quorum = cluster.Quorum;
+        var quorum = cluster.Replicas.Quorum;
         if (quorum.ConfigurationEpoch != request.ConfigurationEpoch) return null;
         var done = new TaskCompletionSource<IReadOnlyList<(NodeId, T)>?>(
             TaskCreationOptions.RunContinuationsAsynchronously);
         var (gate, tally, answers) = (new Lock(), new Tally(quorum), new List<(NodeId, T)>());
-        var wait = TimeSpan.FromMilliseconds(Math.Max(1, cluster.Until(deadline)));
+        var wait = TimeSpan.FromMilliseconds(Math.Max(1, cluster.Clock.Until(deadline)));
         using var limit = cluster.Time.CreateTimer(
             _ => done.TrySetResult(null), null, wait, Timeout.InfiniteTimeSpan);
-        foreach (var link in cluster.LinksOf(quorum))
+        foreach (var link in cluster.Replicas.LinksOf(quorum))
             if (own is not null && link.Node == cluster.Self) Count(link.Node, own);
             else link.Send(request, reply => Count(link.Node, pick(reply)));
         return await done.Task;
@@ -51,8 +51,8 @@ internal static class Majority
     /// </summary>
     public static async Task<bool> InstallAsync(ClusterContext cluster, long epoch)
     {
-        var install = cluster.Ask(new Request.InstallEpoch(epoch));
-        return await AskAsync(cluster, install, Answer, cluster.RoundEnd) is not null;
+        var install = cluster.Replicas.Ask(new Request.InstallEpoch(epoch));
+        return await AskAsync(cluster, install, Answer, cluster.Clock.RoundEnd) is not null;
 
         static PeerReply? Answer(PeerReply reply) =>
             reply is PeerReply.Protocol { Reply: Reply.CurrentEpoch or Reply.StaleEpoch } ? reply : null;

@@ -23,17 +23,17 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
     private NodeSet _answered = NodeSet.Of(cluster.Self);
     private NodeSet _failed;
 
-    public Quorum Quorum { get; } = cluster.Quorum;
+    public Quorum Quorum { get; } = cluster.Replicas.Quorum;
 
     /// <returns>This replica's answer comes first. Null if no majority knows the request, or answers in time.</returns>
     public async Task<(NodeId From, T Answer)[]?> AskAsync()
     {
-        var turn = (int)(cluster.Now / 1000 % 64); // the peers share the load
-        if (cluster.SmallestQuorum(Quorum, link => link.TakesPages, turn) is not { } nearest) return null;
+        var turn = (int)(cluster.Clock.Now / 1000 % 64); // the peers share the load
+        if (cluster.Replicas.SmallestQuorum(Quorum, link => link.TakesPages, turn) is not { } nearest) return null;
         using var hedge = After(patience, AskOthersIfNeeded);
         using var limit = After(cluster.Timing.Round, () => _majority.TrySetResult(false));
         Ask(nearest, first);
-        if (await cluster.Links[0].AskAsync(InConfiguration(full)) is not T own) return null;
+        if (await cluster.Replicas.Links[0].AskAsync(InConfiguration(full)) is not T own) return null;
         lock (_answers) _answers.Insert(0, (cluster.Self, own));
         if (nearest.Count > 1 && !await _majority.Task) return null;
         lock (_answers) return [.. _answers];
@@ -62,7 +62,7 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
 
     private void Ask(NodeSet nodes, PeerRequest request)
     {
-        foreach (var link in cluster.LinksOf(Quorum))
+        foreach (var link in cluster.Replicas.LinksOf(Quorum))
         {
             lock (_answers)
             {

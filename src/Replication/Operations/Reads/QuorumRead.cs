@@ -5,10 +5,11 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// One read of one key in one clear epoch, without a disk write: first from this node's replica and one peer, then from
-/// the others if those disagree, fail or take long.
+/// One read of one key in one clear epoch, without a disk write: first from this node's replica and the rest of a
+/// majority, then from the others if those disagree, fail or take long. In a get, the key's grain answers for the
+/// replica of the owner (rule R123).
 /// </summary>
-internal sealed class QuorumRead : IReplyReceiver
+internal sealed class QuorumRead : IReplyReceiver, IGrainRead
 {
     /// <summary>A concurrent clear costs another read; more reads than this cannot be explained by clears.</summary>
     private const int MaxEpochs = 8;
@@ -22,50 +23,103 @@ internal sealed class QuorumRead : IReplyReceiver
 
     /// <summary>It is also the lock of the fields below it.</summary>
     private readonly ReadTally _tally;
+
+    /// <summary>The node whose grain is to answer; null in a plain read, or after the hedge.</summary>
+    private NodeId? _owner;
     private NodeSet _asked;
     private int _open;
+    private bool _isByGrain;
     private bool _isOver;
     private ITimer? _timer;
 
-    private QuorumRead(ClusterContext cluster, Key key, Deadline deadline, TaskCompletionSource<ProvenEntry?> done)
+    private QuorumRead(ClusterContext cluster, Key key, Deadline deadline, TaskCompletionSource<ProvenEntry?>? done)
     {
-        (_cluster, _key, _deadline, _done) = (cluster, key, deadline, done);
-        _quorum = cluster.Quorum;
-        _roundEnd = deadline.NotAfter(cluster.RoundEnd); // a longer read leaves no time to propose
+        (_cluster, _key, _deadline) = (cluster, key, deadline);
+        _done = done ?? new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _quorum = cluster.Replicas.Quorum;
+        _roundEnd = deadline.NotAfter(cluster.Clock.RoundEnd); // a longer read leaves no time to propose
         _tally = new(_quorum);
+        Epoch = ClearEpochs.Of(key, cluster.Terms.Epoch);
     }
 
-    private long Epoch { get; init; }
+    public Task<ProvenEntry?> Task => _done.Task;
 
-    private int Turn { get; init; }
+    public long Epoch { get; private init; }
 
-    private TraceParent? Trace { get; init; }
+    public long ConfigurationEpoch => _quorum.ConfigurationEpoch;
 
-    /// <returns>Null if the answers prove nothing: use the key's grain, or propose the identity.</returns>
-    public static Task<ProvenEntry?> RunAsync(ClusterContext cluster, Key key, Deadline deadline)
+    public TraceParent? Trace { get; private init; } = NodeTraces.Current;
+
+    private int Turn { get; init; } = 1;
+
+    /// <summary>How many replicas are asked first. The new disks of a joint configuration may lack the key.</summary>
+    private int FirstAsked => _quorum.IsJoint ? int.MaxValue : _quorum.Fewest;
+
+    /// <param name="owner">Another node, whose grain is to answer if it is active; null: a plain read.</param>
+    /// <returns>Null if the answers prove nothing: use the key's proposer.</returns>
+    public static Task<ProvenEntry?> RunAsync(ClusterContext cluster, Key key, Deadline deadline, NodeId? owner = null)
     {
-        var done = new TaskCompletionSource<ProvenEntry?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var epoch = ClearEpochs.Of(key, cluster.Terms.Epoch);
-        new QuorumRead(cluster, key, deadline, done) { Epoch = epoch, Turn = 1, Trace = NodeTraces.Current }.Start();
-        return done.Task;
+        var read = new QuorumRead(cluster, key, deadline, null) { _owner = owner };
+        read.Start();
+        return read.Task;
+    }
+
+    /// <summary>A read that the caller passes to this node's grain. Peers are asked after its answer.</summary>
+    public static QuorumRead ForOwnGrain(ClusterContext cluster, Key key, Deadline deadline)
+    {
+        var read = new QuorumRead(cluster, key, deadline, null) { _owner = cluster.Self, _open = 1 };
+        read.StartTimer();
+        return read;
     }
 
     public void Receive(NodeId from, Reply reply)
     {
-        bool isDecided;
+        if (!Count(from, reply, null, isOfGrain: false)) Settle();
+    }
+
+    /// <summary>The peer's answer is not known yet, so the term is fetched meanwhile.</summary>
+    bool IGrainRead.NeedsTerm(Reply.ReadAnswer seen)
+    {
+        if (Count(_cluster.Self, seen, null, isOfGrain: true)) return false;
+        Ask(FirstAsked - 1);
+        return true;
+    }
+
+    void IGrainRead.Take(Reply seen, ChosenEntry? chosen)
+    {
+        if (!Count(_cluster.Self, seen, chosen, isOfGrain: true)) Settle();
+    }
+
+    private void ReceiveFromOwner(NodeId owner, PeerReply reply)
+    {
+        if (reply is not PeerReply.GrainAnswer(var seen, var chosen)) Receive(owner, reply.ToReply());
+        else if (!Count(owner, seen, chosen, isOfGrain: true)) Settle();
+    }
+
+    /// <returns>Whether the read is over.</returns>
+    private bool Count(NodeId from, Reply reply, ChosenEntry? chosen, bool isOfGrain)
+    {
         lock (_tally)
         {
-            if (_isOver) return;
+            if (_isOver) return true;
+            (_asked, _isByGrain) = (_asked.With(from), _isByGrain || isOfGrain);
             _tally.Add(from, reply);
-            isDecided = _isOver = _tally.Verdict != ReadVerdict.Open;
+            if (chosen is not null) _tally.Add(chosen);
+            if (_tally.Verdict == ReadVerdict.Open) return false;
+            _isOver = true;
         }
-        if (isDecided) End();
-        else Settle();
+        End();
+        return true;
     }
 
     private void Start()
     {
-        Ask(_quorum.IsJoint ? int.MaxValue : _quorum.Fewest); // new disks may not have the key yet
+        Ask(FirstAsked);
+        StartTimer();
+    }
+
+    private void StartTimer()
+    {
         lock (_tally)
             if (!_isOver)
                 _timer = _cluster.Time.CreateTimer(
@@ -75,16 +129,18 @@ internal sealed class QuorumRead : IReplyReceiver
 
     /// <summary>At most until the end of the round; at least a millisecond, the minimum of a timer.</summary>
     private TimeSpan Wait(long milliseconds) =>
-        TimeSpan.FromMilliseconds(Math.Max(1, Math.Min(milliseconds, _cluster.Until(_roundEnd))));
+        TimeSpan.FromMilliseconds(Math.Max(1, Math.Min(milliseconds, _cluster.Clock.Until(_roundEnd))));
 
+    /// <summary>A read waits for no grain: the replica of an owner that has not answered is asked directly.</summary>
     private void OnTimer()
     {
         bool isLate;
         lock (_tally)
         {
             if (_isOver) return;
-            isLate = _isOver = _cluster.IsPast(_roundEnd);
+            isLate = _isOver = _cluster.Clock.IsPast(_roundEnd);
             if (!isLate) _timer?.Change(Wait(long.MaxValue), Timeout.InfiniteTimeSpan);
+            if (_owner is { } owner && !_isByGrain) (_asked, _owner) = (_asked - NodeSet.Of(owner), null);
         }
         if (isLate) End();
         else AskAll();
@@ -99,29 +155,36 @@ internal sealed class QuorumRead : IReplyReceiver
         for (; count > 0; count--)
         {
             IReplicaLink? link;
+            bool isOwner;
             lock (_tally)
             {
                 if (_isOver || (link = NextLink()) is null) break;
-                (_asked, _open) = (_asked.With(link.Node), _open + 1);
-                asked = new(_key, Epoch, _tally.Known);
+                (_asked, _open, isOwner) = (_asked.With(link.Node), _open + 1, link.Node == _owner);
+                asked = new(_key, Epoch, _tally.Known) { WithPromise = _owner is not null && !isOwner };
             }
-            link.Send(new(asked) { ConfigurationEpoch = _quorum.ConfigurationEpoch, Trace = Trace }, this);
+            if (isOwner) AskOwner(link, asked);
+            else link.Send(new(asked) { ConfigurationEpoch = ConfigurationEpoch, Trace = Trace }, this);
         }
         if (asked is not null) _cluster.Rounds.Count(asked);
         Settle();
     }
 
+    private void AskOwner(IReplicaLink owner, Request.Read read) => owner.Send(
+        new PeerRequest.GrainRead(read) { ConfigurationEpoch = ConfigurationEpoch, Trace = Trace },
+        reply => ReceiveFromOwner(owner.Node, reply));
+
     /// <summary>
-    /// This node's replica first, because it is the nearest. Reachable peers next, rotated by key to share the load.
+    /// This node's replica first, because it is the nearest, and then the owner. Other reachable peers next, rotated by
+    /// key to share the load.
     /// </summary>
     private IReplicaLink? NextLink()
     {
         var (turns, turn) = (_quorum.Members.Count + 1, _key.Text[^1] + _key.Text.Length);
         var (next, lowest) = ((IReplicaLink?)null, int.MaxValue);
-        foreach (var link in _cluster.LinksOf(_quorum))
+        foreach (var link in _cluster.Replicas.LinksOf(_quorum))
         {
             if (!(_quorum.Members - _asked).Contains(link.Node)) continue;
-            if (link.Node == _cluster.Self) return link;
+            if (link.Node == _cluster.Self || link.Node == _owner) return link;
             var rank = (link.IsReachable ? 0 : turns) + ((link.Node.Number + turn) % turns);
             if (rank < lowest) (next, lowest) = (link, rank);
         }
@@ -135,7 +198,7 @@ internal sealed class QuorumRead : IReplyReceiver
     {
         lock (_tally)
         {
-            if (--_open > 0 || _isOver || _asked == _quorum.Members) return;
+            if (--_open > 0 || _isOver || (_quorum.Members - _asked).IsEmpty) return;
         }
         AskAll();
     }
@@ -144,7 +207,8 @@ internal sealed class QuorumRead : IReplyReceiver
     private void End()
     {
         _timer?.Dispose();
-        if (_tally.Verdict == ReadVerdict.Chosen) _done.SetResult(new(_tally.Entry) { Epoch = Epoch });
+        if (_tally.Verdict == ReadVerdict.Chosen)
+            _done.SetResult(new(_tally.Entry) { Epoch = Epoch, IsByGrain = _isByGrain });
         else if (_tally.StaleEpoch <= Epoch || Turn == MaxEpochs) _done.SetResult(null);
         else
             new QuorumRead(_cluster, _key, _deadline, _done)
@@ -161,4 +225,7 @@ public sealed record ProvenEntry(Entry? Entry)
 {
     /// <summary>The clear epoch in which it was proven.</summary>
     public long Epoch { get; init; } = Entry?.Epoch ?? 0;
+
+    /// <summary>Whether the key's grain gave one of the answers.</summary>
+    internal bool IsByGrain { get; init; }
 }

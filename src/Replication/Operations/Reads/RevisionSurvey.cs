@@ -26,18 +26,18 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
     /// <returns>Null if no majority could tell within the time of an operation.</returns>
     public async Task<long?> RunAsync(CancellationToken cancellation)
     {
-        for (var deadline = cluster.Deadline; !cluster.IsPast(deadline) && cluster.MayPropose();)
+        for (var deadline = cluster.Clock.Deadline; !cluster.Clock.IsPast(deadline) && cluster.Node.HasVote;)
         {
             if (await TryAsync(deadline).WaitAsync(cancellation) is { } highest) return highest;
-            await cluster.PauseAsync(RetryPause, cancellation);
+            await cluster.Clock.PauseAsync(RetryPause, cancellation);
         }
         return null;
     }
 
     private async Task<long?> TryAsync(Deadline deadline)
     {
-        var (quorum, highest, heard) = (cluster.Quorum, 0L, NodeSet.Of(cluster.Self));
-        var peers = cluster.LinksOf(quorum).Skip(1).Where(link => link.IsVoting);
+        var (quorum, highest, heard) = (cluster.Replicas.Quorum, 0L, NodeSet.Of(cluster.Self));
+        var peers = cluster.Replicas.LinksOf(quorum).Skip(1).Where(link => link.IsVoting);
         foreach (var peer in peers.OrderBy(link => Examined(link) == 0)) // all rows of a new disk would be read
             if (!quorum.IsMet(heard) && await OfPeerAsync(peer, quorum.ConfigurationEpoch, deadline) is { } revision)
                 (highest, heard) = (Math.Max(highest, revision), heard.With(peer.Node));
@@ -53,14 +53,14 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
     {
         var (store, since) = (replica.Store, Examined(peer));
         if (await PointAsync(peer) is not { IsTidy: true } before || before.Epoch < store.State.Epoch) return null;
-        for (var highest = 0L; !cluster.IsPast(deadline);)
+        for (var highest = 0L; !cluster.Clock.IsPast(deadline);)
         {
             var ask = new PeerRequest.Changes(since, Limits.PageKeys) { ConfigurationEpoch = configuration };
             if (await peer.AskAsync(ask, cluster) is not PeerReply.Changes(var page)) return null;
             foreach (var chunk in page.Where(changed => IsMissing(changed, before.Epoch)).Chunk(Parallel))
             {
                 var revisions = await Task.WhenAll(chunk.Select(row => RevisionAsync(peer, row.Key, before.Epoch)));
-                if (revisions.Contains(null) || cluster.IsPast(deadline)) return null;
+                if (revisions.Contains(null) || cluster.Clock.IsPast(deadline)) return null;
                 highest = Math.Max(highest, revisions.Max() ?? 0);
             }
             // Only a page that is not full reaches the end: a key that changes meanwhile moves there.

@@ -13,7 +13,7 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
     /// <summary>In milliseconds. A cut between two holds succeeds only if nothing is written meanwhile.</summary>
     private const int HoldInterval = 1000;
 
-    /// <summary>On <see cref="ClusterContext.Now"/>. For the thread of the writer.</summary>
+    /// <summary>On <see cref="OperationClock.Now"/>. For the thread of the writer.</summary>
     private long _nextHold;
 
     /// <summary>In milliseconds: so short that no peer is suspected, and no round times out.</summary>
@@ -29,7 +29,7 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
 
     private void PassOn(PeerRequest.Cut cut, CommitHold hold, Action<PeerReply> reply)
     {
-        var next = cluster.Links.Skip(1).FirstOrDefault(link => cut.Rest.Contains(link.Node));
+        var next = cluster.Replicas.Links.Skip(1).FirstOrDefault(link => cut.Rest.Contains(link.Node));
         var refusal = next is null ? $"The voters have changed at {cluster.Self}." : replica.Snapshots.Take(cut);
         if (refusal is not null)
         {
@@ -37,8 +37,8 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
             reply(new PeerReply.Snapshot(refusal));
             return;
         }
-        var isHeld = cluster.Now >= _nextHold;
-        if (isHeld) _nextHold = cluster.Now + HoldInterval;
+        var isHeld = cluster.Clock.Now >= _nextHold;
+        if (isHeld) _nextHold = cluster.Clock.Now + HoldInterval;
         else hold.End();
         var limit = cluster.Time.CreateTimer(
             _ => hold.End(), null, TimeSpan.FromMilliseconds(LongestHold), Timeout.InfiniteTimeSpan);

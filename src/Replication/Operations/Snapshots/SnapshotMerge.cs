@@ -18,7 +18,7 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     /// <summary>This node comes first if it is one of them.</summary>
     private readonly NodeId[] _nodes = [.. holders.ToArray().OrderBy(node => node != cluster.Self)];
 
-    private readonly Deadline _deadline = cluster.Deadline;
+    private readonly Deadline _deadline = cluster.Clock.Deadline;
 
     /// <summary>Those that locks have named. The page ends when they are large.</summary>
     private readonly Dictionary<Key, SlotState> _slots = [];
@@ -131,14 +131,14 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     /// <summary>No other replica can stand in for it (rule R84).</summary>
     private async Task<PeerReply.Page?> AskAsync(NodeId node, PeerRequest.Page ask)
     {
-        for (; ; await cluster.PauseAsync(RetryPause, CancellationToken.None))
+        for (; ; await cluster.Clock.PauseAsync(RetryPause, CancellationToken.None))
         {
-            if (cluster.Links.FirstOrDefault(link => link.Node == node) is not { } holder)
+            if (cluster.Replicas.Links.FirstOrDefault(link => link.Node == node) is not { } holder)
                 return Fail<PeerReply.Page>($"{node}, which has a snapshot of this backup, is not a voter.");
             var reply = await holder.AskAsync(ask, cluster);
             if (reply is PeerReply.Page page) return page;
             if (reply is PeerReply.Snapshot { Problem: { } lost }) return Fail<PeerReply.Page>(lost);
-            if (cluster.IsPast(_deadline))
+            if (cluster.Clock.IsPast(_deadline))
                 return Fail<PeerReply.Page>($"{node}, which has a snapshot of this backup, does not answer.");
         }
     }

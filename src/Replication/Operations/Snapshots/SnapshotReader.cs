@@ -21,7 +21,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
     private const string OlderProgram =
         "Snapshots need feature level 3, which begins once all nodes are up and run a program that knows it.";
 
-    private static readonly SnapshotPage NoMajority = new SnapshotPage.Unavailable(ClusterContext.NoAnswer);
+    private static readonly SnapshotPage NoMajority = new SnapshotPage.Unavailable(Refusals.NoAnswer);
 
     public CutChain Chain { get; } = new(cluster, replica);
 
@@ -53,7 +53,8 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
     }
 
     private async Task<bool> MayServeAsync() =>
-        cluster.MayPropose() && (cluster.ReachesMajority || await cluster.AwaitMajorityAsync(cluster.Deadline));
+        cluster.Node.HasVote
+        && (cluster.Replicas.ReachesMajority || await cluster.Replicas.AwaitMajorityAsync(cluster.Clock.Deadline));
 
     /// <summary>A cursor comes from a client: it can only narrow what the prefix allows.</summary>
     private static KeySelection SelectionOf(string prefix, SnapshotCursor cursor)
@@ -76,26 +77,27 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
     /// <returns>The cut, or why there is none; neither if this node reaches no majority.</returns>
     private async Task<(SnapshotCursor? Start, string? Problem)> CutAsync(CancellationToken cancellation)
     {
-        for (var deadline = cluster.Deadline; ; await cluster.PauseAsync(RetryPause, cancellation))
+        for (var deadline = cluster.Clock.Deadline; ; await cluster.Clock.PauseAsync(RetryPause, cancellation))
         {
             cancellation.ThrowIfCancellationRequested();
             if (!await MayServeAsync()) return default;
             var (start, problem) = await TryCutAsync();
             // A cluster of new programs raises its level within moments; otherwise waiting is of no use.
-            var isOld = cluster.Level() < FeatureLevel.Snapshots && !cluster.Links.All(link => link.TakesPages);
-            if (start is not null || isOld || cluster.IsPast(deadline)) return (start, problem);
+            var isOld = cluster.Node.Level < FeatureLevel.Snapshots
+                && !cluster.Replicas.Links.All(link => link.TakesPages);
+            if (start is not null || isOld || cluster.Clock.IsPast(deadline)) return (start, problem);
         }
     }
 
     private async Task<(SnapshotCursor? Start, string? Problem)> TryCutAsync()
     {
-        if (cluster.Level() < FeatureLevel.Snapshots) return (null, OlderProgram);
-        var (quorum, turn) = (cluster.Quorum, cluster.Seed());
-        var chain = cluster.SmallestQuorum(quorum, link => link.HasRoom || link.Node == cluster.Self, turn)
-            ?? cluster.SmallestQuorum(quorum, _ => true, turn);
+        if (cluster.Node.Level < FeatureLevel.Snapshots) return (null, OlderProgram);
+        var (quorum, turn) = (cluster.Replicas.Quorum, cluster.Seeds.Next());
+        var chain = cluster.Replicas.SmallestQuorum(quorum, link => link.HasRoom || link.Node == cluster.Self, turn)
+            ?? cluster.Replicas.SmallestQuorum(quorum, _ => true, turn);
         if (chain is not { } nodes) return default;
         // Random, so that it does not repeat after a restart.
-        var id = ((long)cluster.Seed() << 31) + cluster.Seed() + 1;
+        var id = ((long)cluster.Seeds.Next() << 31) + cluster.Seeds.Next() + 1;
         var cut = new PeerRequest.Cut(id, nodes - NodeSet.Of([cluster.Self]))
         {
             ConfigurationEpoch = quorum.ConfigurationEpoch,
@@ -109,7 +111,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
     /// <summary>A replica that misses this drops its snapshot when it has been unused for a while.</summary>
     private void Release(long cut, NodeSet nodes)
     {
-        foreach (var link in cluster.Links.Where(link => nodes.Contains(link.Node)))
+        foreach (var link in cluster.Replicas.Links.Where(link => nodes.Contains(link.Node)))
             link.Send(new PeerRequest.Release(cut), _ => { });
     }
 }

@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Operations;
 /// Runs the transactions that this node receives (docs/internals/protocol.md, Transactions), and retries each one until
 /// an attempt is not aborted.
 /// </summary>
-internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOwners owners, QuorumOperations quorum)
+internal sealed class Coordinator(ClusterContext cluster, Replica replica, Forwarding owners, QuorumOperations quorum)
 {
     private static readonly WriteResult Starved =
         new WriteResult.NotApplied("Other transactions on these keys kept coming first.");
@@ -26,27 +26,27 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
     /// <param name="deadline">One more round may be spent on the outcome.</param>
     public async Task<WriteResult> RunAsync(TransactionPlan plan, Deadline deadline)
     {
-        if (cluster.NoVote is { } noVote) return noVote;
-        var arrived = cluster.Now;
+        if (cluster.Refusals.NoVote is { } noVote) return noVote;
+        var arrived = cluster.Clock.Now;
         if (await quorum.Operations.WaitForClocksAsync(deadline) is not { } now)
-            return cluster.ReachesMajority ? KeyOperations.ClocksUnknown : cluster.NoMajority;
+            return cluster.Refusals.Explain(KeyOperations.ClocksUnknown);
         var stamp = Dated(plan.Identity) with { LastSentBy = new(now) };
         if (plan.Requests.Count > 0) plan = plan with { Requests = [.. plan.Requests.Select(Dated)] };
         if (!plan.MayBeRepeated) return await CarryOutAsync(plan, stamp, deadline);
         var result = await NoteAsync([stamp, .. plan.Requests], deadline) ?? await CarryOutAsync(plan, stamp, deadline);
         // It cannot be applied now, but an earlier attempt may have been (rule R109).
-        return result is WriteResult.InsufficientStorage || ReferenceEquals(result, RepeatLogCopy.Full)
+        return result is WriteResult.InsufficientStorage or WriteResult.NotApplied { Cause: Cause.RepeatLogIsFull }
             ? await _instant.TryAsync(plan, stamp, deadline) ?? result
             : result;
 
         Change Dated(Change request) =>
-            cluster.WithSentAfter(request.After(TimeSpan.FromMilliseconds(cluster.Now - arrived)));
+            cluster.RepeatLog.WithSentAfter(request.After(TimeSpan.FromMilliseconds(cluster.Clock.Now - arrived)));
     }
 
     /// <returns>Null once the repeats among them are in the repeat log (rule R104).</returns>
     private async ValueTask<WriteResult?> NoteAsync(Change[] requests, Deadline deadline) =>
         !cluster.RepeatLog.IsInUse ? null
-        : await cluster.GetRepeatLogAsync(requests, [], deadline) is not { } log ? cluster.Unanswered
+        : await cluster.GetRepeatLogAsync(requests, [], deadline) is not { } log ? cluster.Refusals.Unanswered
         : requests.Any(log.Lacks) ? RepeatLogCopy.Full
         : null;
 
@@ -66,7 +66,7 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
         : Queue.RunAsync(new(plan, stamp, deadline)
         {
             IsAlone = plan.Sharing == Sharing.Alone || plan.MoreKeys is not null || plan.Requests.Count > 0
-                || cluster.Level() < FeatureLevel.Groups,
+                || cluster.Node.Level < FeatureLevel.Groups,
         });
 
     private async Task AttemptAsync(TransactionGroup group)
@@ -78,10 +78,10 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
             return;
         }
         // One member that is almost out of time must not fail the others, nor wait for as long as they may.
-        var deadline = cluster.RoundEnd
+        var deadline = cluster.Clock.RoundEnd
             .NotBefore(members.MinBy(one => one.Deadline.Milliseconds)!.Deadline)
             .NotAfter(members.MaxBy(one => one.Deadline.Milliseconds)!.Deadline);
-        if (await quorum.Operations.WaitForClocksAsync(deadline) is not null && !cluster.IsPast(deadline)
+        if (await quorum.Operations.WaitForClocksAsync(deadline) is not null && !cluster.Clock.IsPast(deadline)
             && await Slots.TakeAsync(deadline) is { } slot)
             await new LockingAttempt(cluster, owners, Slots, slot, group).RunAsync(deadline);
         else
@@ -89,7 +89,7 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
                 .ForEach(member => member.SetResult(OutOfTime()));
     }
 
-    private WriteResult OutOfTime() => cluster.NoVote ?? (cluster.ReachesMajority ? Starved : cluster.NoMajority);
+    private WriteResult OutOfTime() => cluster.Refusals.Explain(Starved);
 
     /// <summary>Each lock carries its whole entry, so a thousand could load a gigabyte before one answers.</summary>
     private bool HoldsTooMuch(TransactionPlan plan)
@@ -97,7 +97,7 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, KeyOw
         var bytes = 0L;
         return plan.MayWrite.Count > 0 && plan.Keys.Any(key =>
             replica.TryReadRow(key, out var row) && row?.Entry is { Value: { } value } entry
-            && entry.Epoch == ClearEpochs.Of(key, cluster.Terms.Epoch) && !cluster.IsDue(entry)
+            && entry.Epoch == ClearEpochs.Of(key, cluster.Terms.Epoch) && !cluster.StoreTime.IsDue(entry)
             && (bytes += value.Bytes.Length) > plan.MaxReadBytes);
     }
 

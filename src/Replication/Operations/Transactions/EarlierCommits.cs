@@ -18,7 +18,7 @@ internal static class EarlierCommits
         if (cluster.RepeatLog.IsInUse)
         {
             if (await cluster.GetRepeatLogAsync([], entries, deadline) is not { } log)
-                return (cluster.Unanswered, stamp);
+                return (cluster.Refusals.Unanswered, stamp);
             stamp = cluster.RepeatLog.LookUp(log, stamp);
             requests = [.. requests.Select(request => cluster.RepeatLog.LookUp(log, request))];
         }

@@ -11,7 +11,7 @@ namespace OrleansKv.Replication.Operations;
 /// <param name="locked">The entry of each key of the group.</param>
 internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup group, Entry[] locked)
 {
-    private readonly int _level = cluster.Level();
+    private readonly int _level = cluster.Node.Level;
 
     /// <summary>The encoded writes of the first member that has any, while no other has.</summary>
     private Value? _record = SlotState.Empty;
@@ -32,12 +32,12 @@ internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup gro
     /// <param name="extended">The plan of the only member with its further keys; null: there are none.</param>
     public async ValueTask RunAsync(TransactionPlan? extended)
     {
-        var began = cluster.Now;
+        var began = cluster.Clock.Now;
         foreach (var member in group.Members)
         {
-            var start = cluster.Now;
+            var start = cluster.Clock.Now;
             if (start - began > Budget) return;
-            if (cluster.IsPast(member.Deadline) && group.Members.Count > 1) continue;
+            if (cluster.Clock.IsPast(member.Deadline) && group.Members.Count > 1) continue;
             try
             {
                 if (await DecideAsync(member, extended ?? member.Plan) is { } result) member.SetResult(result);
@@ -48,7 +48,7 @@ internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup gro
                 if (Writes.Count > 0) member.IsAlone = true;
                 else member.SetException(e);
             }
-            member.IsAlone |= cluster.Now - start > Budget;
+            member.IsAlone |= cluster.Clock.Now - start > Budget;
         }
     }
 
@@ -58,7 +58,7 @@ internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup gro
         Entry[] chosen = [.. plan.Keys.Select(key => locked[group.IndexOf(key)])];
         var entries = Writes.Count == 0 ? chosen : [.. plan.Keys.Zip(chosen, Current)];
         // An earlier member has written a value that must expire first (rule R89).
-        if (Writes.Count > 0 && entries.Any(cluster.IsDue)) return null;
+        if (Writes.Count > 0 && entries.Any(cluster.StoreTime.IsDue)) return null;
         if (entries.Sum(entry => (long)(entry.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
             return Writes.Count > 0 ? null : TransactionRules.TooMuchRead(plan);
         var states = TransactionRules.States(entries);
@@ -66,7 +66,7 @@ internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup gro
             await EarlierCommits.FindAsync(cluster, plan, member.Stamp, chosen, states, member.Deadline);
         if (earlier is not null) return earlier;
         // The clocks are measured again after a pause: another attempt waits for that.
-        if (cluster.Clock is not { IsKnown: true, Latest: var now }) return null;
+        if (cluster.StoreTime.Median is not { IsKnown: true, Latest: var now }) return null;
 
         var writes = TransactionRules.Writes(plan, stamp, entries, await plan.Decide(states, new(now)), _level);
         if (LockCodec.WriteRecord(writes, _level) is not { } record)

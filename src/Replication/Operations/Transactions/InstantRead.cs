@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Operations;
 /// Reads several keys at one instant without writing: it gets all of them twice, and if none has changed, all had
 /// these values between the two (rule R101).
 /// </summary>
-internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOwners owners, KeyOperations operations)
+internal sealed class InstantRead(ClusterContext cluster, Replica replica, Forwarding owners, KeyOperations operations)
 {
     /// <summary>Comparisons before it gives up; the second get of one is the first of the next.</summary>
     private const int Tries = 2;
@@ -19,19 +19,19 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
     public async Task<WriteResult?> TryAsync(
         TransactionPlan plan, Change stamp, Deadline deadline, KeyState[]? first = null)
     {
-        var (began, before) = (cluster.Now, (KeyState[]?)null);
+        var (began, before) = (cluster.Clock.Now, (KeyState[]?)null);
         var known = new (Ballot Accepted, ProvenEntry? Read)[plan.Keys.Count];
         for (var gets = 0; gets <= Tries; gets++)
         {
             var proven = await ProveTogetherAsync(plan, known);
             if (proven is null) return TransactionRules.TooMuchRead(plan);
             var got = await Task.WhenAll(plan.Keys.Select((key, i) => GetAsync(key, proven[i], deadline)));
-            if (got.Contains(null)) return new WriteResult.NotApplied(ClusterContext.NoAnswer);
+            if (got.Contains(null)) return new WriteResult.NotApplied(Refusals.NoAnswer);
             var states = Array.ConvertAll(got, read => TransactionRules.StateOf(read!.Entry, read.Epoch));
             if (states.Sum(state => (long)(state.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
                 return TransactionRules.TooMuchRead(plan);
             if (first?.Zip(states).Any(pair => pair.First.Version != pair.Second.Version) is true) return null;
-            var elapsed = cluster.Now - began;
+            var elapsed = cluster.Clock.Now - began;
             if (states.Length == 1
                 || (before is not null && IsOneInstant(before, states, elapsed, cluster.Timing.Grace)))
                 return await DecideAsync(plan, stamp, got!, states, deadline);
@@ -110,11 +110,11 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, KeyOw
     /// <param name="read">The chosen entry, if it is proven already.</param>
     private async Task<ProvenEntry?> GetAsync(Key key, ProvenEntry? read, Deadline deadline)
     {
-        for (; !cluster.IsPast(deadline); read = null)
+        for (; !cluster.Clock.IsPast(deadline); read = null)
         {
             read ??= await ChosenAsync(key, deadline);
             if (read?.Entry is { Lock: not null } locked) read = await VisibleAsync(key, locked, deadline);
-            if (read?.Entry is not { } entry || !cluster.IsDue(entry)) return read;
+            if (read?.Entry is not { } entry || !cluster.StoreTime.IsDue(entry)) return read;
             if (await operations.ResultOrExpireAsync(key, entry, deadline) is ReadResult.Unavailable) break;
         }
         return null;

@@ -5,7 +5,7 @@ namespace OrleansKv.Replication.Operations;
 
 /// <summary>One attempt at a group of transactions: lock, decide, commit, release (rules R89 to R94).</summary>
 internal sealed class LockingAttempt(
-    ClusterContext cluster, KeyOwners owners, SlotPool slots, SlotLease slot, TransactionGroup group)
+    ClusterContext cluster, Forwarding owners, SlotPool slots, SlotLease slot, TransactionGroup group)
 {
     private static readonly Dictionary<Key, LockedWrite> NoWrites = [];
 
@@ -63,7 +63,7 @@ internal sealed class LockingAttempt(
         _end = setback.End;
         if (setback.Result is not { } failure) return;
         var concernsAll = group.Members.Count == 1 || failure is WriteResult.InsufficientStorage
-            || cluster.NoVote is not null || cluster.LacksMajority;
+            || cluster.Refusals.NoVote is not null || cluster.Replicas.LacksMajority;
         var naming = group.Members.FindAll(member => setback.Key is { } key && member.Plan.Keys.Contains(key));
         foreach (var member in group.Members)
             if (concernsAll || (naming.Count < group.Members.Count && naming.Contains(member)))
@@ -111,7 +111,7 @@ internal sealed class LockingAttempt(
     /// <summary>Also without writes: only the slot proves that all locks were held together (rule R91).</summary>
     private async Task<WriteResult?> CommitAsync(Dictionary<Key, LockedWrite> writes, Value record, Deadline deadline)
     {
-        var end = deadline.NotBefore(cluster.RoundEnd);
+        var end = deadline.NotBefore(cluster.Clock.RoundEnd);
         var (revision, hasWon) = await slots.DecideAsync(slot.Attempt, record, end);
         if (hasWon is null && writes.Count > 0)
         {
@@ -129,7 +129,7 @@ internal sealed class LockingAttempt(
     private async Task AbortAsync()
     {
         _ = ReleaseAllAsync(NoWrites);
-        slots.GiveBack(slot, (await slots.DecideAsync(slot.Attempt, SlotState.Empty, cluster.Deadline)).Revision);
+        slots.GiveBack(slot, (await slots.DecideAsync(slot.Attempt, SlotState.Empty, cluster.Clock.Deadline)).Revision);
     }
 
     /// <summary>The record must stay in the slot until its keys are released (rule R94).</summary>
@@ -143,9 +143,9 @@ internal sealed class LockingAttempt(
     private async Task<bool> ReleaseAsync(Key key, Task<Proposed> locking, LockedWrite? write)
     {
         var (release, isUnderWay) = (new LockStep.Release(slot.Attempt, write), !locking.IsCompleted);
-        var released = await owners.StepAsync(key, release, cluster.Deadline);
+        var released = await owners.StepAsync(key, release, cluster.Clock.Deadline);
         if (isUnderWay && (await locking).Result is WriteResult.Committed)
-            released = await owners.StepAsync(key, release, cluster.Deadline);
+            released = await owners.StepAsync(key, release, cluster.Clock.Deadline);
         return released.Result is WriteResult.Committed;
     }
 

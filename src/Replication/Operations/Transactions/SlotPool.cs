@@ -6,7 +6,7 @@ namespace OrleansKv.Replication.Operations;
 /// <summary>
 /// The slots of this node (rules R91, R92 and R94).
 /// </summary>
-internal sealed class SlotPool(ClusterContext cluster, KeyOwners owners, IProposer proposers)
+internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IProposer proposers)
 {
     /// <summary>Milliseconds before a slot is proposed again.</summary>
     private const int Pause = 10;
@@ -60,12 +60,12 @@ internal sealed class SlotPool(ClusterContext cluster, KeyOwners owners, IPropos
         if (first.Result is WriteResult.Committed) return (attempt.Revision + 1, true);
         if (first.Result is not WriteResult.Unknown) return (0, false);
         // Only an abort can keep a commit that is on its way from being chosen later.
-        for (var end = deadline.NotBefore(cluster.RoundEnd); !cluster.IsPast(end);)
+        for (var end = deadline.NotBefore(cluster.Clock.RoundEnd); !cluster.Clock.IsPast(end);)
         {
             if ((await ProposeAsync(attempt, SlotState.Empty, end)).Entry is { } slot)
                 return slot.Revision == attempt.Revision + 1 ? (slot.Revision, HasRecord(slot)) : (0, null);
-            if (!cluster.ReachesMajority && cluster.IsPast(deadline)) break;
-            await cluster.PauseAsync(Pause, CancellationToken.None);
+            if (!cluster.Replicas.ReachesMajority && cluster.Clock.IsPast(deadline)) break;
+            await cluster.Clock.PauseAsync(Pause, CancellationToken.None);
         }
         return (0, null);
     }
@@ -75,20 +75,20 @@ internal sealed class SlotPool(ClusterContext cluster, KeyOwners owners, IPropos
     {
         if (slot.Node != cluster.Self)
         {
-            await AdoptAsync(slot, cluster.Deadline);
+            await AdoptAsync(slot, cluster.Clock.Deadline);
             return;
         }
-        if (await EnterAsync(cluster.Deadline) is not { } turn) return;
+        if (await EnterAsync(cluster.Clock.Deadline) is not { } turn) return;
         bool isFree;
         lock (_free) isFree = _free.RemoveAll(free => free.Slot == slot.Slot) > 0;
-        if (isFree) GiveBack(new(slot, turn), await AdoptAsync(slot, cluster.Deadline));
+        if (isFree) GiveBack(new(slot, turn), await AdoptAsync(slot, cluster.Clock.Deadline));
         else turn.Dispose();
     }
 
     /// <returns>Null if all slots stay in use; otherwise one is free until this is disposed.</returns>
     private async ValueTask<IDisposable?> EnterAsync(Deadline deadline)
     {
-        var turn = _turns.Enter(AnySlot, cluster.Until(deadline));
+        var turn = _turns.Enter(AnySlot, cluster.Clock.Until(deadline));
         if (await turn.Task) return turn;
         turn.Dispose();
         return null;

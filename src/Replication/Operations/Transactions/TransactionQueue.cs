@@ -38,7 +38,7 @@ internal sealed class TransactionQueue(
             if (waits) _waiting.Add(member);
             (waits ? _wanted : _busy).UnionWith(member.Plan.Keys);
         }
-        using var limit = !waits ? null : cluster.At(member.Deadline, () => Reschedule(null, []));
+        using var limit = !waits ? null : cluster.Clock.At(member.Deadline, () => Reschedule(null, []));
         Interlocked.Increment(ref _count);
         try
         {
@@ -109,7 +109,7 @@ internal sealed class TransactionQueue(
         _waiting.Clear();
         _wanted.Clear();
         foreach (var member in queue)
-            if (cluster.IsPast(member.Deadline)) member.SetResult(outOfTime());
+            if (cluster.Clock.IsPast(member.Deadline)) member.SetResult(outOfTime());
             else if (IsBlocked(member) || !TryPlace(member, groups))
             {
                 _waiting.Add(member);

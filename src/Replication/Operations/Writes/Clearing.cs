@@ -30,14 +30,15 @@ internal sealed class Clearing(ClusterContext cluster)
     /// <param name="epoch">The epoch to clear, read by this clear earlier; null: the highest.</param>
     public async Task<WriteResult> RunAsync(long revisionFloor, long? epoch, Deadline deadline)
     {
-        if (cluster.LacksMajority)
+        if (cluster.Replicas.LacksMajority)
             return new WriteResult.NotApplied($"{cluster.Self} reaches no majority of the replicas.");
         Request ask = revisionFloor == 0 ? new Request.AskEpoch() : new Request.RaiseFloor(revisionFloor);
         if (await RetryAsync(() => HighestAsync(ask, RoundEnd(deadline)), deadline) is not { } highest)
             return NoMajority;
         if (epoch > highest.Epoch) // otherwise any number that a client sends would become the epoch
             return new WriteResult.NotApplied($"The store is in epoch {highest.Epoch}, and not yet in {epoch}.");
-        if (cluster.IsPast(deadline)) // the process was paused: its client has given up, and others may have cleared
+        // If the process was paused, its client has given up, and others may have cleared.
+        if (cluster.Clock.IsPast(deadline))
             return new WriteResult.NotApplied("The request was not finished before its deadline.");
         var next = (epoch ?? highest.Epoch) + 1;
         var installed = await RetryAsync(
@@ -52,13 +53,13 @@ internal sealed class Clearing(ClusterContext cluster)
         while (true)
         {
             var result = await attempt();
-            if (result is not null || cluster.Until(deadline) <= RetryPause) return result;
+            if (result is not null || cluster.Clock.Until(deadline) <= RetryPause) return result;
             await Task.Delay(TimeSpan.FromMilliseconds(RetryPause), cluster.Time);
         }
     }
 
     /// <summary>A silent peer costs one round, not the whole deadline.</summary>
-    private Deadline RoundEnd(Deadline deadline) => deadline.NotAfter(cluster.RoundEnd);
+    private Deadline RoundEnd(Deadline deadline) => deadline.NotAfter(cluster.Clock.RoundEnd);
 
     private async Task<Reply.CurrentEpoch?> HighestAsync(Request ask, Deadline deadline)
     {
@@ -67,7 +68,7 @@ internal sealed class Clearing(ClusterContext cluster)
     }
 
     private Task<IReadOnlyList<Reply.CurrentEpoch>?> AskAsync(Request request, Deadline deadline) =>
-        Majority.AskAsync(cluster, cluster.Ask(request), EpochOf, deadline);
+        Majority.AskAsync(cluster, cluster.Replicas.Ask(request), EpochOf, deadline);
 
     /// <summary>
     /// A replica that is already in a later epoch has cleared everything that this request would clear.

@@ -28,22 +28,23 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
     /// <inheritdoc cref="INodeStore.RaiseFloorAsync"/>
     public async Task<ListResult> RunAsync(string? cursor, CancellationToken cancellation)
     {
-        if (cluster.Level() < FeatureLevel.Handovers) return new([], null, OlderProgram);
-        for (var deadline = cluster.Deadline; !cluster.IsPast(deadline) && cluster.MayPropose();)
+        if (cluster.Node.Level < FeatureLevel.Handovers) return new([], null, OlderProgram);
+        for (var deadline = cluster.Clock.Deadline; !cluster.Clock.IsPast(deadline) && cluster.Node.HasVote;)
         {
             if (await TryAsync(cursor).WaitAsync(cancellation) is { } page)
             {
-                foreach (var node in cursor is null ? cluster.Quorum.Members.ToArray() : []) _ = DeliverAsync(node);
+                foreach (var node in cursor is null ? cluster.Replicas.Quorum.Members.ToArray() : [])
+                    _ = DeliverAsync(node);
                 return page;
             }
-            await cluster.PauseAsync(RetryPause, cancellation);
+            await cluster.Clock.PauseAsync(RetryPause, cancellation);
         }
-        return new([], null, ClusterContext.NoAnswer);
+        return new([], null, Refusals.NoAnswer);
     }
 
     private async Task<ListResult?> TryAsync(string? cursor)
     {
-        var quorum = cluster.Quorum;
+        var quorum = cluster.Replicas.Quorum;
         if ((cursor is null ? await FindSealAsync(quorum) : Ballot.None) is not { } seal) return null;
         var after = cursor ?? (prefix == "" ? null : prefix);
         var request = new PeerRequest.HandOver(new(cluster.Terms.Epoch, seal, floor), after, PageRows);
@@ -66,12 +67,13 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
     /// </summary>
     private async Task DeliverAsync(NodeId node)
     {
-        for (var end = cluster.Now + cluster.Timing.Grace; cluster.Now < end && cluster.Quorum.Members.Contains(node);)
+        var end = cluster.Clock.Now + cluster.Timing.Grace;
+        while (cluster.Clock.Now < end && cluster.Replicas.Quorum.Members.Contains(node))
         {
-            if (cluster.Links.FirstOrDefault(link => link.Node == node) is { } reached
+            if (cluster.Replicas.Links.FirstOrDefault(link => link.Node == node) is { } reached
                 && await reached.AskAsync(new Request.RaiseFloor(floor), cluster) is Reply.CurrentEpoch)
                 return;
-            await cluster.PauseAsync(RetryPause, CancellationToken.None);
+            await cluster.Clock.PauseAsync(RetryPause, CancellationToken.None);
         }
     }
 
@@ -96,22 +98,23 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
     {
         if ((await keys.TryReadEntryAsync(key))?.Entry is { Lock: null } entry)
         {
-            if (entry.Revision >= floor || !(entry.IsTombstone || cluster.IsDue(entry))) return true;
+            if (entry.Revision >= floor || !(entry.IsTombstone || cluster.StoreTime.IsDue(entry))) return true;
             // A read lets the overdue value expire.
-            if (!entry.IsTombstone && await keys.ReadAsync(key, cluster.Deadline) is ReadResult.Unavailable)
+            if (!entry.IsTombstone && await keys.ReadAsync(key, cluster.Clock.Deadline) is ReadResult.Unavailable)
                 return false;
         }
         using var proposer = new KeyProposer(key, cluster);
-        var lift = Change.Delete(cluster.Ids.Next(), revision: 0) with { LiftsTo = floor };
-        return await proposer.ProposeAsync(lift, cluster.Deadline) is (WriteResult.Committed, { } lifted)
-            && (lifted.Revision >= floor || !cluster.IsDue(lifted));
+        var lift = Change.Delete(cluster.Ids.Next(), revision: 0) with { LiftsTo = floor, IsBulk = true };
+        return await proposer.ProposeAsync(lift, cluster.Clock.Deadline) is (WriteResult.Committed, { } lifted)
+            && (lifted.Revision >= floor || !cluster.StoreTime.IsDue(lifted));
     }
 
     /// <summary>Waits for every replica that is up: a tombstone that only one has can still be adopted.</summary>
     /// <returns>Null if those that answered are not a quorum.</returns>
     private async Task<T[]?> AskAllAsync<T>(Quorum quorum, Func<IReplicaLink, Task<PeerReply?>> ask)
     {
-        var links = cluster.LinksOf(quorum).Where(link => link is { IsVoting: true, IsFilling: false }).ToArray();
+        var links = cluster.Replicas.LinksOf(quorum).Where(link => link is { IsVoting: true, IsFilling: false })
+            .ToArray();
         var replies = await Task.WhenAll(links.Select(ask));
         var answered = NodeSet.Of(links.Where((_, i) => replies[i] is T).Select(link => link.Node));
         return quorum.IsMet(answered) ? [.. replies.OfType<T>()] : null;

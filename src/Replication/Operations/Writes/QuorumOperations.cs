@@ -6,74 +6,77 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// Operations that this node carries out itself, without grains: it reads from a majority of the replicas and uses
-/// its own proposers.
+/// Operations that this node carries out itself, whichever node owns the key: it reads from a majority of the replicas
+/// and uses its own proposers.
 /// </summary>
 public sealed class QuorumOperations
 {
+    private static readonly ReadResult DiskFailed = new ReadResult.Unavailable("The disk of this node cannot be read.");
+
     private readonly ClusterContext _cluster;
     private readonly Replica _replica;
     private readonly Clearing _clearing;
-    private readonly ProposerPool _proposers;
-    private readonly KeyOperations _operations;
 
-    internal QuorumOperations(ClusterContext cluster, Replica replica)
-    {
-        (_cluster, _replica) = (cluster, replica);
-        _clearing = new(cluster);
-        _proposers = new(cluster, replica);
-        _operations = new(cluster, _proposers);
-    }
+    internal QuorumOperations(ClusterContext cluster, Replica replica, LocalProposers proposers) =>
+        (_cluster, _replica, _clearing, Proposers, Operations) =
+        (cluster, replica, new(cluster), proposers, new(cluster, proposers));
+
+    internal LocalProposers Proposers { get; }
+
+    internal KeyOperations Operations { get; }
 
     /// <summary>A quorum read, without a disk write; if it proves nothing, a read by proposing.</summary>
-    public Task<ReadResult> ReadAsync(Key key, Deadline deadline) => ReadAsync(key, deadline, ReadByProposingAsync);
+    public async Task<ReadResult> ReadAsync(Key key, Deadline deadline) =>
+        await ResultAsync(key, await QuorumRead.RunAsync(_cluster, key, deadline), deadline)
+        ?? await ReadByProposingAsync(key, deadline);
 
-    /// <param name="otherwise">Reads with proof if the quorum proves nothing.</param>
-    internal async Task<ReadResult> ReadAsync(
-        Key key, Deadline deadline, Func<Key, Deadline, Task<ReadResult>> otherwise)
+    /// <summary>What a get shows of a proven entry: it sees through a lock, and expires an overdue value.</summary>
+    /// <returns>Null if there is no proof, or the key must be read again.</returns>
+    internal async ValueTask<ReadResult?> ResultAsync(Key key, ProvenEntry? read, Deadline deadline)
     {
-        var read = await QuorumRead.RunAsync(_cluster, key, deadline);
         if (read?.Entry is { Lock: not null } locked) read = await VisibleAsync(key, locked, deadline);
-        return read is not null && await _operations.ResultOrExpireAsync(key, read.Entry, deadline) is { } result
-            ? result
-            : await otherwise(key, deadline);
+        return read is null ? null : await Operations.ResultOrExpireAsync(key, read.Entry, deadline);
     }
 
     private Task<ProvenEntry?> VisibleAsync(Key key, Entry locked, Deadline deadline) =>
         ForeignAttempts.VisibleAsync(_cluster, key, locked, deadline, () =>
             QuorumRead.RunAsync(_cluster, key, deadline));
 
-    /// <summary>The proposers of this node, and the operations on them.</summary>
-    internal ProposerPool Proposers => _proposers;
-
-    /// <inheritdoc cref="Proposers"/>
-    internal KeyOperations Operations => _operations;
-
     /// <summary>Reads by proposing the identity if nothing else is proof.</summary>
-    public Task<ReadResult> ReadByProposingAsync(Key key, Deadline deadline) => _operations.ReadAsync(key, deadline);
+    public Task<ReadResult> ReadByProposingAsync(Key key, Deadline deadline) => Operations.ReadAsync(key, deadline);
+
+    /// <summary>What this node's replica holds. It may be stale, or never be chosen.</summary>
+    internal ReadResult ReadLocal(Key key) => _cluster.Refusals.NotAMember is { } outside
+        ? new ReadResult.Unavailable(outside.Reason)
+        : _replica.TryRead(_ => KeyOperations.ResultOf(_replica.ReadLocal(key), confirmed: false)) ?? DiskFailed;
 
     public Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline) =>
-        _operations.ChangeAsync(key, change, deadline);
+        Operations.ChangeAsync(key, change, deadline);
+
+    /// <summary>A step of a transaction, which must get a result even from a proposer that throws.</summary>
+    internal async Task<Proposed> StepAsync(Key key, LockStep? step, Deadline deadline)
+    {
+        try
+        {
+            return await Operations.StepAsync(key, step, deadline);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return new(new WriteResult.Unknown($"The key's proposer did not answer ({e.GetType().Name})."), null);
+        }
+    }
+
+    /// <summary>Deletes an overdue value (rule R25).</summary>
+    internal Task<WriteResult> ExpireAsync(Key key, Entry overdue) =>
+        ChangeAsync(key, KeyOperations.Expiry(_cluster, overdue), _cluster.Clock.Deadline);
+
+    /// <summary>Ends a lock that has stayed, although no operation waits for it (rule R100).</summary>
+    /// <returns>Whether it is gone.</returns>
+    internal Task<bool> EndLockAsync(Key key, KeyLock held, bool mustEnd) =>
+        ForeignAttempts.EndLockAsync(_cluster, Proposers, key, held.Attempt, mustEnd);
 
     /// <inheritdoc cref="SystemKeys.Peek"/>
     internal Value? Peek(Key key) => _replica.TryReadRow(key, out var row) ? row?.Entry?.Value : null;
-
-    /// <summary>Whether this node's replica has no row of the key.</summary>
-    internal bool IsNew(Key key) => _replica.TryReadRow(key, out var row) && row is null;
-
-    /// <summary>Whether a new proposer would probably not have to compete with the key's grain.</summary>
-    internal bool IsIdle(Key key) => _replica.TryReadRow(key, out var row)
-        && (row is null || !_cluster.Parked.MayBeInUse(row.Accepted, _cluster.Self));
-
-    /// <summary>
-    /// Proposes without a grain, whose activation would cost more than the change. The proposer resumes a parked term,
-    /// and parks its own; if the grain is active and holds the term, the proposer takes it over.
-    /// </summary>
-    internal async Task<WriteResult> ChangeOnceAsync(Key key, Change change, Deadline deadline)
-    {
-        using var proposer = new KeyProposer(key, _cluster, _replica);
-        return await new KeyOperations(_cluster, proposer).ChangeAsync(key, change, deadline);
-    }
 
     /// <summary>Reads the epoch that a clear deletes in all its attempts.</summary>
     public Task<WriteResult> BeginClearAsync(Deadline deadline) => _clearing.BeginAsync(deadline);
@@ -81,7 +84,7 @@ public sealed class QuorumOperations
     /// <param name="revisionFloor">0: the floors of the replicas are left alone.</param>
     /// <param name="epoch">The epoch to clear; null: the highest.</param>
     public Task<WriteResult> ClearAsync(long revisionFloor, Deadline deadline, long? epoch = null) =>
-        _cluster.NoVote is { } noVote
+        _cluster.Refusals.NoVote is { } noVote
             ? Task.FromResult<WriteResult>(noVote)
             : _clearing.RunAsync(revisionFloor, epoch, deadline);
 
@@ -111,13 +114,14 @@ public sealed class QuorumOperations
 
     /// <summary>The chosen entry, which may be a tombstone, without a disk write.</summary>
     /// <returns>Null if the answers prove nothing.</returns>
-    internal Task<ProvenEntry?> TryReadEntryAsync(Key key) => QuorumRead.RunAsync(_cluster, key, _cluster.Deadline);
+    internal Task<ProvenEntry?> TryReadEntryAsync(Key key) =>
+        QuorumRead.RunAsync(_cluster, key, _cluster.Clock.Deadline);
 
     /// <summary>The same through a proposer, which proposes the identity if nothing else is proof.</summary>
     /// <returns>Null if no majority answered in time.</returns>
     internal async Task<ProvenEntry?> ReadEntryByProposingAsync(Key key)
     {
-        var proposed = await _proposers.ProposeAsync(key, null, _cluster.Deadline);
+        var proposed = await Proposers.ProposeAsync(key, null, _cluster.Clock.Deadline);
         return proposed is { Result: WriteResult.Committed, Entry: { } entry } ? new(entry) : null;
     }
 
@@ -128,7 +132,7 @@ public sealed class QuorumOperations
     public async Task<bool> RepairAsync(Key key)
     {
         using var proposer = new KeyProposer(key, _cluster);
-        return (await proposer.ProposeAsync(null, _cluster.Deadline)).Result is WriteResult.Committed;
+        return (await proposer.ProposeAsync(null, _cluster.Clock.Deadline)).Result is WriteResult.Committed;
     }
 
     /// <summary>
@@ -138,8 +142,8 @@ public sealed class QuorumOperations
     internal async Task<bool> RepairAsync(Key key, IReadOnlyList<NodeId> disputed)
     {
         ImmutableArray<IReplicaLink> links =
-            [.. _cluster.Links.Select(link => disputed.Contains(link.Node) ? new DisputedLink(link) : link)];
-        using var proposer = new KeyProposer(key, _cluster with { Listed = () => links });
-        return (await proposer.ProposeAsync(null, _cluster.Deadline)).Result is WriteResult.Committed;
+            [.. _cluster.Replicas.Links.Select(link => disputed.Contains(link.Node) ? new DisputedLink(link) : link)];
+        using var proposer = new KeyProposer(key, _cluster.With(new FixedLinks(links), _cluster.Terms, _cluster.Node));
+        return (await proposer.ProposeAsync(null, _cluster.Clock.Deadline)).Result is WriteResult.Committed;
     }
 }

@@ -7,7 +7,8 @@ namespace OrleansKv.Replication.Operations;
 /// fence. If its outcome is unknown, this node closes the fence, finds out whether the change was applied, and only if
 /// it was not makes another attempt.
 /// </summary>
-internal sealed class ChangeAttempts(ClusterContext cluster, KeyOwners owners, QuorumOperations quorum)
+internal sealed class ChangeAttempts(
+    ClusterContext cluster, KeyOwners owners, Forwarding forwarding, QuorumOperations quorum)
 {
     /// <summary>
     /// How far a fence lies above the highest counter that a proposer has reported. Each time that the terms of the
@@ -27,37 +28,27 @@ internal sealed class ChangeAttempts(ClusterContext cluster, KeyOwners owners, Q
         var (epoch, failed) = (ClearEpochs.Of(key, cluster.Terms.Epoch), default(NodeSet));
         while (true)
         {
-            var (proposer, sentAt) = (owners.ProposerOf(key, failed), cluster.Now);
+            var (owner, sentAt) = (owners.OwnerOf(key, failed), cluster.Clock.Now);
             change = WithFence(change, epoch);
-            WriteResult result;
-            try
-            {
-                result = await owners.ChangeAsync(proposer, key, change, deadline);
-            }
-            catch (Exception e) when (proposer == cluster.Self && e is not OutOfMemoryException)
-            {
-                (result, failed) = (GrainFailed(e), failed.With(cluster.Self));
-            }
-            var isOutOfTime = cluster.IsPast(deadline) && IsAnswerOfThisNode(proposer, failed);
+            var result = await forwarding.ChangeAsync(owner, key, change, deadline);
+            // If a proposer of this node has found no majority in time, more rounds would not either.
+            var isOutOfTime = cluster.Clock.IsPast(deadline) && owner == cluster.Self;
             if (result is WriteResult.Unknown unknown && !isOutOfTime && CanSettle(change, unknown))
                 (result, failed) = await SettleAsync(new(key, change, sentAt, unknown), failed, deadline);
             if (result is not WriteResult.NotApplied { Fenced: { } report }) return result;
             Volatile.Write(ref _counter, Math.Max(Volatile.Read(ref _counter), report.Counter));
-            if (cluster.IsPast(deadline)) return new WriteResult.NotApplied(ClusterContext.NoAnswer);
+            if (cluster.Clock.IsPast(deadline)) return new WriteResult.NotApplied(Refusals.NoAnswer);
             epoch = report.Epoch;
         }
     }
 
-    private Change WithFence(Change change, long epoch) => cluster.Level() < FeatureLevel.Fences
+    private Change WithFence(Change change, long epoch) => cluster.Node.Level < FeatureLevel.Fences
         ? change
         : change with
         {
-            Fence = new(Volatile.Read(ref _counter) + Reach, epoch, new(Math.Max(1, cluster.Clock.Earliest))),
+            Fence =
+                new(Volatile.Read(ref _counter) + Reach, epoch, new(Math.Max(1, cluster.StoreTime.Median.Earliest))),
         };
-
-    /// <summary>If a proposer of this node has found no majority in time, more rounds would not either.</summary>
-    private bool IsAnswerOfThisNode(NodeId? proposer, NodeSet failed) =>
-        proposer is null || (proposer == cluster.Self && !failed.Contains(cluster.Self));
 
     /// <summary>
     /// If a client's repeat is forgotten, that may concern an attempt at another node (rule R60), or one that was
@@ -83,32 +74,20 @@ internal sealed class ChangeAttempts(ClusterContext cluster, KeyOwners owners, Q
             Fingerprint = doubt.Change.Fingerprint,
             Fence = closing,
         };
-        var end = deadline.NotBefore(cluster.RoundEnd);
-        while (!cluster.IsPast(cluster.ReachesMajority ? end : deadline) && !cluster.IsOutside())
+        var end = deadline.NotBefore(cluster.Clock.RoundEnd);
+        while (!cluster.Clock.IsPast(cluster.Replicas.ReachesMajority ? end : deadline) && !cluster.Node.IsOutside)
         {
-            var proposer = owners.ProposerOf(doubt.Key, failed);
-            var answer = await AskAsync(proposer, doubt.Key, lookup, end);
+            var owner = owners.OwnerOf(doubt.Key, failed);
+            var answer = await forwarding.ChangeAsync(owner, doubt.Key, lookup, end);
             if (answer is WriteResult.Committed or WriteResult.Unknown { IsForgotten: true }) return (answer, failed);
             if (answer is WriteResult.NotApplied { Fenced: { } report })
             {
                 if (report.Counter > closing.Counter) return (await JudgeAsync(doubt, fence, report, end), failed);
             }
-            else if (proposer is { } node) failed = failed.With(node);
-            else await cluster.PauseAsync(Pause, CancellationToken.None);
+            else if (owner != cluster.Self) failed = failed.With(owner);
+            else await cluster.Clock.PauseAsync(Pause, CancellationToken.None);
         }
         return (doubt.Unknown, failed);
-    }
-
-    private async Task<WriteResult> AskAsync(NodeId? proposer, Key key, Change lookup, Deadline deadline)
-    {
-        try
-        {
-            return await owners.ChangeAsync(proposer, key, lookup, deadline);
-        }
-        catch (Exception e) when (proposer == cluster.Self && e is not OutOfMemoryException)
-        {
-            return GrainFailed(e);
-        }
     }
 
     /// <summary>The attempt can no longer be applied, and is not among the ids of the entry. Was it before?</summary>
@@ -116,7 +95,7 @@ internal sealed class ChangeAttempts(ClusterContext cluster, KeyOwners owners, Q
     {
         // A clear takes all ids of a key with it, and so does the erasing of a tombstone that is this old.
         if (report.Epoch != fence.Epoch) return OutcomeTable.Forgotten;
-        if (cluster.Now - doubt.SentAt >= cluster.Timing.Grace) return doubt.Unknown;
+        if (cluster.Clock.Now - doubt.SentAt >= cluster.Timing.Grace) return doubt.Unknown;
         var query = new IdQuery(doubt.Key, doubt.Change.Id, doubt.Change.Fingerprint, fence.Mark, report.Horizon);
         var (result, horizon) = await EarlierAttempts.RecallAsync(cluster, query, deadline);
         return result ?? (horizon.Covers(fence.Mark) ? report.ToResult() : OutcomeTable.Forgotten);
@@ -126,10 +105,7 @@ internal sealed class ChangeAttempts(ClusterContext cluster, KeyOwners owners, Q
     private async Task<bool> IsRepeatedAsync(Change change, Deadline deadline) => cluster.RepeatLog.IsInUse
         && await cluster.ReadRepeatLogAsync(deadline) is { } log && !log.FirstSentAfter(change).IsNone;
 
-    private static WriteResult.Unknown GrainFailed(Exception e) =>
-        new($"The key's grain did not answer ({e.GetType().Name}).");
-
     /// <summary>An attempt whose outcome is unknown.</summary>
-    /// <param name="SentAt">On <see cref="ClusterContext.Now"/>.</param>
+    /// <param name="SentAt">On <see cref="OperationClock.Now"/>.</param>
     private sealed record Doubt(Key Key, Change Change, long SentAt, WriteResult.Unknown Unknown);
 }

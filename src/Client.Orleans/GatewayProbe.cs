@@ -1,0 +1,55 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace OrleansKv.Client;
+
+/// <summary>Finds out whether the process behind a gateway runs.</summary>
+internal static class GatewayProbe
+{
+    /// <summary>
+    /// The system accepts connections for a process that hangs. So the probe ends its side of the connection, and waits
+    /// until the gateway closes the other side.
+    /// </summary>
+    /// <param name="limit">When it is canceled, the gateway counts as silent.</param>
+    public static async Task<ProbeResult> RunAsync(EndPoint gateway, CancellationToken limit)
+    {
+        try
+        {
+            using var socket = new Socket(gateway.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            await socket.ConnectAsync(gateway, limit).ConfigureAwait(false);
+            socket.Shutdown(SocketShutdown.Send);
+            await socket.ReceiveAsync(new byte[1], limit).ConfigureAwait(false);
+            return ProbeResult.Answers;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode switch
+            {
+                SocketError.ConnectionReset => ProbeResult.Answers,
+                SocketError.ConnectionRefused => ProbeResult.Refuses,
+                _ => ProbeResult.Silent,
+            };
+        }
+        catch (OperationCanceledException)
+        {
+            return ProbeResult.Silent;
+        }
+    }
+
+    public static async Task<ProbeResult> RunAsync(EndPoint gateway, TimeSpan maxWait, TimeProvider time)
+    {
+        using var limit = new CancellationTokenSource(maxWait, time);
+        return await RunAsync(gateway, limit.Token).ConfigureAwait(false);
+    }
+}
+
+internal enum ProbeResult
+{
+    Answers,
+
+    /// <summary>Nothing listens, which a caller learns immediately.</summary>
+    Refuses,
+
+    /// <summary>The process hangs, or its machine is gone.</summary>
+    Silent,
+}

@@ -1,0 +1,133 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+
+namespace OrleansKv.Client;
+
+/// <summary>
+/// Notices that a gateway is lost. Orleans lets the calls that it has sent there wait for the response timeout, and
+/// keeps sending calls to a gateway that hangs.
+/// </summary>
+/// <remarks>
+/// While a call is slow, the gateways are probed. One that stays silent although another answers has its connection
+/// aborted, and new ones refused: Orleans then leaves it as it leaves a gateway that was killed.
+/// </remarks>
+internal sealed class GatewayWatch : IDisposable
+{
+    /// <summary>Beyond so many, a gateway that is gone is forgotten: in containers, gateways keep moving.</summary>
+    private const int KeptGateways = 16;
+
+#pragma warning disable RS0030 // real connections, as those of Orleans
+    private static readonly TimeProvider Time = TimeProvider.System;
+#pragma warning restore RS0030
+
+    /// <summary>When a call counts as slow, and the shortest pause between two probes of all gateways.</summary>
+    private static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>How much later than the first gateway another one may answer its probe.</summary>
+    private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(700);
+
+    /// <summary>Orleans does not say which gateway has a call. Those at the other gateways end in this time.</summary>
+    private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(100);
+
+    private static readonly TimeSpan MaxProbe = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxRefusal = TimeSpan.FromMinutes(1);
+
+    /// <summary>
+    /// For each gateway that Orleans has tried, what ends its connection or the attempt to open one; it is canceled
+    /// while the gateway is silent.
+    /// </summary>
+    private readonly ConcurrentDictionary<EndPoint, CancellationTokenSource> _known = new();
+
+    private CancellationTokenSource _calls = new();
+    private int _isProbing;
+    private volatile bool _isDisposed;
+
+    /// <summary>Canceled when a call that begins now may have been lost with a gateway.</summary>
+    public CancellationToken Lost => Volatile.Read(ref _calls).Token;
+
+    /// <summary>Has the gateways probed while a call takes longer than usual. Dispose it when the call ends.</summary>
+    /// <param name="expected">How long the node may hold the call on purpose.</param>
+    public ITimer WatchCall(TimeSpan expected) =>
+        Time.CreateTimer(static watch => _ = ((GatewayWatch)watch!).ProbeAsync(), this, expected + Slow, Slow);
+
+    /// <summary>The factory that Orleans is to use in place of its own.</summary>
+    public IConnectionFactory Around(IConnectionFactory sockets) =>
+        sockets as WatchedConnections ?? new WatchedConnections(this, sockets);
+
+    public void Dispose() => _isDisposed = true;
+
+    private async Task ProbeAsync()
+    {
+        if (Interlocked.Exchange(ref _isProbing, 1) != 0) return;
+        try
+        {
+            var gateways = _known.Where(known => !known.Value.IsCancellationRequested).ToArray();
+            using var limit = new CancellationTokenSource(MaxProbe, Time);
+            var probes = Array.ConvertAll(gateways, gateway => GatewayProbe.RunAsync(gateway.Key, limit.Token));
+            // If none answers, the client itself may be cut off or paused.
+            if (await AnyAnswersAsync(probes).ConfigureAwait(false))
+            {
+                await ((Task)Task.WhenAll(probes).WaitAsync(Silence, Time))
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                foreach (var (gateway, probe) in gateways.Zip(probes))
+                {
+                    var result = probe.IsCompleted ? await probe.ConfigureAwait(false) : ProbeResult.Silent;
+                    if (result == ProbeResult.Silent) _ = RefuseAsync(gateway.Key, gateway.Value);
+                    if (result == ProbeResult.Refuses && _known.Count > KeptGateways) _known.TryRemove(gateway);
+                }
+            }
+            await limit.CancelAsync().ConfigureAwait(false);
+            await Task.Delay(Slow, Time).ConfigureAwait(false);
+        }
+        finally
+        {
+            Volatile.Write(ref _isProbing, 0);
+        }
+    }
+
+    private static async Task<bool> AnyAnswersAsync(Task<ProbeResult>[] probes)
+    {
+        await foreach (var probe in Task.WhenEach(probes).ConfigureAwait(false))
+            if (await probe.ConfigureAwait(false) == ProbeResult.Answers)
+                return true;
+        return false;
+    }
+
+    private async Task RefuseAsync(EndPoint gateway, CancellationTokenSource connections)
+    {
+        await connections.CancelAsync().ConfigureAwait(false);
+        var since = Time.GetTimestamp();
+        do await Task.Delay(Slow, Time).ConfigureAwait(false);
+        while (!_isDisposed && Time.GetElapsedTime(since) < MaxRefusal
+            && await GatewayProbe.RunAsync(gateway, MaxProbe, Time).ConfigureAwait(false) == ProbeResult.Silent);
+        _known.TryRemove(new(gateway, connections));
+    }
+
+    private async Task EndCallsAsync()
+    {
+        await Task.Delay(Grace / 2, Time).ConfigureAwait(false); // Orleans may use the connection for a moment longer
+        var calls = Interlocked.Exchange(ref _calls, new());
+        await Task.Delay(Grace, Time).ConfigureAwait(false);
+        await calls.CancelAsync().ConfigureAwait(false);
+    }
+
+    private sealed class WatchedConnections(GatewayWatch watch, IConnectionFactory sockets) : IConnectionFactory
+    {
+        public async ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken)
+        {
+            var silent = watch._known.GetOrAdd(endpoint, _ => new()).Token;
+            if (silent.IsCancellationRequested) throw new SocketException((int)SocketError.TimedOut);
+            using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, silent);
+            var connection = await sockets.ConnectAsync(endpoint, attempt.Token).ConfigureAwait(false);
+            var abort = silent.Register(connection.Abort);
+            connection.ConnectionClosed.Register(() =>
+            {
+                abort.Unregister();
+                _ = watch.EndCallsAsync();
+            });
+            return connection;
+        }
+    }
+}

@@ -1,0 +1,107 @@
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using OrleansKv.Client.Retrying;
+using OrleansKv.Grains;
+
+namespace OrleansKv.Client;
+
+/// <summary>
+/// Gives a program's calls of <see cref="IKeyGrain"/> and <see cref="IStoreGrain"/> the retries of
+/// <see cref="IKeyValueClient"/>. A call of a key's grain goes to the store grain of a gateway, whose node takes it to
+/// the key's owner and works around an owner that is gone. Orleans would wait for that owner.
+/// </summary>
+internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCallFilter
+{
+    /// <summary>Built with the first call: the grain factory needs its filters before it exists.</summary>
+    private StoreCalls Store => field ??= Build(services);
+
+    /// <summary>Adds the filter, and the watch of the gateways, to the services of an Orleans client.</summary>
+    public static void AddTo(IServiceCollection services)
+    {
+        services.TryAddSingleton<GatewayWatch>();
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, GrainRetries>());
+        // Orleans registers the factory of its connections under a key that is not public.
+        if (services.LastOrDefault(service => service.ServiceType == typeof(IConnectionFactory)) is
+            { IsKeyedService: true, KeyedImplementationFactory: { } create } sockets)
+            services.AddKeyedSingleton(sockets.ServiceKey, (provider, key) =>
+                provider.GetRequiredService<GatewayWatch>().Around((IConnectionFactory)create(provider, key)));
+    }
+
+    public Task Invoke(IOutgoingGrainCallContext context) =>
+        context.Grain is IKeyGrain or IStoreGrain && !GrainAttempts.IsAttempt && RetryAsync(context) is { } retried
+            ? retried
+            : context.Invoke();
+
+    private static StoreCalls Build(IServiceProvider services)
+    {
+#pragma warning disable RS0030 // the default for a caller without a clock of its own
+        var time = services.GetService<TimeProvider>() ?? TimeProvider.System;
+#pragma warning restore RS0030
+        return new(
+            new(services.GetRequiredService<IGrainFactory>(), services.GetRequiredService<GatewayWatch>(), time),
+            services.GetRequiredService<IOptions<OrleansKvOptions>>().Value.Retry,
+            services.GetRequiredService<ILogger<GrainKeyValueClient>>(), time);
+    }
+
+    /// <returns>Null for a call with a null argument, which the store refuses by name.</returns>
+    private Task? RetryAsync(IOutgoingGrainCallContext call)
+    {
+        var request = call.Request;
+        var cancellation = request.GetCancellationToken();
+        var arguments = new object?[request.GetArgumentCount() - 1]; // the last one is the token
+        for (var i = 0; i < arguments.Length; i++) arguments[i] = request.GetArgument(i);
+        if (call.Grain is IKeyGrain grain) arguments = [grain.GetPrimaryKeyString(), .. arguments];
+        return (call.MethodName, arguments) switch
+        {
+            (nameof(IStoreGrain.GetAsync), [string key]) =>
+                AnswerAsync(call, Store.ReadAsync(key, null, cancellation), KeyRead.From),
+            (nameof(IStoreGrain.ChangeAsync), [string key, KeyChange change]) =>
+                Written(Store.SendAsync(OperationOf(change), key, change, Store.Attempts.ChangeAsync, cancellation)),
+            (nameof(IStoreGrain.PushAsync), [string prefix, KeyChange put]) => Written(Store.SendAsync(
+                OperationOf(put) with { Name = "push" }, prefix, put, Store.Attempts.PushAsync, cancellation)),
+            (nameof(IStoreGrain.ClearAsync), []) => Written(Store.ClearAsync(cancellation)),
+            (nameof(IStoreGrain.BeginClearAsync), []) =>
+                Written(Store.WriteAsync(new("clear", Repetition.Read), Store.Attempts.BeginClearAsync, cancellation)),
+            (nameof(IStoreGrain.ClearEpochAsync), [long epoch]) => Written(Store.WriteAsync(
+                new("clear", Repetition.AtRevision), (p, c) => Store.Attempts.ClearEpochAsync(epoch, p, c),
+                cancellation)),
+            (nameof(IStoreGrain.ListAsync), [string prefix, var after, int limit, bool withValues]) =>
+                Listed(new(prefix, (string?)after, limit), withValues),
+            (nameof(IStoreGrain.ListRangeAsync), [ListQuery query, bool withValues]) => Listed(query, withValues),
+            (nameof(IStoreGrain.GetStatusAsync), []) =>
+                AnswerAsync(call, Store.StatusAsync(cancellation), status => status),
+            (nameof(IStoreGrain.WatchAsync), [KeyWatch { Prefix: not null } watch]) =>
+                AnswerAsync(call, Store.Attempts.WatchAsync(watch, cancellation), page => page),
+            _ => null,
+        };
+
+        Task Written(Task<WriteResult> write) => AnswerAsync(call, write, KeyWrite.From);
+
+        Task Listed(ListQuery query, bool withValues) => AnswerAsync(
+            call, Store.ListAsync(query.Checked(), withValues, cancellation),
+            ended => ended is RetryResult<KeyPage>.Answered(var page, _) ? page : new() { Error = ended.WhyNot });
+    }
+
+    /// <exception cref="ArgumentException">The change is not valid.</exception>
+    private static Operation OperationOf(KeyChange sent)
+    {
+        var change = sent.ToChange();
+        return new(change.Operation.CallName, Operation.OfChange(change.Condition));
+    }
+
+    private static async Task AnswerAsync<TEnd, TAnswer>(
+        IOutgoingGrainCallContext call, Task<TEnd> ending, Func<TEnd, TAnswer> convert)
+    {
+        try
+        {
+            call.Result = convert(await ending.ConfigureAwait(false));
+        }
+        catch (RequestRefusedException e)
+        {
+            throw new ArgumentException(e.Message, e); // as the grains document it
+        }
+    }
+}

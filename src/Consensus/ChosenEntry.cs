@@ -1,0 +1,19 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>The entry that a proposer's term has chosen last (rule R123).</summary>
+/// <param name="Ballot">The ballot under which a majority accepted it.</param>
+/// <param name="Entry">Null on its way to a reader that gets the entry of this ballot from a replica.</param>
+public sealed record ChosenEntry(Ballot Ballot, Entry? Entry);
+
+/// <summary>A read that asks a proposer for its <see cref="ChosenEntry"/>.</summary>
+/// <param name="epoch">The clear epoch in which the reader counts its answers.</param>
+/// <param name="configurationEpoch">The configuration in which it counts them.</param>
+public abstract class ChosenQuery(long epoch, long configurationEpoch)
+{
+    public long Epoch => epoch;
+
+    public long ConfigurationEpoch => configurationEpoch;
+
+    /// <param name="chosen">Null if the proposer has none to offer.</param>
+    public abstract void Take(ChosenEntry? chosen);
+}

@@ -1,0 +1,33 @@
+using OrleansKv.Engine;
+
+namespace OrleansKv.Grains;
+
+/// <summary>The calls of an Orleans client on one key, whichever grain it names.</summary>
+internal static class ClientCalls
+{
+    /// <summary>A client of a gateway may do everything. With TLS it has a certificate of the cluster.</summary>
+    public static readonly Caller Client = new(Grant.Everything("an Orleans client"), DoorRules.Default);
+
+    public static async Task<KeyRead> GetAsync(StoreEngine engine, string key, CancellationToken cancellation)
+    {
+        var read = await engine.GetAsync(Client, KeyOf(engine, key, true), Consistency.Linearizable, cancellation);
+        return KeyRead.From(read.OrThrow(nameof(key)));
+    }
+
+    public static async Task<KeyWrite> ChangeAsync(
+        StoreEngine engine, string key, KeyChange change, CancellationToken cancellation)
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        var valid = change.ToChange();
+        var (named, caller) = (KeyOf(engine, key, valid.IsDelete), Client with { Deadline = new(change.Deadline) });
+        cancellation.ThrowIfCancellationRequested();
+        return KeyWrite.From((await engine.ChangeAsync(caller, named, valid, cancellation)).OrThrow(nameof(key)));
+    }
+
+    /// <exception cref="ArgumentException">No client can name such a key.</exception>
+    public static Key KeyOf(StoreEngine engine, string key, bool mustExist)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        return engine.KeyOf(Client, key, mustExist).OrThrow(nameof(key));
+    }
+}

@@ -1,0 +1,28 @@
+using OrleansKv.Replication.Operations;
+
+namespace OrleansKv.Grains;
+
+/// <summary>
+/// A key's grain as its own node calls it. The calls have no reply message: each argument carries its own way back.
+/// </summary>
+[Alias("OrleansKv.LocalKey")]
+internal interface ILocalKeyGrain : IGrainWithStringKey
+{
+    /// <inheritdoc cref="KeyHome.Propose"/>
+    [Alias("Propose")]
+    void Propose(Local<ProposerCall> proposal);
+
+    /// <inheritdoc cref="KeyHome.Read"/>
+    [Alias("Read")]
+    void Read(Local<IGrainRead> read);
+
+    [Alias("Activate")]
+    void Activate();
+}
+
+/// <summary>An argument that Orleans passes within a silo without copying it. In any other silo it is null.</summary>
+[GenerateSerializer, Immutable, Alias("OrleansKv.Local`1")]
+internal readonly struct Local<T>(T value) where T : class
+{
+    [NonSerialized] public readonly T? Value = value;
+}

@@ -1,0 +1,53 @@
+using System.Diagnostics.CodeAnalysis;
+using Orleans.Runtime;
+using Orleans.Runtime.GrainDirectory;
+using Orleans.Runtime.Placement;
+using OrleansKv.Replication;
+
+namespace OrleansKv.Grains.Placement;
+
+/// <summary>
+/// Computes where the store's grains are. Orleans asks it as its cache of locations, so the answer is known
+/// immediately, even for a key whose grain is not active: the silo that gets the call activates it.
+/// </summary>
+internal sealed class GrainLocations(ReplicaHost host, ActiveNodes nodes, ILocalSiloDetails local)
+    : IGrainDirectoryCache, IPlacementDirector
+{
+    /// <summary>Nothing is stored.</summary>
+    public IEnumerable<(GrainAddress ActivationAddress, int Version)> KeyValues => [];
+
+    /// <returns>False for Orleans' own grains, which it places itself.</returns>
+    public bool LookUp(GrainId key, [NotNullWhen(true)] out GrainAddress? result, out int version)
+    {
+        var silo = key.Type == KeyGrain.Type ? SiloOfKey(key)
+            : key.Type == StoreGrain.Type ? nodes.Nearest // each silo has its own store grain
+            : null;
+        (result, version) = (silo is null ? null : new() { GrainId = key, SiloAddress = silo }, 0);
+        return result is not null;
+    }
+
+    public Task<SiloAddress> OnAddActivation(
+        PlacementStrategy strategy, PlacementTarget target, IPlacementContext context) =>
+        Task.FromResult(SiloOfKey(target.GrainIdentity));
+
+    public void AddOrUpdate(GrainAddress value, int version)
+    {
+    }
+
+    public bool Remove(GrainId key) => false;
+
+    public bool Remove(GrainAddress key) => false;
+
+    public void Clear()
+    {
+    }
+
+    /// <summary>
+    /// The silo of the key's owner. A node that acts as the owner, because another one has forwarded an operation to
+    /// it, has the key in its cache: its calls stay in its own silo.
+    /// </summary>
+    private SiloAddress SiloOfKey(GrainId grain) =>
+        Key.TryCreateAny(grain.Key.ToString(), out var key, out _) && !host.Proposers.Cache.Contains(key)
+            ? nodes.Silos.GetValueOrDefault(host.Owners.OwnerOf(key), local.SiloAddress)
+            : local.SiloAddress;
+}

@@ -1,0 +1,19 @@
+using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication;
+
+/// <inheritdoc cref="IAvailability"/>
+internal sealed class Availability(CommitMonitor commits, CatchUpService catchUp) : IAvailability
+{
+    private volatile bool _isStopping;
+
+    public bool IsStopping => _isStopping;
+
+    public bool IsYielding => _isStopping || commits.HangsFor is not null;
+
+    public bool IsFilling => catchUp.IsFilling;
+
+    public void BeginStop() => _isStopping = true;
+}

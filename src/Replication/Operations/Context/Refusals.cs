@@ -1,0 +1,40 @@
+using OrleansKv.Replication.Cluster;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Why this node cannot carry out an operation. A reason that does not apply is null.</summary>
+public sealed class Refusals(NodeId self, INodeState node, ReplicaSet replicas)
+{
+    internal const string NoAnswer = "No majority of the replicas answered in time.";
+
+    internal static readonly WriteResult.NotApplied TooLate = new("It arrived after its deadline.");
+
+    /// <summary>This node must not propose.</summary>
+    public WriteResult.NotApplied? NoVote =>
+        node.HasVote ? null : NotAMember ?? new($"{self} is starting, or its disk has no vote.");
+
+    /// <summary>This node serves nothing, not even from its own replica.</summary>
+    public WriteResult.NotApplied? NotAMember =>
+        node.IsOutside ? new($"{self} was removed from the cluster, or has not been added: use another node.") : null;
+
+    public WriteResult.NotApplied NoMajority => new($"{self} reaches no majority of the replicas.");
+
+    /// <summary>A value cannot be stored on a majority, as far as this node knows.</summary>
+    public WriteResult.InsufficientStorage? NoRoom
+    {
+        get
+        {
+            if (replicas.Quorum.IsMet(replicas.Where(link => link.IsReachable && link.HasRoom))) return null;
+            var full = string.Join(", ", replicas.Where(link => !link.HasRoom).ToArray());
+            return full.Length == 0
+                ? null
+                : new($"The disk of {full} is nearly full, or its quota is used up: delete keys or free disk space.");
+        }
+    }
+
+    /// <summary>The result of a change that was not proposed, because a read before it has failed.</summary>
+    internal WriteResult Unanswered => Explain(new WriteResult.NotApplied(NoAnswer));
+
+    /// <summary>Replaces a failure by the lack of a vote or of a majority, if that is its cause.</summary>
+    internal WriteResult Explain(WriteResult failure) => NoVote ?? (replicas.ReachesMajority ? failure : NoMajority);
+}

@@ -1,0 +1,90 @@
+using System.Collections.Immutable;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>The replicas that a round asks, and whether a majority of them is reachable.</summary>
+public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeState node, OperationClock clock)
+    : IVoterClocks
+{
+    /// <summary>Longest wait, in milliseconds, for an unreachable majority.</summary>
+    private const int MajorityTimeout = 80;
+
+    private const int MajorityPause = 10;
+
+    private volatile VoterLinks? _voters;
+
+    /// <summary>The quorum of the current configuration. A round must read it once only.</summary>
+    public Quorum Quorum => terms.Quorum;
+
+    /// <summary>The link to this node's replica, even if it has no vote; then those to all other voters.</summary>
+    public ImmutableArray<IReplicaLink> Links => LinksOf(Quorum);
+
+    /// <summary>Whether a majority is reachable, as far as this node knows.</summary>
+    public bool ReachesMajority => Quorum.IsMet(Where(link => link.IsReachable));
+
+    /// <summary>Whether no majority is reachable, and waiting a moment would not help.</summary>
+    public bool LacksMajority => !ReachesMajority && !node.IsSwitching;
+
+    public ImmutableArray<IVoterClock> Clocks => VotersOf(Quorum).Clocks;
+
+    internal IReplicaLinks Listed => listed;
+
+    /// <summary><see cref="Links"/> for a round that counts by this quorum.</summary>
+    public ImmutableArray<IReplicaLink> LinksOf(Quorum quorum) => VotersOf(quorum).Links;
+
+    /// <summary>The nodes of those <see cref="Links"/> for which something holds.</summary>
+    public NodeSet Where(Func<IReplicaLink, bool> holds)
+    {
+        var nodes = default(NodeSet);
+        foreach (var link in Links)
+            if (holds(link))
+                nodes = nodes.With(link.Node);
+        return nodes;
+    }
+
+    /// <summary>This node, and as few voting peers as make a quorum with it.</summary>
+    /// <param name="turn">Not negative; it decides which peers are tried first.</param>
+    /// <returns>Null if this node has no vote, or too few peers are usable.</returns>
+    internal NodeSet? SmallestQuorum(Quorum quorum, Func<IReplicaLink, bool> isUsable, int turn)
+    {
+        var links = LinksOf(quorum);
+        var usable = links.Where(link => link.IsVoting && isUsable(link)).Select(link => link.Node).ToArray();
+        var chosen = NodeSet.Of(usable);
+        if (!chosen.Contains(links[0].Node) || !quorum.IsMet(chosen)) return null;
+        for (var i = 1; i < usable.Length; i++)
+            if (chosen - NodeSet.Of([usable[1 + ((i + (turn % 64)) % (usable.Length - 1))]]) is var fewer
+                && quorum.IsMet(fewer))
+                chosen = fewer;
+        return chosen;
+    }
+
+    /// <summary>
+    /// Pauses, and then waits for a majority: a broken stream is often back within moments, and waiting longer is of no
+    /// use.
+    /// </summary>
+    /// <returns>Whether one is reachable now.</returns>
+    internal async Task<bool> AwaitMajorityAsync(Deadline deadline)
+    {
+        for (var waited = 0; waited < MajorityTimeout || node.IsSwitching; waited += MajorityPause)
+        {
+            if (clock.IsPast(deadline)) break;
+            await clock.PauseAsync(MajorityPause, CancellationToken.None);
+            if (ReachesMajority) return true;
+        }
+        return false;
+    }
+
+    /// <summary>A request whose answer counts in the current configuration only (rule R45).</summary>
+    internal PeerRequest Ask(Request request) =>
+        new PeerRequest.Protocol(request) { ConfigurationEpoch = terms.ConfigurationEpoch };
+
+    private VoterLinks VotersOf(Quorum quorum)
+    {
+        var links = listed.WithOwn;
+        return _voters is { } known && known.IsFor(quorum, links) ? known : _voters = new(quorum, links);
+    }
+}

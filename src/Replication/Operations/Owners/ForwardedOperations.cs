@@ -1,0 +1,51 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Carries out what peers forward to this node. It acts as the owner whatever its own view is: views differ for
+/// moments, and a second hop would not help.
+/// </summary>
+internal sealed class ForwardedOperations(ClusterContext cluster, QuorumOperations here)
+{
+    /// <summary>Milliseconds by which two clocks may drift apart between two pings.</summary>
+    private const int PingDrift = 500;
+
+    /// <summary>Calls back exactly once.</summary>
+    public async Task AnswerAsync(PeerRequest.ForOwner request, Action<PeerReply> reply)
+    {
+        using var span = NodeTraces.Enter("owner", request.Trace, cluster.Self);
+        var inTime = cluster.Clock.DeadlineIn(request.Deadline - cluster.StoreTime.OwnUnixNow + PingDrift);
+        PeerReply answer;
+        try
+        {
+            answer = (request, inTime) switch
+            {
+                _ when cluster.Refusals.NoVote is { } noVote => Refusal(request, noVote),
+                (_, null) => Refusal(request, Refusals.TooLate),
+                (PeerRequest.Forward { Change: { } change }, { } deadline) =>
+                    new PeerReply.Written(await here.ChangeAsync(request.Key, change, deadline)),
+                (PeerRequest.ForwardStep { Step: var step }, { } deadline) =>
+                    Stepped(step, await here.StepAsync(request.Key, step, deadline)),
+                (_, { } deadline) => new PeerReply.Shown(await here.ReadByProposingAsync(request.Key, deadline)),
+            };
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            answer = new PeerReply.Unreachable(e.GetType().Name);
+        }
+        reply(answer);
+    }
+
+    private static PeerReply.Stepped Stepped(LockStep? step, Proposed proposed) =>
+        new(proposed.Result, step is LockStep.Release ? null : proposed.Entry);
+
+    private static PeerReply Refusal(PeerRequest.ForOwner request, WriteResult.NotApplied why) => request switch
+    {
+        PeerRequest.Forward { Change: null } => new PeerReply.Shown(new ReadResult.Unavailable(why.Reason)),
+        PeerRequest.Forward => new PeerReply.Written(why),
+        _ => new PeerReply.Stepped(why, null),
+    };
+}

@@ -1,0 +1,100 @@
+using System.Diagnostics;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Takes an operation to the owner of its key (rules R17 and R110), which is this node or a peer.
+/// <see cref="ForwardedOperations"/> is the other end.
+/// </summary>
+internal sealed class Forwarding(
+    ClusterContext cluster, KeyOwners owners, QuorumOperations here, PeerLinks links, SoleWriters writers)
+{
+    /// <summary>How long an owner may answer after the deadline: an answer is better than a timeout.</summary>
+    private static readonly TimeSpan ReplyMargin = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Milliseconds before a proposer of this node is asked again for a step.</summary>
+    private const int StepPause = 10;
+
+    public Task<WriteResult> ChangeAsync(NodeId owner, Key key, Change change, Deadline deadline)
+    {
+        if (owner == cluster.Self) return here.ChangeAsync(key, change, deadline);
+        var mayBeGuest = owners.ActiveSilos.IsEmpty && change.Fence is { IsClosing: false };
+        return mayBeGuest && writers.ProposesItself(key, change, cluster.Share?.OwnerOf(key) == owner)
+            ? ChangeAsGuestAsync(owner, key, change, deadline)
+            : ChangeAtAsync(owner, key, change, deadline);
+    }
+
+    /// <summary>Reads what a majority of the replicas could not prove: the key's proposer can.</summary>
+    public async Task<ReadResult> ReadAsync(Key key, Deadline deadline) =>
+        await SendAsync(owners.OwnerOf(key), new PeerRequest.Forward(key, null, 0), deadline) is PeerReply.Shown shown
+            ? shown.Result
+            : await here.ReadByProposingAsync(key, deadline);
+
+    /// <summary>Repeats a step of a transaction until it has a result, without the nodes that fail.</summary>
+    /// <param name="step">Null: reads the chosen entry.</param>
+    /// <param name="isWanted">Null: always.</param>
+    public async Task<Proposed> StepAsync(Key key, LockStep? step, Deadline deadline, Func<bool>? isWanted = null)
+    {
+        for (var failed = default(NodeSet); ;)
+        {
+            var owner = owners.OwnerOf(key, failed);
+            var proposed = await (owner == cluster.Self
+                ? here.StepAsync(key, step, deadline)
+                : StepAtAsync(owner, key, step, deadline));
+            if (proposed.Result is WriteResult.Committed or WriteResult.InsufficientStorage) return proposed;
+            if (cluster.Clock.IsPast(deadline) || isWanted?.Invoke() is false) return proposed;
+            if (proposed.Result is WriteResult.ConditionFailed) continue;
+            if (owner != cluster.Self) failed = failed.With(owner);
+            else if (!cluster.Node.HasVote || cluster.Replicas.LacksMajority) return proposed;
+            else await cluster.Clock.PauseAsync(StepPause, CancellationToken.None);
+        }
+    }
+
+    private static WriteResult.Unknown Silent(NodeId owner) =>
+        new($"Node {owner}, which owns the key, did not answer.");
+
+    private async Task<Proposed> StepAtAsync(NodeId owner, Key key, LockStep? step, Deadline deadline) =>
+        await SendAsync(owner, new PeerRequest.ForwardStep(key, step, 0), deadline) is PeerReply.Stepped stepped
+            ? new(stepped.Result, stepped.Entry)
+            : new(Silent(owner), null);
+
+    private async Task<WriteResult> ChangeAsGuestAsync(NodeId owner, Key key, Change change, Deadline deadline)
+    {
+        var result = await here.ChangeAsync(key, change with { IsGuest = true }, deadline);
+        return result is WriteResult.NotApplied { Cause: Cause.AskOwner }
+            ? await ChangeAtAsync(owner, key, change, deadline)
+            : result;
+    }
+
+    private async Task<WriteResult> ChangeAtAsync(NodeId owner, Key key, Change change, Deadline deadline) =>
+        await SendAsync(owner, new PeerRequest.Forward(key, change, 0), deadline).OffScheduler() switch
+        {
+            null => await here.ChangeAsync(key, change, deadline),
+            PeerReply.Written written => written.Result,
+            _ => Silent(owner),
+        };
+
+    /// <summary>
+    /// Sends an operation in the stream that carries the protocol: request and answer travel in frames that are sent
+    /// anyway.
+    /// </summary>
+    /// <param name="request">It gets its deadline here.</param>
+    /// <returns>Null if nothing was sent, because the owner is this node or is suspected.</returns>
+    private Task<PeerReply?> SendAsync(NodeId owner, PeerRequest.ForOwner request, Deadline deadline)
+    {
+        if (links.Find(owner) is not { } link) return Task.FromResult<PeerReply?>(null);
+        var done = new TaskCompletionSource<PeerReply?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var (left, reply) = (cluster.Clock.Until(deadline), (Action<PeerReply>)done.SetResult);
+        var span = request is PeerRequest.Forward
+            ? NodeTraces.Begin("forward", ActivityKind.Client, NodeTraces.Current, owner)
+            : null;
+        // A clock that was never set shows 1970, and the wire has no earlier time.
+        request = request with { Deadline = Math.Max(0, link.UnixNow + left), Trace = span?.Context };
+        if (!link.TrySend(request, span?.EndingWith(reply) ?? reply, TimeSpan.FromMilliseconds(left) + ReplyMargin))
+            done.SetResult(null);
+        return done.Task;
+    }
+}

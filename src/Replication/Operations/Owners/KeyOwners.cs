@@ -1,0 +1,99 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Says which node owns a key (rule R110): for changes, locks and gets, for the placement of its grain, and for the
+/// status, by which clients route. Two nodes may disagree for a moment, which costs speed and never safety.
+/// </summary>
+public sealed class KeyOwners
+{
+    private readonly ClusterContext _cluster;
+    private readonly PeerLinks _links;
+    private readonly IAvailability _own;
+    private readonly LocalProposers _local;
+
+    internal KeyOwners(ClusterContext cluster, PeerLinks links, IAvailability own, LocalProposers local) =>
+        (_cluster, _links, _own, _local) = (cluster, links, own, local);
+
+    /// <summary>
+    /// The nodes that share the keys: the voters that do not yield and whose silos are active. If none of them has a
+    /// silo, all of them do, so the membership table never waits for itself.
+    /// </summary>
+    public NodeSet Eligible
+    {
+        get
+        {
+            var (members, silos) = (_cluster.Replicas.Quorum.Members, ActiveSilos);
+            var voters = members - Yielding;
+            // Embedded nodes that stop together still write the last states of their grains, under their share terms.
+            if (voters.IsEmpty && silos.IsEmpty) return members;
+            // Releases of these levels ignore the membership, and all nodes must choose the same owner.
+            if (_cluster.Node.Level is >= FeatureLevel.Fences and < FeatureLevel.SiloOwners) return voters;
+            return (voters & silos) is { IsEmpty: false } withSilos ? withSilos : voters;
+        }
+    }
+
+    /// <summary>
+    /// The nodes that must not own keys at present, because they are no voters, are still being filled or stopping, or
+    /// their disks hang.
+    /// </summary>
+    public NodeSet Yielding
+    {
+        get
+        {
+            // Added nodes get their keys when the change ends, so that keys move only once.
+            var (voters, self) = (_cluster.Replicas.Quorum.Old.Counted, NodeSet.Of(_cluster.Self));
+            var all = _own.IsYielding || _own.IsFilling ? self : self - voters;
+            foreach (var link in _links.All)
+                if (link.IsYielding || !voters.Contains(link.Node))
+                    all = all.With(link.Node);
+            return all;
+        }
+    }
+
+    /// <summary>
+    /// The nodes whose silos are active, as Orleans' membership shows them to this node's silo. While that silo is
+    /// down, as it shows them to a peer.
+    /// </summary>
+    internal NodeSet ActiveSilos
+    {
+        get
+        {
+            if (_local.Grains is { } grains) return grains.ActiveSilos;
+            foreach (var link in _links.All)
+                if (link is { Status.ActiveSilos: { IsEmpty: false } silos, IsVoting: true })
+                    return silos;
+            return default;
+        }
+    }
+
+    /// <summary>
+    /// The eligible node with the highest weight for the key. One that this node cannot reach is skipped until the
+    /// membership has a verdict on it; if it reaches none, this node stands in.
+    /// </summary>
+    /// <param name="failed">Peers that are not asked again.</param>
+    public NodeId OwnerOf(Key key, NodeSet failed = default)
+    {
+        // Without a fence, one more node on the way would be one more cause of unknown outcomes.
+        if (_cluster.Node.Level < FeatureLevel.Fences && _local.Grains is null) return _cluster.Self;
+        Span<NodeId> reached = stackalloc NodeId[NodeId.Last];
+        var (count, eligible) = (0, Eligible);
+        if (_cluster.Node.HasVote && eligible.Contains(_cluster.Self)) reached[count++] = _cluster.Self;
+        foreach (var link in _links.All)
+            if ((eligible - failed).Contains(link.Node) && link.IsVoting)
+                reached[count++] = link.Node;
+        return Rendezvous.Owner(key.Text, reached[..count]) ?? _cluster.Self;
+    }
+}
+
+/// <summary>Why this node, although it votes, may have to leave its keys to others.</summary>
+internal interface IAvailability
+{
+    /// <summary>The node is stopping, or its disk hangs.</summary>
+    bool IsYielding { get; }
+
+    /// <summary>Its disk is new, and has not caught up yet.</summary>
+    bool IsFilling { get; }
+}

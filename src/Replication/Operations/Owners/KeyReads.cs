@@ -1,0 +1,84 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Linearizable reads of one key. A get asks the key's owner as one of its majority, and there the grain answers if it
+/// is active (rule R123).
+/// </summary>
+internal sealed class KeyReads(
+    ClusterContext cluster, KeyOwners owners, LocalProposers local, QuorumOperations here, Forwarding forwarding)
+{
+    private static readonly ReadResult Hidden = new ReadResult.Unavailable(KeyProposer.NoLegacyKeys.Reason);
+
+    /// <summary>A client's get.</summary>
+    public async Task<ReadResult> GetAsync(Key key, Deadline deadline)
+    {
+        if (FeatureLevel.Hides(cluster.Node.Level, key)) return Hidden;
+        var read = await AskAsync(key, deadline).OffScheduler();
+        cluster.Rounds.CountGet(read is { IsByGrain: true });
+        return await here.ResultAsync(key, read, deadline) ?? await forwarding.ReadAsync(key, deadline);
+    }
+
+    /// <summary>Reads a key of a listing, without its grain unless the replicas disagree.</summary>
+    public async Task<ReadResult> ReadListedAsync(Key key)
+    {
+        if (FeatureLevel.Hides(cluster.Node.Level, key)) return Hidden;
+        var deadline = cluster.Clock.Deadline;
+        return await here.ResultAsync(key, await QuorumRead.RunAsync(cluster, key, deadline), deadline)
+            ?? await forwarding.ReadAsync(key, deadline);
+    }
+
+    /// <summary>Answers the get of a peer that takes this node for the owner.</summary>
+    public void Answer(PeerRequest.GrainRead request, Action<PeerReply> reply)
+    {
+        if (local.Grains is { } grains && ActiveHome(grains, request.Read.Key) is { } home)
+            grains.Read(home, new PeerRead(request, reply));
+        else
+            cluster.Replicas.Links[0].Send(request.WithoutGrain(), reply);
+    }
+
+    private Task<ProvenEntry?> AskAsync(Key key, Deadline deadline)
+    {
+        if (cluster.Node.Level < FeatureLevel.GrainReads || owners.ActiveSilos.IsEmpty)
+            return QuorumRead.RunAsync(cluster, key, deadline);
+        var owner = owners.OwnerOf(key);
+        if (owner != cluster.Self) return QuorumRead.RunAsync(cluster, key, deadline, owner);
+        if (local.Grains is not { } grains || ActiveHome(grains, key) is not { } home)
+            return QuorumRead.RunAsync(cluster, key, deadline);
+        var read = QuorumRead.ForOwnGrain(cluster, key, deadline);
+        grains.Read(home, read);
+        return read.Task;
+    }
+
+    /// <summary>The second read of an idle key activates its grain, and does not wait for that.</summary>
+    /// <returns>Null if the grain is not active.</returns>
+    private KeyHome? ActiveHome(IKeyGrains grains, Key key)
+    {
+        if (local.Cache.FindActive(key) is { } home) return home;
+        if (local.Cache.IsReadAgain(key)) grains.Activate(key);
+        return null;
+    }
+
+    /// <summary>A peer's get at the grain. An entry that the peer has is not sent, and none is sent twice.</summary>
+    private sealed class PeerRead(PeerRequest.GrainRead request, Action<PeerReply> reply) : IGrainRead
+    {
+        public long Epoch => request.Read.Epoch;
+
+        public long ConfigurationEpoch => request.ConfigurationEpoch;
+
+        public TraceParent? Trace => request.Trace;
+
+        public bool NeedsTerm(Reply.ReadAnswer seen) => seen.Accepted != request.Read.Known;
+
+        public void Take(Reply seen, ChosenEntry? chosen)
+        {
+            var (known, answer) = (request.Read.Known, seen as Reply.ReadAnswer);
+            if (chosen is not null && (chosen.Ballot == known || chosen.Ballot == answer?.Accepted))
+                chosen = chosen with { Entry = null };
+            reply(new PeerReply.GrainAnswer(answer?.Accepted == known ? answer with { Entry = null } : seen, chosen));
+        }
+    }
+}

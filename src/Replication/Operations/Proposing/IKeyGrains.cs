@@ -1,0 +1,29 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// How Orleans plugs in to a replica: its membership, and the key grains of this node's silo. A call is a message
+/// without a reply. It may be late or lost, and activates the grain if necessary.
+/// </summary>
+public interface IKeyGrains
+{
+    /// <summary>The nodes whose silos the membership shows as active.</summary>
+    NodeSet ActiveSilos { get; }
+
+    /// <summary>Has the grain of the key call <see cref="KeyHome.Propose"/>.</summary>
+    void Propose(KeyHome home, ProposerCall proposal);
+
+    /// <summary>Has the grain of the key call <see cref="KeyHome.Read"/>.</summary>
+    void Read(KeyHome home, IGrainRead read);
+
+    /// <summary>Activates the grain of the key where placement puts it.</summary>
+    void Activate(Key key);
+}
+
+/// <summary>The activation of a key's grain, as the <see cref="ProposerCache"/> knows it.</summary>
+public interface IKeyActivation
+{
+    /// <summary>Asks it to end. Called under a lock, so it must only queue the work.</summary>
+    void Evict();
+}

@@ -1,0 +1,124 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// What the grain of a key holds: the key's proposer, and the value that it last found in this node's replica. It is
+/// the key's entry in the <see cref="ProposerCache"/>.
+/// </summary>
+public sealed class KeyHome
+{
+    private readonly ClusterContext _cluster;
+    private readonly ProposerCache _cache;
+    private volatile Reply.ReadAnswer _held = new(Ballot.None, null);
+    private volatile bool _hasEnded;
+    private int _uses;
+
+    internal KeyHome(Key key, ClusterContext cluster, Replica own, ProposerCache cache) =>
+        (Key, _cluster, _cache, Proposer) = (key, cluster, cache, new(key, cluster, own));
+
+    public Key Key { get; }
+
+    /// <summary>Null while no grain holds it.</summary>
+    public IKeyActivation? Grain { get; internal set; }
+
+    internal KeyProposer Proposer { get; }
+
+    /// <summary>The operations that have rented it. Changed under the lock of the cache, as are the next two.</summary>
+    internal int Users { get; set; }
+
+    /// <summary>Its place in a queue of the cache; null if it is not kept.</summary>
+    internal LinkedListNode<KeyHome>? Place { get; set; }
+
+    internal int ChargedBytes { get; set; }
+
+    /// <summary>The proposer and the replica usually share one entry.</summary>
+    internal int HeldBytes => Math.Max(Proposer.HeldBytes, _held.Entry?.Bytes ?? 0);
+
+    /// <summary>Called by the grain: passes an operation to the proposer, unless the node has taken it back.</summary>
+    public void Propose(ProposerCall proposal)
+    {
+        if (_hasEnded || !proposal.TryBegin()) return;
+        proposal.EnterGrain(_cluster.Self);
+        try
+        {
+            Proposer.Submit(proposal);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            proposal.Fail(e); // a call without a reply has no other way to its caller
+        }
+    }
+
+    /// <summary>Called by the grain: answers for this node's replica, and if need be by its term (rule R123).</summary>
+    public void Read(IGrainRead read)
+    {
+        MarkUsed();
+        new Answer(this, read).Observe(withPromise: false);
+    }
+
+    /// <summary>A count that is lost in a race does no harm.</summary>
+    internal void MarkUsed()
+    {
+        if (_uses <= 1) _uses++;
+    }
+
+    /// <returns>How often it was used since the last call; at most 2.</returns>
+    internal int TakeUses() => Interlocked.Exchange(ref _uses, 0);
+
+    internal void End()
+    {
+        _hasEnded = true;
+        Proposer.Dispose();
+    }
+
+    /// <summary>Other proposers write to the replica too, so what the grain holds is compared with it.</summary>
+    private sealed class Answer(KeyHome home, IGrainRead read)
+        : ChosenQuery(read.Epoch, read.ConfigurationEpoch), IReplyReceiver
+    {
+        private readonly OpenSpan? _span = NodeTraces.BeginGrain(read.Trace, home._cluster.Self);
+        private Reply.ReadAnswer _held = home._held;
+        private ChosenEntry? _chosen;
+
+        public void Observe(bool withPromise) => home._cluster.Replicas.Links[0].Send(
+            new(new Request.Read(home.Key, Epoch, _held.Accepted) { WithPromise = withPromise })
+            {
+                ConfigurationEpoch = ConfigurationEpoch,
+                Trace = _span?.Context,
+            },
+            this);
+
+        public void Receive(NodeId from, Reply reply)
+        {
+            if (reply is Reply.ReadAnswer seen) reply = WithValue(seen);
+            if (_chosen is not null || reply is not Reply.ReadAnswer) End(reply);
+            else if (read.NeedsTerm(_held)) home.Proposer.AwaitChosen(this);
+            else End(reply);
+        }
+
+        public override void Take(ChosenEntry? chosen)
+        {
+            _chosen = chosen;
+            if (chosen is null) End(_held);
+            else Observe(withPromise: true);
+        }
+
+        private Reply.ReadAnswer WithValue(Reply.ReadAnswer seen)
+        {
+            if (seen.Accepted == _held.Accepted)
+                return seen.Promised is null ? _held : seen with { Entry = _held.Entry };
+            home._held = _held = new(seen.Accepted, seen.Entry);
+            home._cache.Measure(home);
+            return seen;
+        }
+
+        private void End(Reply seen)
+        {
+            _span?.Answered();
+            read.Take(seen, _chosen);
+        }
+    }
+}

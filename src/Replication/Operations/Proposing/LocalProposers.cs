@@ -1,0 +1,87 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Takes an operation to the key's proposer on this node: through the key's grain while the silo is up, otherwise
+/// directly. If the grain does not begin a call in time, this node takes the call back, so a silo that fails costs no
+/// outcome.
+/// </summary>
+public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) : IProposer
+{
+    /// <summary>The calls that grains have not been seen to begin, oldest first. It is its own lock.</summary>
+    private readonly Queue<(ProposerCall Call, KeyHome Home, Deadline Due)> _sent = new();
+
+    private volatile IKeyGrains? _grains;
+    private ITimer? _timer;
+
+    /// <summary>Null while this node's silo is not active.</summary>
+    public IKeyGrains? Grains => _grains;
+
+    public ProposerCache Cache => cache;
+
+    public void Attach(IKeyGrains grains) => _grains = grains;
+
+    /// <summary>Does nothing if the grains of a later silo were attached since.</summary>
+    public void Detach(IKeyGrains grains)
+    {
+        if (Interlocked.CompareExchange(ref _grains, null, grains) == grains) cache.DetachAll();
+    }
+
+    public Task<Proposed> ProposeAsync(Key key, Change? change, Deadline deadline) =>
+        RunAsync(key, new(change, deadline));
+
+    public Task<Proposed> StepAsync(Key key, LockStep lockStep, Deadline deadline) =>
+        RunAsync(key, new(null, deadline) { Step = lockStep });
+
+    private async Task<Proposed> RunAsync(Key key, ProposerCall call)
+    {
+        // The membership table is among the vital keys, so the silo depends on them.
+        var grains = key.IsVital ? null : _grains;
+        // An activation would cost more than such an operation, and evict a key that is in use.
+        var isPassing = call.Change is { IsBulk: true } || call.Step is LockStep.Release;
+        var home = cache.Rent(key, keeps: grains is null && !isPassing);
+        try
+        {
+            if (!isPassing) home.MarkUsed();
+            if (grains is null || (isPassing && home.Grain is null)) _ = home.Proposer.Submit(call);
+            else Send(grains, home, call);
+            return await call.Task.OffScheduler();
+        }
+        finally
+        {
+            cache.Return(home);
+        }
+    }
+
+    private void Send(IKeyGrains grains, KeyHome home, ProposerCall call)
+    {
+        lock (_sent)
+        {
+            while (_sent.TryPeek(out var oldest) && oldest.Call.IsBegun) _sent.Dequeue();
+            Deadline due = new(Math.Min(cluster.Clock.Now + (cluster.Timing.Suspicion / 4), call.Deadline));
+            _sent.Enqueue((call, home, due));
+            _timer ??= cluster.Clock.At(due, TakeBackOverdue);
+        }
+        grains.Propose(home, call);
+    }
+
+    private void TakeBackOverdue()
+    {
+        while (NextOverdue() is var (call, home))
+            if (call.TryBegin())
+                home.Proposer.Submit(call);
+    }
+
+    private (ProposerCall, KeyHome)? NextOverdue()
+    {
+        lock (_sent)
+        {
+            if (_sent.TryPeek(out var oldest) && (oldest.Call.IsBegun || cluster.Clock.IsPast(oldest.Due)))
+                return (_sent.Dequeue().Call, oldest.Home);
+            _timer?.Dispose();
+            _timer = _sent.Count == 0 ? null : cluster.Clock.At(oldest.Due, TakeBackOverdue);
+            return null;
+        }
+    }
+}

@@ -1,0 +1,44 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>An operation on its way to the proposer of its key, with the task that its caller awaits.</summary>
+public sealed class ProposerCall(Change? change, Deadline deadline) : Proposal(change, deadline.Milliseconds)
+{
+    private readonly TaskCompletionSource<Proposed> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private OpenSpan? _span;
+    private int _isBegun;
+
+    public Task<Proposed> Task => _done.Task;
+
+    /// <summary>The span that its rounds belong to; null without a sampled trace.</summary>
+    internal TraceParent? Trace { get; private set; } = NodeTraces.Current;
+
+    internal bool IsBegun => Volatile.Read(ref _isBegun) != 0;
+
+    internal int ValueBytes => (Change?.Value ?? (Step as LockStep.Release)?.Write?.Value)?.Bytes.Length ?? 0;
+
+    /// <summary>True only once: a grain that gets the call after the node has taken it back ignores it.</summary>
+    internal bool TryBegin() => Interlocked.Exchange(ref _isBegun, 1) == 0;
+
+    internal void EnterGrain(NodeId node)
+    {
+        _span = NodeTraces.BeginGrain(Trace, node);
+        Trace = _span?.Context ?? Trace;
+    }
+
+    internal void Complete(WriteResult result, Entry? chosen = null)
+    {
+        _span?.Answered();
+        _done.TrySetResult(new(result, chosen));
+    }
+
+    internal void Fail(Exception bug) => _done.TrySetException(bug);
+}
+
+/// <param name="Entry">The chosen entry the proposer saw; null when there is no proof of one.</param>
+public readonly record struct Proposed(WriteResult Result, Entry? Entry)
+{
+    internal ProvenEntry? Proven => Entry is null ? null : new(Entry);
+}

@@ -1,0 +1,161 @@
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Replication.Clocks;
+
+namespace OrleansKv.Replication.Peers;
+
+/// <summary>Keeps one stream to a peer open: exchanges hellos, opens the stream, and reconnects when it ends.</summary>
+internal sealed class PeerConnection(
+    NodeId peer, IPeerTransport transport, ILocalIdentity self, LinkLog report, TimeProvider time,
+    CancellationToken stop)
+{
+    private const int ReconnectPause = 200;
+
+    /// <summary>The pause just after a new configuration, when late hellos of the old one may end a stream.</summary>
+    private const int SwitchPause = 20;
+
+    /// <summary>Ends the open stream, or the pause before the next one.</summary>
+    private volatile CancellationTokenSource? _stream;
+    private volatile bool _hasGreeted;
+    private long _switchedAt;
+
+    /// <summary>The peer has answered the last hello: all that is known of one that gets no stream.</summary>
+    public bool HasGreeted => _hasGreeted;
+
+    public async Task RunAsync(IStreamUser user)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            var (began, before) = (time.GetTimestamp(), self.Identity);
+            try
+            {
+                if (await IntroduceAsync() is { } identity) await RunStreamAsync(identity, user);
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                // Any error leads to a new stream. A new configuration ends all streams, which is not worth a log line.
+                if (!stop.IsCancellationRequested && self.Identity == before) report.Failed(e);
+            }
+            user.Closed();
+            // A stream that has worked is opened again immediately.
+            if (time.GetElapsedTime(began).TotalMilliseconds < ReconnectPause) await RestAsync(before);
+        }
+    }
+
+    /// <summary>Exchanges hellos now, beside the stream.</summary>
+    /// <param name="invited">See <see cref="Hello.Invites"/>.</param>
+    /// <returns>Null if the peer does not answer.</returns>
+    public async Task<Hello?> GreetAsync(Guid? invited = null)
+    {
+        try
+        {
+            return await MeetAsync(self.HelloTo(peer) with { Invites = invited });
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null; // the loop that connects logs why
+        }
+    }
+
+    /// <summary>This node has stored another configuration. A stream that was opened in it since is kept.</summary>
+    /// <param name="open">The identity of the open stream; null if there is none.</param>
+    public void OnSwitched(FrameIdentity? open)
+    {
+        Volatile.Write(ref _switchedAt, time.GetTimestamp());
+        if (open is null || open != self.Identity) Reconnect();
+    }
+
+    /// <summary>
+    /// Connects again now. A new connection may work while this one waits for TCP to retransmit lost packets; and a
+    /// new configuration reaches the peer by the hello.
+    /// </summary>
+    public void Reconnect()
+    {
+        try
+        {
+            Interlocked.MemoryBarrier(); // with RestAsync: it sees the new configuration, or this sees its pause
+            _stream?.Cancel();
+        }
+        catch (ObjectDisposedException)
+        {
+            // The stream has just ended.
+        }
+    }
+
+    /// <summary>Waits before the next attempt, but only while this node is in the same configuration.</summary>
+    private async Task RestAsync(FrameIdentity? identity)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        Interlocked.Exchange(ref _stream, ended);
+        var isSwitching = Volatile.Read(ref _switchedAt) is not 0 and var at
+            && time.GetElapsedTime(at).TotalMilliseconds < ReconnectPause;
+        if (self.Identity == identity)
+            await SharedTick.PauseAsync(isSwitching ? SwitchPause : ReconnectPause, time, ended.Token);
+    }
+
+    /// <returns>The identity for the frames of the stream; null while the two are not in the same cluster.</returns>
+    private async Task<FrameIdentity?> IntroduceAsync()
+    {
+        Hello? theirs = null;
+        try
+        {
+            theirs = await MeetAsync(self.HelloTo(peer));
+            return self.IdentityFor(peer);
+        }
+        finally
+        {
+            _hasGreeted = theirs is not null;
+        }
+    }
+
+    private async Task<Hello> MeetAsync(Hello mine)
+    {
+        var theirs = await transport.IntroduceAsync(mine, stop);
+        await self.MeetAsync(theirs, isAnswer: true).WaitAsync(stop);
+        return theirs;
+    }
+
+    private async Task RunStreamAsync(FrameIdentity identity, IStreamUser user)
+    {
+        var sender = new FrameSender(identity, () => self.Stamp);
+        await using var stream = await transport.OpenAsync(sender, stop);
+        if (stream.Level < self.Level) throw Hello.OlderProgram($"{peer}", stream.Level, self.Level);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        Interlocked.Exchange(ref _stream, ended);
+        report.Connected();
+        user.Opened(new(sender, stream.Level, stream.TakesTraces, stream.TakesShareTerms));
+        var reader = new FrameReader(identity, stamp => OnFrame(identity, stamp), user.Receive);
+        await reader.RunAsync(stream.Input, ended.Token);
+    }
+
+    /// <summary>
+    /// Nothing of another start than the one that was met counts: the peer was restarted, or it is a copy.
+    /// </summary>
+    private void OnFrame(FrameIdentity identity, FrameStamp stamp)
+    {
+        if (self.IdentityFor(peer) != identity) throw FrameIdentity.Changed();
+        if (self.Saw(stamp) != peer) throw new IOException($"{peer} was restarted.");
+    }
+}
+
+/// <summary>An open stream, and what the program at its other end understands (rule R59).</summary>
+/// <param name="Level">The highest feature level that it knows.</param>
+internal sealed record OpenStream(FrameSender Sender, int Level, bool TakesTraces, bool TakesShareTerms)
+{
+    /// <summary>
+    /// The peer would end the stream at a request that it does not know. And it answers in the configuration of the
+    /// stream, so the answer to a request of another one could not be counted (rule R45).
+    /// </summary>
+    public bool Carries(PeerRequest request) => request.Level <= Level
+        && (!request.IsOfConfiguration || request.ConfigurationEpoch == Sender.Identity.ConfigurationEpoch);
+}
+
+/// <summary>What sends requests on the streams of a <see cref="PeerConnection"/>.</summary>
+internal interface IStreamUser
+{
+    void Opened(OpenStream stream);
+
+    void Receive(long id, ref ByteReader reply);
+
+    /// <summary>Called after every attempt to connect, even if it opened no stream.</summary>
+    void Closed();
+}

@@ -1,0 +1,120 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Support;
+
+namespace OrleansKv.Replication.Operations;
+
+public sealed class ProposerCacheTests : IDisposable
+{
+    /// <summary>Ten of them are newcomers.</summary>
+    private const int Capacity = 160;
+
+    private readonly Bench _bench = new(parked: new(capacity: 2));
+    private readonly Replica _own;
+    private readonly ProposerCache _cache;
+    private readonly LocalProposers _proposers;
+
+    public ProposerCacheTests()
+    {
+        _own = new(_bench.Links[0].Store, e => Assert.Fail(e.Message));
+        _cache = new(_bench.Cluster, _own, Capacity * ProposerCache.EntryBytes);
+        _proposers = new(_bench.Cluster, _cache);
+    }
+
+    public void Dispose() => _own.Dispose();
+
+    [Fact]
+    public async Task The_next_change_of_a_key_finds_a_held_term()
+    {
+        await SetAsync("k", "a");
+        _bench.Forget();
+        await SetAsync("k", "b");
+        Assert.Empty(_bench.Links[1].Of<Request.Prepare>());
+    }
+
+    [Fact]
+    public async Task Keys_that_are_written_once_evict_no_key_that_was_written_twice()
+    {
+        await SetAsync("busy", "a");
+        await SetAsync("busy", "b");
+        for (var i = 0; i < 1000; i++) await SetAsync($"k{i}", "x");
+        Assert.Equal(Enumerable.Range(990, 10), Kept(1000));
+        Assert.True(_cache.Contains(Key.From("busy")));
+    }
+
+    [Fact]
+    public async Task Keys_that_are_written_in_turn_are_kept_from_the_second_round_on()
+    {
+        for (var turn = 0; turn < 2; turn++)
+            for (var i = 0; i < 100; i++)
+                await SetAsync($"k{i}", "x");
+        Assert.InRange(Kept(100).Length, 70, 100); // some share a slot among the evicted ones
+    }
+
+    [Fact]
+    public async Task When_it_is_full_a_key_that_is_still_used_outlasts_the_others()
+    {
+        for (var i = 0; i < 1000; i++)
+            foreach (var key in new[] { $"k{i}", $"k{i}", "busy" })
+                await SetAsync(key, "x");
+        Assert.InRange(Kept(1000).Length, Capacity - 10, Capacity - 1);
+        Assert.Single(_bench.Links[1].Of<Request.Prepare>(), prepare => prepare.Key.Text == "busy");
+    }
+
+    [Fact]
+    public async Task Values_count_toward_the_bound()
+    {
+        var big = new string('x', 20 * ProposerCache.EntryBytes);
+        for (var i = 0; i < 80; i++) await SetAsync($"k{i / 2}", big);
+        Assert.InRange(Kept(40).Length, 1, Capacity / 21);
+    }
+
+    [Fact]
+    public async Task A_bulk_change_leaves_no_entry()
+    {
+        await _proposers.ProposeAsync(Key.From("k0"), _bench.Set("a") with { IsBulk = true }, Deadline).Soon();
+        Assert.Empty(Kept(1));
+    }
+
+    [Fact]
+    public void The_entry_of_an_evicted_grain_stays_until_the_grain_has_ended()
+    {
+        var (key, grain) = (Key.From("first"), new Activation());
+        var home = _cache.Attach(key, grain);
+        for (var i = 0; i < 10; i++) _cache.Attach(Key.From($"k{i}"), new Activation());
+        Assert.Equal((true, true, null), (grain.IsEvicted, _cache.Contains(key), _cache.FindActive(key)));
+        _cache.Detach(home, grain);
+        Assert.Equal((false, 10), (_cache.Contains(key), _cache.Grains));
+    }
+
+    [Fact]
+    public void Only_a_repeated_read_asks_for_a_grain_and_that_grain_outlasts_newcomers()
+    {
+        Assert.DoesNotContain(true, Enumerable.Range(0, 10_000).Select(i => _cache.IsReadAgain(Key.From($"k{i}"))));
+        var (key, grain) = (Key.From("read"), new Activation());
+        Assert.Equal((false, true), (_cache.IsReadAgain(key), _cache.IsReadAgain(key)));
+        _cache.Attach(key, grain);
+        for (var i = 0; i < 100; i++) _cache.Attach(Key.From($"new{i}"), new Activation());
+        Assert.False(grain.IsEvicted);
+    }
+
+    [Fact]
+    public async Task A_proposer_in_use_is_shared_although_its_entry_is_evicted()
+    {
+        foreach (var link in _bench.Links) link.Holds = true;
+        var first = SetAsync("k", "a");
+        for (var i = 0; i < 100; i++) _cache.Attach(Key.From($"k{i}"), new Activation());
+        var second = SetAsync("k", "b");
+        Assert.Single(_bench.Links[1].Of<Request.Prepare>());
+        foreach (var link in _bench.Links) link.Release();
+        Assert.Equal(new WriteResult.Committed(1, true), (await first).Result);
+        Assert.Equal(new WriteResult.Committed(2, false), (await second).Result);
+    }
+
+    private Deadline Deadline => _bench.Cluster.Clock.Deadline;
+
+    private int[] Kept(int keys) => [.. Enumerable.Range(0, keys).Where(i => _cache.Contains(Key.From($"k{i}")))];
+
+    private Task<Proposed> SetAsync(string key, string text) =>
+        _proposers.ProposeAsync(Key.From(key), _bench.Set(text), Deadline).Soon();
+}

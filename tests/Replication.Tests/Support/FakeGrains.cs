@@ -1,0 +1,47 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations;
+
+namespace OrleansKv.Replication.Support;
+
+/// <summary>A silo whose grains keep the changes that they get, and answer them as the test says.</summary>
+/// <param name="silos">The letters of the nodes whose silos are active in its view.</param>
+internal sealed class FakeGrains(string silos) : IKeyGrains
+{
+    public NodeSet ActiveSilos { get; set; } = NodeSet.Of(silos.Select(name => NodeId.Parse($"{name}")));
+
+    public TaskCompletionSource<ProposerCall> First { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>The answer to every change.</summary>
+    public TaskCompletionSource<WriteResult> Answer { get; } = new();
+
+    /// <summary>Once it is set, every call is passed on, as by a real grain.</summary>
+    public bool Works { get; set; }
+
+    /// <summary>No call arrives.</summary>
+    public bool LosesCalls { get; init; }
+
+    public void Propose(KeyHome home, ProposerCall proposal)
+    {
+        if (Works || proposal.Change is null) home.Propose(proposal);
+        else if (!LosesCalls && proposal.TryBegin()) _ = AnswerAsync(proposal);
+        if (proposal.Change is not null) First.TrySetResult(proposal);
+    }
+
+    public void Read(KeyHome home, IGrainRead read) => home.Read(read);
+
+    public void Activate(Key key)
+    {
+    }
+
+    private async Task AnswerAsync(ProposerCall proposal)
+    {
+        try
+        {
+            proposal.Complete(await Answer.Task);
+        }
+        catch (InvalidOperationException bug)
+        {
+            proposal.Fail(bug);
+        }
+    }
+}
