@@ -39,7 +39,7 @@ internal sealed class GrainCalls(
             // An activation of this node's former silo may have outlasted it.
             call(active is KeyGrain grain && grain.IsOf(grains) ? grain.Reference : GrainOf(key), argument);
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e) when (e is ObjectDisposedException || host.Proposers.Grains != this)
         {
             // The silo has just stopped. The call counts as lost, and the node carries it out itself.
         }

@@ -16,7 +16,7 @@ namespace OrleansKv.Grains;
 [RendezvousPlacement]
 [GrainDirectory(ComputedDirectory.Name)]
 [GrainType(TypeName)]
-internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine)
+internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFactory grains)
     : Grain, IKeyGrain, ILocalKeyGrain, IKeyActivation, IDisposable
 {
     public static readonly GrainType Type = GrainType.Create(TypeName);
@@ -30,7 +30,7 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine)
 
     private KeyHome Home => _home ?? throw new InvalidOperationException("The grain is not active.");
 
-    public bool IsOf(IGrainFactory silo) => GrainFactory == silo;
+    public bool IsOf(IGrainFactory silo) => grains == silo;
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
