@@ -32,7 +32,7 @@ usage() {
   --rounds N                           rounds whose median is shown (default 6)
   --seconds N  --warm N                seconds of each turn (3); of the warm-up, at most (90)
   --systems store,etcd                 measure only these, of: store etcd etcd-grpc redis redis-wait nats ceiling
-                                       (default: all that are installed)
+                                       (default: all that are installed), or baseline: the built --baseline CLONE
   --without-silos                      run the store's nodes without silos (no membership in the cluster file)
   --no-build                           use the last build
   --clients 1,16,64,256   --keys N   --many-keys N   --put-rate N   --get-rate N   --port N

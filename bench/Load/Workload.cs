@@ -47,6 +47,9 @@ public sealed record Workload(
     public static Workload PutsOfOneKey { get; } =
         new("one-key", 1, Reads: 0, Updates: 1, Choice: KeyChoice.Single);
 
+    public static Workload MostlyGetsOfOneKey { get; } =
+        new("hot-key", 1, Reads: 0.9, Updates: 0.1, Choice: KeyChoice.Single);
+
     public static Workload EachInTurn(long keys) =>
         new("in-turn", keys, Reads: 0.5, Updates: 0.5, Choice: KeyChoice.InTurn);
 

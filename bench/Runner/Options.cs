@@ -64,13 +64,13 @@ internal sealed record Options
     /// <summary>The data sets of "size".</summary>
     public IReadOnlyList<string> Sets { get; init; } = ["small", "large", "json"];
 
-    /// <summary>A built clone of another version, which "size" measures too.</summary>
+    /// <summary>A built clone of another version, for "size" and for the system "baseline".</summary>
     public string? Baseline { get; init; }
 
     /// <summary>Seconds after which "size" abandons a step.</summary>
     public int Patience { get; init; } = 1800;
 
-    /// <summary>The first of 160 ports.</summary>
+    /// <summary>The first of 200 ports.</summary>
     public int Port { get; init; } = 26_000;
 
     /// <summary>Data folders and logs of all systems: the disk under it is what is measured.</summary>

@@ -27,6 +27,7 @@ internal sealed record Scenario(string Id, Func<Cluster, int, Task<Dictionary<st
                     .ClosedAsync(ManyClients, TimeSpan.FromSeconds(options.Seconds)))
                 : Task.FromResult(new Dictionary<string, double>())));
         if (options.Has("one-key")) all.Add(Closed(Workload.PutsOfOneKey, ManyClients, options));
+        if (options.Has("one-key")) all.Add(Closed(Workload.MostlyGetsOfOneKey, ManyClients, options));
         if (options.Has("ycsb"))
             all.AddRange(Workload.Ycsb(options.Keys).Select(w => Closed(w, ManyClients, options)));
         if (options.Has("inserts"))

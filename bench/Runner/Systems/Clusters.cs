@@ -5,6 +5,7 @@ namespace OrleansKv.Runner.Systems;
 internal static class Clusters
 {
     public const string Store = "store";
+    public const string Baseline = "baseline";
     public const string Etcd = "etcd";
     public const string EtcdGrpc = "etcd-grpc";
     public const string Redis = "redis";
@@ -15,6 +16,13 @@ internal static class Clusters
     public static Cluster Make(string name, Options options) => name switch
     {
         Store => new StoreCluster(options),
+        Baseline => new StoreCluster(
+            options with
+            {
+                Root = options.Baseline ?? throw new BenchException("The system 'baseline' needs --baseline CLONE"),
+                Port = options.Port + 160,
+            },
+            name),
         Etcd => new EtcdCluster(name, Protocol.EtcdGateway, options, options.Port + 40),
         Ceiling => new CeilingCluster(options),
         EtcdGrpc => new EtcdCluster(name, Protocol.EtcdGrpc, options, options.Port + 90),

@@ -6,7 +6,7 @@ using OrleansKv.Load;
 namespace OrleansKv.Runner.Systems;
 
 /// <summary>This store: three nodes as the systemd unit starts them, on their own ports and folders.</summary>
-internal sealed class StoreCluster(Options options) : Cluster("store", options.Home)
+internal sealed class StoreCluster(Options options, string name = Clusters.Store) : Cluster(name, options.Home)
 {
     /// <summary>As <c>kv up</c> starts nodes on a machine with few processors.</summary>
     private const string WithoutProfiles = "DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=12C";
