@@ -99,7 +99,6 @@ internal static class KnownSeeds
         ["among random transactions, a commit has no condition"] = 3,
         ["among random transactions, a member does not see the earlier ones"] = 3,
         ["a backup ignores locks"] = 3,
-        ["a deletion that a blank replaces does not count as erased"] = 11,
     };
 
     /// <summary>The seeds that may catch it, in the order in which they are tried.</summary>

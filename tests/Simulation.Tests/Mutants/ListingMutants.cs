@@ -55,6 +55,11 @@ internal static class WatchMutants
     public static IReadOnlyList<Mutant> All { get; } =
     [
         .. Written.Select(mutant => mutant with { Check = typeof(Shells.WatchRun).FullName! }),
+        new("a deletion that a blank replaces does not count as erased", 1, new Edit(
+            typeof(StoredRow), "IsDeletionErasedBy", "later.FollowsErased(entry)", "later is null"))
+        {
+            Check = typeof(Shells.BlankScenario).FullName!,
+        },
     ];
 
     private static IEnumerable<Mutant> Written =>
@@ -67,11 +72,6 @@ internal static class WatchMutants
         },
         new("a watcher does not notice that a deletion was erased", 200, new Edit(
             typeof(Watcher), "NextAsync", "if (MayHaveMissed(Position)) yield break;", ""))
-        {
-            Theme = "erased",
-        },
-        new("a deletion that a blank replaces does not count as erased", 200, new Edit(
-            typeof(StoredRow), "IsDeletionErasedBy", "later.FollowsErased(entry)", "later is null"))
         {
             Theme = "erased",
         },

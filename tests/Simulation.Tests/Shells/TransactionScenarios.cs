@@ -186,8 +186,11 @@ internal static class TransactionScenarios
         var (attempt, young, old) = (s.Open(), s.Open(61), s.Open(62));
         var locked = s.Lock(attempt, s.X);
         foreach (var waiter in new KeyLock[] { new(young, s.World.LatestClock + 1), new(old, s.World.LatestClock) })
+        {
             s.Begin(s.A, host =>
                 host.Operations.Forwarding.StepAsync(s.X, new LockStep.Take(waiter), host.Cluster.Clock.Deadline));
+            s.Pass(10); // so the younger one arrives first
+        }
         s.BeginPut(s.X, 2);
         s.Pass(20);
         var before = s.A.Disk.Content.Read(s.X)!.Accepted;
