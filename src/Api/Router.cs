@@ -36,7 +36,7 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
 
     private async ValueTask<Parsed<ApiRequest>> AdmitAsync(HttpContext context)
     {
-        var target = TargetOf(context);
+        var (arrived, target) = (engine.Time.GetTimestamp(), TargetOf(context));
         if (target.Problem is { } noTarget) return noTarget;
         var (application, path, query) = target.Value;
         var route = routes.Find(context.Request.Method, path, query, application is not null);
@@ -48,7 +48,7 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
         if (route.Role == Role.Admin && context.Request.Method is not ("GET" or "HEAD"))
             caller = Audited(caller, context, route);
         if (room.Problem is { } noRoom) return noRoom;
-        return new ApiRequest(context, route, path, query, caller);
+        return new ApiRequest(context, route, path, query, caller) { Arrived = arrived };
     }
 
     /// <summary>

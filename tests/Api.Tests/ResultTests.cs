@@ -82,7 +82,7 @@ public sealed class ResultTests : ApiTest
     {
         var id = ("Idempotency-Key", "x");
         (await PutAsync("/k", "1", id, ("Idempotency-Age", "2.5"))).Is(201);
-        Assert.Equal(2500, _store.LastChange!.Age);
+        Assert.InRange(_store.LastChange!.Age, 2500, 2500 + Poll.Patience.TotalMilliseconds);
         (await PutAsync("/k", "1", id)).Is(201);
         Assert.Equal(0, _store.LastChange!.Age);
         const string Batch = """{"operations":[{"op":"increment","key":"k","idempotencyKey":"x"}]}""";
@@ -90,6 +90,22 @@ public sealed class ResultTests : ApiTest
         Assert.True(_store.LastChange!.Age >= 1); // a batch adds the time since it arrived
         foreach (var wrong in new[] { "-1", "soon", "", "1e99" })
             (await PutAsync("/k", "1", id, ("Idempotency-Age", wrong))).IsProblem(400, "bad-request");
+    }
+
+    [Theory]
+    [InlineData("PUT /k?idempotencyKey=x", """{"value":1}""")]
+    [InlineData("POST /_/batch", """{"operations":[{"op":"increment","key":"k","idempotencyKey":"x"}]}""")]
+    public async Task The_time_that_its_body_took_counts_in_the_age_of_a_repeat(string request, string body)
+    {
+        using var client = await SlowClient.SendAsync(
+            Node,
+            $"{request} HTTP/1.1\r\nHost: {Node.Address.Authority}\r\nContent-Type: application/json\r\n"
+            + $"Content-Length: {body.Length}\r\nIdempotency-Age: 2\r\nExpect: 100-continue\r\n\r\n");
+        Assert.StartsWith("HTTP/1.1 100", await client.BeginningOfAnswerAsync());
+        Clock.Skip(seconds: 500);
+        await client.ContinueAsync(body);
+        await Poll.UntilAsync("the store has the change", () => _store.LastChange is not null);
+        Assert.InRange(_store.LastChange!.RepeatAge.TotalSeconds, 502, 502 + Poll.Patience.TotalSeconds);
     }
 
     [Fact]

@@ -6,9 +6,20 @@ namespace OrleansKv.Api.Http;
 /// <param name="Path">Decoded, without its first slash, and without the part that names an application.</param>
 internal sealed record ApiRequest(HttpContext Context, Route Route, string Path, QueryText Query, Caller Caller)
 {
+    /// <summary>The timestamp at which its headers had arrived.</summary>
+    public required long Arrived { get; init; }
+
     public IHeaderDictionary Headers => Context.Request.Headers;
 
     public CancellationToken Aborted => Context.RequestAborted;
+
+    /// <summary>The age of a retry by now: its body may have been slow (rule R60). Zero stays zero.</summary>
+    public TimeSpan AgeNow(TimeSpan sent, TimeProvider time) =>
+        sent == TimeSpan.Zero ? sent : sent + time.GetElapsedTime(Arrived);
+
+    /// <inheritdoc cref="AgeNow"/>
+    public Idempotency? Aged(Idempotency? sent, TimeProvider time) =>
+        sent is { } given ? given with { Age = AgeNow(given.Age, time) } : null;
 }
 
 /// <summary>A row of the table of routes.</summary>

@@ -6,20 +6,33 @@ namespace OrleansKv.Replication.Clocks;
 /// </summary>
 public sealed class PauseDetector(TimeProvider time)
 {
-    /// <summary>
-    /// The delay that the age of a repeat allows for (rule R60). It is longer than a busy machine delays a tick.
-    /// </summary>
+    /// <summary>After a longer pause, changes are refused. It is longer than a busy machine delays a tick.</summary>
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(5);
+
+    /// <summary>Two ticks that are further apart had a pause between them.</summary>
+    private static readonly TimeSpan Usual = TimeSpan.FromSeconds(1.2);
 
     /// <summary>After it, the sockets have been read.</summary>
     private static readonly TimeSpan Aftermath = TimeSpan.FromSeconds(2);
 
     private long _ticked;
     private long _resumed;
+    private volatile Pause? _last;
 
     /// <summary>Whether it has just resumed.</summary>
     public bool HasResumed => IsLate || (Volatile.Read(ref _resumed) is not 0 and var at
         && time.GetElapsedTime(at) < Aftermath);
+
+    /// <summary>How long a request that is read now may have waited for this process (rule R60).</summary>
+    public TimeSpan Stall
+    {
+        get
+        {
+            var open = Volatile.Read(ref _ticked) is not 0 and var at ? time.GetElapsedTime(at) : default;
+            if (open <= Usual) open = default;
+            return _last is var (length, end) && time.GetElapsedTime(end) - open < Aftermath ? length + open : open;
+        }
+    }
 
     private bool IsLate => Volatile.Read(ref _ticked) is not 0 and var at && time.GetElapsedTime(at) > Longest;
 
@@ -28,6 +41,9 @@ public sealed class PauseDetector(TimeProvider time)
     {
         var now = time.GetTimestamp();
         if (IsLate) Volatile.Write(ref _resumed, now);
+        if (_ticked != 0 && time.GetElapsedTime(_ticked, now) is var gap && gap > Usual) _last = new(gap, now);
         Volatile.Write(ref _ticked, now);
     }
+
+    private sealed record Pause(TimeSpan Length, long End);
 }

@@ -13,7 +13,7 @@ public sealed class SlowClient : IDisposable
     {
     }
 
-    /// <param name="request">All that it ever sends.</param>
+    /// <param name="request">All that it sends, unless it is told to continue.</param>
     public static async Task<SlowClient> SendAsync(Node node, string request)
     {
         var client = new SlowClient();
@@ -37,6 +37,8 @@ public sealed class SlowClient : IDisposable
         await _socket.ReceiveAsync(begin).Soon();
         return Encoding.ASCII.GetString(begin);
     }
+
+    public Task ContinueAsync(string rest) => _socket.SendAsync(Encoding.ASCII.GetBytes(rest)).Soon();
 
     public void Dispose() => _socket.Dispose();
 }

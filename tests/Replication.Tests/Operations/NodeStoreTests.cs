@@ -67,6 +67,29 @@ public sealed class NodeStoreTests
         Assert.Equal("1", await cluster.GetAsync("A", K.Text));
     }
 
+    /// <remarks>docs/internals/protocol.md, rule R60.</remarks>
+    [Fact]
+    public void A_pause_that_is_too_short_for_a_refusal_counts_in_the_age_of_a_retry()
+    {
+        var time = new FakeTimeProvider();
+        var pauses = new PauseDetector(time);
+        pauses.Tick();
+        Assert.Equal(0, StallAfter(1000, ticks: true));
+        Assert.Equal(3600, StallAfter(3600, ticks: false)); // the sockets may be read before the clock ticks
+        Assert.Equal(3600, StallAfter(0, ticks: true));
+        Assert.Equal(3600 + 3000, StallAfter(3000, ticks: false)); // paused again, with the sockets still unread
+        Assert.Equal(3000, StallAfter(0, ticks: true));
+        Assert.Equal(3000, StallAfter(1000, ticks: true));
+        Assert.Equal(0, StallAfter(1000, ticks: true));
+
+        double StallAfter(int milliseconds, bool ticks)
+        {
+            time.Advance(TimeSpan.FromMilliseconds(milliseconds));
+            if (ticks) pauses.Tick();
+            return pauses.Stall.TotalMilliseconds;
+        }
+    }
+
     /// <remarks>docs/internals/protocol.md, rule R17.</remarks>
     [Fact]
     public void What_waited_in_the_socket_of_a_paused_node_is_not_applied()

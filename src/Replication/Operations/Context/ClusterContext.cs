@@ -19,7 +19,7 @@ public sealed record ClusterContext
         Replicas = new(links, terms, node, Clock);
         StoreTime = new(time, Replicas);
         Refusals = new(Self, node, Replicas);
-        RepeatLog = new(node, terms, Clock, StoreTime, timing);
+        RepeatLog = new(node, terms, Clock, StoreTime, Pauses, timing);
     }
 
     public NodeId Self { get; }

@@ -9,11 +9,12 @@ namespace OrleansKv.Replication.Operations;
 /// looks at the copy.
 /// </summary>
 internal sealed class RepeatLogCopy(
-    INodeState node, ITermSource terms, OperationClock clock, StoreTime storeTime, ReplicationTiming timing)
+    INodeState node, ITermSource terms, OperationClock clock, StoreTime storeTime, PauseDetector pauses,
+    ReplicationTiming timing)
 {
     /// <summary>
-    /// In milliseconds: the longest time for which a request may wait between its client and this node, which refuses
-    /// what it finds after a longer pause, and a second by which the time of the store may be set back meanwhile.
+    /// In milliseconds: the longest time that a request may take from its client to this node, and a second by which
+    /// the time of the store may be set back meanwhile.
     /// </summary>
     private const long AgeSlack = 5000 + ClockSlack;
     private const long ClockSlack = 1000;
@@ -50,7 +51,7 @@ internal sealed class RepeatLogCopy(
     {
         if (change.RepeatAge == TimeSpan.Zero) return change;
         if (node.Level < FeatureLevel.Times) return change with { FirstSentAfter = UnixTime.None };
-        var age = change.RepeatAge.WholeMilliseconds() + AgeSlack;
+        var age = (change.RepeatAge + pauses.Stall).WholeMilliseconds() + AgeSlack;
         // The ids of an entry are lost with its tombstone, which is erased when it is that old.
         var now = storeTime.Median.Earliest;
         var received = Math.Min(change.FirstSentAfter.Milliseconds, now);
