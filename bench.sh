@@ -21,7 +21,7 @@ usage() {
   dotnet                               the .NET client: puts at the key's owner; transfers, also while a node fails
   soak                                 memory under load: one reading per round, --rounds 120 --seconds 60
   grain-state [--grains N]             writes of grain state: embedded, Redis and PostgreSQL
-  grain-state stop [--grains N]        last states when silos stop: embedded and Redis (see StopRun.cs)
+  grain-state stop [--grains N]        activations, and last states at a stop: embedded and Redis (see StopRun.cs)
   grain-state streams [--queues N]     events of streams beside writes of grain state (see StreamRun.cs)
   grain-state large                    a long journal, many subscribers and a large state, through a kill of all silos
   micro [FILTER]                       micro-benchmarks of single parts

@@ -10,7 +10,8 @@ namespace OrleansKv.GrainState;
 
 /// <summary>
 /// One silo of <see cref="StopRun"/>, as a process with the host's defaults. For each line "ROUND FROM TO" of its input
-/// it sets those grains to the round, and prints how many did not have the round before. It logs to standard error.
+/// it sets those grains to the round, and prints how many did not have the round before. Each line that it prints ends
+/// with the processor seconds that it has used so far, and so does its output. It logs to standard error.
 /// </summary>
 internal static class StopSilo
 {
@@ -18,6 +19,7 @@ internal static class StopSilo
     public const int Nodes = 3;
 
     private const int Callers = 64;
+    private const int Attempts = 5;
 
     public static async Task RunAsync(IConfiguration settings)
     {
@@ -34,17 +36,24 @@ internal static class StopSilo
         host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted
             .Register(() => new Thread(() => Serve(grains)) { IsBackground = true }.Start());
         await host.RunAsync();
+        Print(0);
     }
+
+    private static void Print(int lost) =>
+        Console.WriteLine(FormattableString.Invariant($"{lost} {Environment.CpuUsage.TotalTime.TotalSeconds}"));
 
     private static void Configure(ISiloBuilder silo, IConfiguration settings)
     {
         var (number, ports) = (settings.GetValue<int>("silo"), settings.GetValue<int>("ports"));
+        var hasDirectory = settings.GetValue("directory", true);
         silo.Configure<ClusterOptions>(o => (o.ServiceId, o.ClusterId) = ("bench", "stop"))
             .ConfigureEndpoints(IPAddress.Loopback, ports + 2 * Nodes + number, gatewayPort: 0);
         if (settings["redis"] is { } redis)
         {
             silo.UseRedisClustering(redis)
                 .AddRedisGrainStorageAsDefault(o => o.ConfigurationOptions = ConfigurationOptions.Parse(redis));
+            if (hasDirectory)
+                silo.UseRedisGrainDirectoryAsDefault(o => o.ConfigurationOptions = ConfigurationOptions.Parse(redis));
             return;
         }
         silo.UseOrleansKv(
@@ -55,20 +64,34 @@ internal static class StopSilo
                 if (number < Nodes)
                     (o.Self, o.DataFolder) = (o.Nodes[number], Path.Combine(settings["data"]!, $"silo-{number}"));
             },
-            useGrainDirectory: settings.GetValue("directory", true));
+            hasDirectory);
+    }
+
+    /// <summary>On a machine that is overloaded, an activation can miss its deadline.</summary>
+    private static async Task<long> SetAsync(ITally tally, int round)
+    {
+        for (var attempt = 1; ; attempt++)
+            try
+            {
+                return await tally.SetAsync(round);
+            }
+            catch (Exception e) when (e is OrleansException or TimeoutException && attempt < Attempts)
+            {
+                await Console.Error.WriteLineAsync($"A call is repeated. {e.Message}");
+            }
     }
 
     private static void Serve(IGrainFactory grains)
     {
-        Console.WriteLine("ready");
+        Print(0);
         while (Console.ReadLine()?.Split(' ').Select(int.Parse).ToArray() is [var round, var from, var to])
         {
             var lost = 0;
             Parallel.ForAsync(from, to, new ParallelOptions { MaxDegreeOfParallelism = Callers }, async (i, _) =>
             {
-                if (await grains.GetGrain<ITally>(i).SetAsync(round) != round - 1) Interlocked.Increment(ref lost);
+                if (await SetAsync(grains.GetGrain<ITally>(i), round) != round - 1) Interlocked.Increment(ref lost);
             }).GetAwaiter().GetResult();
-            Console.WriteLine(lost);
+            Print(lost);
         }
         Environment.Exit(1); // the program that started it has ended
     }

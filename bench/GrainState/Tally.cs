@@ -4,7 +4,7 @@ namespace OrleansKv.GrainState;
 
 public interface ITally : IGrainWithIntegerKey
 {
-    /// <returns>The round that it had before.</returns>
+    /// <returns>The round that was stored when it was activated, so a call may be repeated.</returns>
     Task<long> SetAsync(long round);
 }
 
@@ -12,15 +12,14 @@ public interface ITally : IGrainWithIntegerKey
 [PreferLocalPlacement]
 public sealed class Tally([PersistentState("tally")] IPersistentState<CounterState> stored) : Grain, ITally
 {
-    private bool _isChanged;
+    private long? _stored;
 
     public Task<long> SetAsync(long round)
     {
-        var before = stored.State.Count;
-        (stored.State.Count, _isChanged) = (round, round != before);
-        return Task.FromResult(before);
+        (_stored, stored.State.Count) = (_stored ?? stored.State.Count, round);
+        return Task.FromResult(_stored.Value);
     }
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken) =>
-        _isChanged ? stored.WriteStateAsync(cancellationToken) : Task.CompletedTask;
+        _stored is not null ? stored.WriteStateAsync(cancellationToken) : Task.CompletedTask;
 }
