@@ -181,8 +181,11 @@ internal static partial class ForeignAnswer
 
     /// <summary>Names the address and what was answered there; a redirect with its target.</summary>
     public static string Describe(KvReply reply) =>
-        $"{reply.Server.Name} sent a response that is not from an OrleansKv node"
-        + $" ({reply.Server.Address} {AnswerOf(reply)})";
+        reply.Status == 404 && Ascii.Equals(reply.Body.Span, ReplicaPort.Answer)
+            ? $"{reply.Server.Address} is the replica port of a node, and a client needs its HTTP port (for a store "
+                + "inside silos, their option HttpPort)"
+            : $"{reply.Server.Name} sent a response that is not from an OrleansKv node"
+                + $" ({reply.Server.Address} {AnswerOf(reply)})";
 
     private static string AnswerOf(KvReply reply)
     {

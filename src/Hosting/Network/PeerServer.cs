@@ -102,6 +102,7 @@ internal sealed class PeerServer : IPeerServer
         _app = builder.Build();
         _app.Use(_connections.Before);
         _app.Use(RefuseBrowsersAsync);
+        _app.Use(AnswerClientsAsync);
         _app.MapPost(HelloPath, HelloAsync);
         _app.MapGet(StreamPath, StreamAsync);
     }
@@ -151,6 +152,13 @@ internal sealed class PeerServer : IPeerServer
         context.Response.StatusCode = StatusCodes.Status403Forbidden;
         context.Response.ContentType = "text/plain";
         return context.Response.WriteAsync("This port is for the other nodes, not for browsers.\n");
+    }
+
+    private static Task AnswerClientsAsync(HttpContext context, RequestDelegate next)
+    {
+        if (context.GetEndpoint() is not null) return next(context);
+        (context.Response.StatusCode, context.Response.ContentType) = (StatusCodes.Status404NotFound, "text/plain");
+        return context.Response.WriteAsync(ReplicaPort.Answer);
     }
 
     private async Task HelloAsync(HttpContext context)
