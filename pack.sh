@@ -3,7 +3,7 @@
 #   ./pack.sh [--clients | --built] [FOLDER] [VERSION]
 # FOLDER: default obj/packages. VERSION: default the git tag v1.2.3 of this commit, or the next version as a
 # pre-release with the number of commits since: 0.5.0-dev.57.
-# --clients: only the clients over HTTP and Orleans, in about a minute instead of ten.
+# --clients: only the clients and the providers for Orleans applications, in about two minutes instead of ten.
 # --built: packs what the last Release build made, and the tool only for this machine; the tests use it.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
@@ -37,12 +37,15 @@ fi
 # The first builds the other three, which it depends on.
 dotnet pack "$root/src/Client.Orleans" "${pack[@]}"
 for project in Core Client Grains.Abstractions; do dotnet pack "$root/src/$project" --no-build "${pack[@]}"; done
+dotnet pack "$root/src/Orleans.TestingHost" "${pack[@]}"
+for project in Orleans Orleans.Embedded; do dotnet pack "$root/src/$project" --no-build "${pack[@]}"; done
+dotnet pack "$root/src/Orleans.Streaming" "${pack[@]}"
 if [[ $mode == --clients ]]; then
   ls -1 "$folder"
   exit
 fi
 
-for project in Orleans Orleans.{Embedded,Streaming,TestingHost} AspNetCore DistributedLock Aspire.Hosting; do
+for project in AspNetCore DistributedLock Aspire.Hosting; do
   dotnet pack "$root/src/$project" "${pack[@]}"
 done
 # Names of the first release, which now only depend on OrleansKv.Client.
