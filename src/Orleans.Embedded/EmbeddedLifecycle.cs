@@ -13,8 +13,8 @@ namespace OrleansKv.Embedded;
 /// before the other silos that still need its vote to write their last states.
 /// </summary>
 internal sealed class EmbeddedLifecycle(
-    EmbeddedNode node, IOptions<ClusterOptions> ids, IServiceProvider services, ILogger<EmbeddedNode> log,
-    TimeProvider time) : IHostedLifecycleService, IAsyncDisposable
+    EmbeddedNode node, IOptions<ClusterOptions> ids, StopDeadline deadline, IServiceProvider services,
+    ILogger<EmbeddedNode> log, TimeProvider time) : IHostedLifecycleService, IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
@@ -69,7 +69,7 @@ internal sealed class EmbeddedLifecycle(
         if (node.IsClosed) return;
         if (_watching.IsCompleted)
             _watching = ActivatorUtilities.CreateInstance<StoreEnd>(services, time)
-                .WatchAsync(cancellationToken, _stopped.Token);
+                .WatchAsync(deadline.Follow(cancellationToken), _stopped.Token);
         if (!node.HasReplica) return;
         await node.Host.PrepareToStopAsync();
         if (_isSiloUp && node.HasMajority && !IsDispensable) await DeactivateOthersAsync(cancellationToken);
@@ -78,7 +78,8 @@ internal sealed class EmbeddedLifecycle(
     /// <exception cref="IOException">The replica has failed, which is why the host stops.</exception>
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
-        if (_isSiloUp && node.HasReplica && !node.HasFailed) await OutliveOthersAsync(cancellationToken);
+        if (_isSiloUp && node.HasReplica && !node.HasFailed)
+            await OutliveOthersAsync(deadline.Follow(cancellationToken));
         _isSiloUp = false;
         await _stopped.CancelAsync();
         await _watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -114,13 +115,13 @@ internal sealed class EmbeddedLifecycle(
 
     /// <summary>
     /// Every node has announced its stop before it looks at the others, so two never count on each other. A silo that
-    /// is stopping or stalled is waited for as long as the host allows, also while no majority answers.
+    /// is stopping or stalled is waited for until the deadline of the stop, also while no majority answers.
     /// </summary>
     private async Task OutliveOthersAsync(CancellationToken timeout)
     {
         var others = new OtherSilos(
             node.NewLocalClient(ProviderKeys.Application(ids.Value.ServiceId)),
-            ProviderKeys.Cluster(ids.Value.ClusterId), Self, time);
+            ProviderKeys.Cluster(ids.Value.ClusterId), Self, deadline, time);
         try
         {
             while (node.HasReplica && !IsDispensable && !node.IsStranded)

@@ -105,7 +105,7 @@ internal sealed class EmbeddedNode(
         };
         return new(
             Options.Create(options), logs, null, Options.Create(new HostOptions()),
-            Options.Create(new ClusterOptions()), new(logs.CreateLogger<SiloStop>()), RealTime.Clock);
+            Options.Create(new ClusterOptions()), new(), RealTime.Clock);
     }
 
     /// <param name="application">The same for all providers of a silo.</param>

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using OrleansKv.Client;
 using OrleansKv.Client.Retrying;
 using OrleansKv.Engine;
+using OrleansKv.Providers;
 
 namespace OrleansKv.Embedded;
 
@@ -12,7 +13,7 @@ namespace OrleansKv.Embedded;
 /// rules of the other clients.
 /// </summary>
 internal sealed class LocalClient(ILocalEngine node, string application, ILogger log, TimeProvider time, Random random)
-    : IChangeClient
+    : IChangeClient, IHasReplica
 {
     private const string Stranded = "The silo is stopping, and the store is unavailable.";
 
@@ -47,6 +48,11 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
             ? result
             : new ReadResult.Unavailable(ended.WhyNot);
     }
+
+    public async ValueTask<ReadResult> PeekAsync(string key) => node.IsStranded
+        ? new ReadResult.Unavailable(Stranded)
+        : (await node.Engine.GetAsync(_caller, KeyOf(key, nameof(key)), Consistency.Local, CancellationToken.None)
+            .ConfigureAwait(false)).OrThrow();
 
     public Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken) =>
         ChangeAsync(operation.Prepare(), cancellationToken);

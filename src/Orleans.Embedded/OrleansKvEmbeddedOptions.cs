@@ -5,6 +5,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Embedded;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
+using OrleansKv.Providers;
 using OrleansKv.Replication.Cluster;
 
 namespace Orleans.Configuration;
@@ -186,14 +187,9 @@ public sealed class OrleansKvEmbeddedOptions
     /// <summary>How a silo without a replica reaches the nodes.</summary>
     internal OrleansKvHttpOptions ToClient(string? application)
     {
-        var options = new OrleansKvHttpOptions
-        {
-            Application = application,
-            Token = Token,
-            CaFile = CertificateFolder is { } folder ? Path.Combine(folder, "ca.crt") : null,
-        };
-        foreach (var node in Addresses().Values)
-            options.Nodes.Add(CertificateFolder is null ? node.Http : $"https://{node.Http}");
+        var options = EmbeddedClientSection.ClientOf(
+            Addresses().Values.Select(node => node.Http), CertificateFolder, Token);
+        options.Application = application;
         return options;
     }
 
@@ -225,7 +221,9 @@ public sealed class OrleansKvEmbeddedOptions
         var peers = Entries.Select(entry => (At(Nodes.IndexOf(entry)), new ListenAddress("peer", WithPort(entry))))
             .ToArray<(NodeId Node, ListenAddress Peer)>();
         return peers.ToDictionary(node => node.Node, node => new NodeAddress(
-            HttpPort is { } first ? $"{node.Peer.Host}:{first + node.Peer.Port - peers[0].Peer.Port}" : "",
+            HttpPort is { } first
+                ? $"{node.Peer.Host}:{EmbeddedClientSection.HttpPortOf(node.Peer.Port, peers[0].Peer.Port, first)}"
+                : "",
             node.Peer.Text));
     }
 }

@@ -6,6 +6,7 @@ using Orleans.Configuration;
 using OrleansKv.Client;
 using OrleansKv.Embedded;
 using OrleansKv.Providers;
+using OrleansKv.Providers.Notices;
 
 namespace Orleans.Hosting;
 
@@ -47,10 +48,12 @@ public static class OrleansKvEmbedding
             throw new InvalidOperationException(
                 $"UseOrleansKv was called twice, or beside the ProviderType {EmbeddedSection.Type}: a silo has one "
                 + "replica.");
-        services.Configure(configure);
+        services.Configure(configure).AddSingleton(ProviderRole.Subscriptions);
         services.TryAddSingleton(s => ActivatorUtilities.CreateInstance<EmbeddedNode>(s, RealTime.Clock));
         services.AddSingleton(s => ActivatorUtilities.CreateInstance<EmbeddedLifecycle>(s, RealTime.Clock));
         services.TryAddKeyedSingleton<IHostedService>(ClientName, (s, _) => s.GetRequiredService<EmbeddedLifecycle>());
+        services.TryAddSingleton(s => ActivatorUtilities.CreateInstance<StopFile>(
+            s, () => s.GetRequiredService<EmbeddedNode>() is { HasReplica: true } node ? node.DataFolder : null));
         return silo.UseEmbeddedNode(useGrainDirectory);
     }
 

@@ -10,7 +10,8 @@ namespace OrleansKv.Embedded;
 /// It counts the renewals of leases, not seconds, so a stalled silo is not mistaken for one that keeps running.
 /// </remarks>
 /// <param name="cluster">What the keys of the cluster begin with.</param>
-internal sealed class OtherSilos(IKeyValueClient store, string cluster, SiloAddress self, TimeProvider time)
+internal sealed class OtherSilos(
+    IKeyValueClient store, string cluster, SiloAddress self, StopDeadline deadline, TimeProvider time)
 {
     /// <summary>A silo that is still active after so many renewals, one a second, was not asked to stop.</summary>
     private const int Renewals = 3;
@@ -44,7 +45,11 @@ internal sealed class OtherSilos(IKeyValueClient store, string cluster, SiloAddr
         var (revision, now) = (found?.Revision ?? 0, time.GetTimestamp());
         var lease = _leases.GetValueOrDefault(silo) ?? new(revision, 0, now, false);
         if (revision > lease.Revision)
-            lease = new(revision, SiloLeases.Stopping.Equals(found!.Value) ? 0 : lease.Renewals + 1, now, false);
+        {
+            var isStopping = SiloLeases.Stopping.Equals(found!.Value);
+            if (isStopping) deadline.NoteProgress(); // that silo has a deadline of its own
+            lease = new(revision, isStopping ? 0 : lease.Renewals + 1, now, false);
+        }
         else if (time.GetElapsedTime(lease.CheckedAt) >= Silence)
         {
             var port = await Ports.ProbeAsync(silo.Endpoint, cancellation);

@@ -31,7 +31,7 @@ internal sealed class StoreEnd(
 
     /// <summary>Keeps <see cref="SiloStop.IsStoreGone"/> current until it is canceled.</summary>
     /// <param name="timeout">
-    /// The host's shutdown timeout. Orleans ignores it while it waits for the store, whose disk may hang.
+    /// Of the <see cref="StopDeadline"/>. Orleans ignores it while it waits for the store, whose disk may hang.
     /// </param>
     public async Task WatchAsync(CancellationToken timeout, CancellationToken cancellation)
     {

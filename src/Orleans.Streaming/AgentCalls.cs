@@ -27,7 +27,7 @@ internal sealed class AgentCalls : IOutgoingGrainCallFilter, IDisposable
 
     public Task Invoke(IOutgoingGrainCallContext context) =>
         context.SourceContext is SystemTarget agent && _readers.TryGetValue(agent, out var reader)
-        && context.InterfaceMethod.Module == Consumer.Extension.Module
+        && context.InterfaceMethod.Module == OrleansInternals.Extension.Module
             ? InvokeAsync(context, reader)
             : context.Invoke();
 
@@ -46,8 +46,8 @@ internal sealed class AgentCalls : IOutgoingGrainCallFilter, IDisposable
         try
         {
             // The delivery asks the subscriber later, when no other stream waits for the answer.
-            if (call.InterfaceMethod == Consumer.Handshake) call.Result = null;
-            else if (call.InterfaceMethod == Consumer.Deliver)
+            if (call.InterfaceMethod == OrleansInternals.Handshake) call.Result = null;
+            else if (call.InterfaceMethod == OrleansInternals.Deliver)
                 await subscriptions.Find(Argument<QualifiedStreamId>(1), Argument<GuidId>(0).Guid)!.Delivery!
                     .RunAsync(call);
             else if (call.MethodName == "UnregisterProducer") await UnregisterAsync(call);

@@ -3,19 +3,9 @@ using Orleans.Streams;
 
 namespace OrleansKv.Streaming;
 
-/// <summary>
-/// The subscriber's side of Orleans' stream protocol. Its types are internal, so they are used by name; the names are
-/// part of the wire format that Orleans keeps between versions.
-/// </summary>
+/// <summary>The subscriber's side of Orleans' stream protocol: see <see cref="OrleansInternals"/>.</summary>
 internal sealed class Consumer(IGrainFactory grains, GrainId grain, Guid subscription)
 {
-    public static readonly Type Extension =
-        typeof(IStreamProvider).Assembly.GetType("Orleans.Streams.IStreamConsumerExtension", throwOnError: true)!;
-
-    public static readonly MethodInfo Handshake = Method("GetSequenceToken");
-    public static readonly MethodInfo Deliver = Method("DeliverBatch");
-    private static readonly MethodInfo Error = Method("ErrorInStream");
-
     public GrainId Grain => grain;
 
     public Guid Subscription => subscription;
@@ -31,16 +21,13 @@ internal sealed class Consumer(IGrainFactory grains, GrainId grain, Guid subscri
         (StreamSubscriptionStartPosition?)Property(answer, "StartPosition"));
 
     /// <returns>Null if the subscriber takes whatever comes next.</returns>
-    public async Task<object?> ShakeHandsAsync() => Property(await CallAsync(Handshake), "Result");
+    public async Task<object?> ShakeHandsAsync() => Property(await CallAsync(OrleansInternals.Handshake), "Result");
 
     /// <returns>Null if the subscriber has processed the batch.</returns>
     public async Task<object?> DeliverAsync(object stream, object batch, object? token) =>
-        Property(await CallAsync(Deliver, stream, batch, token), "Result");
+        Property(await CallAsync(OrleansInternals.Deliver, stream, batch, token), "Result");
 
-    public Task ReportAsync(Exception error) => CallAsync(Error, error);
-
-    private static MethodInfo Method(string name) => Extension.GetMethod(name)
-        ?? throw new NotSupportedException($"This version of Orleans has no {name}: upgrade OrleansKv.");
+    public Task ReportAsync(Exception error) => CallAsync(OrleansInternals.Error, error);
 
     private static object? Property(object of, string name) => of.GetType().GetProperty(name)?.GetValue(of);
 
@@ -48,7 +35,7 @@ internal sealed class Consumer(IGrainFactory grains, GrainId grain, Guid subscri
     private Task<Task> CallAsync(MethodInfo method, params object?[] arguments) => Task.Run(async () =>
     {
         var call = (Task)method.Invoke(
-            grains.GetGrain(grain).AsReference(Extension),
+            grains.GetGrain(grain).AsReference(OrleansInternals.Extension),
             [GuidId.GetGuidId(subscription), .. arguments, CancellationToken.None])!;
         await call.ConfigureAwait(false);
         return call;

@@ -7,7 +7,8 @@ namespace OrleansKv.Streaming;
 /// <summary>
 /// The queues as a silo writes them. The entries of all silos meet at one grain for each queue, and share its
 /// transactions instead of waiting in turn for the head. Only speed depends on that grain: if it fails or is slow, the
-/// silo stores the entry itself, under the same id.
+/// silo stores the entry itself, under the same id. So does a silo that is stopping, since no silo may be left for
+/// that grain, and Orleans logs every call that it cannot place as an error.
 /// </summary>
 internal sealed class GatheredQueues(string name, StoredQueues queues, IGrainFactory grains) : IQueues
 {
@@ -26,7 +27,8 @@ internal sealed class GatheredQueues(string name, StoredQueues queues, IGrainFac
 
     public async Task AppendAsync(int queue, byte[] entry, string id)
     {
-        var isSent = entry.Length <= MaxBytes && _time.GetElapsedTime(Volatile.Read(ref _failedAt)) >= Bypass;
+        var isSent = entry.Length <= MaxBytes && !queues.Store.Stop.HasLastWrites
+            && _time.GetElapsedTime(Volatile.Read(ref _failedAt)) >= Bypass;
         if (isSent && await TryGatherAsync(queue, entry, id).ConfigureAwait(false)) return;
         if (isSent) Volatile.Write(ref _failedAt, _time.GetTimestamp());
         try

@@ -9,6 +9,7 @@ using Orleans.Storage;
 using Orleans.Streams;
 using OrleansKv;
 using OrleansKv.Providers;
+using OrleansKv.Providers.Notices;
 using OrleansKv.Streaming;
 
 namespace Orleans.Hosting;
@@ -47,6 +48,9 @@ public static class OrleansKvStreams
         silo.AddPersistentStreams(
             name, (s, _) => new StreamAdapter(name, Queues(s), s), stream => configureStream?.Invoke(stream));
         silo.Services.AddKeyedSingleton<IMessageDeliveryBackoffProvider, NoAgentRetries>(name);
+        silo.Services.AddSingleton(ProviderRole.Subscriptions).AddRole(store, new(
+            $"stream provider '{name}'", s => s.GetKeyedService<IQueueAdapterFactory>(name),
+            "Its events are lost when silos stop."));
         return silo;
 
         GatheredQueues Queues(IServiceProvider s) =>
@@ -95,7 +99,9 @@ public static class OrleansKvStreams
     private static void AddSharedServices(IServiceCollection services)
     {
         if (services.Any(service => service.ServiceType == typeof(AgentCalls))) return;
-        services.AddSingleton<AgentCalls>().AddSingleton<StreamMetrics>();
+        services.AddSingleton<AgentCalls>().AddSingleton<StreamMetrics>()
+            .AddSingleton<IConfigurationValidator, OrleansInternals>()
+            .AddSingleton<IIncomingGrainCallFilter, UnobservedEvents>();
         // As the first filter, it runs in the turn in which the agent makes the call.
         services.Insert(
             0, ServiceDescriptor.Singleton<IOutgoingGrainCallFilter>(s => s.GetRequiredService<AgentCalls>()));

@@ -31,6 +31,10 @@ internal sealed record QueueCheckpoint(long Next, long Oldest, QueueCheckpoint.M
 
     public Lag[]? Lagging { get; init; }
 
+    /// <summary>The first position that no reader has recorded.</summary>
+    [JsonIgnore]
+    public long Unread => Read ?? Next;
+
     /// <exception cref="JsonException">The value is not a checkpoint.</exception>
     public static QueueCheckpoint Parse(Value value) =>
         JsonSerializer.Deserialize<QueueCheckpoint>(value.Bytes.Span, Json) is

@@ -5,6 +5,7 @@ using Orleans.Serialization;
 using Orleans.Streaming.Diagnostics;
 using Orleans.Streams;
 using OrleansKv.Providers;
+using OrleansKv.Providers.Notices;
 
 namespace OrleansKv.Streaming;
 
@@ -37,7 +38,12 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
         _mapper = new(new() { TotalQueueCount = count }, name);
         if (services.GetService<ILocalSiloDetails>() is not { } silo) return this;
         _events = new(name, silo.SiloAddress, OnEvent);
-        services.GetRequiredService<StreamMetrics>().Add(name, _readers);
+        var stored = services.GetRequiredKeyedService<StoredQueues>(name);
+        var unread = new UnreadQueues(
+            name, [.. Enumerable.Range(0, count).Select(queue => new QueueStore(stored, queue, _serializer, _log))],
+            services.GetRequiredService<SiloWarnings>());
+        stored.Store.Stop.RepeatUntilStop(UnreadQueues.Pause, unread.LookAsync);
+        services.GetRequiredService<StreamMetrics>().Add(name, _readers, unread);
         return this;
     }
 

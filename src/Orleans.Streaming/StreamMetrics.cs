@@ -4,10 +4,10 @@ using Orleans.Streams;
 
 namespace OrleansKv.Streaming;
 
-/// <summary>The gauges of the queues that this silo reads.</summary>
+/// <summary>The gauges of the queues that this silo reads, and of those that no silo reads.</summary>
 internal sealed class StreamMetrics
 {
-    private readonly ConcurrentDictionary<string, IReadOnlyDictionary<QueueId, QueueReader>> _providers = new();
+    private readonly ConcurrentDictionary<string, Provider> _providers = new();
 
     public StreamMetrics(IMeterFactory meters)
     {
@@ -15,22 +15,29 @@ internal sealed class StreamMetrics
         Gauge("backlog", "{entry}", "Entries from the oldest undelivered one on.", queue => queue.Backlog.Entries);
         Gauge("undelivered.age", "s", "How long the oldest undelivered event has waited.", queue => queue.Backlog.Age);
         Gauge("failing", "{subscription}", "Subscriptions whose next event fails.", queue => queue.Backlog.Failing);
-        Gauge("dead_letters", "{letter}", "Events that were given up and are kept.", queue => queue.Letters.Count);
+        Gauge("dead_letters", "{letter}", "Events that were given up and are kept.", queue => queue.Letters);
 
-        void Gauge(string name, string unit, string description, Func<QueueReader, double> read) =>
+        void Gauge(string name, string unit, string description, Func<Figures, double> read) =>
             meter.CreateObservableGauge($"orleanskv.stream.{name}", () => Observe(read), unit, description);
     }
 
-    public void Add(string provider, IReadOnlyDictionary<QueueId, QueueReader> readers) =>
-        _providers[provider] = readers;
+    public void Add(string provider, IReadOnlyDictionary<QueueId, QueueReader> readers, UnreadQueues unread) =>
+        _providers[provider] = new(readers, unread);
 
-    private IEnumerable<Measurement<double>> Observe(Func<QueueReader, double> read) =>
+    private IEnumerable<Measurement<double>> Observe(Func<Figures, double> read) =>
         from provider in _providers
-        from queue in provider.Value
-        where !queue.Value.HasEnded
+        from queue in provider.Value.Queues
         select new Measurement<double>(
-            read(queue.Value), new("orleanskv.provider", provider.Key),
-            new("orleanskv.queue", (int)queue.Key.GetNumericId()));
+            read(queue), new("orleanskv.provider", provider.Key), new("orleanskv.queue", queue.Queue));
+
+    private sealed record Figures(int Queue, Backlog Backlog, int Letters);
+
+    private sealed record Provider(IReadOnlyDictionary<QueueId, QueueReader> Readers, UnreadQueues Unread)
+    {
+        public IEnumerable<Figures> Queues => Readers.Where(queue => !queue.Value.HasEnded)
+            .Select(queue => new Figures((int)queue.Key.GetNumericId(), queue.Value.Backlog, queue.Value.Letters.Count))
+            .UnionBy(Unread.Backlogs.Select(queue => new Figures(queue.Queue, queue.Backlog, 0)), queue => queue.Queue);
+    }
 }
 
 /// <param name="Age">Of the oldest undelivered event, in seconds.</param>

@@ -6,18 +6,30 @@ using Orleans.Configuration;
 namespace OrleansKv.Providers;
 
 /// <summary>
-/// The grains that this silo is deactivating. Orleans deactivates any number of them together, also in a silo that
-/// keeps running, and drops their states whether or not their last writes succeed.
+/// The grains that this silo is deactivating, and those that it has yet to deactivate. Orleans deactivates any number
+/// of them together, also in a silo that keeps running, and drops their states even if their last writes fail.
 /// </summary>
-internal sealed class Deactivations(IServiceProvider services, IOptions<GrainCollectionOptions> options)
+internal sealed class Deactivations(
+    IServiceProvider services, IOptions<GrainCollectionOptions> options, StopDeadline deadline)
     : IActivationWorkingSetObserver
 {
     /// <summary>In the request context of a silo that has grains deactivated because the store ends with it.</summary>
     public const string StoreEnds = "OrleansKv.StoreEnds";
 
+    /// <summary>The timer with which Orleans abandons a deactivation has a coarser clock, and may fire early.</summary>
+    private static readonly TimeSpan TimerSlack = TimeSpan.FromMilliseconds(20);
+
     private readonly ConcurrentDictionary<ActivationId, (long Since, bool IsForStoreEnd)> _open = new();
+    private readonly ConcurrentDictionary<IActivationWorkingSetMember, bool> _active =
+        new(ReferenceEqualityComparer.Instance);
+
     private int _count;
     private int _forStoreEnd;
+
+    public LostStates Lost { get; } = new();
+
+    /// <summary>The grains that were activated, and whose deactivation has not ended.</summary>
+    public IEnumerable<GrainId> Active => _active.Keys.OfType<IGrainContext>().Select(grain => grain.GrainId);
 
     /// <summary>Whether a stopping node must keep its replica for these grains.</summary>
     public bool NeedEndingStore => Volatile.Read(ref _forStoreEnd) > 0;
@@ -38,6 +50,8 @@ internal sealed class Deactivations(IServiceProvider services, IOptions<GrainCol
     public bool IsForStoreEnd(ActivationId activation) =>
         NeedEndingStore && _open.TryGetValue(activation, out var open) && open.IsForStoreEnd;
 
+    public void OnAdded(IActivationWorkingSetMember member) => _active[member] = true;
+
     /// <summary>Orleans calls this within the request that causes the deactivation.</summary>
     public void OnDeactivating(IActivationWorkingSetMember member)
     {
@@ -50,8 +64,16 @@ internal sealed class Deactivations(IServiceProvider services, IOptions<GrainCol
 
     public void OnDeactivated(IActivationWorkingSetMember member)
     {
-        if (member is not IGrainContext grain || !_open.TryRemove(grain.ActivationId, out var open)) return;
+        if (member is not IGrainContext grain) return;
+        var wasOpen = _open.TryRemove(grain.ActivationId, out var open);
+        if (wasOpen && IsInTime(open.Since)) deadline.NoteProgress();
+        else if (_active.ContainsKey(member)) Lost.NoteCutShort(grain.GrainId);
+        _active.TryRemove(member, out _);
+        if (!wasOpen) return;
         Interlocked.Decrement(ref _count);
         if (open.IsForStoreEnd) Interlocked.Decrement(ref _forStoreEnd);
     }
+
+    private bool IsInTime(long since) => !deadline.HasPassed
+        && RealTime.Clock.GetElapsedTime(since) < options.Value.DeactivationTimeout - TimerSlack;
 }

@@ -8,17 +8,35 @@ namespace OrleansKv.Providers;
 
 /// <summary>One key for each active grain, changed only by compare-and-set.</summary>
 /// <remarks>
+/// <para>
+/// Only the compare-and-set of a registration decides where a grain lives. So whatever leads up to it may rest on a
+/// guess from the replica of this silo, and the entry of a dead silo is overwritten instead of being deleted first.
+/// </para>
+/// <para>
 /// A stopping silo leaves its entries to the sweep: a read and a delete for each grain would take the time that their
 /// last writes need. So does a silo whose grains are deactivated because the store ends.
+/// </para>
 /// </remarks>
+/// <param name="sweepDelay">A sweep waits until no entry of a dead silo has been met for this long.</param>
 internal sealed class KeyValueGrainDirectory(
-    ProviderStore store, IServiceProvider services, ILogger<KeyValueGrainDirectory> logger)
+    ProviderStore store, TimeSpan sweepDelay, IServiceProvider services, ILogger<KeyValueGrainDirectory> logger)
     : IGrainDirectory, ILifecycleParticipant<ISiloLifecycle>
 {
+    /// <summary>In multiples of the delay: a sweep waits no longer, even if entries are still being reused.</summary>
+    private const int LongestDelay = 30;
+
     private readonly string _cluster = ProviderKeys.Cluster(store.ClusterId);
 
     /// <summary>The grains that this silo has deactivated for such an end, and that still have their entries.</summary>
     private readonly ConcurrentDictionary<GrainId, GrainAddress> _left = new();
+
+    /// <summary>The timestamp at which this silo last met the entry of a dead one; 0: never.</summary>
+    private long _metDeadAt;
+
+    private bool MeetsDead =>
+        Volatile.Read(ref _metDeadAt) is not 0 and var met && RealTime.Clock.GetElapsedTime(met) < sweepDelay;
+
+    private IClusterMembershipService Members => field ??= services.GetRequiredService<IClusterMembershipService>();
 
     private SiloAddress Self => field ??= services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
 
@@ -29,7 +47,7 @@ internal sealed class KeyValueGrainDirectory(
     public void Participate(ISiloLifecycle lifecycle) =>
         lifecycle.Subscribe(nameof(KeyValueGrainDirectory), ServiceLifecycleStage.Active, _ =>
         {
-            var members = services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot;
+            var members = Members.CurrentSnapshot;
             var last = members.Members.Values.Where(silo => silo.Status == SiloStatus.Dead)
                 .Select(silo => silo.SiloAddress.Generation).DefaultIfEmpty().Max();
             store.Stop.RunUntilStop(stop => SweepAsync(
@@ -58,14 +76,21 @@ internal sealed class KeyValueGrainDirectory(
         GrainAddress address, GrainAddress? previousAddress, CancellationToken cancellationToken)
     {
         var (key, value) = (KeyOf(address.GrainId), JsonRows.Encode(DirectoryRow.Of(address)));
-        var condition = WriteOptions.IfAbsent;
-        while (await store.SetAsync(key, value, condition, cancellationToken) is null)
+        // Without a replica, a read pays only while most grains have entries, as after a restart.
+        var found = store.Client is IHasReplica || !MeetsDead
+            ? await PeekAsync(key) as ReadResult.Found
+            : await store.GetAsync(key, cancellationToken);
+        if (Holder(found) is not null) found = await store.GetAsync(key, cancellationToken);
+        while (true)
         {
-            var found = await store.GetAsync(key, cancellationToken);
-            if (Show(address.GrainId, found) is { } current && !current.Equals(previousAddress)) return current;
-            condition = found is null ? WriteOptions.IfAbsent : WriteOptions.IfRevision(found.Revision);
+            if (Holder(found) is { } holder) return holder;
+            var condition = found is null ? WriteOptions.IfAbsent : WriteOptions.IfRevision(found.Revision);
+            if (await store.SetAsync(key, value, condition, cancellationToken) is not null) return address;
+            found = await store.GetAsync(key, cancellationToken);
         }
-        return address;
+
+        GrainAddress? Holder(ReadResult.Found? entry) =>
+            ShowLive(address.GrainId, entry) is { } live && !live.Equals(previousAddress) ? live : null;
     }
 
     public async Task Unregister(GrainAddress address, CancellationToken cancellationToken)
@@ -85,7 +110,12 @@ internal sealed class KeyValueGrainDirectory(
             await RemoveAsync(left, cancellationToken);
             _left.TryRemove(grainId, out _);
         }
-        return Show(grainId, await store.GetAsync(KeyOf(grainId), cancellationToken));
+        // If "nowhere" is out of date, the registration of a new activation fails, and Orleans forwards the call.
+        var key = KeyOf(grainId);
+        var guess = await PeekAsync(key);
+        return guess is null or ReadResult.Unavailable || ShowLive(grainId, guess as ReadResult.Found) is not null
+            ? ShowLive(grainId, await store.GetAsync(key, cancellationToken))
+            : null;
     }
 
     /// <summary>Every silo calls this for every death. One claims the sweep, and the others skip it.</summary>
@@ -96,20 +126,36 @@ internal sealed class KeyValueGrainDirectory(
     private static GrainAddress? Show(GrainId grain, ReadResult.Found? found) =>
         found is null ? null : JsonRows.Decode<DirectoryRow>(found.Value).ToAddress(grain);
 
+    /// <returns>Null also for a silo that Orleans takes for dead.</returns>
+    private GrainAddress? ShowLive(GrainId grain, ReadResult.Found? found)
+    {
+        if (Show(grain, found) is not { } address) return null;
+        if (Members.CurrentSnapshot.GetSiloStatus(address.SiloAddress!, address.MembershipVersion) != SiloStatus.Dead)
+            return address;
+        Volatile.Write(ref _metDeadAt, RealTime.Clock.GetTimestamp());
+        return null;
+    }
+
+    /// <returns>Null if this silo has no replica.</returns>
+    private async ValueTask<ReadResult?> PeekAsync(string key) =>
+        store.Client is IHasReplica replica ? await replica.PeekAsync(key) : null;
+
     private string KeyOf(GrainId grain) => ProviderKeys.Directory(_cluster) + ProviderKeys.Of(grain);
 
     private async Task RemoveAsync(GrainAddress address, CancellationToken cancellation)
     {
         var key = KeyOf(address.GrainId);
-        ReadResult.Found? found;
+        var found = await PeekAsync(key) as ReadResult.Found;
+        if (address.Equals(Show(address.GrainId, found)) && await store.DeleteAsync(key, found!.Revision, cancellation))
+            return;
         do found = await store.GetAsync(key, cancellation);
         while (address.Equals(Show(address.GrainId, found))
             && !await store.DeleteAsync(key, found!.Revision, cancellation));
     }
 
     /// <remarks>
-    /// A failure is only logged: after an exception Orleans would never call again. It replaces an entry of a dead silo
-    /// whenever it finds one, so those that are left only take space.
+    /// A failure is only logged: after an exception Orleans would never call again. The entries that are left only take
+    /// space.
     /// </remarks>
     private async Task SweepAsync(
         IEnumerable<string> reasons, Func<SiloAddress, MembershipVersion, bool> isDead, CancellationToken cancellation)
@@ -118,6 +164,10 @@ internal sealed class KeyValueGrainDirectory(
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation, store.Stop.Begun);
         try
         {
+            // The grains of a dead silo are often activated again soon, and reuse their entries with one write.
+            var delays = 0;
+            do await Task.Delay(sweepDelay, RealTime.Clock, stop.Token);
+            while (MeetsDead && ++delays < LongestDelay);
             await DirectorySweep.RunAsync(store, _cluster, reasons, isDead, stop.Token);
         }
         catch (OrleansException e)

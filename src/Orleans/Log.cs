@@ -18,16 +18,26 @@ internal static partial class Log
     [LoggerMessage(704, LogLevel.Warning, "The silo stops without recording that it is {Status}. {Reason}")]
     public static partial void StopNotRecorded(this ILogger logger, SiloStatus status, string? reason);
 
-    [LoggerMessage(
-        705, LogLevel.Error,
-        "{Count} writes of grain state failed while the silo stopped{Keys}: those changes may be lost. {Reason}")]
-    public static partial void StatesNotWritten(this ILogger logger, int count, string keys, string reason);
+    [LoggerMessage(705, LogLevel.Critical, "{Problem} {Advice}")]
+    public static partial void StatesLost(this ILogger logger, string problem, string advice);
 
     [LoggerMessage(
-        706, LogLevel.Error,
-        "The host's ShutdownTimeout ended before the silo had deactivated its grains, so some may not have written"
-        + " their state. If the store was available, raise HostOptions.ShutdownTimeout.")]
-    public static partial void StopCutShort(this ILogger logger);
+        715, LogLevel.Warning,
+        "The default ShutdownTimeout of {Seconds} s has passed, and the stop continues while grains are being"
+        + " deactivated. Make sure that the orchestrator waits for it.")]
+    public static partial void StopExtended(this ILogger logger, double seconds);
+
+    [LoggerMessage(711, LogLevel.Error, "An earlier silo, {Silo}, has left a report. {Problem} {Advice}")]
+    public static partial void StatesLostEarlier(this ILogger logger, string silo, string problem, string advice);
+
+    [LoggerMessage(712, LogLevel.Warning, "{Problem} {Advice}")]
+    public static partial void Warned(this ILogger logger, string problem, string advice);
+
+    [LoggerMessage(713, LogLevel.Information, "This no longer applies: {Problem}")]
+    public static partial void WarningEnded(this ILogger logger, string problem);
+
+    [LoggerMessage(714, LogLevel.Warning, "The report of the last stop could not be kept in {Path}. {Reason}")]
+    public static partial void StopFileFailed(this ILogger logger, string path, string reason);
 
     [LoggerMessage(
         707, LogLevel.Warning, "Grain storage failed for {Key} (failures since the last such line: {Count}). {Reason}")]

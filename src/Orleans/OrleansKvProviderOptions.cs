@@ -36,7 +36,11 @@ public sealed class OrleansKvClusteringOptions : OrleansKvProviderOptions;
 public sealed class OrleansKvReminderOptions : OrleansKvProviderOptions;
 
 /// <summary>Options of a grain directory, under the name of the directory.</summary>
-public sealed class OrleansKvDirectoryOptions : OrleansKvProviderOptions;
+public sealed class OrleansKvDirectoryOptions : OrleansKvProviderOptions
+{
+    /// <summary>How long no entry of a dead silo must have been reused before the rest are deleted.</summary>
+    internal TimeSpan SweepDelay { get; set; } = TimeSpan.FromSeconds(20);
+}
 
 /// <summary>Options of a grain storage provider, under the name of the provider.</summary>
 public sealed class OrleansKvStorageOptions : OrleansKvProviderOptions, IStorageProviderSerializerOptions
@@ -55,6 +59,13 @@ public sealed class OrleansKvStorageOptions : OrleansKvProviderOptions, IStorage
     /// from there when it is first read, and never again. That storage is only read. Null, the default: none.
     /// </summary>
     public string? FormerStorage { get; set; }
+
+    /// <summary>
+    /// Gives this storage keys of its own, so that a grain may have states of one name here and in another storage: 1
+    /// to 63 ASCII letters, digits, hyphens, underscores and dots. Null, the default: the keys that all storages share.
+    /// States that were stored under another value are not found.
+    /// </summary>
+    public string? KeySpace { get; set; }
 }
 
 /// <summary>Options of a transactional state storage provider, under the name of the provider.</summary>
@@ -65,4 +76,7 @@ public sealed class OrleansKvTransactionalStateOptions : OrleansKvProviderOption
 
     /// <inheritdoc cref="OrleansKvStorageOptions.FormerStorage"/>
     public string? FormerStorage { get; set; }
+
+    /// <inheritdoc cref="OrleansKvStorageOptions.KeySpace"/>
+    public string? KeySpace { get; set; }
 }

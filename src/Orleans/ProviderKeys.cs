@@ -31,12 +31,14 @@ internal static class ProviderKeys
         return $"{string.Concat(serviceId.Where(char.IsAsciiLetterOrDigit).Take(32))}-{hash}".TrimStart('-');
     }
 
-    public static string State(GrainId grain, string stateName) => $"state/{Of(grain)}/{Part(stateName)}";
+    /// <param name="space">The option KeySpace of the storage.</param>
+    public static string State(GrainId grain, string stateName, string? space = null) =>
+        $"{States(space)}{Part(grain.Type.AsSpan())}/{Part(grain.Key.AsSpan())}/{Part(stateName)}";
 
     /// <summary>The marker that keeps a state from being copied from a former storage again.</summary>
     public static string Migrated(string state) => Applications.Migrated + state;
 
-    public static string StatesOf(GrainType type) => $"state/{Part(type.AsSpan())}/";
+    public static string StatesOf(GrainType type, string? space) => $"{States(space)}{Part(type.AsSpan())}/";
 
     /// <summary>Whether a part cannot be turned back into what it stands for.</summary>
     public static bool IsShortened(string part) => part.Contains(Shortened, StringComparison.Ordinal);
@@ -99,6 +101,8 @@ internal static class ProviderKeys
             : null;
 
     public static string Part(string text) => Part(Encoding.UTF8.GetBytes(text));
+
+    private static string States(string? space) => string.IsNullOrEmpty(space) ? "state/" : $"state.{space}/";
 
     /// <summary>A part that is too long keeps its start, and ends with the SHA-256 of all of it.</summary>
     private static string Part(ReadOnlySpan<byte> bytes)

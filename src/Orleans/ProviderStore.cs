@@ -41,6 +41,9 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
     /// <summary>For a caller that handles the exceptions of the client itself.</summary>
     public IKeyValueClient Client => _client.Value;
 
+    /// <summary>For messages, such as "OrleansKv grain storage 'Default'".</summary>
+    public string Name => _provider;
+
     public SiloStop Stop { get; }
 
     public StorageFailures Failures { get; }

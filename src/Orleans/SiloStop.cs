@@ -1,16 +1,13 @@
-using System.Collections.Concurrent;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace OrleansKv.Providers;
 
 /// <summary>
 /// The stop of a silo, as its providers see it. A grain that is deactivated then has no caller who could retry, and its
-/// state exists nowhere else: so its reads and writes are repeated until the host's timeout, and failures are reported.
+/// state exists nowhere else: so its reads and writes are repeated until the host's timeout, and failures are counted.
 /// Those of a grain that a running silo deactivates are repeated too, for as long as Orleans waits for it.
 /// </summary>
-internal sealed class SiloStop(
-    ILogger<SiloStop> logger, Deactivations? deactivations = null, IHostApplicationLifetime? life = null)
+internal sealed class SiloStop(Deactivations? deactivations = null, IHostApplicationLifetime? life = null)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>
@@ -19,21 +16,13 @@ internal sealed class SiloStop(
     /// </summary>
     private const int Concurrent = 256;
 
-    /// <summary>How many of the states that were not written the report names.</summary>
-    private const int Named = 10;
-
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     private readonly CancellationTokenSource _begun = new();
     private readonly SemaphoreSlim _slots = new(Concurrent);
-
-    /// <summary>The keys whose last write failed during the stop: at most those of the active grains.</summary>
-    private readonly ConcurrentDictionary<string, bool> _failed = new();
     private CancellationToken _timeout;
     private volatile bool _hasBegun;
     private volatile bool _isStoreGone;
-    private volatile string? _reason;
-    private bool _wasCutShort;
     private int _writing;
 
     public bool HasBegun => _hasBegun;
@@ -58,19 +47,14 @@ internal sealed class SiloStop(
     /// <summary>Whether the activation ends with this silo or with the store.</summary>
     public bool Ends(ActivationId activation) => HasBegun || deactivations?.IsForStoreEnd(activation) == true;
 
-    /// <summary>Stages stop in descending order.</summary>
+    /// <summary>Stages stop in descending order, so this precedes all of Orleans' own.</summary>
     public void Participate(ISiloLifecycle lifecycle)
     {
         if (life is not null) InterruptedStart.Watch(life);
-        OnStop(ServiceLifecycleStage.Active + 2, BeginAsync);
-        OnStop(ServiceLifecycleStage.GrainDeactivation - 1, AwaitWritesAsync);
-        OnStop(ServiceLifecycleStage.First, _ => ReportAsync());
-
-        void OnStop(int stage, Func<CancellationToken, Task> stop) =>
-            lifecycle.Subscribe(nameof(SiloStop), stage, _ => Task.CompletedTask, stop);
+        lifecycle.Subscribe(nameof(SiloStop), ServiceLifecycleStage.Active + 2, _ => Task.CompletedTask, BeginAsync);
     }
 
-    /// <param name="timeout">The host's shutdown timeout.</param>
+    /// <param name="timeout">Of the <see cref="StopDeadline"/>.</param>
     public Task BeginAsync(CancellationToken timeout)
     {
         _timeout = timeout;
@@ -80,6 +64,24 @@ internal sealed class SiloStop(
 
     /// <summary>Runs work in the background, and cancels it when the stop begins.</summary>
     public void RunUntilStop(Func<CancellationToken, Task> work) => Task.Run(() => work(Begun), Begun).Ignore();
+
+    /// <summary>Repeats work in the background until the stop begins, also if the store fails.</summary>
+    /// <param name="work">Returns false if it need not be repeated.</param>
+    public void RepeatUntilStop(TimeSpan pause, Func<CancellationToken, Task<bool>> work) => RunUntilStop(async stop =>
+    {
+        while (true)
+        {
+            try
+            {
+                if (!await work(stop)) return;
+            }
+            catch (OrleansException)
+            {
+                // The providers log an outage of the store.
+            }
+            await Task.Delay(pause, RealTime.Clock, stop);
+        }
+    });
 
     /// <summary>Makes a call of the client; a last one again whenever its deadline has passed.</summary>
     /// <param name="call">Gets whether it is a last one.</param>
@@ -110,35 +112,32 @@ internal sealed class SiloStop(
     }
 
     /// <summary>A write of a state begins; <see cref="EndWrite"/> must follow.</summary>
-    public void BeginWrite() => Interlocked.Increment(ref _writing);
-
-    /// <param name="failure">Null if the state was written.</param>
-    public void EndWrite(string key, Exception? failure)
+    /// <returns>Whether its grain is being deactivated.</returns>
+    public bool BeginWrite()
     {
-        if (HasBegun && failure is null) _failed.TryRemove(key, out _);
-        if (HasBegun && failure is not null) (_failed[key], _reason) = (true, _reason ?? failure.Message);
+        Interlocked.Increment(ref _writing);
+        return deactivations?.OfCaller is not null;
+    }
+
+    /// <param name="isLast">From <see cref="BeginWrite"/>.</param>
+    /// <param name="failure">Null if the state was written.</param>
+    public void EndWrite(string key, GrainId grain, bool isLast, Exception? failure)
+    {
+        if (failure is null) deactivations?.Lost.NoteWritten(key);
+        // Every deactivation cancels the grain's timers. One that runs out of time is counted when it ends.
+        else if ((isLast || HasBegun) && failure is not OperationCanceledException)
+            deactivations?.Lost.NoteFailure(key, grain, failure);
         Interlocked.Decrement(ref _writing);
     }
 
-    public void Dispose() => _begun.Cancel();
-
     /// <summary>Orleans waits neither beyond its DeactivationTimeout nor for a write that is not awaited.</summary>
-    private async Task AwaitWritesAsync(CancellationToken timeout)
+    /// <returns>How many writes were still under way at the timeout.</returns>
+    public async Task<int> AwaitWritesAsync(CancellationToken timeout)
     {
         while (Volatile.Read(ref _writing) > 0 && !timeout.IsCancellationRequested)
             await Task.Delay(Pause, RealTime.Clock, CancellationToken.None);
-        _wasCutShort = timeout.IsCancellationRequested;
+        return Volatile.Read(ref _writing);
     }
 
-    private Task ReportAsync()
-    {
-        var (open, failed) = (Volatile.Read(ref _writing), _failed.Keys);
-        if (open + failed.Count > 0)
-            logger.StatesNotWritten(
-                open + failed.Count, failed.Count == 0 ? "" : $" ({string.Join(", ", failed.Take(Named))}"
-                    + (open + failed.Count > Math.Min(failed.Count, Named) ? ", ...)" : ")"),
-                _reason ?? "The store has not answered in time.");
-        if (_wasCutShort) logger.StopCutShort();
-        return Task.CompletedTask;
-    }
+    public void Dispose() => _begun.Cancel();
 }

@@ -36,8 +36,8 @@ internal sealed class Doctor(Terminal terminal, Connection connection, bool json
         }
         if (examination.Serving is [_, ..] serving)
         {
-            var streams = new StreamChecks(connection.Client, new(serving, Failover: true), terminal.Time.GetUtcNow());
-            findings = [.. findings, .. await streams.FindAsync(cancellation)];
+            var applications = new ApplicationChecks(connection.Client, new(serving, Failover: true), terminal.Time);
+            findings = [.. findings, .. await applications.FindAsync(cancellation)];
         }
         if (json) terminal.Out.WriteLine(JsonSerializer.Serialize([.. findings], FindingJson.Default.FindingArray));
         else Show(findings, examination);

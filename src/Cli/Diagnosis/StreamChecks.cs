@@ -1,12 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using OrleansKv.Cli.Http;
-using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Diagnosis;
 
-/// <summary>Finds stuck subscribers and dead letters in the keys of the applications' stream providers.</summary>
-internal sealed class StreamChecks(StoreClient store, ServerChoice servers, DateTimeOffset now)
+/// <summary>Finds unread queues, stuck subscribers and dead letters in the keys of an application.</summary>
+internal sealed class StreamChecks(ExaminedKeys keys, TimeProvider time)
 {
     /// <summary>Of one queue. If more are stuck, they probably have one cause.</summary>
     private const int Named = 10;
@@ -21,28 +19,58 @@ internal sealed class StreamChecks(StoreClient store, ServerChoice servers, Date
         "Later events of the subscription wait. Fix the subscriber, or start the application if it is stopped: "
         + "docs/streams.md, Failing subscribers.";
 
+    /// <summary>A reader stores its checkpoint every second, and a very large one every six.</summary>
+    private static readonly TimeSpan LongSilence = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The queues that were ahead of their checkpoints at the first look.</summary>
+    private readonly List<Unread> _waiting = [];
+
     public async Task<List<Finding>> FindAsync(CancellationToken cancellation)
     {
         var findings = new List<Finding>();
-        try
+        var rest = new ListQuery(Applications.Streams, null, 1);
+        while (await keys.List(rest, false).FirstOrDefaultAsync(cancellation) is { } first
+            && first.Key.Split('/') is [_, var name, "checkpoints" or "dead" or "events" or "queues", ..])
         {
-            var names = store.Access.Application is { } chosen
-                ? [chosen]
-                : await new ApplicationKeys(store, servers).NamesAsync(cancellation);
-            foreach (var name in names) await ExamineAsync(name, findings, cancellation);
-        }
-        catch (CliException e)
-        {
-            // A token may show the status, but not the keys of applications.
-            if (e.Code != ExitCode.Usage) findings.Add(new($"The streams were not checked. {e.Message}", null));
+            var (prefix, provider) = (Applications.Streams + name, Describe(name));
+            await foreach (var checkpoint in keys.Below($"{prefix}/checkpoints/"))
+                findings.AddRange(Stuck(provider, checkpoint.Value!, time.GetUtcNow()));
+            if (await keys.Below($"{prefix}/dead/", values: false).CountAsync(cancellation) is > 0 and var letters)
+                findings.Add(new(
+                    $"The stream {provider} has {Print.Count(letters, "dead letter")}.",
+                    "Send them again or delete them with IStreamDeadLetters: docs/streams.md, Dead letters."));
+            _waiting.AddRange(await UnreadAsync(name));
+            rest = rest with { From = prefix + (char)('/' + 1) };
         }
         return findings;
+    }
+
+    /// <summary>Waits for the checkpoints to move: a busy queue is always a little ahead of its own.</summary>
+    /// <remarks>It follows <see cref="FindAsync"/>.</remarks>
+    public async Task<IEnumerable<Finding>> FindUnreadAsync(CancellationToken cancellation)
+    {
+        var waiting = _waiting;
+        for (var since = time.GetTimestamp(); waiting.Count > 0 && time.GetElapsedTime(since) < LongSilence;)
+        {
+            await Task.Delay(Pause, time, cancellation);
+            var now = new List<Unread>();
+            foreach (var provider in waiting.Select(queue => queue.Provider).Distinct())
+                now.AddRange(await UnreadAsync(provider));
+            waiting = [.. now.IntersectBy(waiting.Select(queue => queue.Place), queue => queue.Place)];
+        }
+        return waiting.GroupBy(queue => queue.Provider).Select(queues => new Finding(
+            $"No silo reads queue {string.Join(", ", queues.Select(queue => queue.Queue))} of the stream "
+            + $"{Describe(queues.Key)}. Entries that are waiting: {queues.Sum(queue => queue.Entries):N0}.",
+            "The events are kept. Add the provider to every silo of the cluster, or start the application if it is "
+            + "stopped: docs/streams.md, Monitoring."));
     }
 
     /// <param name="provider">Its description.</param>
     public static IEnumerable<Finding> Stuck(string provider, Value checkpoint, DateTimeOffset now)
     {
-        var stuck = LagsIn(checkpoint).OfType<Lag>()
+        var stuck = (Parse(checkpoint)?.Lagging ?? []).OfType<Lag>()
             .Where(lag => Age(lag.Failure?.Since) >= LongFailure || Age(lag.Since) >= LongWait).ToList();
         var problems = stuck.Take(Named).Select(lag =>
             ((lag.Subscriber ?? lag.Subscription) is { } name ? $"The subscriber {name}" : "The lookup of subscribers")
@@ -55,43 +83,44 @@ internal sealed class StreamChecks(StoreClient store, ServerChoice servers, Date
         long Age(long? since) => since > 0 ? (now.ToUnixTimeMilliseconds() - since.Value) / 1000 : 0;
     }
 
-    private static Lag?[] LagsIn(Value checkpoint)
+    private static Checkpoint? Parse(Value checkpoint)
     {
         try
         {
-            return JsonSerializer.Deserialize(checkpoint.Bytes.Span, CheckpointJson.Default.Checkpoint)?.Lagging ?? [];
+            return JsonSerializer.Deserialize(checkpoint.Bytes.Span, CheckpointJson.Default.Checkpoint);
         }
         catch (JsonException)
         {
-            return []; // an application without Orleans may use these keys for something else
+            return null; // an application without Orleans may use these keys for something else
         }
     }
 
-    private async Task ExamineAsync(string application, List<Finding> findings, CancellationToken cancellation)
+    private string Describe(string provider) => $"provider {provider} of {keys.Application}";
+
+    /// <summary>The queues of a provider whose heads are beyond their checkpoints.</summary>
+    private async Task<List<Unread>> UnreadAsync(string provider)
     {
-        using var client = store.For(application);
-        var rest = new ListQuery(Applications.Streams, null, 1);
-        while (await List(rest, values: false).FirstOrDefaultAsync(cancellation) is { } first
-            && first.Key.Split('/') is [_, var name, "checkpoints" or "dead" or "events" or "queues", ..])
+        var prefix = Applications.Streams + provider;
+        var checkpoints = await keys.Below($"{prefix}/checkpoints/")
+            .ToDictionaryAsync(entry => entry.Key.Split('/')[^1], entry => Parse(entry.Value!));
+        var unread = new List<Unread>();
+        await foreach (var head in keys.Below(SequenceKeys.HeadOf($"{prefix}/events/")))
         {
-            var (prefix, provider) = (Applications.Streams + name, $"provider {name} of {application}");
-            await foreach (var checkpoint in List(new($"{prefix}/checkpoints/", null, Limits.PageKeys), values: true))
-                findings.AddRange(Stuck(provider, checkpoint.Value!, now));
-            var letters = await List(new($"{prefix}/dead/", null, Limits.PageKeys), values: false)
-                .CountAsync(cancellation);
-            if (letters > 0)
-                findings.Add(new(
-                    $"The stream {provider} has {Print.Count(letters, "dead letter")}.",
-                    "Send them again or delete them with IStreamDeadLetters: docs/streams.md, Dead letters."));
-            rest = rest with { From = prefix + (char)('/' + 1) };
+            var queue = head.Key.Split('/')[^2];
+            var next = checkpoints.GetValueOrDefault(queue) is { } saved ? Math.Max(1, saved.Read ?? saved.Next) : 1;
+            if (SequenceKeys.PositionIn(head.Value!) is { } last && last >= next)
+                unread.Add(new(provider, queue, next, last + 1 - next));
         }
-
-        IAsyncEnumerable<KeyEntry> List(ListQuery query, bool values) =>
-            client.PagesAsync(servers, query, values, cancellation)
-                .SelectMany(page => KeyListing.EntriesOf(page).Select(KeyListing.Entry));
+        return unread;
     }
 
-    internal sealed record Checkpoint(Lag?[]? Lagging);
+    /// <param name="Next">The first position that was not read.</param>
+    private sealed record Unread(string Provider, string Queue, long Next, long Entries)
+    {
+        public (string, string, long) Place => (Provider, Queue, Next);
+    }
+
+    internal sealed record Checkpoint(long Next, long? Read, Lag?[]? Lagging);
 
     internal sealed record Lag(string Stream, string? Subscription, string? Subscriber, long Since, Failure? Failure);
 

@@ -23,7 +23,7 @@ namespace Orleans.Hosting;
 /// </remarks>
 public static class OrleansKvProviders
 {
-    private const string Clustering = "clustering";
+    private const string Clustering = SiloServices.Clustering;
     private const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
 
     /// <summary>Keeps the membership table of the cluster in the store.</summary>
@@ -37,8 +37,10 @@ public static class OrleansKvProviders
         silo.Services.TryAddEnumerable(
             ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, UnusedClusters>(
                 s => Create<UnusedClusters>(s, store(s))));
-        silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, SiloLeases>(
-            s => Create<SiloLeases>(s, store(s))));
+        silo.Services.AddRole(store, new(
+            "clustering provider", s => s.GetService<IMembershipTable>(),
+            "Unless they name one primary silo, the silos each form a cluster of their own.")
+        { IsShared = false });
         silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, TableLock>(
             s => new(store(s))));
         return silo;
@@ -61,7 +63,7 @@ public static class OrleansKvProviders
         silo.AddOrleansKvGrainStorage(Default, configure);
 
     /// <summary>Adds a grain storage provider.</summary>
-    /// <param name="name">As grains name it in [PersistentState]. It is not part of the keys.</param>
+    /// <param name="name">As grains name it in [PersistentState]. It is not part of the keys: see KeySpace.</param>
     public static ISiloBuilder AddOrleansKvGrainStorage(
         this ISiloBuilder silo, string name, Action<OrleansKvStorageOptions>? configure = null)
     {
@@ -72,8 +74,10 @@ public static class OrleansKvProviders
         silo.Services.AddOptions<OrleansKvStorageOptions>(name).Validate(
             o => o.TimeToLive is not { } time || (time >= TimeSpan.FromMilliseconds(1) && time <= Limits.TimeToLive),
             $"TimeToLive of the OrleansKv grain storage '{name}' must be from 1 ms to 100 years, or null for never.");
-        silo.Services.AddGrainStorage(name, (s, _) => NewStorage(s)).AddChunkSweep(store);
-        silo.Services.AddSingleton<IConfigurationValidator>(s => new StartCheck(() => NewStorage(s)));
+        silo.Services.AddGrainStorage(name, (s, _) => NewStorage(s)).AddStorageServices(store, NewStorage);
+        silo.Services.AddRole(store, new(
+            $"grain storage '{name}'", s => s.GetKeyedService<IGrainStorage>(name),
+            "Its states are lost when silos stop."));
         silo.Services.AddKeyedSingleton<IStoredGrains>(
             name, (s, _) => Create<StoredGrains>(s, store(s), NewStorage(s)));
         if (name == Default) silo.Services.TryAddSingleton(s => s.GetRequiredKeyedService<IStoredGrains>(name));
@@ -87,6 +91,8 @@ public static class OrleansKvProviders
                 options.TimeToLive)
             {
                 Former = FormerStorage.Named(options.FormerStorage, s),
+                KeySpace = Checked(options.KeySpace, store(s)),
+                Claims = s.ClaimsOfStorages(),
             };
         }
     }
@@ -106,8 +112,10 @@ public static class OrleansKvProviders
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         var store = silo.Services.AddStore($"transactional state storage '{name}'", name, configure);
         silo.Services.AddDefaultSerializer<OrleansKvTransactionalStateOptions>();
-        silo.Services.AddChunkSweep(store);
-        silo.Services.AddSingleton<IConfigurationValidator>(s => new StartCheck(() => NewStorage(s)));
+        silo.Services.AddStorageServices(store, NewStorage);
+        silo.Services.AddRole(store, new(
+            $"transactional state storage '{name}'", s => s.GetKeyedService<ITransactionalStateStorageFactory>(name),
+            "Its states are lost when silos stop."));
         silo.Services.AddKeyedSingleton<ITransactionalStateStorageFactory>(
             name, (s, _) => new TransactionalStates(NewStorage(s)));
         if (name == Default)
@@ -120,6 +128,8 @@ public static class OrleansKvProviders
             return new(store(s), options.GrainStorageSerializer, s.GetRequiredService<IActivatorProvider>(), null)
             {
                 Former = FormerStorage.Named(options.FormerStorage, s),
+                KeySpace = Checked(options.KeySpace, store(s)),
+                Claims = s.ClaimsOfStorages(),
             };
         }
     }
@@ -131,6 +141,8 @@ public static class OrleansKvProviders
         ArgumentNullException.ThrowIfNull(silo);
         var store = silo.Services.AddStore("reminder service", Options.DefaultName, configure);
         silo.AddReminders().Services.AddSingleton<IReminderTable>(s => new KeyValueReminderTable(store(s)));
+        silo.Services.AddRole(store, new(
+            "reminder table", s => s.GetService<IReminderTable>(), "Reminders are lost when silos stop."));
         return silo;
     }
 
@@ -147,7 +159,8 @@ public static class OrleansKvProviders
         ArgumentNullException.ThrowIfNull(silo);
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         var store = silo.Services.AddStore($"grain directory '{name}'", name, configure);
-        return silo.AddGrainDirectory(name, (s, _) => Create<KeyValueGrainDirectory>(s, store(s)));
+        return silo.AddGrainDirectory(name, (s, _) => Create<KeyValueGrainDirectory>(
+            s, store(s), s.GetOptionsByName<OrleansKvDirectoryOptions>(name).SweepDelay));
     }
 
     /// <summary>The container owns the store, and a silo checks at its start that the store answers.</summary>
@@ -157,12 +170,11 @@ public static class OrleansKvProviders
         where TOptions : OrleansKvProviderOptions, new()
     {
         services.AddOptions<TOptions>(name).Configure(configure ?? (_ => { }));
+        services.TryAddSingleton(s => Create<StopDeadline>(s, RealTime.Clock));
         services.TryAddSingleton<Deactivations>();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IActivationWorkingSetObserver, Deactivations>(
             s => s.GetRequiredService<Deactivations>()));
-        services.TryAddSingleton<SiloStop>();
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, SiloStop>(
-            s => s.GetRequiredService<SiloStop>()));
+        services.AddParticipant<SiloStop>();
         services.TryAddKeyedSingleton(
             provider, (s, _) => new ProviderStore(provider, s.GetOptionsByName<TOptions>(name), s));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(Get);
@@ -171,9 +183,12 @@ public static class OrleansKvProviders
         ProviderStore Get(IServiceProvider s) => s.GetRequiredKeyedService<ProviderStore>(provider);
     }
 
-    /// <summary>One for each provider, because providers may use different stores.</summary>
-    private static void AddChunkSweep(this IServiceCollection services, Func<IServiceProvider, ProviderStore> store) =>
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(s => Create<ChunkSweep>(s, store(s)));
+    private static string? Checked(string? keySpace, ProviderStore store) =>
+        string.IsNullOrEmpty(keySpace) || Applications.IsName(keySpace)
+            ? keySpace
+            : throw new OrleansConfigurationException(
+                $"KeySpace of the {store.Name} is '{keySpace}': use 1 to 63 ASCII letters, digits, hyphens, "
+                + "underscores and dots, and begin with a letter or a digit.");
 
     private static void AddDefaultSerializer<TOptions>(this IServiceCollection services)
         where TOptions : class, IStorageProviderSerializerOptions =>
@@ -182,10 +197,4 @@ public static class OrleansKvProviders
 
     private static T Create<T>(IServiceProvider services, params object[] arguments) =>
         ActivatorUtilities.CreateInstance<T>(services, arguments);
-
-    /// <summary>Orleans creates a storage for the first grain that needs it: too late for a wrong option.</summary>
-    private sealed class StartCheck(Action create) : IConfigurationValidator
-    {
-        public void ValidateConfiguration() => create();
-    }
 }

@@ -111,11 +111,13 @@ internal sealed class StorageSection : IProviderBuilder<ISiloBuilder>
 {
     public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection) =>
         builder.AddOrleansKvGrainStorage(name!).Services
-            .Read<OrleansKvStorageOptions>(name, configurationSection, "TimeToLive", "SerializerKey", "FormerStorage")
+            .Read<OrleansKvStorageOptions>(
+                name, configurationSection, "TimeToLive", "SerializerKey", "FormerStorage", "KeySpace")
             .Configure<IServiceProvider>((options, services) =>
             {
                 options.TimeToLive = configurationSection.GetValue<TimeSpan?>("TimeToLive");
                 options.FormerStorage = configurationSection["FormerStorage"] ?? options.FormerStorage;
+                options.KeySpace = configurationSection["KeySpace"] ?? options.KeySpace;
                 if (configurationSection["SerializerKey"] is { Length: > 0 } key)
                     options.GrainStorageSerializer = services.GetRequiredKeyedService<IGrainStorageSerializer>(key);
             });

@@ -41,7 +41,7 @@ internal sealed class SiloLeases(
     /// <summary>Between two looks at the leases.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    private readonly string _cluster = ProviderKeys.Cluster(store.ClusterId);
+    private readonly string _cluster = ProviderKeys.Cluster(self.ClusterId);
     private readonly CancellationTokenSource _stop = new();
     private Task? _renewing;
     private volatile Streak _streak = new(0, 0);
@@ -50,11 +50,12 @@ internal sealed class SiloLeases(
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        // Renewals begin early, so that the grace of the other silos passes while this one starts.
-        lifecycle.Subscribe(nameof(SiloLeases), ServiceLifecycleStage.First, _ =>
+        // Renewals begin early, so that the grace of the other silos passes while this one starts. With another table,
+        // a lease only shows that a silo runs, and one that has not joined yet would pass for another cluster.
+        var stage = table is ApplicationMembershipTable ? ServiceLifecycleStage.First : ServiceLifecycleStage.Active;
+        lifecycle.Subscribe(nameof(SiloLeases), stage, _ =>
         {
-            if (table is ApplicationMembershipTable)
-                _renewing = Task.Run(() => KeepAsync(isDue: true), CancellationToken.None);
+            _renewing = Task.Run(() => KeepAsync(isDue: true), CancellationToken.None);
             return Task.CompletedTask;
         });
         lifecycle.Subscribe(
@@ -64,7 +65,6 @@ internal sealed class SiloLeases(
     /// <summary>After the silo has bound its port, and before it reads the table.</summary>
     public async Task StartAsync(CancellationToken cancellation)
     {
-        // The program may have replaced the table after it called UseOrleansKvClustering.
         if (table is not ApplicationMembershipTable) return;
         await RenewAsync(Lease, cancellation);
         _renewing ??= Task.Run(() => KeepAsync(isDue: false), CancellationToken.None);

@@ -28,24 +28,31 @@ internal sealed class UnusedClusters(
             return Task.CompletedTask;
         });
 
-    public async Task CleanAsync(CancellationToken cancellation)
+    /// <returns>What the keys of each cluster of the service begin with.</returns>
+    public static async Task<List<string>> ListAsync(ProviderStore store, CancellationToken cancellation)
     {
-        var range = new KeyRange { Prefix = Applications.Transient };
+        var (clusters, range) = (new List<string>(), new KeyRange { Prefix = Applications.Transient });
         while (await store.FirstKeyAsync(range, cancellation) is { } key)
         {
             var cluster = key[..(key.IndexOf('/', range.Prefix.Length) + 1)];
-            if (cluster.Length > 0 && cluster != ProviderKeys.Cluster(store.ClusterId))
-                try
-                {
-                    await CleanAsync(cluster, cancellation);
-                }
-                catch (JsonException)
-                {
-                    // These keys are the application's own.
-                }
+            if (cluster is not ("" or SiloNotice.Prefix)) clusters.Add(cluster);
             // '0' follows '/', so this skips the other keys of the cluster.
             range = range with { From = cluster.Length > 0 ? $"{cluster[..^1]}0" : $"{key}!" };
         }
+        return clusters;
+    }
+
+    public async Task CleanAsync(CancellationToken cancellation)
+    {
+        foreach (var cluster in (await ListAsync(store, cancellation)).Except([ProviderKeys.Cluster(store.ClusterId)]))
+            try
+            {
+                await CleanAsync(cluster, cancellation);
+            }
+            catch (JsonException)
+            {
+                // These keys are the application's own.
+            }
     }
 
     private async Task KeepCleaningAsync(TimeSpan period, CancellationToken stop)

@@ -6,7 +6,7 @@ using Orleans.Storage;
 namespace OrleansKv.Providers.States;
 
 /// <summary>The grain storage that an application is migrating from. It is only read.</summary>
-internal sealed class FormerStorage(string name, IGrainStorage storage, Meter? meter)
+internal sealed class FormerStorage(string name, IGrainStorage storage, FormerStarts starts, Meter? meter)
 {
     private readonly Counter<long>? _reads = meter?.CreateCounter<long>(
         "orleanskv.storage.former.reads", "{read}", "Reads of a former grain storage, by their outcome.");
@@ -20,7 +20,9 @@ internal sealed class FormerStorage(string name, IGrainStorage storage, Meter? m
         if (!string.IsNullOrEmpty(services.GetOptionsByName<OrleansKvStorageOptions>(name).FormerStorage))
             throw Invalid("an OrleansKv storage that has a FormerStorage itself");
         var storage = services.GetKeyedService<IGrainStorage>(name) ?? throw Invalid("no grain storage of this silo");
-        return new(name, storage, services.GetService<IMeterFactory>()?.Create("OrleansKv.Orleans"));
+        var starts = services.GetRequiredService<FormerStarts>();
+        starts.Add(name, storage);
+        return new(name, storage, starts, services.GetService<IMeterFactory>()?.Create("OrleansKv.Orleans"));
 
         OrleansConfigurationException Invalid(string what) => new(
             $"The option FormerStorage is '{name}', which names {what}. Register the former provider under a name of "
@@ -35,6 +37,8 @@ internal sealed class FormerStorage(string name, IGrainStorage storage, Meter? m
     {
         try
         {
+            // A provider that has not started might take every state for absent.
+            if (starts.FailureOf(name) is { } failure) throw new OrleansException(failure.Message);
             await storage.ReadStateAsync(stateName, grain, state, stop).WaitAsync(stop);
         }
         catch (Exception e) when (!(e is OperationCanceledException && stop.IsCancellationRequested))

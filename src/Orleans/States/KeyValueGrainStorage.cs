@@ -21,6 +21,12 @@ internal sealed class KeyValueGrainStorage(
     /// <summary>Has the states that are absent here and have no marker. Null: there is none.</summary>
     public FormerStorage? Former { get; init; }
 
+    /// <summary>Null: the keys that all storages share.</summary>
+    public string? KeySpace { get; init; }
+
+    /// <summary>Null if the silo has no other storage.</summary>
+    public StateClaims? Claims { get; init; }
+
     public T Deserialize<T>(StoredState state) => serializer.Deserialize<T>(new BinaryData(state.Bytes)) ?? Create<T>();
 
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
@@ -35,12 +41,12 @@ internal sealed class KeyValueGrainStorage(
     public async Task ReadStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
-        var key = ProviderKeys.State(grainId, stateName);
+        var row = new Row(stateName, grainId, null, KeySpace);
         try
         {
-            var stored = await States.ReadAsync(key, cancellationToken);
-            if (stored is null && Former is not null)
-                stored = await MigrateAsync<T>(Former, new(stateName, grainId, null), cancellationToken);
+            if (Claims is not null) await Claims.ClaimAsync(store, row.Key, stateName, grainId, cancellationToken);
+            var stored = await States.ReadAsync(row.Key, cancellationToken);
+            if (stored is null && Former is not null) stored = await MigrateAsync<T>(Former, row, cancellationToken);
             if (stored is not { } found)
             {
                 Reset(grainState);
@@ -50,18 +56,18 @@ internal sealed class KeyValueGrainStorage(
         }
         catch (Exception e) when (IsFault(e))
         {
-            await store.Failures.NoteAsync(key, e, cancellationToken);
+            await store.Failures.NoteAsync(row.Key, e, cancellationToken);
             throw;
         }
     }
 
     public Task WriteStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken) =>
-        ChangeAsync(new(stateName, grainId, grainState.ETag), grainState, isClear: false, cancellationToken);
+        ChangeAsync(new(stateName, grainId, grainState.ETag, KeySpace), grainState, isClear: false, cancellationToken);
 
     public Task ClearStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken) =>
-        ChangeAsync(new(stateName, grainId, grainState.ETag), grainState, isClear: true, cancellationToken);
+        ChangeAsync(new(stateName, grainId, grainState.ETag, KeySpace), grainState, isClear: true, cancellationToken);
 
     /// <summary>Conflicts and cancellations are part of normal operation.</summary>
     private static bool IsFault(Exception e) => e is not (InconsistentStateException or OperationCanceledException);
@@ -88,9 +94,10 @@ internal sealed class KeyValueGrainStorage(
     private async Task ChangeAsync<T>(Row row, IGrainState<T> state, bool isClear, CancellationToken cancellation)
     {
         Exception? failure = null;
-        store.Stop.BeginWrite();
+        var isLast = store.Stop.BeginWrite();
         try
         {
+            if (Claims is not null) await Claims.ClaimAsync(store, row.Key, row.Name, row.Grain, cancellation);
             await (isClear ? ClearAsync(row, state, cancellation) : WriteAsync(row, state, cancellation));
         }
         catch (Exception e)
@@ -101,7 +108,7 @@ internal sealed class KeyValueGrainStorage(
         }
         finally
         {
-            store.Stop.EndWrite(row.Key, failure);
+            store.Stop.EndWrite(row.Key, row.Grain, isLast, failure);
         }
     }
 
@@ -154,9 +161,9 @@ internal sealed class KeyValueGrainStorage(
     private T Create<T>() => activators.GetActivator<T>().Create();
 
     /// <summary>A state as its grain last read or wrote it.</summary>
-    private readonly record struct Row(string Name, GrainId Grain, string? ETag)
+    private readonly record struct Row(string Name, GrainId Grain, string? ETag, string? Space)
     {
-        public string Key { get; } = ProviderKeys.State(Grain, Name);
+        public string Key { get; } = ProviderKeys.State(Grain, Name, Space);
 
         public string Marker => ProviderKeys.Migrated(Key);
 

@@ -53,12 +53,12 @@ internal sealed class StoredGrains(ProviderStore store, KeyValueGrainStorage sto
         while (cursor is not null);
     }
 
-    private static ListQuery QueryOf(GrainType type, string? cursor, int limit)
+    private ListQuery QueryOf(GrainType type, string? cursor, int limit)
     {
         if (type.IsDefault) throw new ArgumentException("Name a type of grains.", nameof(type));
         ArgumentOutOfRangeException.ThrowIfLessThan(limit, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(limit, Limits.PageKeys);
-        var prefix = ProviderKeys.StatesOf(type);
+        var prefix = ProviderKeys.StatesOf(type, storage.KeySpace);
         return string.IsNullOrEmpty(cursor) || cursor.StartsWith(prefix, StringComparison.Ordinal)
             ? new(prefix, null, limit) { From = string.IsNullOrEmpty(cursor) ? null : cursor }
             : throw new ArgumentException($"This is not a cursor of a list of the type {type}.", nameof(cursor));

@@ -22,10 +22,8 @@ public sealed class LastStateTests(ITestOutputHelper output) : IDisposable
     public Task No_state_of_15000_is_lost_when_the_store_stalls_during_the_stop() => LosesNothingAsync(
         "term 0; wait 0.3; pause store; wait 3; resume store; exit 0", 15_000, "--systems", "store,redis");
 
-    /// <summary>Two slow cores need more than the default of 30 s (docs/performance.md).</summary>
     [LongFact]
-    public Task No_state_of_100000_is_lost_when_all_silos_stop_together() =>
-        LosesNothingAsync("", 100_000, "--timeout", "120");
+    public Task No_state_of_100000_is_lost_when_all_silos_stop_together() => LosesNothingAsync("", 100_000);
 
     /// <summary>The fourth silo has no replica.</summary>
     [LongFact]
@@ -52,14 +50,24 @@ public sealed class LastStateTests(ITestOutputHelper output) : IDisposable
     public async Task A_silo_gives_up_on_nodes_that_are_gone_and_says_how_many_writes_failed()
     {
         var (_, log) = await RunAsync("kill 1 2; exit 1 2", 300, "--timeout", "600");
-        Assert.Contains("100 writes of grain state failed while the silo stopped (state/tally/", log);
+        Assert.Contains("the writes of 100 failed (tally/", log);
+    }
+
+    /// <summary>The store cannot take the report, so it waits in the silo's folder.</summary>
+    [Fact]
+    public async Task A_silo_that_runs_out_of_time_says_so_in_its_log_its_exit_code_and_at_the_next_start()
+    {
+        var (result, log) = await RunAsync("pause 1 2; term 0; exit 0; kill 1 2", 300, "--timeout", "1");
+        Assert.Contains("exit codes 1 ", Assert.Single(result));
+        Assert.Matches(@"crit: .*\[705\] 100 grains may have lost their last states", log);
+        Assert.Matches(@"\[711\] .* has left a report. 100 grains", log);
     }
 
     [LongFact]
-    public async Task A_silo_waits_for_stalled_nodes_until_its_timeout_and_then_says_so()
+    public async Task The_next_start_reports_a_silo_that_was_killed_during_its_stop()
     {
-        var (_, log) = await RunAsync("pause 1 2; term 0; exit 0; kill 1 2", 300, "--timeout", "3");
-        Assert.Contains("The host's ShutdownTimeout ended before the silo had deactivated its grains", log);
+        var (_, log) = await RunAsync("term 0; wait 0.5; kill 0", 30_000);
+        Assert.Matches(@"\[711\] .* did not finish, so up to \d+ grains", log);
     }
 
     [Fact]
@@ -79,7 +87,7 @@ public sealed class LastStateTests(ITestOutputHelper output) : IDisposable
         var (results, log) = await RunAsync(steps, grains, options);
         var store = Assert.Single(results, line => line.StartsWith("store", StringComparison.Ordinal));
         Assert.Matches("exit codes( 0)+, lost 0$", store);
-        Assert.DoesNotContain("writes of grain state failed", log);
+        Assert.DoesNotContain("last states", log);
     }
 
     private async Task<(IReadOnlyCollection<string> Results, string Log)> RunAsync(

@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Text;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -69,6 +70,32 @@ public sealed class SectionTests : IDisposable
         using var client = Builder().UseOrleansClient().Build();
         var error = await Assert.ThrowsAsync<OrleansConfigurationException>(() => client.StartAsync().Soon());
         Assert.Contains("needs HttpPort", error.Message);
+    }
+
+    [Fact]
+    public void The_section_of_a_client_needs_no_embedded_package_and_leads_to_the_HTTP_ports()
+    {
+        var provider = Assert.Single(
+            typeof(OrleansKvProviders).Assembly.GetCustomAttributes<RegisterProviderAttribute>(),
+            each => each is { Name: "OrleansKvEmbedded", Target: "Client" });
+        Assert.Equal("Clustering", provider.Kind);
+        using var client = Builder(("Nodes", ",a:4100, [::1]:4102"), ("HttpPort", "4000"), ("CertificateFolder", "tls"))
+            .UseOrleansClient().Build();
+        var http = client.Services.GetRequiredService<IOptions<OrleansKvClusteringOptions>>().Value.Http;
+        Assert.Equal(["https://a:4000", "https://[::1]:4002"], http.Nodes);
+        Assert.Equal(Path.Combine("tls", "ca.crt"), http.CaFile);
+    }
+
+    [Fact]
+    public async Task A_client_that_is_given_the_replica_port_is_told_which_port_it_needs()
+    {
+        var node = $"127.0.0.1:{FreePorts.Next()}";
+        using var silo = Builder(("Nodes", node)).UseOrleans().Build();
+        await silo.StartAsync().Soon();
+        using var client = new HttpKeyValueClient(new() { Nodes = { node }, Retry = { RefusedPatience = default } });
+        var error = await Assert.ThrowsAsync<StoreUnavailableException>(() => client.GetStringAsync("key"));
+        await silo.StopAsync().Soon();
+        Assert.Matches($"{node} is the replica port.*HttpPort", error.Message);
     }
 
     public void Dispose() => _folder.Dispose();

@@ -44,6 +44,7 @@ public sealed class TestClusterTests
         var primary = (InProcessSiloHandle)(await cluster.RestartSiloAsync(cluster.Primary!).Soon())!;
         Assert.Equal(5, await Savings(primary.ServiceProvider.GetRequiredService<IGrainFactory>(), key).GetAsync());
         Assert.Single(await KeysAsync(cluster, "reminders/"));
+        Assert.Empty(await KeysAsync(cluster, SiloNotice.Warnings));
         Assert.Empty(await KeysAsync(other, "reminders/"));
 
         static TestCluster Build(short silos) =>

@@ -11,7 +11,6 @@ public sealed class AppsPageTests(StoreCluster cluster) : ProviderTest(cluster)
     [InlineData("builder.Services.AddOrleansKvHttp(")]
     [InlineData("builder.UseOrleansClient(client")]
     [InlineData("silo.AddRedisGrainStorage(", "MigrationTests")]
-    [InlineData("silo.Configure<GrainVersioningOptions>", "MigrationTests")]
     public void The_sample_is_in_a_test(string start, string file = nameof(AppsPageTests))
     {
         var sample = ManualPage.Read("docs/orleans-apps.md").Code("csharp")

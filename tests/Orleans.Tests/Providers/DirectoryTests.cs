@@ -1,4 +1,6 @@
+using System.Reflection;
 using Microsoft.Extensions.Logging.Abstractions;
+using OrleansKv.Client;
 
 namespace OrleansKv.Providers.Tests;
 
@@ -89,8 +91,31 @@ public sealed class DirectoryTests(StoreCluster cluster) : ProviderTest(cluster)
         await Assert.ThrowsAsync<OrleansException>(() => directory.Lookup(Grain()));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_replica_that_is_behind_never_decides_where_a_grain_lives(bool hasFormerEntry)
+    {
+        var (former, current) = (Address(1), Address(2));
+        await Subject.Register(former);
+        var client = DispatchProxy.Create<IClientWithReplica, LaggingClient>();
+        var key = Assert.Single(await KeysAsync()).Key;
+        var stale = hasFormerEntry ? await Store().GetAsync(key, default) : await Store().Client.TryGetAsync("none");
+        (((LaggingClient)client).Store, ((LaggingClient)client).Stale) = (Store().Client, stale);
+        var lagging = Open(Store(client: client));
+        await Subject.Register(current, former);
+
+        Assert.Equal(hasFormerEntry ? current : null, await lagging.Lookup(Grain()));
+        Assert.Equal(current, await lagging.Register(Address(3)));
+        Assert.Equal(current, await lagging.Register(Address(3), former));
+        await lagging.Unregister(former);
+        Assert.Equal(current, await Subject.Lookup(Grain()));
+        await lagging.Unregister(current);
+        Assert.Null(await Subject.Lookup(Grain()));
+    }
+
     internal static KeyValueGrainDirectory Open(ProviderStore store) =>
-        new(store, Serializers, NullLogger<KeyValueGrainDirectory>.Instance);
+        new(store, TimeSpan.Zero, Serializers, NullLogger<KeyValueGrainDirectory>.Instance);
 
     private static GrainAddress Address(int silo, string key = "one", ActivationId? activation = null) => new()
     {
@@ -99,4 +124,19 @@ public sealed class DirectoryTests(StoreCluster cluster) : ProviderTest(cluster)
         ActivationId = activation ?? ActivationId.NewId(),
         MembershipVersion = new(51),
     };
+
+    internal interface IClientWithReplica : IKeyValueClient, IHasReplica;
+
+    /// <summary>Its replica always gives the same answer.</summary>
+    public class LaggingClient : DispatchProxy
+    {
+        public IKeyValueClient? Store { get; set; }
+
+        public ReadResult? Stale { get; set; }
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
+            targetMethod!.DeclaringType == typeof(IHasReplica)
+                ? new ValueTask<ReadResult>(Stale!)
+                : targetMethod.Invoke(Store, args);
+    }
 }

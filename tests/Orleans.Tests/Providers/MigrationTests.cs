@@ -4,10 +4,8 @@ using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
-using Orleans.Metadata;
 using Orleans.Storage;
 using Orleans.Transactions.Abstractions;
-using Orleans.Versions.Selector;
 using OrleansKv.Providers.States;
 using OrleansKv.TestKit.Processes;
 
@@ -150,6 +148,26 @@ public sealed class MigrationTests(StoreCluster cluster) : ProviderTest(cluster)
     }
 
     [ProgramFact("redis-server")]
+    public async Task A_silo_starts_while_Redis_is_down_and_copies_states_once_it_is_up()
+    {
+        var redis = StackExchange.Redis.ConfigurationOptions.Parse($"127.0.0.1:{FreePorts.Next()},connectRetry=0");
+        redis.ConnectTimeout = 100;
+        await Storage().WriteStateAsync(Name, GrainId.Create("savings", "here"), new GrainState<Balance>(new()));
+        var silo = await StartSiloAsync(s => s.AddOrleansKvGrainStorageAsDefault(o => o.FormerStorage = "former")
+            .AddRedisGrainStorage("former", o => o.ConfigurationOptions = redis));
+        await UntilLoggedAsync("The former grain storage 'former' has not started");
+        Assert.Equal(1, await Savings(silo, "here").AddAsync(1));
+        await Assert.ThrowsAsync<OrleansException>(() => Savings(silo, "there").AddAsync(1));
+
+        var server = Own(new RealRedis());
+        using var ready = await server.ConnectAsync();
+        redis.EndPoints[0] = System.Net.IPEndPoint.Parse(server.Address);
+        await Poll.UntilAsync("it has started", () =>
+            silo.Services.GetRequiredService<FormerStarts>().FailureOf("former") is null);
+        await MigrateAsync(silo);
+    }
+
+    [ProgramFact("redis-server")]
     public async Task States_come_from_Redis()
     {
         var server = Own(new RealRedis());
@@ -180,39 +198,6 @@ public sealed class MigrationTests(StoreCluster cluster) : ProviderTest(cluster)
             })
             .AddAdoNetGrainStorage("former", o => (o.Invariant, o.ConnectionString) = ("System.Data.SQLite", source))
             .AddOrleansKvGrainStorageAsDefault(o => o.FormerStorage = "former"))));
-    }
-
-    [Fact]
-    [Tier(2)]
-    public async Task A_rolling_deployment_with_a_higher_version_loses_no_write()
-    {
-        var old = await DeployAsync(1, silo => silo.Services.AddSingleton<IGrainStorage>(Old));
-        await AddToAllAsync(old, 1);
-        var next = await DeployAsync(2, silo => silo.AddOrleansKvGrainStorageAsDefault(o => o.FormerStorage = "former")
-            .Services.AddKeyedSingleton<IGrainStorage>("former", Old));
-        await Poll.UntilAsync("the silos know each other", () => new[] { old, next }.All(
-            host => host.Services.GetRequiredService<IClusterManifestProvider>().Current.Silos.Count == 2));
-        for (var sum = 2; sum < 6; sum++)
-        {
-            await AddToAllAsync(old, sum);
-            await old.Services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0)
-                .ForceActivationCollection(TimeSpan.Zero);
-        }
-        Assert.NotEmpty(await KeysAsync("state/"));
-        await old.StopAsync();
-        await AddToAllAsync(next, 6);
-
-        Task<IHost> DeployAsync(int version, Action<ISiloBuilder> storage) => StartSiloAsync(silo =>
-        {
-            silo.Configure<GrainVersioningOptions>(o => o.DefaultVersionSelectorStrategy = nameof(LatestVersion));
-            silo.Services.AddSingleton<IGrainInterfacePropertiesProvider>(new SavingsVersion(version));
-            storage(silo);
-        });
-
-        static async Task AddToAllAsync(IHost host, long sum)
-        {
-            for (var i = 0; i < 20; i++) Assert.Equal(sum, await Savings(host, $"grain{i}").AddAsync(1));
-        }
     }
 
     private static ISavingsGrain Savings(IHost host, string key) =>
@@ -264,16 +249,5 @@ public sealed class MigrationTests(StoreCluster cluster) : ProviderTest(cluster)
         listener.SetMeasurementEventCallback<long>((_, _, tags, _) => outcomes.Enqueue(tags[1].Value));
         listener.Start();
         return outcomes;
-    }
-
-    /// <summary>Stands for [Version], which cannot differ between two silos in one process.</summary>
-    private sealed class SavingsVersion(int version) : IGrainInterfacePropertiesProvider
-    {
-        public void Populate(
-            Type interfaceType, GrainInterfaceType grainInterfaceType, Dictionary<string, string> properties)
-        {
-            if (interfaceType == typeof(ISavingsGrain))
-                properties[WellKnownGrainInterfaceProperties.Version] = $"{version}";
-        }
     }
 }

@@ -2,9 +2,11 @@ using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
 using Orleans.Placement;
 using Orleans.Storage;
 using OrleansKv.Client;
+using OrleansKv.Providers.Notices;
 
 namespace OrleansKv.Providers.Tests;
 
@@ -71,16 +73,72 @@ public sealed class StopTests(StoreCluster cluster) : ProviderTest(cluster)
     {
         var silo = await StartSiloAsync(s => s.AddOrleansKvGrainStorageAsDefault());
         foreach (var key in new[] { "kept", "full-1", "full-2" }) await Last(silo, key).AddAsync();
-        Cluster.Fault = (context, next) =>
-        {
-            if (!context.Request.Path.Value!.Contains("full-", StringComparison.Ordinal)) return next();
-            (context.Response.StatusCode, context.Response.ContentType) = (507, "application/problem+json");
-            return context.Response.WriteAsync("""{"type":"urn:orleanskv:insufficient-storage","detail":"no room"}""");
-        };
+        Cluster.Fault = RefuseFullAsync;
         await silo.StopAsync().Soon();
-        var line = Assert.Single(Log.Lines, line => line.Contains("while the silo stopped"));
-        Assert.Matches(@"^Error: 2 writes of grain state failed .*state/last/full-1/balance.*no room", line);
+        var line = Assert.Single(Log.Lines, line => line.Contains("last states"));
+        Assert.Matches(@"^Critical: 2 grains .*: 0 were not deactivated.* of 2 failed .*last/full-1.*no room", line);
         Assert.Single(await KeysAsync("state/"));
+        Assert.Equal(1, Environment.ExitCode);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Grains_that_a_timeout_cuts_short_are_counted_and_the_next_start_logs_them(bool isOfHost)
+    {
+        var silo = await StartSiloAsync(s => s.AddOrleansKvGrainStorageAsDefault()
+            .Configure<GrainCollectionOptions>(o => o.DeactivationTimeout = isOfHost ? Poll.Patience : Short));
+        for (var i = 0; i < 7; i++)
+        {
+            LastGrain.Gates[$"{Service}-{i}"] = new();
+            await Last(silo, $"{Service}-{i}").AddAsync();
+        }
+        using var timeout = new CancellationTokenSource(isOfHost ? Short : Timeout.InfiniteTimeSpan);
+        await silo.StopAsync(timeout.Token).Soon();
+        Assert.Matches(
+            @"^Critical: 7 grains .*: 7 were not deactivated in time.*, \.\.\.\).*ShutdownTimeout",
+            Assert.Single(Log.Lines, line => line.Contains("last states")));
+        Assert.Equal(1, Environment.ExitCode);
+        Assert.Null(Assert.Single(await KeysAsync(SiloNotice.Losses)).ExpiresAt);
+
+        await StartSiloAsync(s => s.AddOrleansKvGrainStorageAsDefault());
+        await UntilLoggedAsync("has left a report. 7 grains may have lost their last states");
+        await Poll.UntilAsync(
+            "it expires", async () => await KeysAsync(SiloNotice.Losses) is [{ ExpiresAt: not null }]);
+    }
+
+    [Fact]
+    public async Task A_stop_is_recorded_as_unfinished_until_it_has_ended_without_a_loss()
+    {
+        var silo = await StartSiloAsync(s => s.AddOrleansKvGrainStorageAsDefault());
+        var slow = LastGrain.Gates[Service] = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await Last(silo, Service).AddAsync();
+        var stopping = silo.StopAsync();
+        await Poll.UntilAsync("it is recorded", async () => await KeysAsync(SiloNotice.Losses) is [_]);
+        slow.SetResult();
+        await stopping.Soon();
+        Assert.Empty(await KeysAsync(SiloNotice.Losses));
+        Assert.Empty(Log.Lines);
+        Assert.Equal(0, Environment.ExitCode);
+    }
+
+    [Fact]
+    public async Task A_silo_that_keeps_running_reports_a_lost_last_state_once_and_stops_normally()
+    {
+        var silo = await StartSiloAsync(s => s.AddOrleansKvGrainStorageAsDefault());
+        await Last(silo, "full-1").AddAsync();
+        Cluster.Fault = RefuseFullAsync;
+        await Poll.UntilAsync("it is reported", async () =>
+        {
+            await silo.Services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0)
+                .ForceActivationCollection(TimeSpan.Zero);
+            await silo.Services.GetRequiredService<LossReports>().ReportWhileRunningAsync();
+            return await KeysAsync(SiloNotice.Losses) is [_];
+        });
+        await silo.StopAsync().Soon();
+        Assert.Contains(
+            "1 grains that were deactivated", Assert.Single(Log.Lines, line => line.Contains("last states")));
+        Assert.Equal(0, Environment.ExitCode);
     }
 
     [Fact]
@@ -104,9 +162,35 @@ public sealed class StopTests(StoreCluster cluster) : ProviderTest(cluster)
         await Poll.UntilAsync("the next silo sweeps", async () => (await EntriesAsync()).Count == 0);
 
         Task<IHost> StartAsync() =>
-            StartSiloAsync(silo => silo.AddOrleansKvGrainStorageAsDefault().UseOrleansKvGrainDirectoryAsDefault());
+            StartSiloAsync(silo => silo.AddOrleansKvGrainStorageAsDefault()
+                .UseOrleansKvGrainDirectoryAsDefault(o => o.SweepDelay = TimeSpan.Zero));
 
         Task<List<KeyEntry>> EntriesAsync() => KeysAsync("cluster/blue/directory/last/");
+    }
+
+    [Fact]
+    public async Task After_a_restart_a_grain_overwrites_its_directory_entry_with_one_write()
+    {
+        var silo = await StartAsync();
+        foreach (var key in new[] { "a", "b" }) await Last(silo, key).AddAsync();
+        await silo.StopAsync().Soon();
+        Cluster.Requests.Clear();
+        silo = await StartAsync();
+        foreach (var key in new[] { "a", "b" }) Assert.Equal(2, await Last(silo, key).AddAsync());
+        Assert.Equal(
+            ["PUT", "PUT"],
+            Cluster.Requests.Where(request => request.Method != "GET" && request.Target.Contains("/directory/last/"))
+                .Select(request => request.Method));
+
+        Task<IHost> StartAsync() => StartSiloAsync(s => s.AddOrleansKvGrainStorageAsDefault()
+            .UseOrleansKvGrainDirectoryAsDefault(o => o.SweepDelay = Poll.Patience));
+    }
+
+    private static Task RefuseFullAsync(HttpContext context, Func<Task> next)
+    {
+        if (!context.Request.Path.Value!.Contains("full-", StringComparison.Ordinal)) return next();
+        (context.Response.StatusCode, context.Response.ContentType) = (507, "application/problem+json");
+        return context.Response.WriteAsync("""{"type":"urn:orleanskv:insufficient-storage","detail":"no room"}""");
     }
 
     private static ILastGrain Last(IHost silo, string key) =>

@@ -24,6 +24,9 @@ public sealed class Inbox : IAsyncObserver<string>
 
     public Func<Task> Activate { get; init; } = () => Task.CompletedTask;
 
+    /// <summary>Whether its explicit subscriber resumes when it is activated.</summary>
+    public bool Resumes { get; init; } = true;
+
     /// <summary>Runs before an event counts as received: it may wait, or throw.</summary>
     public Func<string, Task> Handle { get; set; } = _ => Task.CompletedTask;
 
@@ -97,6 +100,7 @@ public sealed class Subscriber : Grain, ISubscriber
 
     public override async Task OnActivateAsync(CancellationToken cancellationToken)
     {
+        if (!Inbox.Resumes) return;
         foreach (var handle in await Stream.GetAllSubscriptionHandles()) await handle.ResumeAsync(Inbox);
     }
 }

@@ -42,10 +42,6 @@ public abstract class StreamTest(StoreCluster cluster) : ProviderTest(cluster)
     protected Task SubscribeAsync(Inbox inbox, bool replays = false) =>
         Grains.GetGrain<ISubscriber>(inbox.Key).SubscribeAsync(replays);
 
-    protected Task UntilLoggedAsync(string text) => Poll.UntilAsync(
-        $"'{text}' is logged", () => Log.Lines.Any(line => line.Contains(text)),
-        state: () => string.Join('\n', Log.Lines));
-
     protected Task UntilAllAreReadAsync(int lagging) => Poll.UntilAsync($"all are read, and {lagging} lag", async () =>
         await CheckpointAsync() is var stored && stored.Lagging?.Length == lagging
         && stored.Read > (await KeysAsync($"streams/{Inbox.Provider}/events/")).Count);

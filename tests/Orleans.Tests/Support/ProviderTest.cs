@@ -7,6 +7,7 @@ using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using OrleansKv.Client;
 using OrleansKv.Providers.States;
+using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Providers.Tests.Support;
 
@@ -45,6 +46,7 @@ public abstract class ProviderTest(StoreCluster cluster) : IAsyncLifetime, ILogg
         cluster.Fault = null;
         await Task.WhenAll(_started.Select(host => host.StopAsync())).Soon();
         foreach (var owned in _owned) owned.Dispose();
+        Environment.ExitCode = 0; // a silo that loses states sets it
     }
 
     void IDisposable.Dispose() => GC.SuppressFinalize(this);
@@ -107,9 +109,10 @@ public abstract class ProviderTest(StoreCluster cluster) : IAsyncLifetime, ILogg
 
     /// <summary>Each call has a client of its own, as another silo would.</summary>
     /// <param name="deadline">For tests in which the store fails.</param>
-    private protected ProviderStore Store(string clusterId = "blue", string? service = null, TimeSpan? deadline = null)
+    private protected ProviderStore Store(
+        string clusterId = "blue", string? service = null, TimeSpan? deadline = null, IKeyValueClient? client = null)
     {
-        var options = new OrleansKvStorageOptions();
+        var options = new OrleansKvStorageOptions { GetClient = client is null ? null : (_, _) => client };
         Connect(options.Http);
         options.Http.Retry.Deadline = deadline ?? Poll.Patience;
         var services = Own(new ServiceCollection().AddLogging(Listen).AddSingleton<SiloStop>()
@@ -125,6 +128,17 @@ public abstract class ProviderTest(StoreCluster cluster) : IAsyncLifetime, ILogg
 
     protected async Task<List<KeyEntry>> KeysAsync(string prefix = "") =>
         await Store().ListAsync(prefix, CancellationToken.None).ToListAsync();
+
+    protected Task UntilLoggedAsync(string text) => Poll.UntilAsync(
+        $"'{text}' is logged", () => Log.Lines.Any(line => line.Contains(text)),
+        state: () => string.Join('\n', Log.Lines));
+
+    /// <returns>What 'kv doctor' prints about the test's application.</returns>
+    protected async Task<string> DoctorAsync()
+    {
+        var run = await KvCommand.RunAsync(Own(new TempFolder()).Path, $"doctor --server {cluster.Addresses.First()}");
+        return string.Join('\n', run.Output.Split('\n').Where(line => line.Contains(Service))) + run.Error;
+    }
 
     private void Listen(ILoggingBuilder logging) =>
         logging.AddProvider(this).SetMinimumLevel(LogLevel.None).AddFilter("OrleansKv.Providers", LogLevel.Warning);

@@ -1,0 +1,67 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using OrleansKv.Providers.Membership;
+using OrleansKv.Providers.Notices;
+using OrleansKv.Providers.States;
+
+namespace OrleansKv.Providers;
+
+/// <summary>Registers what all providers of a silo share.</summary>
+internal static class SiloServices
+{
+    /// <summary>The service key of the store that has the membership table.</summary>
+    public const string Clustering = "clustering";
+
+    /// <summary>Adds the silo's lease and its warnings, and checks at the start that the provider is in use.</summary>
+    public static void AddRole(
+        this IServiceCollection services, Func<IServiceProvider, ProviderStore> store, ProviderRole role)
+    {
+        services.AddSingleton(role);
+        services.TryAddSingleton(s => new NoticeBoard(
+            s.GetKeyedService<ProviderStore>(Clustering) ?? store(s), s.GetRequiredService<ILocalSiloDetails>()));
+        services.TryAddSingleton(
+            s => ActivatorUtilities.CreateInstance<SiloLeases>(s, s.GetRequiredService<NoticeBoard>().Store));
+        services.AddParticipant<SiloLeases>().AddParticipant<SiloWarnings>().AddParticipant<SetupChecks>()
+            .AddParticipant<OtherClusters>();
+    }
+
+    /// <summary>Adds what a grain storage or a transactional state storage needs beside itself.</summary>
+    /// <param name="create">Throws if the options are not valid.</param>
+    public static void AddStorageServices(
+        this IServiceCollection services, Func<IServiceProvider, ProviderStore> store,
+        Func<IServiceProvider, KeyValueGrainStorage> create)
+    {
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(s =>
+        {
+            // Orleans creates a storage for the first grain that needs it: too late for a wrong option.
+            create(s);
+            // One for each provider, because providers may use different stores.
+            return ActivatorUtilities.CreateInstance<ChunkSweep>(s, store(s));
+        });
+        services.AddSingleton(new Storage(store));
+        if (services.Any(service => service.ServiceType == typeof(FormerStarts))) return;
+        services.AddSingleton<FormerStarts>().AddSingleton<StateClaims>();
+        services.AddParticipant<LossReports>().AddParticipant<EarlierLosses>();
+        services.AddSingleton<IHostedService>(s => s.GetRequiredService<LossReports>());
+        services.AddSingleton<SiloLifecycleSubject, ProviderLifecycle>();
+    }
+
+    /// <returns>Null if the silo has only one storage, so that no two can clash.</returns>
+    public static StateClaims? ClaimsOfStorages(this IServiceProvider services) =>
+        services.GetServices<Storage>().DistinctBy(storage => storage.Store(services)).Skip(1).Any()
+            ? services.GetRequiredService<StateClaims>()
+            : null;
+
+    /// <summary>Adds a singleton that takes part in the lifecycle of the silo, once.</summary>
+    public static IServiceCollection AddParticipant<T>(this IServiceCollection services)
+        where T : class, ILifecycleParticipant<ISiloLifecycle>
+    {
+        services.TryAddSingleton<T>();
+        services.TryAddEnumerable(
+            ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, T>(s => s.GetRequiredService<T>()));
+        return services;
+    }
+
+    private sealed record Storage(Func<IServiceProvider, ProviderStore> Store);
+}

@@ -1,0 +1,80 @@
+using System.Collections.Concurrent;
+
+namespace OrleansKv.Providers;
+
+/// <summary>The grains that may have lost their last states, until that has been reported.</summary>
+internal sealed class LostStates
+{
+    /// <summary>Of both tables together. They are emptied every few seconds, unless the store is down.</summary>
+    private const int MaxEntries = 2_000_000;
+
+    /// <summary>How many of the grains a report names.</summary>
+    private const int Named = 5;
+
+    private readonly ConcurrentDictionary<GrainId, bool> _cutShort = new();
+
+    /// <summary>By the key of the state.</summary>
+    private readonly ConcurrentDictionary<string, GrainId> _unwritten = new();
+    private volatile string? _reason;
+    private int _entries;
+
+    public bool IsEmpty => Volatile.Read(ref _entries) == 0;
+
+    /// <summary>Orleans has not waited for the end of the grain's deactivation.</summary>
+    public void NoteCutShort(GrainId grain) => Add(_cutShort, grain, true);
+
+    public void NoteFailure(string key, GrainId grain, Exception failure)
+    {
+        Add(_unwritten, key, grain);
+        _reason = failure.Message;
+    }
+
+    public void NoteWritten(string key)
+    {
+        if (!IsEmpty) Remove(_unwritten, key);
+    }
+
+    /// <param name="active">Grains that will not be deactivated any more.</param>
+    /// <param name="openWrites">Writes that have got no answer; most belong to grains that are counted anyway.</param>
+    /// <returns>Null if nothing was lost.</returns>
+    public Loss? Count(IEnumerable<GrainId> active, int openWrites)
+    {
+        // First, because a grain moves from there to the table.
+        var late = active.ToHashSet();
+        late.UnionWith(_cutShort.Keys);
+        var unwritten = _unwritten.ToArray();
+        var failed = unwritten.Select(state => state.Value).Where(grain => !late.Contains(grain)).ToHashSet();
+        var failures = Math.Max(failed.Count, openWrites - late.Count);
+        if (late.Count + failures == 0) return null;
+        var names = string.Join(", ", failed.Concat(late).Take(Named));
+        return new(
+            late.Count + failures,
+            $"{late.Count} were not deactivated in time, and the writes of {failures} failed"
+            + (names.Length == 0 ? "." : $" ({names}{(late.Count + failures > Named ? ", ..." : "")}).")
+            + (unwritten.Length == 0 ? "" : $" {_reason}"),
+            late, [.. unwritten.Select(state => state.Key)]);
+    }
+
+    /// <summary>The loss has been reported, and is not counted again.</summary>
+    public void Forget(Loss loss)
+    {
+        foreach (var grain in loss.Late) Remove(_cutShort, grain);
+        foreach (var key in loss.Keys) Remove(_unwritten, key);
+    }
+
+    private void Add<TKey, TValue>(ConcurrentDictionary<TKey, TValue> table, TKey key, TValue value)
+        where TKey : notnull
+    {
+        if (Volatile.Read(ref _entries) < MaxEntries && table.TryAdd(key, value)) Interlocked.Increment(ref _entries);
+    }
+
+    private void Remove<TKey, TValue>(ConcurrentDictionary<TKey, TValue> table, TKey key)
+        where TKey : notnull
+    {
+        if (table.TryRemove(key, out _)) Interlocked.Decrement(ref _entries);
+    }
+
+    /// <param name="Details">One or two sentences with the causes.</param>
+    /// <param name="Keys">Of the states whose writes failed.</param>
+    public sealed record Loss(int Grains, string Details, IReadOnlySet<GrainId> Late, string[] Keys);
+}

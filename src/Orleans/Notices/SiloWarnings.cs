@@ -1,0 +1,60 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+
+namespace OrleansKv.Providers.Notices;
+
+/// <summary>What is wrong with a running silo. Each warning is logged once, and stored while it lasts.</summary>
+internal sealed class SiloWarnings(NoticeBoard board, ILogger<SiloWarnings> logger)
+    : ILifecycleParticipant<ISiloLifecycle>
+{
+    private static readonly TimeSpan Renewal = TimeSpan.FromSeconds(2);
+
+    /// <summary>Survives a lost renewal.</summary>
+    private static readonly TimeSpan Life = 3 * Renewal;
+
+    /// <summary>By subject; a silo has a few subjects for each of its providers.</summary>
+    private readonly ConcurrentDictionary<string, Warning> _current = new();
+
+    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
+        nameof(SiloWarnings), ServiceLifecycleStage.Active + 1, StartAsync, _ =>
+        {
+            // The grains' deactivation need not wait for this.
+            foreach (var subject in _current.Keys) board.TryPostAsync(KeyOf(subject), null).Ignore();
+            return Task.CompletedTask;
+        });
+
+    /// <param name="subject">Replaces an earlier warning with the same one.</param>
+    /// <param name="isForDoctor">False if 'kv doctor' finds the problem by itself.</param>
+    public void Raise(string subject, string problem, string advice, bool isForDoctor = true)
+    {
+        var warning = new Warning(board.NoticeOf(problem, advice), isForDoctor);
+        if (_current.GetValueOrDefault(subject) == warning) return;
+        _current[subject] = warning;
+        logger.Warned(problem, advice);
+    }
+
+    public void End(string subject)
+    {
+        if (!_current.TryRemove(subject, out var warning)) return;
+        logger.WarningEnded(warning.Notice.Problem);
+        board.TryPostAsync(KeyOf(subject), null).Ignore();
+    }
+
+    private async Task StartAsync(CancellationToken cancellation)
+    {
+        await RenewAsync(cancellation);
+        board.Store.Stop.RepeatUntilStop(Renewal, RenewAsync);
+    }
+
+    private async Task<bool> RenewAsync(CancellationToken cancellation)
+    {
+        await Task.WhenAll(_current.Where(warning => warning.Value.IsForDoctor)
+            .Select(warning => board.TryPostAsync(KeyOf(warning.Key), warning.Value.Notice, Life)))
+            .WaitAsync(cancellation);
+        return true;
+    }
+
+    private string KeyOf(string subject) => $"{SiloNotice.Warnings}{board.Address}/{ProviderKeys.Part(subject)}";
+
+    private sealed record Warning(SiloNotice Notice, bool IsForDoctor);
+}
