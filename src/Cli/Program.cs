@@ -42,6 +42,8 @@ internal static class App
         try
         {
             RawArguments.Check(arguments, terminal.RawArguments, LockCommands.CommandLength(parsed));
+            if (parsed.Action is not HelpPage)
+                StrayOptions.Check(parsed, arguments, text => Print.Warning(terminal, text, json));
             if (parsed.Action is ParseErrorAction) throw Misused(parsed, arguments);
             ClientOptions.CheckPlaces(parsed);
             return await parsed.InvokeAsync(settings, terminal.Interrupts.Token);

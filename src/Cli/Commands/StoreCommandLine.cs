@@ -324,7 +324,7 @@ internal sealed class StoreCommandLine(Terminal terminal)
 
     private Command SetMany()
     {
-        var pairs = new Argument<string[]>("key value")
+        var pairs = new Argument<string[]>(StrayOptions.Pairs)
         {
             Description = "Alternating keys and values; values as in set.",
             Arity = ArgumentArity.OneOrMore,

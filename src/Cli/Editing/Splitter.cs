@@ -127,5 +127,6 @@ internal static class Quoting
     }
 
     private static bool IsPlain(string text) => text.Length > 0 && text[0] is not ('>' or '@')
+        && OptionSpelling.NameIn(text) is null
         && !text.Any(c => char.IsWhiteSpace(c) || char.IsControl(c) || c is '"' or '\'' or '\\');
 }

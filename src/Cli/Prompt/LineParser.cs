@@ -56,8 +56,26 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
         var word = tokens[0].Text.ToUpperInvariant();
         var line = Prompt(word, [.. tokens.Skip(1).Select(t => t.Text)])
             ?? (Store(word, [.. tokens.Skip(1)]) is { } store ? new Line.Store(store) : throw Misused(word));
+        if (line is Line.Store) RefuseOptions(KeysIn(word, tokens));
         Warn(word, tokens);
         return line;
+    }
+
+    /// <summary>The words of a store command that are keys or prefixes.</summary>
+    private static IEnumerable<Token> KeysIn(string word, List<Token> tokens) => word switch
+    {
+        "MSET" => tokens.Where((_, at) => at % 2 == 1),
+        "MGET" or "FIND" => tokens.Skip(1),
+        _ => tokens.Skip(1).Take(1),
+    };
+
+    private static void RefuseOptions(IEnumerable<Token> keys)
+    {
+        foreach (var key in keys)
+            if (key.IsPlain && OptionSpelling.NameIn(key.Text) is { } name)
+                throw CliException.Usage(
+                    $"There is no option {name} at the prompt: HELP lists the words. If you mean a key or a prefix, "
+                    + "put it in quotes.");
     }
 
     /// <summary>Without the words themselves, which may be passwords.</summary>
@@ -69,6 +87,10 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
                 + "in 'single quotes'; if you mean the escape, in \"double quotes\".");
         if (word is "MGET" or "MSET" && tokens.SkipLast(1).Any(token => token.IsHash))
             warn?.Invoke($"# is read as an argument of {word}. Put a comment on its own line, or the # in quotes.");
+        if (word == "MSET")
+            foreach (var key in KeysIn(word, tokens).Skip(1).Where(key => key.IsPlain))
+                if (key.Text.ToUpperInvariant() is "EX" or "NX" or "XX" || ConditionOption.Find(key.Text) is not null)
+                    warn?.Invoke($"MSET has no options, so {key.Text} is stored as a key. To confirm that, quote it.");
     }
 
     private static Line? Prompt(string word, string[] rest) => (word, rest) switch
