@@ -315,7 +315,7 @@ public class BulkRuns
     [Fact]
     public void Lines_count_as_done_only_up_to_the_first_that_is_not()
     {
-        var ended = new CompletedLines(default);
+        var ended = new CompletedLines();
         ended.Complete(2, LineEnd.Expired);
         ended.Complete(4, LineEnd.Blank);
         ended.Complete(1, LineEnd.Imported);

@@ -1,4 +1,5 @@
 using System.Text;
+using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests;
@@ -61,6 +62,22 @@ public sealed class CarefulImports : IAsyncLifetime
         Assert.Contains("Read 1 of 2 lines; nothing was stored.", $"{terminal.Error}");
         Assert.Equal(changes, _cluster.Changes);
         Assert.All(others, other => Assert.Equal("earlier", File.ReadAllText(other)));
+    }
+
+    [Fact]
+    public async Task A_resumed_import_stores_again_exactly_the_lines_that_the_store_no_longer_has()
+    {
+        var file = _cluster.PathOf("in");
+        await File.WriteAllTextAsync(file, "a=new\nsame=1\nbad\ngone=1\ntwice=1\ntwice=2\nlater=1\n");
+        await _cluster.RunAsync("mset", "same", "1", "twice", "1");
+        (Checkpoint.Start(file, new(_cluster.ClusterId, 0)) with { Done = new(6, 5, 0) }).Save(file);
+        var terminal = _cluster.Terminal();
+        Assert.Equal(ExitCode.Usage, await terminal.RunAsync("import", file));
+        Assert.Contains("Imported 6 of 7 lines.\n3 lines of the interrupted run no longer", $"{terminal.Error}");
+        Assert.Equal(
+            ["a=new@2", "gone=1@1", "later=1@1", "same=1@1", "twice=2@2"],
+            (await _cluster.ListAsync()).Select(k => $"{k.Key}={Print.Value(k.Entry.Value)}@{k.Entry.Revision}"));
+        Assert.Single(File.ReadLines(file + ".kv-failed"));
     }
 
     [Fact]

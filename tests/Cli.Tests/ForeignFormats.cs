@@ -165,7 +165,7 @@ public class ForeignFormats
         await cluster.InterruptImportAsync(file, $"k{Count - 1}");
         var again = cluster.Terminal();
         Assert.Equal(1, await again.RunAsync("import", file));
-        Assert.Matches("Continuing after entry [0-9,]+\\.\n(.*\n)*Imported 3,000 of 3,001", $"{again.Error}");
+        Assert.Matches("Continuing after entry [0-9,]+\\.(.*\n)*Imported 3,000 of 3,001", $"{again.Error}");
         Assert.Equal(Count, cluster.Store.Entries.Count);
         Assert.StartsWith("{\"line\":4,\"key\":\"bad\"", Assert.Single(File.ReadAllLines(file + ".kv-failed")));
     }

@@ -224,8 +224,8 @@ public class Restores
         var again = await cluster.RunAsync("restore", file);
         var said = again.Error.ToString();
         Assert.Contains($"Continuing after key {done:N0}.", said, StringComparison.Ordinal);
-        Assert.Contains($"Restored {Count - 1:N0} of {Count:N0} keys.", said, StringComparison.Ordinal);
-        Assert.Contains("1 had been written meanwhile", said, StringComparison.Ordinal);
+        Assert.Contains($"Restored {Count - 2:N0} of {Count:N0} keys.", said, StringComparison.Ordinal);
+        Assert.Contains("2 had been written meanwhile", said, StringComparison.Ordinal);
         var restored = await cluster.ListAsync();
         Assert.Equal(Count, restored.Count);
         Assert.Equal(Text, restored[0].Entry.Value.ContentType);

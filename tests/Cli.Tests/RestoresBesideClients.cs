@@ -1,6 +1,4 @@
 using Microsoft.AspNetCore.Http;
-using OrleansKv.Cli.Backups;
-using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests;
@@ -104,26 +102,75 @@ public sealed class RestoresBesideClients : IAsyncLifetime
         Assert.Equal(At(4), await PrintedAsync(["push", "Q/", "x", .. scope]));
     }
 
-    [Fact]
-    public async Task A_restore_that_an_older_kv_began_is_resumed_in_its_order()
+    [Theory, MemberData(nameof(Scopes))]
+    public async Task A_resumed_restore_brings_back_what_was_deleted_since_the_interruption(string[] scope)
     {
+        await SaveAsync(scope);
+        await InterruptAsync(scope);
+        foreach (var prefix in new[] { "Q/", "_sequences/" })
+            await _to.RunAsync(["del", "--prefix", prefix, "-y", .. scope]);
+        var said = $"{(await _to.RunAsync(["restore", File, .. scope])).Error}";
+        Assert.Contains("Restored 4 of 4 keys.\n1 of them had been deleted", said);
+        Assert.Equal("4", await PrintedAsync(["keys", "--count", .. scope]));
+    }
+
+    [Theory, MemberData(nameof(Scopes))]
+    public async Task A_resumed_restore_counts_its_own_keys_and_later_pushes_as_no_conflict(string[] scope)
+    {
+        await SaveAsync(scope);
+        await InterruptAsync(scope);
+        await _to.RunAsync(["push", "Q/", "new", .. scope]);
+        Assert.EndsWith("Restored 4 of 4 keys.\n", $"{(await _to.RunAsync(["restore", File, .. scope])).Error}");
+    }
+
+    [Theory, MemberData(nameof(Scopes))]
+    public async Task A_resumed_restore_reports_entries_that_were_replaced_since_the_interruption(string[] scope)
+    {
+        await SaveAsync(scope);
+        await InterruptAsync(scope);
+        await _to.RunAsync(["set", At(2), "mine", .. scope]);
+        var terminal = _to.Terminal();
+        Assert.Equal(ExitCode.ConditionFailed, await terminal.RunAsync(["restore", File, .. scope]));
+        Assert.Contains("Restored 3 of 4 keys.", $"{terminal.Error}");
+        Assert.Equal("mine", await PrintedAsync(["get", At(2), .. scope]));
+    }
+
+    [Fact]
+    public async Task A_resumed_restore_fills_an_application_that_was_cleared_since_it_was_left_out()
+    {
+        await _from.RunAsync("set", "k", "saved", "--application", "shop");
         await SaveAsync([]);
-        using (var reader = await BackupInput.OpenAsync(_to.Terminal().Terminal, File, "restore", default))
-            new RestoreProgress(Convert.ToHexString(reader.Header.Digest.Span), _to.ClusterId, 0, new(2, 2, 0, 0))
-                .Save(File);
+        await _to.RunAsync("set", "k", "old", "--application", "shop");
+        await InterruptAsync([]);
+        await _to.RunAsync("clear", "--yes", "--application", "shop");
         await _to.RunAsync("restore", File);
-        Assert.Equal([At(3), "_sequences/Q/"], (await _to.ListAsync()).Select(listed => listed.Key.Text));
+        Assert.Equal("saved", await PrintedAsync(["get", "k", "--application", "shop"]));
     }
 
     [Theory, InlineData(0, 4), InlineData(1, 4), InlineData(3, 4), InlineData(10, 11)]
-    public async Task An_import_only_moves_a_sequence_forward(int pushed, int next)
+    public async Task An_import_keeps_the_entries_of_a_sequence_and_only_moves_it_forward(int pushed, int next)
     {
         await SaveAsync([]);
         await _from.RunAsync("export", _from.PathOf("lines"));
-        for (var i = 0; i < pushed; i++) await _to.RunAsync("push", "Q/", "x");
-        await _to.RunAsync("import", _from.PathOf("lines"));
-        for (var i = 1; i < next; i++) await _to.RunAsync("take", "Q/");
+        for (var i = 0; i < pushed; i++) await _to.RunAsync("push", "Q/", "mine");
+        var terminal = _to.Terminal();
+        Assert.Equal(pushed == 0 ? 0 : 3, await terminal.RunAsync("import", _from.PathOf("lines")));
+        Assert.Equal(pushed > 0, $"{terminal.Error}".Contains($"another entry at this position: '{At(1)}'"));
+        for (var i = 1; i < next; i++)
+            Assert.Equal($"{At(i)}\n{(i <= pushed ? "mine" : "saved")}", await PrintedAsync(["take", "Q/"]));
         Assert.Equal(At(next), await PrintedAsync(["push", "Q/", "x"]));
+    }
+
+    [Fact]
+    public async Task An_import_accepts_equal_entries_and_replaces_keys_that_only_look_like_entries()
+    {
+        await SaveAsync([]);
+        var card = SequenceKeys.KeyAt("sim/", 89);
+        await _from.RunAsync("set", card, "saved");
+        await _from.RunAsync("export", _from.PathOf("lines"));
+        await _from.RunAsync("set", card, "changed");
+        Assert.Equal("Imported 5 of 5 lines.\n", $"{(await _from.RunAsync("import", _from.PathOf("lines"))).Error}");
+        Assert.Equal("saved\n", $"{(await _from.RunAsync("get", card)).Out}");
     }
 
     /// <summary>These entries sort before their head.</summary>
@@ -133,6 +180,23 @@ public sealed class RestoresBesideClients : IAsyncLifetime
     {
         for (var i = 0; i < 3; i++) await _from.RunAsync(["push", "Q/", "saved", .. scope]);
         await _from.RunAsync("backup", File);
+    }
+
+    /// <summary>The head is restored and settled. The entries are restored too, but the answer never arrives.</summary>
+    private async Task InterruptAsync(string[] scope)
+    {
+        var (terminal, parts) = (_to.Terminal(), 0);
+        _to.Fault = context =>
+        {
+            if (context.Request.Path.Value!.EndsWith("/_/restore", StringComparison.Ordinal) && ++parts == 2)
+                context.Response.OnStarting(() =>
+                {
+                    terminal.Interrupts.Raise();
+                    return Retries.Abort(context);
+                });
+            return Task.FromResult(false);
+        };
+        Assert.Equal(ExitCode.Interrupted, await terminal.RunAsync(["restore", File, .. scope]));
     }
 
     private void PushBeforePart(int number, string[] scope) => _to.Fault = async context =>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -10,8 +11,8 @@ using OrleansKv.Cli.Store;
 namespace OrleansKv.Cli.Backups;
 
 /// <summary>
-/// 'restore': creates every entry of a backup in an empty cluster. An interrupted restore resumes where it stopped,
-/// and repeats what it cannot know to be done: the nodes recognize that by its Idempotency-Key.
+/// 'restore': creates every entry of a backup in an empty cluster. A resumed restore goes through the whole file again,
+/// and counts a key of the interrupted run as restored only if it finds the saved value there.
 /// </summary>
 /// <param name="client">For the application that gets the keys, if only one is restored.</param>
 internal sealed class Restore(
@@ -28,8 +29,20 @@ internal sealed class Restore(
 
     private static readonly TimeSpan SaveEvery = TimeSpan.FromSeconds(1);
 
-    private readonly string _id = "restore " + Convert.ToHexString(reader.Header.Digest.Span[..16]);
+    /// <summary>
+    /// The Idempotency-Key is new for each run. Tombstones remember an earlier one, so a key that was deleted since
+    /// would count as restored and stay deleted.
+    /// </summary>
+    private readonly string _id = $"restore {RandomNumberGenerator.GetHexString(32)}";
+
+    /// <summary>The sequences in which a resumed run has found other entries than the saved ones.</summary>
+    private readonly ConcurrentDictionary<string, bool> _overtaken = [];
+
     private RestoreProgress? _progress;
+
+    /// <summary>The entries that an interrupted run has settled; null if this is the first run.</summary>
+    private long? _resumed;
+    private long _restoredAgain;
     private long _saved;
     private long _transient;
     private bool _isSaving = !reader.IsPipe;
@@ -55,7 +68,7 @@ internal sealed class Restore(
     }
 
     /// <param name="Entries">How many entries of the file it settles, with those that are left out.</param>
-    private sealed record Chunk(long Entries, string? Application, Stage Stage, ReadOnlyMemory<byte> Records);
+    private sealed record Chunk(long Entries, string? Application, Stage Stage, List<BackupItem.Entry> Wanted);
 
     /// <summary>The only application to restore, by its name in the cluster; null: everything.</summary>
     private string? Named => client.Access.Application;
@@ -68,15 +81,16 @@ internal sealed class Restore(
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
         _progress = await BeginAsync(cancellation);
-        await using (var bar = new BulkProgress(terminal, "restore", reader.Header.Totals.Keys, _progress.Done.Entries))
+        await using (var bar = new BulkProgress(terminal, "restore", reader.Header.Totals.Keys))
         {
             if (terminal.ErrorIsTerminal)
                 bar.Every(null, () => (_progress.Done.Entries, _progress.Done.Entries));
             await SendAllAsync(cancellation);
         }
         if (!reader.IsPipe) ProgressFile.Delete(RestoreProgress.PathFor(_file));
-        Report(_progress.Done);
-        var isWhole = _leftAlone.Count == 0 && _progress.Done is { ExistingInApplications: 0, ExistingHeads: 0 };
+        var done = _resumed is null ? _progress.Done : _progress.Done with { ExistingHeads = _overtaken.Count };
+        Report(done);
+        var isWhole = _leftAlone.Count == 0 && done is { ExistingInApplications: 0, ExistingHeads: 0 };
         return isWhole ? ExitCode.Ok : ExitCode.ConditionFailed;
     }
 
@@ -96,11 +110,11 @@ internal sealed class Restore(
             : $"A restore would leave out the applications that the cluster has: {string.Join(", ", present)}.";
     }
 
-    private Stage StageOf(BackupItem.Entry entry)
+    private static Stage StageOf(BackupItem.Entry entry)
     {
         var isOfApplication = Applications.TrySplit(entry.Key.Text, out _, out var key);
         var isHead = Has(SequenceKeys.Heads);
-        if (isHead && _progress!.HasHeadsFirst && !(isOfApplication && Has(SequenceKeys.Heads + Applications.Streams)))
+        if (isHead && !(isOfApplication && Has(SequenceKeys.Heads + Applications.Streams)))
             return Stage.Heads;
         return isOfApplication
             && (isHead || Has(Applications.Reminders) || Has(Applications.Generations) || Has(Applications.Migrated))
@@ -116,8 +130,13 @@ internal sealed class Restore(
         var cluster = await _target.IdentifyAsync(cancellation);
         if (Saved(cluster) is { } saved)
         {
-            terminal.Error.WriteLine($"Continuing after key {saved.Done.Entries:N0}.");
-            return saved;
+            _resumed = saved.Done.Entries;
+            terminal.Error.WriteLine(
+                $"Continuing after key {_resumed:N0}. Earlier ones are restored again only if they are missing.");
+            if (saved.Present is not { Count: > 0 } before) return saved with { Done = default };
+            string[] still = [.. before.Intersect(await PresentAsync(cancellation))];
+            if (still.Length < before.Count) await RaiseFloorAsync(cluster, still, cancellation);
+            return saved with { Done = default, Present = still };
         }
         IReadOnlyList<string>? present = null;
         if (Named is null)
@@ -127,12 +146,7 @@ internal sealed class Restore(
         }
         await RaiseFloorAsync(cluster, present ?? [], cancellation);
         var epoch = (await _target.IdentifyAsync(cancellation)).ClearEpoch; // it may have missed a recent clear before
-        var begun = new RestoreProgress(Source, cluster.Id, epoch, default)
-        {
-            Present = present,
-            Run = RandomNumberGenerator.GetHexString(16),
-            HasHeadsFirst = true,
-        };
+        var begun = new RestoreProgress(Source, cluster.Id, epoch, default) { Present = present };
         Save(begun);
         return begun;
     }
@@ -177,14 +191,18 @@ internal sealed class Restore(
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var sent = new Queue<Task<RestoreCounts>>();
-        var (number, stage) = (0, Stage.Heads);
+        var (number, stage, entries) = (0, Stage.Heads, 0L);
         try
         {
-            foreach (var part in Chunks(_progress!.Done.Entries))
+            foreach (var part in Chunks())
             {
                 while (part.Stage != stage && sent.Count > 0) await SettleAsync(sent);
                 stage = part.Stage;
-                sent.Enqueue(SendAsync(part, number++, stop.Token));
+                var order = servers.StartingAt(servers.Servers[number++ % servers.Servers.Count]);
+                sent.Enqueue(_resumed is null
+                    ? SendAsync(part, order, stop.Token)
+                    : ResumeAsync(part, order, wasSettled: entries < _resumed, stop.Token));
+                entries += part.Entries;
                 if (sent.Count == Requests) await SettleAsync(sent);
             }
             while (sent.Count > 0) await SettleAsync(sent);
@@ -221,31 +239,28 @@ internal sealed class Restore(
     private IEnumerable<BackupItem.Entry> EntriesOf(Stage stage) =>
         reader.Entries().Where(entry => StageOf(entry) == stage);
 
-    private IEnumerable<Chunk> Chunks(long skip)
+    private IEnumerable<Chunk> Chunks()
     {
-        var (records, totals, entries) = (new ArrayBufferWriter<byte>(), new BackupTotals(), 0L);
+        var (wanted, bytes, entries) = (new List<BackupItem.Entry>(), 0, 0L);
         (string? Application, Stage Stage) kind = default;
         foreach (var entry in Entries())
         {
             var owner = Applications.NameOf(entry.Key);
             var isWanted = IsWanted(entry, owner);
-            if (skip-- > 0) continue;
-            if (isWanted && (owner, StageOf(entry)) != kind && totals.Keys > 0) yield return End();
+            if (isWanted && (owner, StageOf(entry)) != kind && wanted.Count > 0) yield return End();
             entries++;
             if (!isWanted) continue;
             kind = (owner, StageOf(entry));
-            BackupCodec.Write(records, entry with { Key = Applications.Plain(entry.Key), Value = ValueOf(entry) });
-            totals = totals.With(entry);
-            if (totals.Keys < PartKeys && records.WrittenCount < PartBytes) continue;
-            yield return End();
+            wanted.Add(entry with { Key = Applications.Plain(entry.Key), Value = ValueOf(entry) });
+            bytes += Encoding.UTF8.GetByteCount(entry.Key.Text + entry.Value.ContentType) + entry.Value.Bytes.Length;
+            if (wanted.Count == PartKeys || bytes >= PartBytes) yield return End();
         }
         if (entries > 0) yield return End();
 
         Chunk End()
         {
-            BackupCodec.Write(records, new BackupItem.End(totals, 0));
-            var part = new Chunk(entries, kind.Application, kind.Stage, records.WrittenMemory);
-            (records, totals, entries) = (new(), new(), 0);
+            var part = new Chunk(entries, kind.Application, kind.Stage, wanted);
+            (wanted, bytes, entries) = ([], 0, 0);
             return part;
         }
     }
@@ -271,16 +286,50 @@ internal sealed class Restore(
         return false;
     }
 
-    private async Task<RestoreCounts> SendAsync(Chunk part, int number, CancellationToken cancellation)
+    /// <summary>The interrupted run may have created more keys than its progress says, and any may be gone.</summary>
+    /// <param name="wasSettled">Most keys probably exist, so they are read before any is sent.</param>
+    private async Task<RestoreCounts> ResumeAsync(
+        Chunk part, ServerChoice order, bool wasSettled, CancellationToken cancellation)
     {
+        var stored = new StoredValues(client, order, Named ?? part.Application);
+        var now = terminal.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var due = wasSettled ? await LackingAsync(part.Wanted) : part.Wanted;
+        var counts = due.Count == 0 ? default : await SendAsync(part with { Wanted = due }, order, cancellation);
+        if (wasSettled) Interlocked.Add(ref _restoredAgain, counts.Restored);
+        var others = counts.Existing == 0 ? [] : await LackingAsync([.. due.Where(IsAlive)]);
+        if (part.Application is null && options.Contents.HasSequences)
+            foreach (var sequence in others.Select(entry => SequenceKeys.PrefixOfEntry(entry.Key.Text)))
+                if (sequence is not null) _overtaken[sequence] = true;
+        var existing = Math.Min(counts.Existing, others.Count);
+        return new(
+            part.Entries, part.Wanted.Count - existing - counts.Expired, existing, counts.Expired,
+            ExistingInApplications: part.Application is null ? 0 : existing);
+
+        bool IsAlive(BackupItem.Entry entry) => entry.ExpiresAt == 0 || entry.ExpiresAt > now;
+
+        async Task<List<BackupItem.Entry>> LackingAsync(List<BackupItem.Entry> entries)
+        {
+            var found = await stored.CompareAsync([.. entries.Select(e => (e.Key.Text, e.Value))], cancellation);
+            return [.. entries.Where((_, i) => found[i] != Stored.Same)];
+        }
+    }
+
+    private async Task<RestoreCounts> SendAsync(Chunk part, ServerChoice order, CancellationToken cancellation)
+    {
+        var (records, totals) = (new ArrayBufferWriter<byte>(), new BackupTotals());
+        foreach (var entry in part.Wanted)
+        {
+            BackupCodec.Write(records, entry);
+            totals = totals.With(entry);
+        }
+        BackupCodec.Write(records, new BackupItem.End(totals, 0));
         var request = new KvRequest(HttpMethod.Post, "/_/restore")
         {
-            Body = part.Records,
+            Body = records.WrittenMemory,
             ContentType = Value.Binary,
-            IdempotencyKey = part.Application is null && !_progress!.HasHeadsFirst ? _id : _id + _progress!.Run,
+            IdempotencyKey = _id,
             Application = Named ?? part.Application,
         };
-        var order = servers.StartingAt(servers.Servers[number % servers.Servers.Count]);
         var reply = await client.SendAndCheckAsync(order, request, cancellation);
         var counts = JsonSerializer.Deserialize(reply.Body.Span, RestoreJson.Default.RestoreCounts);
         return counts with
@@ -356,6 +405,8 @@ internal sealed class Restore(
             return;
         }
         terminal.Error.WriteLine($"Restored {done.Restored:N0} of {Print.Count(reader.Header.Totals.Keys, "key")}.");
+        if (_restoredAgain > 0)
+            terminal.Error.WriteLine($"{_restoredAgain:N0} of them had been deleted since the interrupted run.");
         if (_transient > 0)
             terminal.Error.WriteLine(
                 $"{_transient:N0} below '{Applications.Transient}' in applications describe silos and were left out.");

@@ -17,22 +17,16 @@ internal readonly record struct RestoreCounts(
         a.ExistingInApplications + b.ExistingInApplications, a.ExistingHeads + b.ExistingHeads);
 }
 
-/// <summary>How far a restore has come, of which file, and into which cluster: FILE.kv-restore.</summary>
+/// <summary>
+/// How far a restore has come, of which file, and into which cluster: FILE.kv-restore. It allows a run to continue in a
+/// cluster that has keys. It does not prove that those keys are still there.
+/// </summary>
 /// <param name="Digest">Names the content of the file.</param>
 /// <param name="ClearEpoch">It is valid until the cluster is cleared after the restore began.</param>
 internal sealed record RestoreProgress(string Digest, string ClusterId, long ClearEpoch, RestoreCounts Done)
 {
     /// <summary>The applications that had keys in the cluster when the restore began, and are left alone.</summary>
     public IReadOnlyList<string>? Present { get; init; }
-
-    /// <summary>
-    /// Part of the Idempotency-Key. Tombstones remember an earlier restore of the same file, so without it a key that
-    /// was deleted since would count as restored and stay deleted.
-    /// </summary>
-    public string? Run { get; init; }
-
-    /// <summary>False if a kv before 0.5 began the restore: it is resumed in that order, and with those ids.</summary>
-    public bool HasHeadsFirst { get; init; }
 
     public static string PathFor(string file) => file + ".kv-restore";
 

@@ -3,7 +3,10 @@ using System.Text.Json.Serialization;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>How far an import has come, of which file, and into which cluster.</summary>
+/// <summary>
+/// How far an import has come, of which file, and into which cluster. It only says which lines are worth comparing
+/// with the store before they are written: their keys may have been deleted since.
+/// </summary>
 /// <param name="Done">All lines up to this one are completed, successfully or not.</param>
 /// <param name="ClusterId">
 /// A checkpoint is valid only for the cluster that received the lines, if it has not been cleared since.
@@ -11,9 +14,6 @@ namespace OrleansKv.Cli.Bulk;
 internal sealed record Checkpoint(
     ImportCounts Done, long FileBytes, DateTime FileChanged, string? ClusterId, long ClearEpoch)
 {
-    /// <summary>A run that replaces keys must not skip the lines that a run with --if-absent has left out.</summary>
-    public bool IfAbsent { get; init; }
-
     public static string PathFor(string file) => file + ".kv-progress";
 
     /// <summary>The start of an import of this file, in its current state, into this cluster.</summary>
@@ -50,9 +50,6 @@ internal sealed record FailedLine(
     long Line, string? Key, string Reason,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? Entry = null)
 {
-    [JsonIgnore]
-    public long Number => Entry ?? Line;
-
     public static FailedLine Of(long number, long line, string? key, string reason) =>
         new(line, key, reason, number == line ? null : number);
 }
@@ -66,32 +63,37 @@ internal sealed partial class BulkJson : JsonSerializerContext;
 internal enum LineEnd
 {
     Imported,
+
+    /// <summary>Its key has this value already.</summary>
+    Present,
     Refused,
     Expired,
 
     /// <summary>Its key exists, and was not to be replaced.</summary>
     Kept,
 
+    /// <summary>A sequence has another entry at its position, which is kept.</summary>
+    Occupied,
+
     /// <summary>An empty line, which is skipped.</summary>
     Blank,
 }
 
 /// <param name="Lines">All lines up to this one, counted from 1, are completed.</param>
-internal readonly record struct ImportCounts(long Lines, long Imported, long Expired, long Kept = 0)
+internal readonly record struct ImportCounts(long Lines, long Imported, long Expired, long Kept = 0, long Occupied = 0)
 {
     public ImportCounts With(LineEnd end) => new(
-        Lines + 1, Imported + (end == LineEnd.Imported ? 1 : 0), Expired + (end == LineEnd.Expired ? 1 : 0),
-        Kept + (end == LineEnd.Kept ? 1 : 0));
+        Lines + 1, Imported + (end is LineEnd.Imported or LineEnd.Present ? 1 : 0),
+        Expired + (end == LineEnd.Expired ? 1 : 0), Kept + (end == LineEnd.Kept ? 1 : 0),
+        Occupied + (end == LineEnd.Occupied ? 1 : 0));
 }
 
-/// <summary>
-/// Lines are completed in any order; a rerun may skip only those before the first incomplete one.
-/// </summary>
-internal sealed class CompletedLines(ImportCounts done)
+/// <summary>Lines are completed in any order, and count as done up to the first incomplete one.</summary>
+internal sealed class CompletedLines
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<long, LineEnd> _ahead = [];
-    private ImportCounts _done = done;
+    private ImportCounts _done;
 
     public ImportCounts Done
     {

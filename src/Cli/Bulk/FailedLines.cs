@@ -24,14 +24,10 @@ internal sealed class FailedLines(string? file, TextWriter error)
 
     public int Count { get; private set; }
 
-    /// <summary>Keeps the records of an earlier run about lines that this run skips.</summary>
-    public void Resume(long linesDone) => Write(path =>
+    /// <summary>Removes the records of an earlier run: this one reads every line again.</summary>
+    public void Begin() => Write(path =>
     {
-        if (!File.Exists(path)) return;
-        var kept = File.ReadLines(path).Where(l => NumberOf(l) <= linesDone).ToList();
-        Count = kept.Count;
-        if (Count == 0) File.Delete(path);
-        else File.WriteAllLines(path, kept);
+        if (File.Exists(path)) File.Delete(path);
     });
 
     /// <summary>Writes the record to disk before the line counts as completed.</summary>
@@ -62,18 +58,6 @@ internal sealed class FailedLines(string? file, TextWriter error)
         {
             error.WriteLine($"'{Path}' cannot be written ({e.Message.TrimEnd('.')}): rejected lines are shown here.");
             Path = null;
-        }
-    }
-
-    private static long NumberOf(string text)
-    {
-        try
-        {
-            return JsonSerializer.Deserialize(text, BulkJson.Default.FailedLine)?.Number ?? long.MaxValue;
-        }
-        catch (JsonException)
-        {
-            return long.MaxValue;
         }
     }
 }

@@ -4,7 +4,7 @@ using OrleansKv.Cli.Http;
 namespace OrleansKv.Cli.Bulk;
 
 /// <summary>
-/// 'import': puts every line of a file, many in one request; an interrupted import resumes where it stopped.
+/// 'import': puts every line of a file, many in one request; a resumed import writes only what the store lacks.
 /// </summary>
 internal sealed class Import(
     Terminal terminal, StoreClient client, ServerChoice servers, string? file, ImportOptions options)
@@ -14,6 +14,9 @@ internal sealed class Import(
     private readonly ImportWarnings _warnings = new(terminal.Error, showsAll: options.IsDryRun);
     private CliException? _fatal;
     private long _bytes;
+
+    /// <summary>The lines that an interrupted run has completed, and how many of them had to be stored again.</summary>
+    private long _resumed, _storedAgain;
     private bool _isSaving = file is not null && !options.IsDryRun;
 
     /// <summary>Each line has had one entry so far.</summary>
@@ -27,12 +30,13 @@ internal sealed class Import(
         await using var stream = file is null ? terminal.OpenIn() : File.OpenRead(file);
         await using var input = await OpenAsync(stream, cancellation);
         var checkpoint = await BeginAsync(cancellation);
-        var ended = new CompletedLines(checkpoint.Done);
+        _resumed = checkpoint.Done.Lines;
+        var ended = new CompletedLines();
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        await using (var progress = NewProgress(checkpoint))
+        await using (var progress = new BulkProgress(terminal, "import", checkpoint.FileBytes))
         {
             progress.Every(() => Tick(checkpoint, ended), () => (ended.Done.Lines, Interlocked.Read(ref _bytes)));
-            await PutAllAsync(input.Entries, stream, checkpoint.Done.Lines, ended, stop);
+            await PutAllAsync(input.Entries, stream, ended, stop);
         }
         Tick(checkpoint, ended);
         _warnings.ReportRest();
@@ -54,26 +58,23 @@ internal sealed class Import(
         }
     }
 
-    private BulkProgress NewProgress(Checkpoint from) => new(terminal, "import", from.FileBytes, from.Done.Lines);
-
     private async Task<Checkpoint> BeginAsync(CancellationToken cancellation)
     {
         if (file is null || options.IsDryRun) return new(default, 0, default, null, 0);
         var cluster = await ClusterIdentity.AskAsync(client, servers, terminal.Time, cancellation);
-        var resumed = (Checkpoint.Start(file, cluster) with { IfAbsent = options.IfAbsent }).Resume(file);
-        _failed.Resume(resumed.Done.Lines);
-        return resumed;
+        _failed.Begin();
+        return Checkpoint.Start(file, cluster).Resume(file);
     }
 
     private async Task PutAllAsync(
-        IEntryReader entries, Stream stream, long skip, CompletedLines ended, CancellationTokenSource stop)
+        IEntryReader entries, Stream stream, CompletedLines ended, CancellationTokenSource stop)
     {
         // A key always goes to the same worker: its lines are put in order, so the last one wins.
         var lanes = Enumerable.Range(0, _routes.Workers).Select(_ => new ImportLane()).ToArray();
         var workers = lanes.Select((lane, i) => WorkAsync(i, lane, ended, stop)).ToArray();
         try
         {
-            await ReadAsync(entries, stream, skip, lanes, ended, stop.Token);
+            await ReadAsync(entries, stream, lanes, ended, stop.Token);
         }
         catch (OperationCanceledException)
         {
@@ -92,15 +93,15 @@ internal sealed class Import(
     }
 
     private async Task ReadAsync(
-        IEntryReader entries, Stream stream, long skip, ImportLane[] lanes, CompletedLines ended,
-        CancellationToken cancellation)
+        IEntryReader entries, Stream stream, ImportLane[] lanes, CompletedLines ended, CancellationToken cancellation)
     {
         while (await entries.NextAsync(cancellation) is { } next)
         {
             Interlocked.Exchange(ref _bytes, file is null ? next.Number : stream.Position);
             _hasLines &= next.Number == next.Line;
-            if (next.Number <= skip) continue;
-            if (next.Number == skip + 1 && skip > 0) terminal.Error.WriteLine($"Continuing after {Unit} {skip:N0}.");
+            if (next.Number == _resumed)
+                terminal.Error.WriteLine(
+                    $"Continuing after {Unit} {_resumed:N0}. Earlier ones are stored again only if their keys differ.");
             if (next.IsBlank)
                 ended.Complete(next.Number, LineEnd.Blank);
             else if (Parse(next) is not { } item)
@@ -139,12 +140,17 @@ internal sealed class Import(
     private async Task WorkAsync(
         int worker, ImportLane lane, CompletedLines ended, CancellationTokenSource stop)
     {
-        var puts = new LinePuts(client, _failed.Add, terminal.Time);
-        var mine = _routes.ServersOf(worker);
+        var importer = new ImportWorker(
+            client, _routes.ServersOf(worker), new(client, _failed.Add, terminal.Time), _resumed, (line, end) =>
+            {
+                if (end == LineEnd.Occupied) _warnings.Add(ImportWarnings.Occupied, line.Key);
+                if (end == LineEnd.Imported && line.Number <= _resumed) Interlocked.Increment(ref _storedAgain);
+                ended.Complete(line.Number, end);
+            });
         try
         {
             while (await lane.TakeAsync(stop.Token) is { Count: > 0 } lines)
-                await puts.PutAsync(lines, mine, ended.Complete, stop.Token);
+                await importer.StoreAsync(lines, stop.Token);
         }
         catch (CliException e)
         {
@@ -167,7 +173,7 @@ internal sealed class Import(
     /// <summary>An import works without its progress: only an interrupted one cannot be resumed.</summary>
     private void Tick(Checkpoint checkpoint, CompletedLines ended)
     {
-        if (!_isSaving) return;
+        if (!_isSaving || ended.Done.Lines < _resumed) return;
         try
         {
             (checkpoint with { Done = ended.Done }).Save(file!);
@@ -196,17 +202,25 @@ internal sealed class Import(
                 options.Json);
         if (options.Json) PrintJson(done, _failed.Count, _failed.Path);
         else PrintCounts(done);
-        return _failed.Count == 0 ? ExitCode.Ok : ExitCode.Usage;
+        return _failed.Count > 0 ? ExitCode.Usage : done.Occupied > 0 ? ExitCode.ConditionFailed : ExitCode.Ok;
     }
 
     private static string Were(long count) => count == 1 ? "was" : "were";
 
-    private long Total(ImportCounts done) => done.Imported + done.Expired + done.Kept + _failed.Count;
+    private long Total(ImportCounts done) => done.Imported + done.Expired + done.Kept + done.Occupied + _failed.Count;
 
     private void PrintCounts(ImportCounts done)
     {
         var share = $"{done.Imported:N0} of {Print.Count(Total(done), "line")}";
         terminal.Error.WriteLine(options.IsDryRun ? $"Read {share}; nothing was stored." : $"Imported {share}.");
+        if (_storedAgain > 0)
+            terminal.Error.WriteLine(
+                $"{Print.Count(_storedAgain, "line")} of the interrupted run no longer matched the store, and "
+                + $"{Were(_storedAgain)} stored again.");
+        if (done.Occupied > 0)
+            terminal.Error.WriteLine(
+                $"{Print.Count(done.Occupied, "key")} of sequences had other values and {Were(done.Occupied)} kept. "
+                + "To add the entries of the file as well, use 'kv push', or import them under another prefix.");
         if (done.Kept > 0)
             terminal.Error.WriteLine($"{Print.Count(done.Kept, "key")} existed and {Were(done.Kept)} kept.");
         if (done.Expired > 0)
@@ -224,7 +238,8 @@ internal sealed class Import(
         w.WriteNumber("imported", done.Imported);
         w.WriteNumber("expired", done.Expired);
         w.WriteNumber("refused", refused);
-        if (options.IfAbsent || done.Kept > 0) w.WriteNumber("kept", done.Kept);
+        if (options.IfAbsent || done.Kept + done.Occupied > 0) w.WriteNumber("kept", done.Kept + done.Occupied);
+        if (_storedAgain > 0) w.WriteNumber("storedAgain", _storedAgain);
         if (options.IsDryRun) w.WriteBoolean("dryRun", true);
         if (refused > 0 && file is not null) w.WriteString("file", file);
     });

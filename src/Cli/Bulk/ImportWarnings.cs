@@ -1,23 +1,32 @@
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>Reports what the user may not expect of an entry, before it is stored.</summary>
+/// <summary>Reports what the user may not expect of an entry.</summary>
 internal sealed class ImportWarnings(TextWriter error, bool showsAll)
 {
+    public const string Occupied = "Not imported, because the sequence has another entry at this position";
+
     /// <summary>Of one kind: more than a settings file has, but not every lease of a large dump.</summary>
     private const int Shown = 100;
 
+    private readonly Lock _gate = new();
     private readonly OrderedDictionary<string, long> _counts = [];
 
     public void Add(BulkEntry entry)
     {
-        foreach (var warning in entry.Warnings)
+        foreach (var warning in entry.Warnings) Add(warning, entry.Key);
+    }
+
+    public void Add(string warning, string key)
+    {
+        lock (_gate)
             if (showsAll || (_counts[warning] = _counts.GetValueOrDefault(warning) + 1) <= Shown)
-                error.WriteLine(Print.Visible($"{warning}: '{entry.Key}'."));
+                error.WriteLine(Print.Visible($"{warning}: '{key}'."));
     }
 
     public void ReportRest()
     {
         foreach (var (warning, count) in _counts.Where(kind => kind.Value > Shown))
-            error.WriteLine($"{warning}: {count - Shown:N0} more, which --dry-run lists.");
+            error.WriteLine(
+                $"{warning}: {count - Shown:N0} more{(warning == Occupied ? "" : ", which --dry-run lists")}.");
     }
 }

@@ -22,7 +22,7 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, Ti
     private const int IdempotencyMismatch = 422;
 
     /// <summary>If a node refuses even so few lines together, they are sent one by one.</summary>
-    private const int ShortBatch = 16;
+    public const int ShortBatch = 16;
 
     private sealed record Put(ImportLine Line, PreparedOperation Operation);
 

@@ -7,9 +7,7 @@ namespace OrleansKv.Cli.Shell;
 /// standard output.
 /// </summary>
 /// <param name="total">Bytes in total; 0 if unknown.</param>
-/// <param name="skipped">Entries of an earlier run, which do not count for the speed of this one.</param>
-internal sealed class BulkProgress(Terminal terminal, string what, long total, long skipped = 0)
-    : IAsyncDisposable
+internal sealed class BulkProgress(Terminal terminal, string what, long total) : IAsyncDisposable
 {
     private static readonly TimeSpan Bar = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan Lines = TimeSpan.FromSeconds(3);
@@ -65,7 +63,7 @@ internal sealed class BulkProgress(Terminal terminal, string what, long total, l
     }
 
     private string Rate(long entries) =>
-        $", {(entries - skipped) / Math.Max(0.1, terminal.Time.GetElapsedTime(_begin).TotalSeconds):N0}/s";
+        $", {entries / Math.Max(0.1, terminal.Time.GetElapsedTime(_begin).TotalSeconds):N0}/s";
 
     private async Task PauseAsync(TimeSpan pause)
     {

@@ -1,0 +1,69 @@
+using OrleansKv.Cli.Http;
+
+namespace OrleansKv.Cli.Bulk;
+
+/// <summary>What the store has under the key of an entry.</summary>
+internal enum Stored
+{
+    /// <summary>The key is absent, or the token may not read it.</summary>
+    Nothing,
+    Same,
+    Other,
+}
+
+/// <summary>Compares entries of a file with the store, by their bytes and media types.</summary>
+/// <param name="application">Null: that of the client.</param>
+internal sealed class StoredValues(StoreClient client, ServerChoice servers, string? application = null)
+{
+    /// <summary>The head of a sequence is the same as long as it is not behind the entry.</summary>
+    /// <exception cref="CliException">No server answered.</exception>
+    public async Task<Stored[]> CompareAsync(
+        IReadOnlyList<(string Key, Value Value)> entries, CancellationToken cancellation)
+    {
+        var found = await CompareInBatchAsync(entries, cancellation);
+        var all = new Stored[entries.Count];
+        foreach (var some in Enumerable.Range(0, all.Length).Chunk(LinePuts.ShortBatch))
+            await Task.WhenAll(
+                some.Select(async i => all[i] = found[i] ?? await CompareAloneAsync(entries[i], cancellation)));
+        return all;
+    }
+
+    private static Stored Compare((string Key, Value Value) entry, Value current) =>
+        current.Equals(entry.Value) || (SequenceKeys.PrefixOfHead(entry.Key) is not null
+            && SequenceKeys.PositionIn(current) >= SequenceKeys.PositionIn(entry.Value))
+            ? Stored.Same
+            : Stored.Other;
+
+    /// <returns>Null for each entry that the batch leaves open.</returns>
+    private async Task<Stored?[]> CompareInBatchAsync(
+        IReadOnlyList<(string Key, Value Value)> entries, CancellationToken cancellation)
+    {
+        if (entries.Count == 0) return [];
+        var request = BatchRequest.Request([.. entries.Select(entry => new BatchOperation.Get(entry.Key).Prepare())]);
+        var reply = await client.SendAsync(servers, request with { Application = application }, cancellation);
+        if (reply.Status is 400 or 413 && entries.Count > LinePuts.ShortBatch)
+            return
+            [
+                .. await CompareInBatchAsync([.. entries.Take(entries.Count / 2)], cancellation),
+                .. await CompareInBatchAsync([.. entries.Skip(entries.Count / 2)], cancellation),
+            ];
+        if (!reply.Succeeded) return new Stored?[entries.Count];
+        using var answer = BatchResults.Parse(reply.Body);
+        return [.. entries.Zip(BatchResults.ResultsIn(answer), (entry, result) =>
+            result.GetProperty("status").GetInt32() switch
+            {
+                404 => Stored.Nothing,
+                // A difference proves nothing: a batch drops the white space around JSON.
+                200 when Compare(entry, ValueJson.Read(result)!) == Stored.Same => Stored.Same,
+                _ => default(Stored?),
+            })];
+    }
+
+    private async Task<Stored> CompareAloneAsync((string Key, Value Value) entry, CancellationToken cancellation)
+    {
+        var get = KeyRequests.Get(Key.Existing(entry.Key), raw: true) with { Application = application };
+        var reply = await client.SendAsync(servers, get, cancellation);
+        if (reply.Status is 401 or >= 500) throw StoreClient.FailureOf(reply);
+        return reply.Succeeded ? Compare(entry, new(reply.Body, reply.ContentType ?? Value.Binary)) : Stored.Nothing;
+    }
+}
