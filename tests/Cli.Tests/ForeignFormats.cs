@@ -62,7 +62,9 @@ public class ForeignFormats
         "a={\"x\": \"y\"}", "b=5\" disk")]
     [InlineData("key,value\na,\"1\n\"\"2\"\",3\"\nb\nc,1,5\nd, 4 ,,\n", "a=1\n\"2\",3", "!4", "!5", "d= 4 ")]
     [InlineData("key, value\na , \" 1, 2\"\n", "a= 1, 2")]
-    [InlineData("key,value\na,\"1\"2\nb,2\nkey,value\n,3\nc,\"3\nd,4\n", "!2", "b=2", "!4", "!5", "!6")]
+    [InlineData("key,value\na,\"1\"2\nb,2\nkey,value\n,3\nc,\"3\nd,4\n",
+        "!2", "b=2", "!4", "!5", "!6", "!7")]
+    [InlineData("key,value\r\na,\"1\r\nb,2\r\nc,3\r\nd,\"4\"\r\ne,5\r\n", "!2", "!3", "!4", "!5", "e=5")]
     [InlineData("key,value,contentType,expiresAt\na,{,application/json,\nb,1,,tomorrow\nc,1,,\n", "!2", "!3", "c=1")]
     [InlineData("# settings\n\nexport A=1\r\nB = two words # why\nC=a#b\nD=\nE= # none\n",
         "A=1", "B=two words", "C=a#b", "D=", "E=")]

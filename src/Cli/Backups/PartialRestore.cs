@@ -26,6 +26,12 @@ internal sealed class PartialRestore(
 
     private bool _hasFloor;
 
+    /// <summary>When the last of the expired keys expired.</summary>
+    private DateTimeOffset? _expired;
+
+    /// <summary>The heads of sequences that were counted although they are not in the part.</summary>
+    private long _heads;
+
     private enum Fate
     {
         Created,
@@ -64,17 +70,40 @@ internal sealed class PartialRestore(
         {
             throw new CliException(e.Code, $"{e.Message} {Again}");
         }
-        if (_counts.Values.Sum() == 0)
+        if (_counts.Values.Sum() == 0) throw new CliException(ExitCode.NotFound, WhyNothing());
+        Report();
+        if (_expired is { } last && _counts.Values.Sum() == _counts[Fate.Expired] + _heads)
             throw new CliException(
                 ExitCode.NotFound,
-                $"'{reader.Name}' has no key {(part.IsPrefix ? "that begins with " : "")}'{part.Text}'.");
-        Report();
+                $"Nothing {(part.IsDryRun ? "would be" : "was")} restored: "
+                + $"{(part.IsPrefix ? "the last of these keys" : "the key")} expired at {last:u}.");
         return _counts[Fate.Refused] > 0 ? ExitCode.Usage
             : !part.IsDryRun && _counts[Fate.Changed] + _counts[Fate.Conflict] > 0 ? ExitCode.ConditionFailed
             : ExitCode.Ok;
     }
 
     private static string Word(Fate fate) => $"{fate}".ToLowerInvariant();
+
+    /// <summary>The keys may be in another application, or Redis database, than the one that was named.</summary>
+    private string WhyNothing()
+    {
+        var others = reader.Entries().Where(entry => part.Contains(Applications.Plain(entry.Key).Text))
+            .Select(entry => (Application: Applications.NameOf(entry.Key), entry.IsTransient)).Distinct().ToList();
+        var what = $"{(part.IsPrefix ? "that begins with " : "")}'{part.Text}'";
+        if (others.Contains((options.Application, true)))
+            return $"Keys below '{Applications.Transient}' describe the silos that were running, and are not restored.";
+        string[] ways = [.. others.Where(other => !other.IsTransient).Select(other => WayTo(other.Application))];
+        if (ways.Length == 0) return $"'{reader.Name}' has no key {what}.";
+        var searched = options.Application is { } name ? $"in the application {name}" : "outside the applications";
+        return $"'{reader.Name}' has no key {what} {searched}, but it has one {string.Join(", and ", ways)}.";
+
+        static string WayTo(string? application) =>
+            application is null ? "among the ordinary keys (omit --application)"
+            : application.StartsWith(Applications.RedisDatabase, StringComparison.Ordinal)
+                ? $"in the Redis database {application[Applications.RedisDatabase.Length..]} "
+                    + $"(use --application {application})"
+                : $"in the application {application} (use --application {application})";
+    }
 
     private IEnumerable<BackupItem.Entry> Saved() =>
         from entry in reader.Entries()
@@ -98,6 +127,7 @@ internal sealed class PartialRestore(
             var (writes, bytes) = (new List<Difference>(), 0);
             foreach (var (line, (fate, unchanged)) in lines.Zip(found))
             {
+                if (fate == Fate.Expired && !(_expired > line.Entry.ExpiresAt)) _expired = line.Entry.ExpiresAt;
                 if (part.IsDryRun || fate is Fate.Same or Fate.Expired || (fate is Fate.Changed && !part.Replaces))
                 {
                     if (fate != Fate.Same || part.Contains(line.Key)) Note(line.Key, fate);
@@ -198,6 +228,7 @@ internal sealed class PartialRestore(
     private void Note(string key, Fate fate, string? why = null)
     {
         _counts[fate]++;
+        if (fate != Fate.Expired && !part.Contains(key)) _heads++;
         if (fate == Fate.Same) return;
         if (options.Json)
             Print.Json(terminal.Out, json =>

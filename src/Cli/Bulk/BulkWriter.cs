@@ -29,6 +29,14 @@ internal static class BulkWriter
         output.Write("\n"u8);
     }
 
+    /// <summary>An entry that was read from a file, as an export would have it.</summary>
+    public static void WriteMembers(Utf8JsonWriter writer, BulkEntry entry)
+    {
+        writer.WriteString("key", entry.Key);
+        WriteValue(writer, entry.Value);
+        if (entry.ExpiresAt is { } at) writer.WriteString("expiresAt", at.UtcDateTime);
+    }
+
     /// <summary>Most entries are one line of JSON that never expires, and are listed as they are exported.</summary>
     private static bool TryCopy(IBufferWriter<byte> output, JsonElement entry)
     {

@@ -23,6 +23,9 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     private long _number;
     private bool _hasBadQuote;
 
+    /// <summary>A rejected row that spans lines: it may have swallowed other rows, so each line is reported.</summary>
+    private (long First, long Next, long Last) _swallowed = (0, 1, 0);
+
     public CsvEntries(Stream stream, CsvLayout layout, TextDecoder decoder, TextWriter notes)
     {
         (_text, _layout, _decoder, _notes) = (TextDecoder.Open(stream), layout, decoder, notes);
@@ -44,10 +47,14 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     {
         if (_number < _layout.LinesAbove)
             return await _text.ReadLineAsync(cancellation) is null ? null : new(++_number, _number);
+        if (_swallowed.Next <= _swallowed.Last)
+            return new(++_number, _swallowed.Next++, Problem:
+                $"the line is inside a quoted field of the rejected row in line {_swallowed.First:N0}");
         if (await ReadAsync(cancellation) is not { } row) return null;
         var entry = new RawEntry(++_number, _layout.LinesAbove + _parser.LineNumber);
         if (_header is null) TakeHeader(row);
         else if (_hasBadQuote || !row.All(IsEmpty)) entry = Fill(entry, row, _header);
+        if (entry.Problem is not null) _swallowed = (entry.Line, entry.Line + 1, LastLineOf(entry));
         return entry;
     }
 
@@ -62,6 +69,12 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     private static string Name(string cell) => TextDecoder.WithoutMark(cell).Trim(' ', '\t');
 
     private static string Joined(string name) => string.Concat(name.Split('_', '-', ' '));
+
+    private long LastLineOf(RawEntry row) => row.Line + _parser.RawRecord.TrimEnd("\r\n"u8) switch
+    {
+        var text when text.Contains((byte)'\n') => text.Count((byte)'\n'),
+        var text => text.Count((byte)'\r'),
+    };
 
     private async Task<string[]?> ReadAsync(CancellationToken cancellation)
     {
@@ -106,7 +119,7 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
             if (_hasBadQuote)
                 throw new FormatException(
                     "a quoted field is not closed, or has text after its quote (the row ends in line "
-                    + $"{entry.Line + _parser.RawRecord.Count((byte)'\n'):N0}); double the quotes inside a field");
+                    + $"{LastLineOf(entry):N0}); double the quotes inside a field");
             entry = entry with { Key = Cell(0) };
             if (row.Select(Name).SequenceEqual(header)) throw new FormatException("the row repeats the header");
             if (!row.Skip(header.Length).All(IsEmpty))

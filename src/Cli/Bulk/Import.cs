@@ -117,7 +117,8 @@ internal sealed class Import(
     {
         if (entry.ExpiresAt <= terminal.Time.GetUtcNow()) return LineEnd.Expired;
         var expiry = entry.ExpiresAt is { } at ? $"  (expires {at:u})" : "";
-        if (!options.Json) terminal.Out.WriteLine(Print.Visible($"{entry.Key} = {Print.Value(entry.Value)}{expiry}"));
+        if (options.Json) Print.Json(terminal.Out, json => BulkWriter.WriteMembers(json, entry));
+        else terminal.Out.WriteLine(Print.Visible($"{entry.Key} = {Print.Value(entry.Value)}{expiry}"));
         return LineEnd.Imported;
     }
 

@@ -249,7 +249,8 @@ internal sealed class StoreCommandLine(Terminal terminal)
                         terminal, "The prefix is empty, so any key may be taken. If you mean that, write '*'.", json);
                 foreach (var bound in new[] { _from, _to }.Where(bound => parsed.GetValue(bound) == ""))
                     Print.Warning(terminal, $"{bound.Name} is empty, so it does not limit which key is taken.", json);
-                return Task.FromResult<StoreCommand>(new StoreCommand.Take(RangeOf(parsed, prefix)));
+                return Task.FromResult<StoreCommand>(
+                    new StoreCommand.Take(RangeOf(parsed, prefix), parsed.GetRequiredValue(prefix).EndsWith('*')));
             });
     }
 

@@ -113,7 +113,7 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
             Write(OperationTable.Put, key, value, options, Condition.Exists),
         ("PUSH", [var prefix, var value, .. var options]) =>
             new StoreCommand.Push(Write(OperationTable.Put, prefix, value, options)),
-        ("TAKE", [{ Text.Length: > 0 }]) => new StoreCommand.Take(new() { Prefix = PrefixOf(rest) }),
+        ("TAKE", [{ Text: [.., var last] }]) => new StoreCommand.Take(new() { Prefix = PrefixOf(rest) }, last == '*'),
         ("GET", [var key, .. var file]) => new StoreCommand.Get(key.Text, Raw: false, FileOf(file)),
         ("DEL", [var key, .. var options]) => Write(OperationTable.Delete, key, null, options),
         ("INCR" or "DECR", [var key, .. { Length: < 2 } by]) =>

@@ -46,12 +46,26 @@ internal sealed class KeyListOperation(CommandContext context, bool pages)
             await foreach (var page in context.Client.PagesAsync(servers, query, values: true, cancellation))
             {
                 if (KeyListing.EntriesOf(page).ToArray() is not [var entry]) continue;
-                if (await TryTakeAsync(entry, servers, cancellation)) return;
-                isContended = true;
-                break;
+                isContended = !await TryTakeAsync(entry, servers, cancellation);
+                if (isContended) break;
+                if (!command.IsPattern) WarnOfLongerName(query.Prefix, entry.GetProperty("key").GetString()!);
+                return;
             }
         }
         throw new CliException(ExitCode.NotFound, "There is no key to take.");
+    }
+
+    /// <summary>Until a prefix is a sequence, it covers those with longer names: mail-2 covers mail-2-eu.</summary>
+    private void WarnOfLongerName(string prefix, string key)
+    {
+        var name = SequenceKeys.PrefixOfEntry(key) ?? key;
+        if (prefix is not [.., var last] || !char.IsLetterOrDigit(last) || name.Length <= prefix.Length
+            || name[prefix.Length] is '/' or ':') return;
+        Print.Warning(
+            context.Terminal,
+            $"The prefix '{prefix}' ends in the middle of a name, so '{key}' was taken, which may belong to another "
+            + $"queue. End the prefix of a queue with '/', or write '{prefix}*' if you mean all such keys.",
+            context.Json);
     }
 
     /// <returns>False if another worker was first.</returns>

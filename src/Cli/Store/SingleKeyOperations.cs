@@ -17,7 +17,19 @@ internal sealed class SingleKeyOperations(CommandContext context)
         Task<KvReply> SendAsync(CancellationToken until) =>
             context.SendAsync(servers, request, key, until, change.Condition);
         cancellation.ThrowIfCancellationRequested();
-        var reply = await (removal?.SendAsync(SendAsync, cancellation) ?? SendAsync(cancellation));
+        KvReply reply;
+        try
+        {
+            reply = await (removal?.SendAsync(SendAsync, cancellation) ?? SendAsync(cancellation));
+        }
+        catch (CliException e) when (e is { Code: ExitCode.ConditionFailed, Revision: not null }
+            && change.Condition.Kind == ConditionKind.Value)
+        {
+            throw new CliException(e.Code, e.Message + await HintAsync(key, change.Condition, servers, cancellation))
+            {
+                Revision = e.Revision,
+            };
+        }
         if (operation.Returns == Returns.Nothing)
         {
             if (context.Json) Print.Deleted(context.Out, key);
@@ -84,6 +96,33 @@ internal sealed class SingleKeyOperations(CommandContext context)
     {
         await context.Client.SendAndCheckAsync(servers, KeyRequests.Clear(), cancellation);
         context.Out.WriteLine(context.Json ? "{\"cleared\":true}" : "cleared");
+    }
+
+    /// <summary>Looks for a difference that is easy to miss between a value and a condition on it.</summary>
+    /// <returns>Empty if there is none, or no node answers in time.</returns>
+    private async Task<string> HintAsync(
+        string key, Condition failed, ServerChoice servers, CancellationToken cancellation)
+    {
+        try
+        {
+            var get = KeyRequests.Get(KeyArgument.Existing(key), raw: true);
+            var stored = (await context.SendAsync(servers, get, key, cancellation)).Body;
+            if (!Utf8.IsValid(stored.Span)) return "";
+            var text = Encoding.UTF8.GetString(stored.Span);
+            if (text.EndsWith('\n') && failed == Condition.ValueEquals(text.TrimEnd('\r', '\n')))
+                return " The value ends with a line break, which is compared too.";
+            using var json = JsonDocument.Parse(stored);
+            if (json.RootElement.ValueKind == JsonValueKind.String
+                && failed == Condition.ValueEquals(json.RootElement.GetString()!))
+                return " The value is a JSON string, whose quotes are compared too: write "
+                    + $"{(context.IsPrompt ? "IFEQ" : "--if-value")} '{text.Replace("'", "'\"'\"'")}'.";
+        }
+        catch (Exception e) when (e is CliException or OperationCanceledException or JsonException
+            or InvalidOperationException)
+        {
+            // The outcome of the change is known, and must be reported.
+        }
+        return "";
     }
 
     private void PrintResult(Change change, WriteResult.Committed result)

@@ -53,7 +53,8 @@ internal abstract record StoreCommand
     /// <param name="Put">Its key is the prefix of the sequence.</param>
     public sealed record Push(Write Put) : StoreCommand;
 
-    public sealed record Take(KeyRange Range) : StoreCommand;
+    /// <param name="IsPattern">The prefix was written with a '*', so it may end in the middle of a name.</param>
+    public sealed record Take(KeyRange Range, bool IsPattern = false) : StoreCommand;
 
     /// <param name="Values">False to omit the values.</param>
     /// <param name="Snapshot">Begin with everything that exists.</param>

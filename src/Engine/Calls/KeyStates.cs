@@ -24,7 +24,9 @@ internal sealed class KeyStates(IReadOnlyList<KeyState> found, UnixTime now)
     {
         var before = _current[index];
         var entry = new Entry(0, before.Revision, before.Value, before.Expiry.Milliseconds, 0, []);
-        if (!change.Condition.Holds(entry)) return new WriteResult.ConditionFailed(entry.RevisionOfValue);
+        // The transaction is then refused, so the revision of its own earlier change will never exist.
+        if (!change.Condition.Holds(entry))
+            return new WriteResult.ConditionFailed(found[index].Value is null ? null : found[index].Revision);
         var update = ChangeRules.Apply(change.ExpiringFrom(now), entry);
         if (update.Refusal is { } refusal) return refusal;
         var revision = found[index].Revision + 1;
