@@ -178,7 +178,8 @@ public sealed class OrleansKvEmbeddedOptions
         {
             Certificates = tls?.Open(self),
             Restore = RestoreFrom is { Length: > 0 } ? RestoreFrom : null,
-            Backup = new(BackupFolder, (int)BackupInterval.TotalSeconds, BackupKeep),
+            Backup = new BackupOptions(BackupFolder, (int)BackupInterval.TotalSeconds, BackupKeep)
+                .Resolved(clusterFile: null, nameof(BackupFolder)),
             Advice = new("name it in the option Joining", "start this silo once with the option ReplaceLostDisk"),
         }.Validated();
     }

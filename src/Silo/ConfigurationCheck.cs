@@ -55,13 +55,15 @@ internal sealed class ConfigurationCheck(Machine machine, TextWriter output, Tex
             warnings.Add(e.Message);
         }
         problems.Collect(() => ApiLimitsFile.Read(file.Limits));
-        problems.Collect(() => (start is null ? ForEveryNode(file) : [start]).Select(Validated).ToArray());
+        problems.Collect(() => (start is null ? ForEveryNode(file, given) : [start]).Select(Validated).ToArray());
         return new(start?.Node.ToString(), [.. Options(given, file, start)], warnings, problems.Found);
     }
 
     /// <summary>All nodes, without their certificates: each machine has only its own.</summary>
-    private static IEnumerable<NodeArguments> ForEveryNode(ClusterSettings file) => file.Nodes.Keys.Select(node =>
-        new NodeArguments(file.Tls is null ? file : file with { Tls = null, Insecure = true }, node, ""));
+    private static IEnumerable<NodeArguments> ForEveryNode(ClusterSettings file, Settings given) =>
+        file.Nodes.Keys.Select(node => new NodeArguments(
+            file.Tls is null ? file : file with { Tls = null, Insecure = true }, node,
+            given.Text("data") ?? OptionTable.DefaultData));
 
     /// <summary>What the node program checks before it touches the disk.</summary>
     private static NodeOptions Validated(NodeArguments start)
@@ -86,6 +88,7 @@ internal sealed class ConfigurationCheck(Machine machine, TextWriter output, Tex
             "nodes" => file.Nodes.Select(node => ($"nodes.{node.Key}", Text(node.Value))),
             "membership" => [(option.Name, file.Membership?.Invariant ?? MembershipOptions.None)],
             "membership.invariant" => [],
+            "backup.folder" when file.Backup.Folder is { Length: > 0 } folder => [(option.Name, folder)],
             _ => [(option.Name, given[option.Name] is { } setting ? Text(setting) : option.Default)],
         };
 
@@ -141,6 +144,9 @@ internal static class OptionWarnings
                 + " later may be applied twice";
         if (file.Backup.Folder is null && (given["backup.intervalSeconds"] ?? given["backup.keep"]) is { } unused)
             yield return $"{unused.Where} has no effect: a node makes backups only if it has backup.folder";
+        if (file.Backup.Folder is { Length: > 0 } folder && !Directory.Exists(Path.GetDirectoryName(folder) ?? folder))
+            yield return $"{given.Where("backup.folder")} is {folder}, whose parent does not exist on this machine:"
+                + " backups fail until you mount or create it";
         if (file.Disk is { ScrubMiBPerSecond: 0 })
             yield return $"{given.Where("disk.scrubMiBPerSecond")} is 0: damage is found only when a client reads it";
         if (file.Disk is { VerifyMiBPerSecond: 0 })

@@ -55,7 +55,7 @@ internal sealed class RocksDatabase : IDisposable
         LogCheck.Run(folder, path, options.IsSalvage);
         _limit = new(kept: options.MemtableBytes);
         _longestCompaction = options.LevelBytes;
-        _limit.Adjust(new DriveInfo(folder).AvailableFreeSpace);
+        _limit.Adjust(DiskSpace.Of(folder).FreeBytes);
         using var all = new RocksOptions(options, _limit);
         var logs = options.IsSalvage ? LogCheck.CopyReadable(path) : null;
         if (logs is not null) rocksdb_options_set_wal_dir(all.Database, logs);

@@ -45,8 +45,8 @@ internal sealed class StoreFolder : IDisposable
     {
         try
         {
-            var disk = new DriveInfo(Path);
-            return new(withStore ? DiskBytes : 0, disk.AvailableFreeSpace, disk.TotalSize);
+            var disk = DiskSpace.Of(Path);
+            return new(withStore ? DiskBytes : 0, disk.FreeBytes, disk.TotalBytes);
         }
         catch (DriveNotFoundException e)
         {

@@ -29,7 +29,8 @@ public sealed class BackupScheduleTests : IDisposable
         };
     }
 
-    private IEnumerable<string> Files => Directory.GetFiles(_folder["backups"]).Order(StringComparer.Ordinal);
+    private IEnumerable<string> Files =>
+        Directory.GetFiles(_folder["backups"], "orleanskv-*").Order(StringComparer.Ordinal);
 
     public void Dispose()
     {
@@ -61,11 +62,125 @@ public sealed class BackupScheduleTests : IDisposable
     [Fact]
     public async Task Backups_of_a_cleared_store_do_not_push_out_the_last_one_with_keys()
     {
-        await _store.ChangeAsync(Key.From("k"), Change.Set(_engine.Ids.Next(), Value.FromText("v")), default);
+        await SetAsync("k");
         await PassHoursAsync(1);
         await _store.ClearAsync(0, default);
         await PassHoursAsync(3);
         Assert.Equal([At(1), At(3), At(4)], Files);
+    }
+
+    [Fact]
+    public async Task The_last_backup_before_a_clear_stays_although_the_store_has_as_many_keys_again()
+    {
+        await SetAsync("k");
+        await PassHoursAsync(2);
+        await _store.ClearAsync(0, default);
+        await SetAsync("new");
+        for (var restart = 0; restart < 4; restart++) await PassHoursAsync(1);
+        Assert.Equal([At(2), At(5), At(6)], Files);
+    }
+
+    [Fact]
+    public async Task The_last_backup_before_most_keys_were_deleted_stays_until_the_store_has_grown_again()
+    {
+        await SetAsync("a", "b", "c", "d");
+        await PassHoursAsync(2);
+        foreach (var key in "abc")
+            await _store.ChangeAsync(Key.From($"{key}"), Change.Delete(_engine.Ids.Next()), default);
+        await PassHoursAsync(3);
+        Assert.Equal([At(2), At(4), At(5)], Files);
+        await SetAsync("e", "f");
+        await PassHoursAsync(1);
+        Assert.Equal([At(5), At(6)], Files);
+    }
+
+    [Theory]
+    [InlineData(-1, false), InlineData(0, false), InlineData(100, false), InlineData(100, true)]
+    public async Task A_backup_that_is_deleted_or_cut_short_is_replaced_in_its_interval(int bytes, bool restarts)
+    {
+        var node = Start(_node);
+        await PassHoursAsync(2, node);
+        if (bytes < 0) File.Delete(At(2));
+        else await File.WriteAllBytesAsync(At(2), (await File.ReadAllBytesAsync(At(2)))[..bytes]);
+        _time.Advance(TimeSpan.FromSeconds(1));
+        await TickAsync(node = restarts ? Start(_node) : node);
+        Assert.Equal(new(3600, _time.GetUtcNow(), null), node.Status);
+        Assert.Equal([At(1), At(2).Replace("0000Z", "0001Z")], Files.Except([At(2)]));
+    }
+
+    [Fact]
+    public async Task A_program_that_moves_every_backup_away_does_not_keep_the_cluster_busy()
+    {
+        var (node, moved) = (Start(_node), 0);
+        for (var second = 0; second < 600; second++, _time.Advance(TimeSpan.FromSeconds(1)))
+        {
+            await TickAsync(node);
+            moved += Files.Count();
+            foreach (var file in Files) File.Delete(file);
+        }
+        Assert.Equal(10, moved);
+        Assert.EndsWith("was deleted or damaged", node.Status.Problem);
+    }
+
+    [Fact]
+    public async Task A_copy_of_the_cluster_is_refused_and_a_cluster_with_other_nodes_is_not()
+    {
+        await PassHoursAsync(2);
+        var other = new NodeAddress("", "other:1");
+        var copy = Start(_node with { Nodes = new Dictionary<NodeId, NodeAddress> { [new(1)] = other } });
+        await PassHoursAsync(3, copy);
+        Assert.Equal([At(1), At(2)], Files);
+        Assert.Contains("has the backups of a copy of this cluster", copy.Status.Problem);
+        var grown = new Dictionary<NodeId, NodeAddress>(_node.Nodes) { [new(2)] = other };
+        await PassHoursAsync(1, Start(_node with { Nodes = grown }));
+        grown.Remove(new(1));
+        await PassHoursAsync(1, Start(_node with { Nodes = grown, Node = new(2) }));
+        Assert.Equal([At(6), At(7)], Files);
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task A_folder_whose_share_is_missing_is_reported_and_not_created(bool wasUsed)
+    {
+        var path = _folder[wasUsed ? "backups" : "share/backups"];
+        var node = Start(_node with { Backup = new(path, 3600) });
+        await TickAsync(node);
+        if (wasUsed) Directory.Move(path, _folder["elsewhere"]);
+        await PassHoursAsync(1, node);
+        Assert.Contains("does not exist: mount", node.Status.Problem);
+        Assert.False(Directory.Exists(path));
+        Directory.CreateDirectory(path);
+        await PassHoursAsync(1, node);
+        Assert.Equal(new(3600, _time.GetUtcNow(), null), node.Status);
+    }
+
+    [LinuxFact]
+    public async Task An_empty_mount_point_is_not_taken_for_its_share()
+    {
+        var share = Directory.CreateDirectory(_folder["the share"]).FullName;
+        var link = Directory.CreateSymbolicLink(_folder["link"], share).FullName;
+        var mount = new BackupMount(link, _node.DataFolder, _folder["fstab"]);
+        await File.WriteAllTextAsync(_folder["fstab"], $"nas:/kv\t{share.Replace(" ", "\\040")}/ nfs nofail 0 0\n");
+        Assert.Contains("lists, is not mounted", Assert.Throws<IOException>(mount.Check).Message);
+        await File.WriteAllTextAsync(_folder["fstab"], $"# {_folder.Path} nfs\n");
+        await File.WriteAllTextAsync(_folder["data/backup-mount"], $"{link}\n{share}\n");
+        Assert.Contains("is no longer mounted", Assert.Throws<IOException>(mount.Check).Message);
+        File.Delete(_folder["data/backup-mount"]);
+        mount.Check();
+    }
+
+    [UnixFact]
+    public void A_folder_does_not_depend_on_the_caller_and_what_is_no_folder_is_refused()
+    {
+        var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
+        Assert.Equal("/etc/kv/saved", Resolve("./saved/"));
+        Assert.Equal("/mnt/12:00", Resolve("/mnt/12:00"));
+        if (home.Length > 0) Assert.Equal(Path.Combine(home, "kv"), Resolve("~/kv"));
+        string[] others =
+            ["s3://bucket/kv", "me@nas:/kv", @"\\nas\kv", @"D:\kv", "~ada/kv", "$HOME/kv", "/b/${POD}", "%TMP%", " /b"];
+        foreach (var other in others) Assert.Throws<StartException>(() => Resolve(other));
+
+        static string? Resolve(string folder) => new BackupOptions(folder).Resolved("/etc/kv/cluster.json", "").Folder;
     }
 
     [Fact]
@@ -100,7 +215,7 @@ public sealed class BackupScheduleTests : IDisposable
     [Fact]
     public async Task A_backup_that_is_stopped_or_does_not_verify_leaves_no_file()
     {
-        var (folder, now) = (new BackupFolder(_node, Cluster, _time), _time.GetUtcNow());
+        var (folder, now) = (new BackupFolder(_node, Cluster, () => 0, _time), _time.GetUtcNow());
         folder.Prepare();
         await Assert.ThrowsAsync<OperationCanceledException>(
             () => folder.AddAsync(_ => throw new OperationCanceledException(), now, default));
@@ -119,10 +234,17 @@ public sealed class BackupScheduleTests : IDisposable
 
     private static Task TickAsync(BackupSchedule node) => node.TickAsync(Cluster, () => Task.CompletedTask, default);
 
+    private async Task SetAsync(params string[] keys)
+    {
+        foreach (var key in keys)
+            await _store.ChangeAsync(Key.From(key), Change.Set(_engine.Ids.Next(), Value.FromText("v")), default);
+    }
+
     private string At(int hour) =>
         Path.Combine(_folder["backups"], $"orleanskv-aaaaaaaa-20000101T{hour:00}0000Z.backup");
 
-    private BackupSchedule Start(NodeOptions node) => new(node, _engine, _log, () => Task.CompletedTask);
+    private BackupSchedule Start(NodeOptions node) =>
+        new(node, _engine, _log, () => _store.Epoch, () => Task.CompletedTask);
 
     private async Task PassHoursAsync(int hours, BackupSchedule? node = null)
     {

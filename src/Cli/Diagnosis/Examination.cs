@@ -221,7 +221,8 @@ internal sealed partial class Examination(
     {
         { Schedule.Problem: { } problem } => new(
             $"The automatic backup of {node.Node} failed: {problem}.",
-            "The node retries, and keeps the older backups. Its folder must be writable, with room for one more."),
+            "The node retries, and keeps the older backups. It needs a mounted, writable folder with room for one "
+            + "more."),
         { Overdue: true, Schedule: { } schedule } => new(
             $"The backup folder of {node.Node} has no backup{(schedule.Newest is { } at ? $" since {at:u}" : "")}.",
             "A backup needs a majority, a folder that does not hang, and less time than 'backup.intervalSeconds'.")

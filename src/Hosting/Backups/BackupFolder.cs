@@ -9,7 +9,8 @@ namespace OrleansKv.Hosting.Backups;
 /// The automatic backups of one cluster in a folder. A file is one of them only if its header and its name agree; other
 /// files are never touched. Nodes that share the folder take no lock, which one that hangs would keep.
 /// </summary>
-internal sealed class BackupFolder(NodeOptions node, Guid cluster, TimeProvider time)
+/// <param name="clearEpoch">Changes with each clear of the store.</param>
+internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> clearEpoch, TimeProvider time)
 {
     private const string Unverified = ".unverified";
 
@@ -21,29 +22,59 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, TimeProvider 
 
     private readonly DirectoryInfo _folder = new(node.Backup.Folder!);
     private readonly string _prefix = $"orleanskv-{$"{cluster:N}"[..8]}-";
+    private readonly BackupMount _mount = new(node.Backup.Folder!, node.DataFolder);
+
+    /// <summary>The backups in the folder whose digests were checked, and the files as they were then.</summary>
+    private readonly Dictionary<string, (long Bytes, DateTime Written, bool IsIntact)> _checked = [];
 
     /// <summary>Whether another node is writing a backup here.</summary>
     public bool IsBusy => Unfinished().Any(file => !IsOwn(file) && AgeOf(file).Duration() < Silence);
 
     private string Draft => Path.Combine(_folder.FullName, $"{_prefix}{node.Node}{Unverified}");
 
+    private string Heartbeat => $"{Draft}.kv-part";
+
+    private string OwnerFile => Path.Combine(_folder.FullName, $".orleanskv-{cluster:N}.owner");
+
     public string PathOf(BackupHeader backup) => Path.Combine(_folder.FullName, string.Create(
         CultureInfo.InvariantCulture, $"{_prefix}{backup.Started.UtcDateTime:yyyyMMdd'T'HHmmss'Z'}.backup"));
 
-    /// <summary>Creates the folder, and removes what a crash has left.</summary>
+    /// <summary>Claims the folder for the nodes of this cluster, and removes what a crash has left.</summary>
+    /// <exception cref="IOException">The folder is missing, or a copy of the cluster uses it.</exception>
     public void Prepare()
     {
-        _folder.Create();
+        _mount.Check();
+        Claim();
         foreach (var file in Unfinished().Where(file => IsOwn(file) || AgeOf(file) > Abandoned)) file.Delete();
     }
 
+    /// <summary>The newest intact backup; null if there is none.</summary>
     /// <param name="end">Later files were made by a wrong clock, and must not stand in for new ones.</param>
-    /// <returns>The newest first.</returns>
-    public BackupHeader[] Before(DateTimeOffset end) =>
-    [
-        .. _folder.GetFiles($"{_prefix}*.backup").Select(HeaderOf).OfType<BackupHeader>()
-            .Where(backup => backup.Started < end).OrderByDescending(backup => backup.Started),
-    ];
+    public async Task<BackupHeader?> NewestAsync(DateTimeOffset end, CancellationToken stop)
+    {
+        foreach (var backup in Before(end))
+            if (await IsIntactAsync(backup, stop))
+                return backup;
+        return null;
+    }
+
+    /// <summary>Reads the whole file, but only the first time and after it has changed.</summary>
+    public async Task<bool> IsIntactAsync(BackupHeader backup, CancellationToken stop)
+    {
+        var file = new FileInfo(PathOf(backup));
+        if (!file.Exists) return false;
+        if (_checked.TryGetValue(file.Name, out var known)
+            && (known.Bytes, known.Written) == (file.Length, file.LastWriteTimeUtc)) return known.IsIntact;
+        try
+        {
+            using var reader = await BackupReader.OpenAsync(file.FullName, null, _folder.FullName, stop);
+            return Note(file, isIntact: true);
+        }
+        catch (Exception e) when (e is BadBackupException or FileNotFoundException or EndOfStreamException)
+        {
+            return Note(file, isIntact: false);
+        }
+    }
 
     /// <summary>Writes a backup, reads all of it again, and only then gives it its name.</summary>
     /// <param name="since">If another node has added a backup from this time on, the new one is dropped.</param>
@@ -56,22 +87,79 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, TimeProvider 
         {
             using (var writer = new BackupWriter(Draft) { BeforeWrite = CheckRoom }) await write(writer);
             var backup = await VerifyAsync(stop);
-            if (Before(time.GetUtcNow()).Any(other => other.Started >= since)) return null;
+            if ((await NewestAsync(time.GetUtcNow(), stop))?.Started >= since) return null;
+            await NoteClearAsync(backup, stop);
             DurableFile.Rename(Draft, PathOf(backup));
+            Note(new(PathOf(backup)), isIntact: true);
             return backup;
         }
         finally
         {
             File.Delete(Draft);
+            File.Delete(Heartbeat);
         }
     }
 
-    /// <summary>Backups that are empty, or not of one instant, never push out the last one that is better.</summary>
-    public void Prune(BackupHeader newest)
+    /// <summary>A damaged backup counts for nothing, and is deleted once enough intact ones are newer.</summary>
+    public async Task PruneAsync(BackupHeader newest, CancellationToken stop)
     {
         var all = Before(newest.Started.AddTicks(1));
-        var best = all.MaxBy(backup => (backup.Totals.Keys > 0, backup.IsSnapshot, backup.Started));
-        foreach (var old in all.Skip(node.Backup.Keep).Where(backup => backup != best)) File.Delete(PathOf(old));
+        if (all.Length <= node.Backup.Keep) return;
+        var intact = new List<BackupHeader>();
+        foreach (var backup in all)
+            if (await IsIntactAsync(backup, stop))
+                intact.Add(backup);
+        if (intact.ElementAtOrDefault(node.Backup.Keep - 1) is not { } oldest) return;
+        var kept = BackupRetention.Kept(intact, node.Backup.Keep, Claim().BeforeClear);
+        foreach (var old in all.Except(kept).Where(old => old.Started < oldest.Started)) File.Delete(PathOf(old));
+    }
+
+    /// <returns>The newest first.</returns>
+    private BackupHeader[] Before(DateTimeOffset end)
+    {
+        var files = _folder.GetFiles($"{_prefix}*.backup");
+        foreach (var gone in _checked.Keys.Except(files.Select(file => file.Name)).ToArray()) _checked.Remove(gone);
+        return
+        [
+            .. files.Select(HeaderOf).OfType<BackupHeader>().Where(backup => backup.Started < end)
+                .OrderByDescending(backup => backup.Started),
+        ];
+    }
+
+    private bool Note(FileInfo file, bool isIntact)
+    {
+        _checked[file.Name] = (file.Length, file.LastWriteTimeUtc, isIntact);
+        return isIntact;
+    }
+
+    /// <summary>One node in common is enough, so the claim follows a cluster whose nodes are exchanged.</summary>
+    private BackupOwner Claim()
+    {
+        string[] nodes = [.. node.Nodes.Select(one => $"{one.Key}={one.Value.Peer}")];
+        var owner = BackupOwner.Read(OwnerFile);
+        if (owner is not null && !owner.Nodes.Intersect(nodes).Any())
+            throw new IOException(
+                $"{_folder.FullName} has the backups of a copy of this cluster, with the nodes "
+                + $"{string.Join(", ", owner.Nodes)}: give each its own folder. If this cluster has only changed its "
+                + $"addresses, delete {OwnerFile}");
+        return owner is not null && !nodes.Except(owner.Nodes).Any()
+            ? owner
+            : Save((owner ?? new(nodes, clearEpoch(), null)) with { Nodes = nodes });
+    }
+
+    private BackupOwner Save(BackupOwner owner)
+    {
+        owner.Write(OwnerFile, $"{OwnerFile}.{node.Node}");
+        return owner;
+    }
+
+    /// <summary>The number of keys need not show a clear: those of applications survive it.</summary>
+    private async Task NoteClearAsync(BackupHeader added, CancellationToken stop)
+    {
+        var (owner, epoch) = (Claim(), clearEpoch());
+        if (epoch <= owner.ClearEpoch) return;
+        var last = await NewestAsync(added.Started, stop);
+        Save(owner with { ClearEpoch = epoch, BeforeClear = last?.Totals.Keys > 0 ? last.Started : owner.BeforeClear });
     }
 
     private async Task<BackupHeader> VerifyAsync(CancellationToken stop)
@@ -82,7 +170,8 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, TimeProvider 
         {
             stop.ThrowIfCancellationRequested();
             if (time.GetElapsedTime(touched) < Silence / 4) continue;
-            File.SetLastWriteTimeUtc(Draft, time.GetUtcNow().UtcDateTime);
+            // A write, because on some shares only the owner of the mount may set the time of a file.
+            await File.WriteAllTextAsync(Heartbeat, "verifying", stop);
             touched = time.GetTimestamp();
         }
         return reader.Header;
@@ -94,10 +183,10 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, TimeProvider 
     /// </summary>
     private void CheckRoom(int bytes)
     {
-        var disk = new DriveInfo(_folder.FullName);
-        var given = disk.TotalSize == new DriveInfo(Path.GetFullPath(node.DataFolder)).TotalSize ? node.Disk : null;
-        var kept = 2 * (given?.ReserveBytes ?? StoreOptions.DefaultReserve(disk.TotalSize));
-        if (disk.AvailableFreeSpace - bytes < kept)
+        var disk = DiskSpace.Of(_folder.FullName);
+        var given = disk.TotalBytes == DiskSpace.Of(node.DataFolder).TotalBytes ? node.Disk : null;
+        var kept = 2 * (given?.ReserveBytes ?? StoreOptions.DefaultReserve(disk.TotalBytes));
+        if (disk.FreeBytes - bytes < kept)
             throw new IOException($"it would leave less than {kept >> 20} MiB free on the disk of {_folder.FullName}");
     }
 

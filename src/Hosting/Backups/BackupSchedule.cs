@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OrleansKv.Backups;
 using OrleansKv.Engine;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
@@ -9,8 +10,10 @@ namespace OrleansKv.Hosting.Backups;
 /// Gives the node's backup folder a backup in each interval. The files are its only state, so a restart changes
 /// nothing, no node depends on another, and nodes that share a folder make one backup together.
 /// </summary>
+/// <param name="clearEpoch">Changes with each clear of the store.</param>
 /// <param name="completed">Called after each backup.</param>
-internal sealed class BackupSchedule(NodeOptions node, StoreEngine engine, ILogger log, Func<Task> completed)
+internal sealed class BackupSchedule(
+    NodeOptions node, StoreEngine engine, ILogger log, Func<long> clearEpoch, Func<Task> completed)
 {
     private static readonly Caller Self = new(Grant.Everything("the backup schedule"), DoorRules.Default);
 
@@ -19,6 +22,11 @@ internal sealed class BackupSchedule(NodeOptions node, StoreEngine engine, ILogg
     private readonly TimeSpan _interval = TimeSpan.FromSeconds(node.Backup.IntervalSeconds);
     private volatile BackupScheduleStatus _status = new(node.Backup.IntervalSeconds, null, null);
     private TimeSpan _retryAt;
+    private BackupFolder? _folder;
+    private BackupHeader? _newest;
+
+    /// <summary>How many backups of an interval were deleted or damaged.</summary>
+    private (DateTimeOffset Interval, int Count) _losses;
 
     public BackupScheduleStatus Status => _status;
 
@@ -33,15 +41,17 @@ internal sealed class BackupSchedule(NodeOptions node, StoreEngine engine, ILogg
     {
         var (now, began) = (_time.GetUtcNow().ToUnixTimeSeconds(), Uptime);
         var due = DateTimeOffset.FromUnixTimeSeconds(now - (now % node.Backup.IntervalSeconds));
-        if (IsDone() || began < _retryAt) return;
+        if (began < _retryAt) return;
+        var folder = _folder ??= new(node, cluster, clearEpoch, _time);
         try
         {
-            var folder = new BackupFolder(node, cluster, _time);
+            if (IsDone() && await folder.IsIntactAsync(_newest!, stop)) return;
+            if (IsDone() && !MayReplace(folder, due)) return;
             folder.Prepare();
-            if (!Needs(folder)) return;
+            if (!await NeedsAsync()) return;
             await awaitTurn();
             began = Uptime;
-            if (Needs(folder)) await BackUpAsync(folder, cluster, due, stop);
+            if (await NeedsAsync()) await BackUpAsync(folder, cluster, due, stop);
         }
         catch (Exception e) when (!stop.IsCancellationRequested)
         {
@@ -51,15 +61,30 @@ internal sealed class BackupSchedule(NodeOptions node, StoreEngine engine, ILogg
             _retryAt = Uptime + PauseAfter(Uptime - began);
         }
 
-        bool IsDone() => _status.Newest >= due && _status.Newest < due + _interval;
+        bool IsDone() => _newest?.Started >= due && _newest.Started < due + _interval;
 
-        bool Needs(BackupFolder folder)
+        async Task<bool> NeedsAsync()
         {
             var isBusy = folder.IsBusy; // first: the other node may finish in between
-            if (folder.Before(due + _interval) is [var newest, ..]) _status = _status with { Newest = newest.Started };
-            if (IsDone()) _status = _status with { Problem = null };
+            _newest = await folder.NewestAsync(due + _interval, stop);
+            _status = _status with { Newest = _newest?.Started, Problem = IsDone() ? null : _status.Problem };
             return !IsDone() && !isBusy;
         }
+    }
+
+    /// <summary>
+    /// Notes that the backup of this interval is lost. Each further loss doubles the pause before the next one, because
+    /// a program may be moving every backup elsewhere.
+    /// </summary>
+    private bool MayReplace(BackupFolder folder, DateTimeOffset due)
+    {
+        var path = folder.PathOf(_newest!);
+        Log.BackupLost(log, path);
+        (_newest, _losses) = (null, (due, _losses.Interval == due ? _losses.Count + 1 : 1));
+        _status = _status with { Newest = null, Problem = $"{path} was deleted or damaged" };
+        var untilNext = due + _interval - _time.GetUtcNow();
+        _retryAt = Uptime + TimeSpan.FromSeconds(Math.Min(Math.Pow(2, _losses.Count - 1) - 1, untilNext.TotalSeconds));
+        return _losses.Count == 1;
     }
 
     /// <summary>An attempt that fails late, as on a disk that is too small, must not keep the cluster busy.</summary>
@@ -73,8 +98,8 @@ internal sealed class BackupSchedule(NodeOptions node, StoreEngine engine, ILogg
         var path = folder.PathOf(backup);
         Log.BackedUp(log, node.Node, backup.Totals.Keys, path);
         if (!backup.IsSnapshot) Log.NoSnapshot(log, path);
-        _status = _status with { Newest = backup.Started, Problem = null };
+        (_newest, _status) = (backup, _status with { Newest = backup.Started, Problem = null });
         await completed();
-        folder.Prune(backup);
+        await folder.PruneAsync(backup, stop);
     }
 }

@@ -34,7 +34,8 @@ internal sealed class NodeBackups
     public NodeBackups(NodeOptions options, ReplicaHost replica, StoreEngine engine, ILogger log)
     {
         (_options, _replica, _time, _log) = (options, replica, engine.Time, log);
-        if (options.Backup.Folder is { Length: > 0 }) _schedule = new(options, engine, log, RecordAsync);
+        if (options.Backup.Folder is { Length: > 0 })
+            _schedule = new(options, engine, log, () => replica.Status.ClearEpoch, RecordAsync);
     }
 
     /// <summary>Null on a node that was removed: it makes no backups, and hears of none.</summary>

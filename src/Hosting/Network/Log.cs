@@ -47,6 +47,9 @@ internal static partial class Log
     [LoggerMessage(149, LogLevel.Warning, "The backup {File} is not of one instant: it was read key by key")]
     public static partial void NoSnapshot(ILogger log, string file);
 
+    [LoggerMessage(139, LogLevel.Warning, "The backup {File} was deleted or damaged, and will be replaced")]
+    public static partial void BackupLost(ILogger log, string file);
+
     [LoggerMessage(116, LogLevel.Information, "The token '{Token}' was created from the configuration")]
     public static partial void FirstTokenCreated(ILogger log, string token);
 

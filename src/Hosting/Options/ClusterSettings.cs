@@ -45,6 +45,8 @@ public sealed record ClusterSettings(
         var nodes = problems.Collect(() => NodeList.Read(given));
         var tls = problems.Collect(() => given.Section<ClusterTls>("tls")?.Checked(given));
         var hosts = problems.Collect(() => CheckedHosts(given));
+        var backup = problems.Collect(
+            () => given.Section<BackupOptions>("backup")?.Resolved(given.File, given.Where("backup.folder")));
         var timing = given.Section<ReplicationTiming>("timing") ?? new();
         if (timing.Suspicion < 3 * timing.Ping)
             problems.Add(
@@ -58,7 +60,7 @@ public sealed record ClusterSettings(
             Enum.Parse<LogFormat>(given.Text("log.format") ?? new LogOptions().Format, ignoreCase: true),
             given.Section<DiskOptions>("disk"), tls, given["insecure"]?.Value.GetValue<bool>() ?? false)
         {
-            Backup = given.Section<BackupOptions>("backup") ?? new(),
+            Backup = backup ?? new(),
             RedisOrdersByKey = "key".Equals(given.Text("redisOrder"), StringComparison.OrdinalIgnoreCase),
             RedisRefusesOversize = "refuse".Equals(given.Text("redisOversize"), StringComparison.OrdinalIgnoreCase),
         };

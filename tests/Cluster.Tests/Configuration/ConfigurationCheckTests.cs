@@ -18,6 +18,18 @@ public sealed class ConfigurationCheckTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
+    [Theory]
+    [InlineData("backups", 0, "backups\n"), InlineData("a/b", 0, "whose parent does not exist")]
+    [InlineData("s3://bucket/kv", 78, "only to folders of this system")]
+    [InlineData("/var/lib/orleanskv/b", 78, "is in the data folder")]
+    public void A_backup_folder_is_checked_on_a_machine_that_is_no_node(string folder, int code, string said)
+    {
+        var config = File($$"""{ {{Nodes}}, "insecure": true, "backup": { "folder": "{{folder}}" } }""");
+        var run = Check("laptop", ["--config", config]);
+        Assert.Equal(code, run.Code);
+        Assert.Contains(folder == "backups" ? _folder[said] : said, run.Output + run.Error);
+    }
+
     [Fact]
     public void Each_option_is_shown_with_its_source()
     {
