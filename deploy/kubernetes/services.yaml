@@ -28,6 +28,11 @@ metadata:
   labels:
     app.kubernetes.io/name: orleanskv
 spec:
+  # The cursors and loaded scripts of a Redis client belong to one node, so all its connections must go there.
+  sessionAffinity: ClientIP
+  sessionAffinityConfig:
+    clientIP:
+      timeoutSeconds: 86400
   selector:
     app.kubernetes.io/name: orleanskv
   ports:

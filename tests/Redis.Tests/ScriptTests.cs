@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.Time.Testing;
 
 namespace OrleansKv.Redis.Tests;
@@ -20,10 +21,14 @@ public sealed class ScriptTests : RespTest
     [InlineData("local s = 'x' while true do s = s .. s .. s .. s end", Memory)]
     [InlineData("pcall(string.rep, 'xx', 2^31 - 1)", Memory)]
     [InlineData("local t = {} while true do t = {t} end", Memory)]
-    [InlineData("local s = ('x'):rep(1e5) return s:gsub('.', s)", Memory)]
+    [InlineData("local s = ('x'):rep(1e5) return s:gsub('.', s)", Steps)]
+    [InlineData("local s = ('x'):rep(1e5) return s:gsub('.', function() return s end)", Memory)]
     [InlineData("local s, t = ('x'):rep(1e6), {} for i = 1, 1000 do t[i] = s end return table.concat(t)", Memory)]
     [InlineData("local t = {('x'):rep(1e5)} for i = 1, 50 do t = {t, t} end return cjson.encode(t)", Memory)]
     [InlineData("local t = {} t[1], t[2] = t, t return t", Memory)]
+    [InlineData("local function f() return ('x'):rep(2e6) == f() end f()", Memory)]
+    [InlineData("local f for i = 1, 99 do local g, s = f, ('x'):rep(1e6) f = function() return g, s end end", Memory)]
+    [InlineData("local s = ('x'):rep(1e5) while true do redis.call('publish', 'c', s) end", Memory)]
     [InlineData("local function f() return 1 + f() end f()", Depth)]
     [InlineData("local function f() pcall(f) end f()", Depth)]
     [InlineData("local function f(...) return f(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, ...) end f()", "")]
@@ -39,6 +44,7 @@ public sealed class ScriptTests : RespTest
     [InlineData("pcall(cjson.encode_sparse_array, true)", "cjson.encode_sparse_array in a script is not supported")]
     [InlineData("return {big_number = '1'}", "big_number in a script is not supported")]
     [InlineData("redis.pcall('get', 'other')", "'other', which it did not declare")]
+    [InlineData("redis.pcall('get', '')", "empty")]
     [InlineData("redis.pcall('xadd', KEYS[1], '*', 'a', 1)", "XADD is not supported")]
     [InlineData("redis.pcall('keys', '*')", "KEYS in a script is not supported")]
     public async Task A_script_that_is_stopped_changes_nothing(string rest, string why)
@@ -51,6 +57,38 @@ public sealed class ScriptTests : RespTest
         Assert.Matches($"^-ERR .*{why}", reply);
         Assert.Equal(":1 | :1", await client.AskAsync("LLEN k", "PUBLISH c 2"));
         Assert.EndsWith("$1 2", await subscriber.ReadAsync());
+    }
+
+    [Theory]
+    [InlineData("local s = '' for i = 1, 3000 do s = s .. '0123456789' end return #s", 30_000)]
+    [InlineData("local s = '' for i = 1, 300 do s = s .. ('x'):rep(3000) end return #s", 900_000)]
+    [InlineData("local t for i = 1, 4e5 do t = {i, {i}} end return t[1]", 400_000)]
+    [InlineData("local s, t = ('x'):rep(1e6), {} for i = 1, 99 do t[i] = s local u = s .. i end return #t", 99)]
+    public async Task Garbage_does_not_count_as_memory(string script, int result) =>
+        Assert.Equal($":{result}", await EvalAsync(null, script));
+
+    [Fact]
+    public async Task A_declared_name_is_judged_as_a_key_only_when_it_is_used()
+    {
+        var client = await ConnectAsync(await StartAsync(time: _time));
+        const string script = "redis.call('incr', KEYS[2]) redis.pcall('get', KEYS[ARGV[1] + 0]) return #KEYS[3]";
+        foreach (var (used, reply) in new[] { ("1", "^-ERR "), ("3", "^-ERR "), ("2", "^:2000$") })
+        {
+            await client.SendAsync(RespClient.Frame("EVAL", script, "3", "", "k", new('x', 2000), used));
+            Assert.Matches(reply, await client.ReadAsync());
+        }
+        Assert.Equal("$1 1", await client.AskAsync("GET k"));
+    }
+
+    [Fact]
+    public async Task Each_start_of_a_node_has_its_own_run_id()
+    {
+        var ids = new HashSet<string>();
+        foreach (var node in await StartTwoAsync())
+            for (var connection = 0; connection < 2; connection++)
+                ids.Add(Regex.Match(
+                    await (await ConnectAsync(node)).AskAsync("INFO server"), @"run_id:[0-9a-f]{40}\b").Value);
+        Assert.Equal(2, ids.Count);
     }
 
     [Fact]

@@ -59,7 +59,7 @@ internal sealed class InfoReport(RedisCall call)
         [
             $"redis_version:{RedisLimits.RedisVersion}", "server_name:orleanskv",
             $"redis_mode:{(call.Session.IsOfSentinel == true ? "sentinel" : "standalone")}",
-            $"process_id:{Environment.ProcessId}",
+            $"process_id:{Environment.ProcessId}", $"run_id:{call.Node.RunId}",
             $"tcp_port:{(call.Session.Connection.LocalEndPoint as IPEndPoint)?.Port}",
             $"uptime_in_seconds:{uptime}", $"uptime_in_days:{uptime / TimeSpan.SecondsPerDay}",
             $"orleanskv_node:{_status.Node}", $"orleanskv_ready:{(_status.Ready ? 1 : 0)}",

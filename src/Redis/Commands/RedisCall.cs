@@ -130,6 +130,7 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
             _malformed = e;
         }
         // All keys are checked before one is changed.
+        if (command.OnlyDeclaresKeys) places = places.Where(index => IsKey(arguments[index]));
         Keys = [.. places.Select(index => KeyOf(arguments[index], command.Role == Role.Read || command.OnlyDeletes))];
     }
 
@@ -219,6 +220,9 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
         KeyStep[] steps = [.. Keys.Select((_, index) => command.Step!(this, index))]; // checks all arguments first
         return combine([.. steps.Select((step, index) => step.OnDraft(scope[Keys[index]]))]);
     }
+
+    private bool IsKey(byte[] name) => Utf8.IsValid(name)
+        && node.Engine.KeyOf(Caller, Encoding.UTF8.GetString(name), mustExist: true).Refusal is null;
 
     private Key KeyOf(byte[] name, bool mustExist)
     {

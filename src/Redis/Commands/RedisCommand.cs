@@ -64,6 +64,9 @@ internal sealed record RedisCommand(string Name, int Arity, Role Role, KeyPlaces
     /// <summary>It writes no value, so it may name a legacy key.</summary>
     public bool OnlyDeletes { get; init; }
 
+    /// <summary>It may leave its keys unused, so a name that cannot be a key is left out instead of refused.</summary>
+    public bool OnlyDeclaresKeys { get; init; }
+
     /// <summary>A command that reads its first argument, a key.</summary>
     public static RedisCommand View(string name, int arity, Func<RedisCall, KeyStep> step) =>
         new(name, arity, Role.Read, KeyPlaces.First) { Step = (call, _) => step(call) };

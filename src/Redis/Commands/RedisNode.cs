@@ -40,6 +40,9 @@ internal sealed class RedisNode(
 
     public ScanCursors Cursors { get; } = new(engine.Ids);
 
+    /// <summary>New at each start, by which clients learn that their scripts are no longer cached.</summary>
+    public string RunId { get; } = new Random(engine.Ids.Next().GetHashCode()).GetHexString(40, lowercase: true);
+
     public ScriptCache Scripts { get; } = new();
 
     public LongScripts LongScripts { get; } = new(engine.Time);

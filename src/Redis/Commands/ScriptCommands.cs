@@ -17,7 +17,11 @@ internal static class ScriptCommands
     ];
 
     private static RedisCommand Eval(string name, Func<RedisCall, Script> scriptOf) =>
-        View(name, -3, Declared, (call, keys) => Run(call, scriptOf(call), keys)) with { NoScript = true };
+        View(name, -3, Declared, (call, keys) => Run(call, scriptOf(call), keys)) with
+        {
+            NoScript = true,
+            OnlyDeclaresKeys = true,
+        };
 
     private static Script Load(RedisCall call) => call.Node.Scripts.Load(call[1]);
 
@@ -34,8 +38,9 @@ internal static class ScriptCommands
     private static RespReply Run(RedisCall call, Script script, KeyDraft[] keys) => call.Scope!.AllOrNothing(keys, () =>
     {
         var host = new Host(call, call.Command.MayWrite && !script.IsReadOnly);
+        var declared = Declared(call).Count();
         return call.Afford(new ScriptRun(host, call.Scope.Budget)
-            .Run(script, call.From(3).Take(keys.Length), call.From(3 + keys.Length)));
+            .Run(script, call.From(3).Take(declared), call.From(3 + declared)));
     });
 
     private static RespReply Manage(RedisCall call)
@@ -84,7 +89,7 @@ internal static class ScriptCommands
             {
                 call.Check(eval.Caller);
             }
-            catch (CommandException e)
+            catch (CommandException e) when (e.Refused is null)
             {
                 return e.Reply;
             }

@@ -68,12 +68,16 @@ internal sealed class ScriptRun(IScriptHost host, ScriptBudget budget)
         (globals["redis"], globals["KEYS"], globals["ARGV"]) = (redis, ListOf(keys), ListOf(arguments));
         globals.Metatable = StrictGlobals.Borrow();
         var lua = new LuaMachine(globals, budget);
+        budget.Begin(lua.AddRoots);
         try
         {
-            return _replies.ReplyOf(lua.Invoke(script.Code));
+            var result = lua.Invoke(script.Code);
+            budget.End(result);
+            return _replies.ReplyOf(result);
         }
         catch (LuaException e)
         {
+            budget.End(e.Value);
             var text = e.Value.Table is { } table ? table["err"].AsText() ?? "ERR unknown error" : $"ERR {e.Value}";
             return LuaReplies.Error($"{UpToZero(text)} script: {script.Digest}, on @user_script:{lua.LineOfError()}.");
         }
@@ -131,6 +135,7 @@ internal sealed class ScriptRun(IScriptHost host, ScriptBudget budget)
             if (ArgumentOf(call[i]) is not { } text)
                 return Failure("Lua redis lib command arguments must be strings or integers").Value;
             budget.Spend();
+            budget.Keep(text.Length);
             command[i] = BytesOf(text);
         }
         return _replies.ValueOf(host.Call(command, _replies.IsResp3));

@@ -108,6 +108,7 @@ public sealed class HelmTests
         Assert.Contains("redis orleanskv-0.orleanskv.prod.svc:6379", Check(all));
         var clients = all.OfType<V1Service>().Single(service => service.Name() == "orleanskv-clients");
         Assert.Contains(clients.Spec.Ports, port => port.Port == 6379);
+        Assert.Equal("ClientIP", clients.Spec.SessionAffinity);
         string[] names = ["orleanskv-clients.prod", "orleanskv-clients.prod.svc.cluster.local", "*.orleanskv.prod.svc"];
         var file = all.OfType<V1ConfigMap>().Single().Data["cluster.json"];
         Assert.All(names, name => Assert.Contains($"\"{name}\"", file));

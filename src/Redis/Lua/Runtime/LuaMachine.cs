@@ -133,6 +133,13 @@ internal sealed class LuaMachine(LuaTable globals, ScriptBudget budget)
         return handler;
     }
 
+    public void AddRoots(LuaCensus census)
+    {
+        census.Add([globals, StringMetatable]);
+        census.Add(From(0));
+        census.AddVariables(_frame.Upvalues);
+    }
+
     public void NoteTailCall() => _calls[^1] = (_calls[^1].Line, _calls[^1].TailCalls + 1);
 
     /// <param name="level">1 is the caller of the running function, 2 its caller, and so on.</param>

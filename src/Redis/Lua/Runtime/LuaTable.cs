@@ -115,6 +115,13 @@ internal sealed class LuaTable : LuaObject
         return default;
     }
 
+    public override void AddContents(LuaCensus census)
+    {
+        census.Add(Metatable);
+        census.Add(_array);
+        foreach (var slot in _slots) census.Add([slot.Key, slot.Value]);
+    }
+
     private static bool IsIndex(LuaValue key, int highest) =>
         key is { IsNumber: true, Number: >= 1 and var index } && index <= highest && index == (int)index;
 

@@ -105,6 +105,11 @@ internal abstract class LuaObject
             return _address;
         }
     }
+
+    /// <summary>Adds the values that it refers to.</summary>
+    public virtual void AddContents(LuaCensus census)
+    {
+    }
 }
 
 internal abstract class LuaFunction : LuaObject

@@ -47,6 +47,8 @@ internal sealed class LuaClosure(LuaCode code, StrongBox<LuaValue>[] upvalues) :
         return results;
     }
 
+    public override void AddContents(LuaCensus census) => census.AddVariables(upvalues);
+
     private LuaJump? Enter(LuaMachine lua, int first)
     {
         var named = code.Parameters.Length;
