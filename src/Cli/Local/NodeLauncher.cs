@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Runtime.InteropServices;
 using OrleansKv.Cli.Clusters;
 
 namespace OrleansKv.Cli.Local;
@@ -8,6 +7,8 @@ namespace OrleansKv.Cli.Local;
 /// <param name="restore">The backup with which a new cluster begins; null: none.</param>
 internal sealed class NodeLauncher(string dll, Home home, string? restore = null)
 {
+    private readonly string[] _program = DotnetProgram.CommandFor(dll);
+
     public static NodeLauncher Of(Terminal terminal, Home home, string? restore = null) =>
         new(new Installation(terminal.Environment).NodeProgram, home, restore);
 
@@ -43,11 +44,11 @@ internal sealed class NodeLauncher(string dll, Home home, string? restore = null
     /// The node program, to write what the data folder of a stopped node holds to a backup file. It prints reports.
     /// </summary>
     public ProcessStartInfo Recovery(string folder, string file) =>
-        Captured([dll, "--recover-to", file, "--config", home.ConfigurationPath, "--data", folder]);
+        Captured(["--recover-to", file, "--config", home.ConfigurationPath, "--data", folder]);
 
     /// <summary>The node program, to verify the options of a node without starting it.</summary>
     /// <param name="arguments">Those of the node.</param>
-    public ProcessStartInfo Check(IEnumerable<string> arguments) => Captured([dll, "--check", .. arguments]);
+    public ProcessStartInfo Check(IEnumerable<string> arguments) => Captured(["--check", .. arguments]);
 
     private void Prepare(ProcessStartInfo start)
     {
@@ -73,29 +74,15 @@ internal sealed class NodeLauncher(string dll, Home home, string? restore = null
             start.Environment.TryAdd("DOTNET_TC_CallCountThreshold", "12C"); // 300 calls, in hexadecimal
     }
 
-    private static ProcessStartInfo Captured(IEnumerable<string> arguments) => new(Host, arguments)
+    private ProcessStartInfo Captured(string[] arguments) => new(_program[0], [.. _program[1..], .. arguments])
     {
         UseShellExecute = false,
         RedirectStandardOutput = true,
         RedirectStandardError = true,
     };
 
-    /// <summary>
-    /// The dotnet command that belongs to the runtime of this process: shared/Microsoft.NETCore.App/VERSION lies three
-    /// levels below it. The tool has a host of its own, and dotnet need not be on the PATH.
-    /// </summary>
-    private static string Host
-    {
-        get
-        {
-            var name = OperatingSystem.IsWindows() ? "dotnet.exe" : "dotnet";
-            var host = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../..", name));
-            return File.Exists(host) ? host : name;
-        }
-    }
-
     private string[] CommandLine(string node) =>
-        [Host, dll, "--config", home.ConfigurationPath, "--node", node, "--data", home.DataFolder(node)];
+        [.. _program, "--config", home.ConfigurationPath, "--node", node, "--data", home.DataFolder(node)];
 }
 
 /// <summary>A node's log file.</summary>

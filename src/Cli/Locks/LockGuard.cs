@@ -19,8 +19,9 @@ internal sealed class LockGuard(Process process) : IDisposable
     /// <exception cref="CliException">It did not start.</exception>
     public static async Task<LockGuard> StartAsync(CancellationToken cancellation)
     {
+        var kv = DotnetProgram.CommandFor(typeof(LockGuard).Assembly.Location);
         var process = Process.Start(
-            new ProcessStartInfo(Environment.ProcessPath!, [typeof(LockGuard).Assembly.Location, Argument])
+            new ProcessStartInfo(kv[0], [.. kv[1..], Argument])
             {
                 RedirectStandardInput = true,
                 RedirectStandardOutput = true,
