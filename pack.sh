@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Packs everything that is published: the client packages, and kv with the server as a .NET tool.
 #   ./pack.sh [--clients | --built] [FOLDER] [VERSION]
-# FOLDER: default obj/packages. VERSION: default the git tag v1.2.3 of this commit, or the next version as a
-# pre-release with the number of commits since: 0.5.0-dev.57.
+# FOLDER: default obj/packages. VERSION: default the one in Directory.Build.props. NuGet caches a package by its
+# version, so name a new one if a program has already used other packages of this version.
 # --clients: only the clients over HTTP and Orleans, in about a minute instead of ten.
 # --built: packs what the last Release build made, and the tool only for this machine; the tests use it.
 set -euo pipefail
@@ -24,7 +24,7 @@ if [[ $root$folder == *[\"\;%*?\|\\]* ]]; then
   exit 1
 fi
 options=(-c Release -v quiet --nologo -clp:NoSummary)
-pack=("${options[@]}" -o "$folder" ${2:+-p:MinVerVersionOverride=$2 -p:Version=$2})
+pack=("${options[@]}" -o "$folder" ${2:+-p:Version=$2})
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
 # The analyzers would check the same code for each platform. "dotnet build" and .ci/run have them.
 export RunAnalyzers=${RunAnalyzers:-false}
