@@ -25,7 +25,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 folder=$work/orleanskv
 mkdir "$folder"
-cp "$root/LICENSE" "$root/deploy/systemd/orleanskv.service" "$folder"
+cp "$root/LICENSE" "$root/THIRD-PARTY-NOTICES.txt" "$root/deploy/systemd/orleanskv.service" "$folder"
 install -m 755 "$root/deploy/systemd/kv" "$folder/kv"
 for program in Silo:node Cli:cli; do
   project=$root/src/${program%:*} target=$folder/${program#*:}

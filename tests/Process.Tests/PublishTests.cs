@@ -48,6 +48,7 @@ public sealed class PublishTests : IDisposable
         var layer = Path.Combine(files, Texts(image, "Layers")[^1]);
         await using (var zip = new GZipStream(File.OpenRead(layer), CompressionMode.Decompress))
             await TarFile.ExtractToDirectoryAsync(zip, files, overwriteFiles: true);
+        Assert.True(File.Exists(Path.Combine(files, "app", "THIRD-PARTY-NOTICES.txt")));
         var check = await ProgramRun.DotnetAsync(files + command[1], ["--check", "--config", Cluster()]);
         Assert.True(check.Code == 0, $"{check}");
     }

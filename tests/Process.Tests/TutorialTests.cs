@@ -25,7 +25,7 @@ public sealed class TutorialTests : IAsyncLifetime
             """);
         await OkAsync("""
             (cd "$SOURCES" && tar -cf - --exclude bin --exclude obj \
-              src docs assets LICENSE pack.sh .editorconfig *.props *.json) | tar -xf -
+              src docs assets LICENSE *.txt pack.sh .editorconfig *.props *.json) | tar -xf -
             chmod +x kv
             git init --quiet
             """);
