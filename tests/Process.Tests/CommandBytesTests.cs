@@ -8,7 +8,8 @@ namespace OrleansKv.Processes;
 /// </summary>
 [Collection(SharedCollection.Name)]
 [Tier(2)]
-public sealed class CommandBytesTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
+public abstract class CommandBytesTests(InstalledKv installed, SharedCluster shared, ITestOutputHelper output)
+    : ClusterTest(output)
 {
     private static readonly ParallelOptions Few = new() { MaxDegreeOfParallelism = 3 };
 
@@ -103,12 +104,19 @@ public sealed class CommandBytesTests(SharedCluster shared, ITestOutputHelper ou
 
     /// <summary>kv with one node only; without arguments it is the prompt.</summary>
     /// <returns>The bytes that it printed.</returns>
-    private static async Task<byte[]> OkAsync(Node node, string input, params string[] words)
+    private async Task<byte[]> OkAsync(Node node, string input, params string[] words)
     {
         string[] server = ["--server", node.Http];
         string[] all = words.Length == 0 ? server : [words[0], .. server, .. words[1..]];
-        var run = await ProgramRun.DotnetAsync(Repository.Command, all, input);
+        var kv = await installed.CommandAsync(Path.Combine(Reaper.Folder, "no-home"), all);
+        var run = await ProgramRun.EndAsync(kv, input);
         Assert.True(run.Code == 0, $"kv {string.Join(' ', words)}: {run.Error}");
         return run.Bytes;
     }
+
+    public sealed class OfTool(SharedCluster shared, ITestOutputHelper output)
+        : CommandBytesTests(InstalledKv.Tool, shared, output);
+
+    public sealed class OfArchive(SharedCluster shared, ITestOutputHelper output)
+        : CommandBytesTests(InstalledKv.Archive, shared, output);
 }

@@ -1,8 +1,8 @@
 namespace OrleansKv.Processes;
 
-/// <summary>The three-node scenario with nothing but the kv command.</summary>
+/// <summary>The three-node scenario with nothing but the kv command, as users install it.</summary>
 [Tier(2)]
-public sealed class CommandLineTests(CommandLine kv) : IClassFixture<CommandLine>
+public abstract class CommandLineTests(CommandLine kv)
 {
     private const int NotFound = 2;
 
@@ -85,4 +85,9 @@ public sealed class CommandLineTests(CommandLine kv) : IClassFixture<CommandLine
     private Task<(string Node, ProgramRun Run)[]> GetAsync(string key) =>
         Task.WhenAll(new[] { "A", "B", "C" }.Select(async node =>
             (node, await kv.RunAsync($"get {key} --server {node}"))));
+
+    public sealed class OfTool(CommandLine.OfTool kv) : CommandLineTests(kv), IClassFixture<CommandLine.OfTool>;
+
+    public sealed class OfArchive(CommandLine.OfArchive kv)
+        : CommandLineTests(kv), IClassFixture<CommandLine.OfArchive>;
 }

@@ -8,7 +8,8 @@ namespace OrleansKv.Processes;
 /// <summary>kv lock, elect and locks with real commands and signals. docs/locks.md, Command line.</summary>
 [Collection(BareCollection.Name)]
 [Tier(2)]
-public sealed class LockCommandTests(BareCluster shared, ITestOutputHelper output) : ClusterTest(output), IDisposable
+public abstract class LockCommandTests(InstalledKv installed, BareCluster shared, ITestOutputHelper output)
+    : ClusterTest(output), IDisposable
 {
     /// <summary>Prints its token and the id of a child that ignores SIGTERM, and waits.</summary>
     private const string Stubborn =
@@ -21,6 +22,7 @@ public sealed class LockCommandTests(BareCluster shared, ITestOutputHelper outpu
     private readonly List<Process> _started = [];
     private LocalCluster _cluster = null!;
     private HttpKeyValueClient _store = null!;
+    private ProcessStartInfo _kv = null!;
 
     public void Dispose()
     {
@@ -31,6 +33,7 @@ public sealed class LockCommandTests(BareCluster shared, ITestOutputHelper outpu
             process.Dispose();
         }
         _store.Dispose();
+        GC.SuppressFinalize(this);
     }
 
     [Fact]
@@ -124,9 +127,10 @@ public sealed class LockCommandTests(BareCluster shared, ITestOutputHelper outpu
     {
         _cluster = await WholeAsync(shared);
         _store = new(new() { Nodes = { _cluster.A.Http } });
+        _kv = await installed.CommandAsync(_cluster.Home);
     }
 
-    private ProcessStartInfo Kv(params string[] words) => new("dotnet", [Repository.Command, .. words])
+    private ProcessStartInfo Kv(params string[] words) => new(_kv.FileName, [.. _kv.ArgumentList, .. words])
     {
         Environment = { ["KV_HOME"] = _cluster.Home },
         RedirectStandardInput = true,
@@ -140,4 +144,13 @@ public sealed class LockCommandTests(BareCluster shared, ITestOutputHelper outpu
         Reaper.Watch(_started[^1].Id);
         return _started[^1];
     }
+
+    public sealed class OfBuild(BareCluster shared, ITestOutputHelper output)
+        : LockCommandTests(InstalledKv.Built, shared, output);
+
+    public sealed class OfTool(BareCluster shared, ITestOutputHelper output)
+        : LockCommandTests(InstalledKv.Tool, shared, output);
+
+    public sealed class OfArchive(BareCluster shared, ITestOutputHelper output)
+        : LockCommandTests(InstalledKv.Archive, shared, output);
 }

@@ -70,6 +70,19 @@ public sealed class PackageTests(InstalledTool tool) : IClassFixture<InstalledTo
         Assert.Empty(Directory.EnumerateFileSystemEntries(tool.Work));
     }
 
+    [Fact]
+    public async Task The_tool_and_the_archive_have_the_notices_of_their_libraries()
+    {
+        foreach (var kv in new[] { InstalledKv.Tool, InstalledKv.Archive })
+        {
+            var folder = Path.GetDirectoryName(await kv.Program)!;
+            var programs = Directory.GetFiles(folder, "*.runtimeconfig.json", SearchOption.AllDirectories);
+            Assert.NotEmpty(programs);
+            Assert.All(programs, program => Assert.Contains(
+                "RocksDB", File.ReadAllText(Path.Combine(Path.GetDirectoryName(program)!, "THIRD-PARTY-NOTICES.txt"))));
+        }
+    }
+
     [LongFact]
     public async Task A_program_is_built_from_the_packages_alone_and_uses_the_store()
     {

@@ -7,13 +7,14 @@ namespace OrleansKv.Processes;
 /// <summary>Follows the first pages as a newcomer does, on other ports.</summary>
 /// <remarks>
 /// It works in a copy of the sources, because packing rebuilds what other tests run. There, ./kv starts the programs of
-/// this build; CloneTests has the script that builds them.
+/// this build, or the installed ones; CloneTests has the script that builds them.
 /// </remarks>
 [Tier(2)]
 public sealed class TutorialTests : IAsyncLifetime
 {
     private readonly string _clone = Path.Combine(Reaper.Folder, Guid.NewGuid().ToString("N"), "clone");
     private readonly int _port = FreePorts.NextCluster();
+    private string _installed = "";
 
     public async Task InitializeAsync()
     {
@@ -21,7 +22,9 @@ public sealed class TutorialTests : IAsyncLifetime
         await File.WriteAllTextAsync(Path.Combine(_clone, "kv"), $"""
             #!/usr/bin/env bash
             [[ $1 != up ]] || set -- "$@" --ports {_port}
-            KV_HOME=$PWD/.kv KV_CONTEXT=local KV_NODE_DLL=$BUILT_NODE exec dotnet "$BUILT_KV" "$@"
+            export KV_HOME=$PWD/.kv KV_CONTEXT=local
+            [[ -z $INSTALLED_KV ]] || exec "$INSTALLED_KV" "$@"
+            KV_NODE_DLL=$BUILT_NODE exec dotnet "$BUILT_KV" "$@"
             """);
         await OkAsync("""
             (cd "$SOURCES" && tar -cf - --exclude bin --exclude obj \
@@ -40,7 +43,30 @@ public sealed class TutorialTests : IAsyncLifetime
     [Fact]
     public async Task Every_step_of_the_tutorial_prints_what_the_page_shows()
     {
-        var page = Read("docs/tutorial.md");
+        await FollowAsync(Read("docs/tutorial.md"));
+        var version = (await RunAsync("./kv --version")).Output;
+        await OkAsync($"test -f obj/packages/OrleansKv.Core.{version}.nupkg"); // although the clone has no tags
+    }
+
+    /// <summary>The .NET program does not depend on how kv was installed, so a command stands in for it.</summary>
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task The_tool_and_the_archive_print_what_the_tutorial_shows(bool isTool)
+    {
+        _installed = await (isTool ? InstalledKv.Tool : InstalledKv.Archive).Program;
+        await FollowAsync(new(Regex.Replace(
+            Read("docs/tutorial.md").Text, @"(?s)## Write a \.NET program.*?(?=\n## )",
+            "```sh\nmkdir ../hello-kv\n./kv incr accounts/ada 100\n```\n")));
+    }
+
+    [Fact]
+    public async Task The_key_of_the_README_survives_a_crash()
+    {
+        await OkAsync("./kv up --detach");
+        await ShellAsync(Read("README.md").Code("console").Single());
+    }
+
+    private async Task FollowAsync(ManualPage page)
+    {
         Assert.NotEmpty(page.Blocks);
         foreach (var block in page.Blocks)
             await (block.Language switch
@@ -53,13 +79,6 @@ public sealed class TutorialTests : IAsyncLifetime
 
         string FileNamedBefore(CodeBlock block) =>
             Regex.Matches(page.Text[..block.Position], @"`(\.\./\S+)`")[^1].Groups[1].Value;
-    }
-
-    [Fact]
-    public async Task The_key_of_the_README_survives_a_crash()
-    {
-        await OkAsync("./kv up --detach");
-        await ShellAsync(Read("README.md").Code("console").Single());
     }
 
     private ManualPage Read(string path) => new(Regex.Replace(
@@ -95,6 +114,7 @@ public sealed class TutorialTests : IAsyncLifetime
             Environment =
             {
                 ["SOURCES"] = Repository.Root,
+                ["INSTALLED_KV"] = _installed,
                 ["BUILT_KV"] = Repository.Command,
                 ["BUILT_NODE"] = Repository.Node,
                 // In the user's cache, the packages of this run would hide those of the next.

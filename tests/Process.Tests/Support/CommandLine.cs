@@ -1,13 +1,16 @@
 namespace OrleansKv.Processes;
 
 /// <summary>The kv command with a home and nodes of its own, as a user runs it.</summary>
-public sealed class CommandLine : IAsyncLifetime
+public class CommandLine : IAsyncLifetime
 {
+    protected virtual InstalledKv Kv => InstalledKv.Built;
+
     public string Home { get; } = Path.Combine(Reaper.Folder, Guid.NewGuid().ToString("N"));
 
     /// <summary>Runs kv with these words.</summary>
     /// <param name="input">What its standard input holds.</param>
-    public Task<ProgramRun> RunAsync(string words, string input = "") => KvCommand.RunAsync(Home, words, input);
+    public async Task<ProgramRun> RunAsync(string words, string input = "") =>
+        await ProgramRun.EndAsync(await Kv.CommandAsync(Home, words.Split(' ')), input);
 
     /// <summary>The nodes of a home end with the tests, whatever happens.</summary>
     public static void Watch(string home)
@@ -41,5 +44,15 @@ public sealed class CommandLine : IAsyncLifetime
     {
         await RunAsync("down");
         Directory.Delete(Home, recursive: true);
+    }
+
+    public sealed class OfTool : CommandLine
+    {
+        protected override InstalledKv Kv => InstalledKv.Tool;
+    }
+
+    public sealed class OfArchive : CommandLine
+    {
+        protected override InstalledKv Kv => InstalledKv.Archive;
     }
 }

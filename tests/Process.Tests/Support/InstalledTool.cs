@@ -29,7 +29,8 @@ public sealed class InstalledTool : IAsyncLifetime
 
     /// <summary>Runs the installed command; it must succeed.</summary>
     /// <returns>What it printed.</returns>
-    public Task<string> KvAsync(params string[] words) => OkAsync(Path.Combine(_root, "tools", "kv"), Work, words);
+    public async Task<string> KvAsync(params string[] words) =>
+        await OkAsync(Clone is null ? await InstalledKv.Tool.Program : Path.Combine(_root, "tools", "kv"), Work, words);
 
     /// <summary>Runs a program as that user; it must succeed.</summary>
     /// <returns>What it printed.</returns>
@@ -52,13 +53,13 @@ public sealed class InstalledTool : IAsyncLifetime
     public async Task InitializeAsync()
     {
         foreach (var folder in new[] { Packages, UserHome, Work }) Directory.CreateDirectory(folder);
-        if (Clone is not null) await OkAsync(Path.Combine(Clone, "pack.sh"), Work, Packages, Version);
-        else await OkAsync(
-            "dotnet", Repository.Root, "pack", "src/Tool", "--no-build", "-c", "Release", "-v", "quiet", "-o", Packages,
-            $"-p:MinVerVersionOverride={Version}", $"-p:Version={Version}");
-        await OkAsync(
-            "dotnet", Work, "tool", "install", "OrleansKv.Tool", "--version", Version, "--source", Packages,
-            "--tool-path", Path.Combine(_root, "tools"));
+        if (Clone is not null)
+        {
+            await OkAsync(Path.Combine(Clone, "pack.sh"), Work, Packages, Version);
+            await OkAsync(
+                "dotnet", Work, "tool", "install", "OrleansKv.Tool", "--version", Version, "--source", Packages,
+                "--tool-path", Path.Combine(_root, "tools"));
+        }
         await KvAsync("up", "--detach", "--ports", $"{FreePorts.NextCluster()}");
         CommandLine.Watch(Path.Combine(UserHome, ".local", "share", "orleanskv"));
     }
