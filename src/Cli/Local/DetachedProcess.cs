@@ -26,7 +26,8 @@ internal static class DetachedProcess
     {
         var start = OperatingSystem.IsWindows() ? OnWindows(command, log) : OnUnix(command, log);
         prepare(start);
-        if (!OperatingSystem.IsWindows()) KeepFilesFromChildren();
+        if (OperatingSystem.IsWindows()) KeepStreamsFromChildren();
+        else KeepFilesFromChildren();
         using var process = Process.Start(start) ?? throw new InvalidOperationException("The shell did not start.");
         return process.Id;
     }
@@ -59,10 +60,28 @@ internal static class DetachedProcess
                 _ = Control(file, CloseOnExec);
     }
 
+    /// <summary>
+    /// On Windows a child inherits the standard streams even if it has its own, so a script that reads the output of
+    /// 'kv up --detach' would wait until the nodes stop.
+    /// </summary>
+    private static void KeepStreamsFromChildren()
+    {
+        const int Input = -10, Output = -11, Error = -12, Inherit = 1;
+        foreach (var stream in new[] { Input, Output, Error }) _ = SetHandleFlags(HandleOf(stream), Inherit, 0);
+    }
+
     // FIOCLEX, unlike what fcntl needs, has no further argument: those of variadic functions differ between processors.
     private static nuint CloseOnExec => OperatingSystem.IsLinux() ? 0x5451u : 0x20006601u;
 
     [DllImport("libc", EntryPoint = "ioctl")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int Control(int file, nuint request);
+
+    [DllImport("kernel32", EntryPoint = "GetStdHandle")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
+    private static extern nint HandleOf(int stream);
+
+    [DllImport("kernel32", EntryPoint = "SetHandleInformation")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
+    private static extern int SetHandleFlags(nint handle, int mask, int flags);
 }
