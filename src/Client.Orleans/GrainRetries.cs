@@ -101,7 +101,7 @@ internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCa
         }
         catch (RequestRefusedException e)
         {
-            throw new ArgumentException(e.Message, e); // as the grains document it
+            throw new ArgumentException(e.Detail, e); // as the grains document it
         }
     }
 }

@@ -62,4 +62,6 @@ public sealed class RequestRefusedException(int status, string? type, string det
 
     /// <summary>The stable problem type, such as "value-too-long"; docs/http.md lists them.</summary>
     public string? Type { get; } = type;
+
+    internal string Detail { get; } = detail;
 }

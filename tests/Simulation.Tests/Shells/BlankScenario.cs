@@ -9,7 +9,7 @@ namespace OrleansKv.Simulation.Shells;
 /// </summary>
 internal static class BlankScenario
 {
-    /// <returns>Null if the replica notes the erasure, by which a watch that resumes from before it resyncs.</returns>
+    /// <returns>Null if the replica notes the erasure, which a watch that resumes must learn.</returns>
     public static string? Check(int seed) => Play(TransactionScript.Plan with { Seed = seed }, s =>
     {
         s.World.HidesChanges = true;

@@ -2,9 +2,10 @@ using System.Diagnostics.CodeAnalysis;
 using Orleans.Runtime;
 using Orleans.Runtime.GrainDirectory;
 using Orleans.Runtime.Placement;
+using OrleansKv.Grains.Placement;
 using OrleansKv.Replication;
 
-namespace OrleansKv.Grains.Placement;
+namespace OrleansKv.Grains;
 
 /// <summary>
 /// Computes where the store's grains are. Orleans asks it as its cache of locations, so the answer is known
