@@ -13,7 +13,7 @@ public sealed class CacheSizeTests
         long[] shares =
         [
             options.MemtableBytes, options.CacheBytes, options.BlockCacheBytes, given / StoreOptions.ShareOfTerms,
-            (long)options.BallotFingerprints * BallotFingerprints.SlotBytes,
+            given / StoreOptions.ShareOfActiveKeys, (long)options.BallotFingerprints * BallotFingerprints.SlotBytes,
         ];
         Assert.InRange(shares.Sum(), given - BallotFingerprints.SlotBytes, given);
         Assert.All(shares, share => Assert.True(share >= 1 << 20));

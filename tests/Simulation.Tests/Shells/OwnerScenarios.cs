@@ -124,11 +124,4 @@ internal static class OwnerScenarios
     private static long Rounds(TransactionScript s) => s.World.Nodes
         .SelectMany(node => node.Host!.Cluster.Rounds.Read())
         .Where(count => count.Tags[0].Value is "read" or "confirm").Sum(count => count.Value);
-
-    /// <param name="nodes">None: all.</param>
-    private static void Deliver(this TransactionScript s, Request request, params ShellNode[] nodes)
-    {
-        foreach (var node in nodes.Length == 0 ? s.World.Nodes : nodes)
-            s.Do(node, host => host.Replica.HandleAsync(request, host.Cluster.Terms.ConfigurationEpoch));
-    }
 }

@@ -103,6 +103,13 @@ internal sealed class TransactionScript
 
     public T Do<T>(ShellNode node, Func<ReplicaHost, Task<T>> call) => Begin(node, call)();
 
+    /// <summary>Gives a request directly to these replicas; with none named, to all.</summary>
+    public void Deliver(Request request, params ShellNode[] nodes)
+    {
+        foreach (var node in nodes.Length == 0 ? World.Nodes : nodes)
+            Do(node, host => host.Replica.HandleAsync(request, host.Cluster.Terms.ConfigurationEpoch));
+    }
+
     public Func<WriteResult> BeginPut(Key key, int? value, long ttl = 0) => Begin(A, host => host.Store.ChangeAsync(
         key, new(World.NewId(), value is { } number ? Attempt.ValueOf(number) : null, default) { Ttl = ttl },
         CancellationToken.None).AsTask());
