@@ -14,7 +14,7 @@ public sealed class BusyCounterTests(ITestOutputHelper output)
     public Task The_count_is_exact_and_every_outcome_known_through_a_few_pauses_and_kills() => RunAsync(2, every: 100);
 
     [UnixFact, Tier(2)]
-    public Task The_same_holds_for_callers_of_the_grain() => RunAsync(2, every: 100, overOrleans: true);
+    public Task The_same_holds_for_callers_of_the_grain() => RunAsync(3, every: 100, overOrleans: true);
 
     [LongFact]
     public Task The_same_holds_for_callers_of_the_grain_through_20_pauses_and_20_kills() =>
@@ -29,7 +29,7 @@ public sealed class BusyCounterTests(ITestOutputHelper output)
         await using var cluster = new LocalCluster(membership: "quorum");
         await cluster.StartAsync();
         var ownerId = Rendezvous.Owner("count", cluster.Nodes.Select(node => NodeId.Parse(node.Name)).ToArray());
-        var (owner, random) = (cluster.Nodes.Single(node => node.Name == $"{ownerId}"), new Random(Settings.Seed));
+        var (victim, random) = (cluster.Nodes.Single(node => node.Name == $"{ownerId}"), new Random(Settings.Seed));
         using var client = new HttpKeyValueClient(new() { Nodes = { cluster.A.Http, cluster.B.Http, cluster.C.Http } });
         await using var orleans = overOrleans
             ? new RemoteOrleansClient(cluster.Nodes.Select(node => node.Gateway), Process.Start)
@@ -42,16 +42,18 @@ public sealed class BusyCounterTests(ITestOutputHelper output)
         await RecoverAsync();
         for (var i = 1; i <= faults; i++)
         {
+            // An Orleans client stays with one gateway, which need not be the owner.
+            if (overOrleans) victim = cluster.Nodes[i % 3];
             // The first is long enough for the client to retry elsewhere, and too short for the node to notice.
             var seconds = i == 1 ? 3 : 0.5 + (7.5 * random.NextDouble());
             callers.Phase = $"pause {i}, of {seconds:0.0} s";
-            owner.Pause();
+            victim.Pause();
             await Callers.HoldAsync(seconds);
-            owner.Resume();
+            victim.Resume();
             await RecoverAsync();
             callers.Phase = $"kill {i}";
-            await owner.KillAsync();
-            owner.Start();
+            await victim.KillAsync();
+            victim.Start();
             await RecoverAsync();
         }
         await callers.StopAsync();
@@ -62,13 +64,15 @@ public sealed class BusyCounterTests(ITestOutputHelper output)
         // The client avoids a node that has failed for a while. A fault in that time would meet none of its requests.
         async Task RecoverAsync()
         {
-            await owner.JoinedAsync();
+            await victim.JoinedAsync();
+            await callers.ProgressAsync();
+            if (overOrleans) return;
             var enough = await ServedAsync() + (10 * CallerCount);
             await Poll.UntilAsync(
                 "the callers use the owner again", async () => await ServedAsync() >= enough, state: callers.ToString);
         }
 
-        async Task<long> ServedAsync() => (await owner.Client.GetAsync("/_/cluster")).MustBe(200).Json()
+        async Task<long> ServedAsync() => (await victim.Client.GetAsync("/_/cluster")).MustBe(200).Json()
             .GetProperty("process").GetProperty("requests").GetInt64();
     }
 }

@@ -63,11 +63,6 @@ internal static class RepeatMutants
         {
             Theme = "repeats",
         },
-        new("the age of a repeat has no slack", 1000, new Edit(
-            typeof(RepeatLogCopy), "WithSentAfter", "+ AgeSlack", ""))
-        {
-            Theme = "repeats",
-        },
         new("the time of a dropped id is forgotten", 100, new Edit(
             typeof(Batch), "Remember", "Math.Max(sinceTime, dropped)", "before.SinceTime"))
         {

@@ -58,7 +58,8 @@ internal static class WatchMutants
         new("a deletion that a blank replaces does not count as erased", 1, new Edit(
             typeof(StoredRow), "IsDeletionErasedBy", "later.FollowsErased(entry)", "later is null"))
         {
-            Check = typeof(Shells.BlankScenario).FullName!,
+            Check = typeof(Shells.RareScenarios).FullName!,
+            Theme = "ABlankErasesADeletion",
         },
     ];
 

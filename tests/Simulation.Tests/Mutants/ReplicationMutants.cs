@@ -21,7 +21,15 @@ internal static class ReplicationMutants
         .. RetryMutants.All,
         .. GroupMutants.All,
         .. GrainMutants.All,
+        Rare("the age of a repeat has no slack", "ARepeatIsSlow",
+            new(typeof(RepeatLogCopy), "WithSentAfter", "+ AgeSlack", "")),
+        Rare("catch-up moves on before it looks", "CatchUpIsInterrupted", new(
+            typeof(PeerCatchUp), "PullAsync", "if (asked is not PeerReply.Changes page) return false;",
+            "await AdvanceAsync(until); if (asked is not PeerReply.Changes page) return false;")),
     ];
+
+    private static Mutant Rare(string name, string scenario, Edit edit) =>
+        new(name, 1, edit) { Check = typeof(Shells.RareScenarios).FullName!, Theme = scenario };
 
     private static IEnumerable<Mutant> Written =>
     [
@@ -49,12 +57,6 @@ internal static class ReplicationMutants
             typeof(Register), "IsOverwritable", "Promised == Accepted && ", "")),
         new("catch-up moves on though a record was not fetched", 2000, new Edit(
             typeof(PeerCatchUp), "FetchAsync", "if (fetched.Contains(false)) return false;", "")) { Theme = "lossy" },
-        new("catch-up moves on before it looks", 200, new Edit(
-            typeof(PeerCatchUp), "PullAsync", "if (asked is not PeerReply.Changes page) return false;",
-            """
-            await AdvanceAsync(until);
-            if (asked is not PeerReply.Changes page) return false;
-            """)),
         new("a clear that was missed is not delivered", 1000, new Edit(
             typeof(PeerCatchUp), "TryAsync", "return await InstallAsync(epoch) && await pull();",
             "return await pull();"))

@@ -58,6 +58,9 @@ internal sealed class ShellWorld : SimulatedWorld
     /// <summary>For scenarios: catch-up finds nothing. Safety must not depend on it.</summary>
     public bool HidesChanges { get; set; }
 
+    /// <summary>For scenarios: every request of catch-up fails.</summary>
+    public bool RefusesChanges { get; set; }
+
     /// <summary>
     /// Nodes on copies of another's folder, under its name: they reach the others and are not reached.
     /// </summary>

@@ -177,6 +177,11 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
             process.Schedule(dice.Pick(0, dice.Around(most)), () => reply(new PeerReply.Unreachable("It is lost.")));
             return;
         }
+        if (request is PeerRequest.Changes && world.RefusesChanges)
+        {
+            reply(new PeerReply.Unreachable("It is lost."));
+            return;
+        }
         var key = ((request as PeerRequest.Protocol)?.Request as Request.OfKey)?.Key;
         if (request is PeerRequest.Protocol asked) world.Note(key, $"{node.Id} is asked: {asked.Request}");
         self.Answer(request, answer =>

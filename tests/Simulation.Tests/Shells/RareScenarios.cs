@@ -1,0 +1,55 @@
+using OrleansKv.Consensus;
+using static OrleansKv.Simulation.Shells.TransactionScript;
+
+namespace OrleansKv.Simulation.Shells;
+
+/// <summary>Orders of events that only one seed in hundreds meets.</summary>
+internal static class RareScenarios
+{
+    private static readonly Dictionary<string, Action<TransactionScript>> All = new Action<TransactionScript>[]
+    {
+        ABlankErasesADeletion, ARepeatIsSlow, CatchUpIsInterrupted,
+    }.ToDictionary(scenario => scenario.Method.Name);
+
+    /// <returns>Null if the scenario ends as it must.</returns>
+    public static string? CheckTheme(int seed, string name) =>
+        Play(TransactionScript.Plan with { Seed = seed }, All[name]);
+
+    /// <summary>The others have erased it, and a proposer that found nothing writes a blank (rule R119).</summary>
+    private static void ABlankErasesADeletion(TransactionScript s)
+    {
+        s.World.HidesChanges = true;
+        s.Put(s.X, 1);
+        var next = s.Put(s.X, null) + 1;
+        s.Pass(20);
+        var deletion = s.B.Disk.Content.LastChange;
+        s.Deliver(new Request.Accept(s.X, 1, new(999, s.C.Id, 1, 1), new(1, next, null, 0, next, [])), s.B);
+        Expect(deletion, s.B.Disk.Content.ErasedUpTo, "the change up to which deletions are erased");
+    }
+
+    /// <summary>Its age is three seconds too low, and the key has dropped its id (rule R60).</summary>
+    private static void ARepeatIsSlow(TransactionScript s)
+    {
+        var first = Change.Increment(s.World.NewId(), 1);
+        Send(first);
+        for (var i = 0; i < 20; i++) Send(Change.Increment(s.World.NewId(), 1));
+        s.Pass(3000);
+        Send(first with { RepeatAge = TimeSpan.FromMilliseconds(100) });
+        Expect("21", s.Get(s.X), "the sum");
+
+        void Send(Change change) => s.Do(s.A, host => host.Store.ChangeAsync(s.X, change, default).AsTask());
+    }
+
+    private static void CatchUpIsInterrupted(TransactionScript s)
+    {
+        s.Put(s.Y, 1);
+        s.Pass(500);
+        s.World.RefusesChanges = true;
+        var entry = new Entry(1, 9, Attempt.ValueOf(2), 0, 9, []);
+        s.Deliver(new Request.Accept(s.X, 1, new(999, s.A.Id, 1, 1), entry), s.A, s.B);
+        s.Pass(500);
+        s.World.RefusesChanges = false;
+        s.Pass(2000);
+        Expect(entry.Revision, s.C.Disk.Content.Read(s.X)?.Entry?.Revision, "the revision at the node that missed it");
+    }
+}
