@@ -121,6 +121,7 @@ public sealed class TutorialTests : IAsyncLifetime
                 ["NUGET_PACKAGES"] = Path.Combine(_clone, "obj", "cache"),
                 ["NUGET_FALLBACK_PACKAGES"] = Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? Path.Combine(
                     Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages"),
+                ["RunAnalyzers"] = "false", // as for a newcomer, also in .ci/run
                 // Build servers would outlive the run and keep its output open.
                 ["MSBUILDDISABLENODEREUSE"] = "1",
                 ["UseSharedCompilation"] = "false",
