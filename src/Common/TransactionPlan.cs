@@ -28,7 +28,7 @@ public sealed record TransactionPlan(
     public IReadOnlyList<Change> Requests { get; init; } = [];
 
     /// <summary>Whether a client may send it again, and expects it to be applied once.</summary>
-    public bool MayBeRepeated => MayWrite.Count > 0 && (Identity.Fingerprint != 0 || Requests.Count > 0);
+    public bool MayBeRetried => MayWrite.Count > 0 && (Identity.Fingerprint != 0 || Requests.Count > 0);
 
     /// <summary>
     /// Whether no earlier attempt has committed, given the indexes of the keys that definitely were not written by one.

@@ -16,7 +16,7 @@ public sealed class Batch
         new("Another node uses the key.") { Cause = Cause.AskOwner };
 
     private static readonly WriteResult.NotApplied LogIsBehind =
-        new("The repeat log has changed.") { Cause = Cause.RepeatLogIsBehind };
+        new("The repeat log has changed.") { Cause = Cause.RetryLogIsBehind };
 
     private static readonly WriteResult.NotApplied Waits = new("The key is locked.") { Cause = Cause.Locked };
 
@@ -123,7 +123,7 @@ public sealed class Batch
     /// <summary>A key without an entry takes the next revision, as it does for the identity (rule R89).</summary>
     private (WriteResult Result, Entry? After) Take(LockStep.Take take)
     {
-        if (Entry.Lock is { } held) return (held.Attempt == take.Lock.Attempt ? Unaltered : Waits, null);
+        if (Entry.Lock is { } held) return (held.Execution == take.Lock.Execution ? Unaltered : Waits, null);
         if (Entry.IsOverdue(take.ProposedAt.Milliseconds))
             return (new WriteResult.ConditionFailed(Entry.Revision) { IsOverdue = true }, null);
         return (Unaltered, Entry with { Lock = take.Lock, Revision = Entry.Revision + (Entry.IsUnwritten ? 1 : 0) });
@@ -132,7 +132,7 @@ public sealed class Batch
     /// <summary>A lock can arrive late, or twice: then the key is no longer at the base (rule R93).</summary>
     private (WriteResult Result, Entry? After) Release(LockStep.Release release)
     {
-        if (Entry.Lock?.Attempt != release.Attempt) return (Unaltered, null);
+        if (Entry.Lock?.Execution != release.Execution) return (Unaltered, null);
         return release.Write is { } write && write.Base == Entry.Revision
             ? (Unaltered, Written(write))
             : (Unaltered, Entry with { Lock = null });

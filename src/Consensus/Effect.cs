@@ -21,11 +21,11 @@ public abstract record Effect
     public sealed record Offer(ChosenQuery Query, ChosenEntry? Chosen) : Effect;
 
     /// <summary>An older transaction waits for the lock of this attempt: asks its node to abort it.</summary>
-    public sealed record Wound(SlotAttempt Attempt) : Effect;
+    public sealed record Wound(SlotExecution Execution) : Effect;
 
     /// <summary>
     /// Operations wait for the lock of this attempt: reads its slot, and releases it if it is decided.
     /// </summary>
     /// <param name="MustEnd">They have waited long enough: an attempt that is still open is aborted.</param>
-    public sealed record Inquire(SlotAttempt Attempt, bool MustEnd) : Effect;
+    public sealed record Inquire(SlotExecution Execution, bool MustEnd) : Effect;
 }

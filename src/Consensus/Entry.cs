@@ -85,7 +85,7 @@ public sealed record Entry(
     public AppliedChange? Find(OperationId id) => Applied.Find(id);
 
     /// <summary>The lowest feature level whose programs can read it.</summary>
-    public int Level => LogRevision != 0 ? FeatureLevel.RepeatLog
+    public int Level => LogRevision != 0 ? FeatureLevel.RetryLog
         : Lock is { Span: > 1 } ? FeatureLevel.Groups
         : Value is { Bytes.Length: > Limits.ValueBytes } ? FeatureLevel.LargeTransactions
         : Lock is not null ? FeatureLevel.Transactions

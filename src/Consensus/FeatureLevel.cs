@@ -48,7 +48,7 @@ public static class FeatureLevel
     public const int Handovers = 3;
 
     /// <summary>The repeat log, and its revisions in entries (rules R104 to R107).</summary>
-    public const int RepeatLog = 4;
+    public const int RetryLog = 4;
 
     /// <summary>The time of the last backup is a system key.</summary>
     public const int BackupTimes = 4;

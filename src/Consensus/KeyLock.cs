@@ -6,19 +6,19 @@ namespace OrleansKv.Consensus;
 /// <param name="ArrivedAt">
 /// Unix milliseconds at which its request arrived, the same for all its attempts. It only decides who goes first.
 /// </param>
-public sealed record KeyLock(SlotAttempt Attempt, long ArrivedAt)
+public sealed record KeyLock(SlotExecution Execution, long ArrivedAt)
 {
     /// <summary>The most revisions that its release may add: 1 to <see cref="Limits.BatchChanges"/> (R113).</summary>
     public int Span { get; init; } = 1;
 
     /// <summary>A total order, so that of two transactions that wait for each other one gives way.</summary>
-    public (long, byte, int, long) Rank => (ArrivedAt, Attempt.Node.Number, Attempt.Slot, Attempt.Revision);
+    public (long, byte, int, long) Rank => (ArrivedAt, Execution.Node.Number, Execution.Slot, Execution.Revision);
 
     public bool IsOlderThan(KeyLock other) => Rank.CompareTo(other.Rank) < 0;
 }
 
 /// <summary>One attempt at a transaction: a slot of its node, at the revision at which the attempt is open.</summary>
-public readonly record struct SlotAttempt(NodeId Node, int Slot, long Revision)
+public readonly record struct SlotExecution(NodeId Node, int Slot, long Revision)
 {
     /// <summary>The slots of one node, and so the attempts that it has open at a time.</summary>
     public const int Slots = 64;
@@ -32,7 +32,7 @@ public readonly record struct SlotAttempt(NodeId Node, int Slot, long Revision)
         : throw new InvalidOperationException("The name of a slot is a key.");
 
     /// <returns>The slot, at revision 0; null if the key is none.</returns>
-    public static SlotAttempt? OfSlot(Key key) =>
+    public static SlotExecution? OfSlot(Key key) =>
         key.Text.StartsWith(SlotPrefix, StringComparison.Ordinal)
         && key.Text[SlotPrefix.Length..].Split('/') is [var name, var number]
         && NodeId.TryParse(name, out var node)

@@ -19,7 +19,7 @@ public abstract record LockStep
 
     /// <summary>Rule R93. Only for an attempt that is decided, or that its own node will never commit.</summary>
     /// <param name="Write">What the attempt has committed for this key; null: nothing.</param>
-    public sealed record Release(SlotAttempt Attempt, LockedWrite? Write) : LockStep;
+    public sealed record Release(SlotExecution Execution, LockedWrite? Write) : LockStep;
 }
 
 /// <summary>What a transaction writes to one key.</summary>

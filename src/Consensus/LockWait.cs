@@ -21,7 +21,7 @@ internal sealed class LockWait(ProposerTiming timing, Queue<Effect> effects)
         if (held != _awaited) (_awaited, _since, _hasOlderWaiter, WakeAt) = (held, now, false, now + timing.LockPoll);
         if (_hasOlderWaiter || batch.OldestWaiter?.IsOlderThan(held) is not true) return;
         _hasOlderWaiter = true;
-        effects.Enqueue(new Effect.Wound(held.Attempt));
+        effects.Enqueue(new Effect.Wound(held.Execution));
     }
 
     public void Tick(long now)
@@ -31,8 +31,8 @@ internal sealed class LockWait(ProposerTiming timing, Queue<Effect> effects)
         var (waited, end) = (now - _since, _since + timing.LockPatience);
         WakeAt = Math.Min(now + Math.Min(waited, 4 * timing.LockPoll), now < end ? end : long.MaxValue);
         // The holder ignores a wound between two rounds of locks.
-        if (_hasOlderWaiter) effects.Enqueue(new Effect.Wound(_awaited!.Attempt));
-        effects.Enqueue(new Effect.Inquire(_awaited!.Attempt, MustEnd: now >= end));
+        if (_hasOlderWaiter) effects.Enqueue(new Effect.Wound(_awaited!.Execution));
+        effects.Enqueue(new Effect.Inquire(_awaited!.Execution, MustEnd: now >= end));
     }
 
     public void End() => (_awaited, WakeAt) = (null, long.MaxValue);

@@ -109,14 +109,14 @@ public sealed class Proposer(
     public void Submit(Proposal proposal, long now)
     {
         if (proposal.Step is not null) _steps++;
-        if (proposal.Step is LockStep.Release release) Withdraw(release.Attempt);
+        if (proposal.Step is LockStep.Release release) Withdraw(release.Execution);
         else if (_queue.Count >= Limits.ProposerQueue)
         {
             Complete(proposal, new WriteResult.NotApplied("Too many operations are waiting for this key."), null);
             return;
         }
         if (proposal.Change?.Fence is { IsClosing: true } fence) Observe(new(fence.Counter + 1, default, 0, 0));
-        if (proposal.Change is { IsRepeat: true }) _keepsIdsUntil = Math.Max(_keepsIdsUntil, proposal.Deadline);
+        if (proposal.Change is { IsRetry: true }) _keepsIdsUntil = Math.Max(_keepsIdsUntil, proposal.Deadline);
         _queue.AddLast(proposal);
         _earliestDeadline = Math.Min(_earliestDeadline, proposal.Deadline);
         if (_phase == Phase.Idle) Begin(now);
@@ -412,8 +412,8 @@ public sealed class Proposer(
     }
 
     /// <summary>An attempt that is over no longer waits for its lock.</summary>
-    private void Withdraw(SlotAttempt attempt) => EndTakers(
-        (_, wanted) => wanted.Attempt == attempt, taker => taker.Abandon("Its transaction has ended."));
+    private void Withdraw(SlotExecution execution) => EndTakers(
+        (_, wanted) => wanted.Execution == execution, taker => taker.Abandon("Its transaction has ended."));
 
     /// <summary>
     /// Another proposer has passed the lock on. It may keep doing so without a gap, so those who wait here must ask the

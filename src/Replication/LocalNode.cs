@@ -9,7 +9,7 @@ namespace OrleansKv.Replication;
 
 /// <summary>This node as its peers see it.</summary>
 internal sealed class LocalNode(
-    Voters voters, Replica replica, NodeOperations operations, OpenAttempts attempts, ReplicaHealth health,
+    Voters voters, Replica replica, NodeOperations operations, OpenExecutions executions, ReplicaHealth health,
     BackgroundWork background, VoterChanges changes, INodeEnvironment machine, NumberRange range)
     : ILocalNode
 {
@@ -59,7 +59,7 @@ internal sealed class LocalNode(
         else if (request is PeerRequest.ChangeVoters change) _ = AnswerAsync(change, reply);
         else if (request is PeerRequest.Drain drain) _ = AnswerAsync(drain, reply);
         else if (request is PeerRequest.Message message) _ = operations.Messages.AnswerAsync(message, reply);
-        else if (request is PeerRequest.Wound wound) reply(Wound(wound.Attempt));
+        else if (request is PeerRequest.Wound wound) reply(Wound(wound.Execution));
         else if (request is PeerRequest.Cut cut) operations.Snapshots.Chain.Answer(cut, reply);
         else if (request is PeerRequest.AskCopyPoint) reply(background.CopyPoint);
         else if (request is PeerRequest.Protocol) ReplicaRequestHandler.Answer(replica, request, reply);
@@ -104,9 +104,9 @@ internal sealed class LocalNode(
     private async Task AnswerAsync(PeerRequest.Next request, Action<PeerReply> reply) =>
         reply(new PeerReply.Next(await operations.Next.OfferAsync(request.Keys)));
 
-    private PeerReply.Pong Wound(SlotAttempt attempt)
+    private PeerReply.Pong Wound(SlotExecution execution)
     {
-        attempts.Wound(attempt);
+        executions.Wound(execution);
         return new(health.OwnStatus);
     }
 

@@ -1,7 +1,4 @@
 using System.Reflection;
-using System.Runtime.InteropServices;
-using System.Text.Json;
-using System.Text.Json.Serialization;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Api;
@@ -169,88 +166,4 @@ internal static class NodeProgram
 
     /// <param name="Read">Reads the options again.</param>
     private sealed record OptionSource(Settings Started, Func<Settings> Read);
-}
-
-/// <summary>The "limits" of the cluster file.</summary>
-internal static class ApiLimitsFile
-{
-    private static readonly JsonSerializerOptions Format = new(JsonSerializerDefaults.Web)
-    {
-        AllowDuplicateProperties = false,
-        NumberHandling = JsonNumberHandling.Strict,
-        UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    };
-
-    /// <exception cref="StartException">A limit is unknown, not an integer, or out of its range.</exception>
-    public static LimitOptions Read(JsonElement? limits)
-    {
-        if (limits is null) return new();
-        try
-        {
-            var options = limits.Value.Deserialize<LimitOptions>(Format)
-                ?? throw new StartException("\"limits\" in the cluster file is null: use an object, or leave it out");
-            return options.Problem() is { } problem ? throw new StartException(problem) : options;
-        }
-        catch (JsonException e)
-        {
-            throw new StartException($"the limits in the cluster file are not valid: {e.Message}", e);
-        }
-    }
-}
-
-/// <summary>How a node ends by itself, for the service manager that restarts it.</summary>
-/// <remarks>docs/troubleshooting.md, Exit codes.</remarks>
-internal static class ExitCodes
-{
-    /// <summary>The reason may pass, such as a full disk or a port in use: start the node again.</summary>
-    public const int Failed = 1;
-
-    /// <summary>Every start would end in the same way until something is changed.</summary>
-    /// <remarks>EX_CONFIG of sysexits.h.</remarks>
-    public const int NotRestartable = 78;
-
-    /// <param name="hasStarted">
-    /// Damage that a running node meets is recorded: the next start serves, without a vote.
-    /// </param>
-    public static int Of(Exception e, bool hasStarted) => e switch
-    {
-        StartException start => start.MayPass ? Failed : NotRestartable,
-        StoreException { IsLasting: true } => NotRestartable,
-        StoreException { IsDamage: true } when !hasStarted => NotRestartable,
-        _ => Failed,
-    };
-}
-
-/// <summary>
-/// SIGTERM, SIGINT (Ctrl-C), SIGQUIT and SIGHUP (its terminal was closed) stop the node, at any time. A second signal
-/// has no effect: the stop is bounded in time, and SIGKILL does not harm the store.
-/// </summary>
-internal static class StopSignals
-{
-    private static readonly CancellationTokenSource Stop = new();
-
-    /// <summary>
-    /// Kept until the process has ended: a second signal in its last moments would otherwise decide its exit code.
-    /// </summary>
-    private static readonly List<PosixSignalRegistration> Registrations = [];
-
-    private static string? _received;
-
-    /// <summary>The first signal received.</summary>
-    public static string? Received => Volatile.Read(ref _received);
-
-    /// <returns>Canceled by the first signal.</returns>
-    public static CancellationToken Register()
-    {
-        PosixSignal[] signals = [PosixSignal.SIGTERM, PosixSignal.SIGINT, PosixSignal.SIGQUIT, PosixSignal.SIGHUP];
-        foreach (var signal in signals)
-            Registrations.Add(PosixSignalRegistration.Create(signal, On));
-        return Stop.Token;
-    }
-
-    private static void On(PosixSignalContext context)
-    {
-        context.Cancel = true; // otherwise the runtime would end the process
-        if (Interlocked.CompareExchange(ref _received, context.Signal.ToString(), null) is null) Stop.Cancel();
-    }
 }

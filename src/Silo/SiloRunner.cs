@@ -7,9 +7,7 @@ using Orleans.Runtime;
 using OrleansKv.Consensus;
 using OrleansKv.Engine;
 using OrleansKv.Hosting;
-using OrleansKv.Hosting.Backups;
 using OrleansKv.Hosting.Options;
-using OrleansKv.Redis.Commands;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
@@ -222,70 +220,4 @@ internal sealed class SiloRunner(
 
     private Task WaitAsync(TimeSpan pause) =>
         Task.Delay(pause, time, _stop.Token).ContinueWith(_ => { }, TaskScheduler.Default);
-}
-
-/// <summary>Whether a node's requests go through grains.</summary>
-internal enum SiloState
-{
-    /// <summary>Never: the cluster file has no membership.</summary>
-    None,
-
-    /// <summary>Not yet: the node serves without a silo.</summary>
-    Starting,
-
-    Up,
-
-    /// <summary>Not now: the node serves without a silo, and retries.</summary>
-    Down,
-}
-
-/// <summary>
-/// A silo that finds itself declared dead must stop. Its process need not: the replica in it does not depend on the
-/// silo.
-/// </summary>
-internal sealed class SiloFatalErrorHandler(TaskCompletionSource<string> dead) : IFatalErrorHandler
-{
-    public bool IsUnexpected(Exception exception) => exception is not ThreadAbortException;
-
-    public void OnFatalException(
-        object? sender = null, string? context = null, Exception? exception = null) =>
-        dead.TrySetResult(Explain(context ?? exception?.Message ?? "a fatal error"));
-
-    private static string Explain(string text) => text.Contains("told I am dead", StringComparison.Ordinal)
-        ? "the other silos declared it dead, because it did not answer them for some seconds"
-        : text.Split(" Reason:", 2)[0];
-}
-
-/// <summary>A node with the state of its silo. While the silo is not up, the node proposes changes itself.</summary>
-internal sealed class NodeView(
-    ReplicaHost host, SiloRunner runner, StoreEngine engine, NodeBackups backups, RefusedCommands? refused = null,
-    ClusterFileMonitor? file = null) : ReplicaView(host, engine, backups)
-{
-    public override ClusterStatus Status
-    {
-        get
-        {
-            var replica = runner.AddTo(base.Status).OrProblem(ProblemCodes.SiloRefused, runner.Problem);
-            return replica with
-            {
-                Silo = Name(runner.State),
-                RefusedRedisCommands = refused?.Counts,
-                SplitRedisCommands = refused?.Splits,
-                FileProblem = file?.Problem,
-            };
-        }
-    }
-
-    protected override double? OwnedShare => runner.OwnedShare;
-
-    /// <summary>The operator may have changed the file a moment ago.</summary>
-    protected override void BeforeChange() => file?.Check();
-
-    private static string Name(SiloState silo) => silo switch
-    {
-        SiloState.None => "none",
-        SiloState.Starting => "starting",
-        SiloState.Up => "up",
-        _ => "down",
-    };
 }

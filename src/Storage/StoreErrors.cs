@@ -48,8 +48,8 @@ internal static class StoreErrors
         IsLasting = true,
     };
 
-    public static StoreException NoStore(string folder) => new(
-        LegacyStore.IsPresent(folder)
+    public static StoreException NoStore(string folder, bool hasOlderFormat) => new(
+        hasOlderFormat
             ? $"The store in {folder} has an older format: start its node once, which converts it, and stop it again."
             : $"{folder} has no store: name the data folder of a node.");
 

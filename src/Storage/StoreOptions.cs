@@ -84,8 +84,8 @@ public sealed record StoreOptions
     /// </summary>
     internal StoreOptions On(long diskBytes)
     {
-        var usual = Math.Min(UsualReserve, DiskReserve.Of(Default, diskBytes));
-        var reserve = Math.Max(Math.Max(MinReserve, usual), DiskReserve.Of(this, diskBytes));
+        var usual = Math.Min(UsualReserve, Default.ReserveOn(diskBytes));
+        var reserve = Math.Max(Math.Max(MinReserve, usual), ReserveOn(diskBytes));
         return this with
         {
             MemtableBytes = Math.Min(MemtableBytes, reserve / 8),
@@ -94,6 +94,9 @@ public sealed record StoreOptions
             HasSpareLog = LogBytes <= reserve / 4,
         };
     }
+
+    /// <summary>The memory that each of the <see cref="BallotFingerprints"/> takes.</summary>
+    internal const int FingerprintBytes = 16;
 
     /// <summary>Bytes of keys and small records in the first sorted level, and in one compaction.</summary>
     internal long LevelBytes { get; private init; } = 64 * 1024 * 1024;
@@ -124,10 +127,13 @@ public sealed record StoreOptions
         {
             MemtableBytes = memtables,
             CacheBytes = rows,
-            BallotFingerprints = (int)(ballots / Storage.BallotFingerprints.SlotBytes),
+            BallotFingerprints = (int)(ballots / FingerprintBytes),
             BlockCacheBytes = bytes - memtables - rows - ballots - (bytes / ShareOfTerms) - (bytes / ShareOfActiveKeys),
         };
     }
+
+    /// <summary>The reserve on a disk of this size.</summary>
+    internal long ReserveOn(long diskBytes) => ReserveBytes ?? DefaultReserve(diskBytes);
 
     /// <summary>256 MiB, or 5% of a smaller disk.</summary>
     public static long DefaultReserve(long diskBytes) => Math.Min(256 << 20, diskBytes / 20);

@@ -17,7 +17,7 @@ public sealed class TransactionClusterTests : ThreeEngines
             Idempotency = new("once"),
         };
         var (first, again) = (await TransactAsync(0, request), await TransactAsync(1, request));
-        Assert.Equal((count, false, true), (first.Results.Count, first.IsRepeat, again.IsRepeat));
+        Assert.Equal((count, false, true), (first.Results.Count, first.IsRetry, again.IsRetry));
         var read = (await Engines[2].ReadTogetherAsync(Anyone, keys, default)).OrThrow();
         Assert.Equal(
             first.Results.Select(result => ((Value?)value, result.Written!.OrThrow("").Revision)),

@@ -42,7 +42,7 @@ public sealed class FixtureTests
     {
         using var folder = CopyOf("level-4");
         using var store = RocksStore.Open(folder.Path, NodeId.Parse("A"));
-        var (log, entry) = (RepeatLog.Of(store.Read(RepeatLog.Key)!.Entry), store.Read(Key.From("repeated"))!.Entry!);
+        var (log, entry) = (RetryLog.Of(store.Read(RetryLog.Key)!.Entry), store.Read(Key.From("repeated"))!.Entry!);
         var applied = Assert.Single(entry.Applied);
         var first = new Change(applied.Id, entry.Value, default) { Fingerprint = applied.Fingerprint };
 
@@ -61,9 +61,9 @@ public sealed class FixtureTests
         var bytes = Read(format, "hello.bin");
         Assert.Equal(bytes, Hello.Decode(bytes).Encode());
         var requests = await MessagesAsync(format, "requests.bin", (ref from, to) =>
-            PeerCodec.Write(to, PeerCodec.ReadRequest(ref from, 0)));
+            PeerRequestCodec.Write(to, PeerRequestCodec.Read(ref from, 0)));
         var replies = await MessagesAsync(format, "replies.bin", (ref from, to) =>
-            PeerCodec.Write(to, PeerCodec.ReadReply(ref from)));
+            PeerReplyCodec.Write(to, PeerReplyCodec.Read(ref from)));
         Assert.InRange(Math.Min(requests, replies), 10, 10_000);
     }
 

@@ -14,10 +14,9 @@ public sealed class WatchTests(MutantBuild build, ITestOutputHelper output)
 
     public static TheoryData<string> Names => [.. WatchMutants.All.Select(m => m.Name)];
 
-    [Fact]
+    [ThemeFact(Theme)]
     public void Every_watcher_receives_the_last_revision_of_every_key_wherever_it_resumes()
     {
-        if (Seeds.Theme is not (null or Theme)) return;
         var (first, count) = Seeds.Asked(usually: 4, inLongRuns: 1000);
         for (var seed = first; seed < first + count; seed++)
             if (RunUnchanged(typeof(WatchRun), seed) is { } broken)

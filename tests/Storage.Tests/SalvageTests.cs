@@ -33,7 +33,7 @@ public sealed class SalvageTests(ITestOutputHelper output) : IDisposable
     [Fact]
     public void A_locked_key_is_counted_and_has_the_write_that_its_slot_has_committed()
     {
-        var (ballot, attempt) = (new Ballot(1000, Samples.A, 1, 1), new SlotAttempt(Samples.A, 0, 7));
+        var (ballot, attempt) = (new Ballot(1000, Samples.A, 1, 1), new SlotExecution(Samples.A, 0, 7));
         var write = new LockedWrite(Value.FromText("new"), 0, new(new(1, 1), 6, false, 0));
         var record = LockCodec.WriteRecord(new Dictionary<Key, LockedWrite> { [Samples.Key(1)] = write });
         using (var store = RocksStore.Open(_folder.Path, Samples.A))

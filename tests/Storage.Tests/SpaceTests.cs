@@ -133,6 +133,10 @@ public sealed class SpaceTests : IDisposable
             using var store = RocksStore.Open(_folder.Path, Samples.A, Options);
             for (var i = 0; i < 100; i++) store.Put(Samples.Key(i), Large(i));
         }
+        using var reopened = RocksStore.Open(_folder.Path, Samples.A, Options);
+        Assert.Equal((null, 100), (reopened.Loss, reopened.Count));
+        for (var i = 0; i < 100; i++)
+            Assert.Equal(Large(i).Entry!.Value, reopened.Read(Samples.Key(i))!.Entry!.Value);
     }
 
     [Fact]

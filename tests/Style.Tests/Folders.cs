@@ -7,6 +7,8 @@ namespace OrleansKv.Style.Tests;
 /// <summary>Inside a project, folders refer to each other in one direction. The root counts as a folder.</summary>
 public partial class Folders
 {
+    private const string RedisCommands = "src/Redis/Commands/";
+
     [Fact]
     public void The_folders_of_a_project_refer_in_one_direction() => Offenders.None(
         from project in Sources.Under("src", "*.csproj").Select(file => Path.GetFileNameWithoutExtension(file.Path))
@@ -123,8 +125,13 @@ public partial class Folders
     {
         public (string From, string To) Step => (FolderOf(From), FolderOf(To));
 
-        /// <summary>What exists for older releases is part of the folder above it, set aside for the reader.</summary>
-        private static string FolderOf(string file) => Path.GetDirectoryName(file)!.Replace("/Compatibility", "");
+        /// <summary>
+        /// What exists for older releases is part of the folder above it, set aside for the reader. The Redis commands
+        /// are sorted by subject, not by layer: their table names every handler, and MULTI and scripts use the table.
+        /// </summary>
+        private static string FolderOf(string file) => file.StartsWith(RedisCommands, StringComparison.Ordinal)
+            ? RedisCommands
+            : Path.GetDirectoryName(file)!.Replace("/Compatibility", "");
 
         public override string ToString() =>
             $"{Path.GetFileNameWithoutExtension(From)} uses {Path.GetFileNameWithoutExtension(To)}";

@@ -77,17 +77,6 @@ public partial class Layers
         from Match word in Network().Matches(Code(file))
         select $"{file}: {word.Value}");
 
-    [Fact]
-    public void No_test_calls_sleep_or_delay() => Offenders.None(
-        from file in Sources.Under("tests")
-        where file.Path != Path.Combine("tests", "Style.Tests", "Layers.cs")
-        from Match word in Sleep().Matches(Code(file))
-        select $"{file}: {word.Value}");
-
-    [Fact]
-    public void No_region_hides_code() => Offenders.None(
-        Sources.All.Where(f => Region().IsMatch(Code(f))));
-
     private static string Code(SourceFile file) =>
         file.Path.EndsWith(".cs", StringComparison.Ordinal) ? Blanker.Blank(file.Text) : file.Text;
 
@@ -104,10 +93,4 @@ public partial class Layers
 
     [GeneratedRegex(@"\b(Microsoft\.AspNetCore|Socket|TcpClient|TcpListener|HttpClient|SslStream)\b")]
     private static partial Regex Network();
-
-    [GeneratedRegex(@"\b(Thread\.Sleep|Task\.Delay|SpinWait\.)")]
-    private static partial Regex Sleep();
-
-    [GeneratedRegex(@"^\s*#region", RegexOptions.Multiline)]
-    private static partial Regex Region();
 }

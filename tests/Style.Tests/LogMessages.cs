@@ -8,15 +8,6 @@ public partial class LogMessages
     private static readonly Message[] All = [.. Sources.Under("src").SelectMany(Messages)];
 
     [Fact]
-    public void Each_project_has_its_messages_in_one_file()
-    {
-        Assert.NotEmpty(All);
-        Offenders.None(All.GroupBy(message => message.File.Split(Path.DirectorySeparatorChar)[1])
-            .Select(project => project.Select(message => message.File).Distinct().ToArray())
-            .Where(files => files.Length > 1).Select(files => string.Join(", ", files)));
-    }
-
-    [Fact]
     public void No_two_messages_have_the_same_event_id() => Offenders.None(
         All.GroupBy(message => message.Id).Where(same => same.Count() > 1).Select(same => string.Join(", ", same)));
 

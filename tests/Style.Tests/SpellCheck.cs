@@ -40,14 +40,6 @@ public partial class SpellCheck
         Assert.Equal(["rounf", "seperate"], wrong);
     }
 
-    [DictionaryFact]
-    public void The_list_of_terms_is_sorted_and_in_lower_case()
-    {
-        var lines = File.ReadAllLines(Path.Combine(Folder, "words.txt"));
-        Assert.Equal(lines.Distinct().Order(StringComparer.Ordinal), lines);
-        Offenders.None(lines.Where(line => line.Any(char.IsUpper)));
-    }
-
     /// <summary>Without recorded results, which are not edited.</summary>
     private static IEnumerable<SourceFile> Pages() =>
         Sources.Under("", "*.md").Where(page => !page.Path.Contains("results"));

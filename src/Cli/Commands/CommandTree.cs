@@ -25,7 +25,7 @@ internal static class CommandTree
                 .RunAsync(asks: !isChosen, cancellation);
         });
         foreach (var command in LocalCommands.All(terminal)) root.Subcommands.Add(command);
-        foreach (var command in new StoreCommandLine(terminal).All()) root.Subcommands.Add(command);
+        foreach (var command in new StoreCommandLine(terminal, new(terminal)).All()) root.Subcommands.Add(command);
         foreach (var command in BulkCommands.All(terminal)) root.Subcommands.Add(command);
         foreach (var command in BackupCommands.All(terminal)) root.Subcommands.Add(command);
         foreach (var command in LockCommands.All(terminal)) root.Subcommands.Add(command);

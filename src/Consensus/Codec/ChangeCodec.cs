@@ -7,7 +7,7 @@ namespace OrleansKv.Consensus.Codec;
 public static class ChangeCodec
 {
     /// <summary>In the byte of the kind: the time of the first attempt follows.</summary>
-    private const byte IsRepeat = 0x80;
+    private const byte IsRetry = 0x80;
 
     /// <summary>In the byte of the kind: a fence follows.</summary>
     private const byte IsFenced = 0x40;
@@ -23,7 +23,7 @@ public static class ChangeCodec
         to.Number(change.Id.Low);
         var isRepeat = !change.FirstSentAfter.IsNone;
         var fenced = change.Fence is null ? 0 : IsFenced | (change.IsBulk ? IsBulk : 0);
-        to.Byte((byte)((byte)change.Kind | (isRepeat ? IsRepeat : 0) | fenced));
+        to.Byte((byte)((byte)change.Kind | (isRepeat ? IsRetry : 0) | fenced));
         if (isRepeat) to.Number(change.FirstSentAfter.Milliseconds);
         if (change.Fence is { } fence) Write(to, fence);
         to.Byte((byte)change.Condition.Kind);
@@ -42,10 +42,10 @@ public static class ChangeCodec
         var id = new OperationId(from.UnsignedNumber(), from.UnsignedNumber());
         var first = from.Byte();
         var isBulk = (first & (IsFenced | IsBulk)) == (IsFenced | IsBulk);
-        var kind = (ChangeKind)(first & ~(IsRepeat | IsFenced | (isBulk ? IsBulk : 0)));
+        var kind = (ChangeKind)(first & ~(IsRetry | IsFenced | (isBulk ? IsBulk : 0)));
         var operation = OperationTable.Find(kind, hasValue: false)
             ?? throw new CodecException($"Change kind {(byte)kind} is unknown.");
-        var sentAfter = (first & IsRepeat) != 0 ? from.Number() : 0;
+        var sentAfter = (first & IsRetry) != 0 ? from.Number() : 0;
         var fence = (first & IsFenced) != 0 ? ReadFence(ref from) : null;
         var condition = ReadCondition(ref from);
         var (expires, fingerprint, by, ttl) = (from.Number(), from.UInt32(), from.Signed(), from.Number());

@@ -19,24 +19,24 @@ public static class LockCodec
         Release = 2,
     }
 
-    public static void Write(ByteWriter to, SlotAttempt attempt)
+    public static void Write(ByteWriter to, SlotExecution execution)
     {
-        to.Node(attempt.Node);
-        to.Byte((byte)attempt.Slot);
-        to.Number(attempt.Revision);
+        to.Node(execution.Node);
+        to.Byte((byte)execution.Slot);
+        to.Number(execution.Revision);
     }
 
-    public static SlotAttempt ReadAttempt(ref ByteReader from)
+    public static SlotExecution ReadExecution(ref ByteReader from)
     {
-        var attempt = new SlotAttempt(from.Node(), from.Byte(), from.Number());
-        return attempt.Slot < SlotAttempt.Slots ? attempt : throw new CodecException("A lock names no slot.");
+        var execution = new SlotExecution(from.Node(), from.Byte(), from.Number());
+        return execution.Slot < SlotExecution.Slots ? execution : throw new CodecException("A lock names no slot.");
     }
 
     public static void Write(ByteWriter to, KeyLock held)
     {
-        to.Node(held.Attempt.Node);
-        to.Byte((byte)(held.Attempt.Slot | (held.Span > 1 ? HasSpan : 0)));
-        to.Number(held.Attempt.Revision);
+        to.Node(held.Execution.Node);
+        to.Byte((byte)(held.Execution.Slot | (held.Span > 1 ? HasSpan : 0)));
+        to.Number(held.Execution.Revision);
         to.Number(held.ArrivedAt);
         if (held.Span > 1) to.Byte((byte)held.Span);
     }
@@ -48,7 +48,7 @@ public static class LockCodec
         {
             Span = (slot & HasSpan) != 0 ? from.Byte() : 1,
         };
-        return held is { Attempt.Slot: < SlotAttempt.Slots, Span: >= 1 and <= Limits.BatchChanges }
+        return held is { Execution.Slot: < SlotExecution.Slots, Span: >= 1 and <= Limits.BatchChanges }
             ? held
             : throw new CodecException("A lock names no slot, or too many changes.");
     }
@@ -59,7 +59,7 @@ public static class LockCodec
         to.Byte((byte)(step is null ? Kind.Read : step is LockStep.Take ? Kind.Take : Kind.Release));
         if (step is LockStep.Take take) Write(to, take.Lock);
         if (step is not LockStep.Release release) return;
-        Write(to, release.Attempt);
+        Write(to, release.Execution);
         to.Flag(release.Write is not null);
         if (release.Write is { } write) Write(to, write);
     }
@@ -68,7 +68,7 @@ public static class LockCodec
     {
         Kind.Read => null,
         Kind.Take => new LockStep.Take(ReadLock(ref from)),
-        Kind.Release => new LockStep.Release(ReadAttempt(ref from), from.Flag() ? ReadWrite(ref from) : null),
+        Kind.Release => new LockStep.Release(ReadExecution(ref from), from.Flag() ? ReadWrite(ref from) : null),
         var other => throw new CodecException($"Step {(byte)other} of a transaction is unknown."),
     };
 

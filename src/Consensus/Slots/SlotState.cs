@@ -12,16 +12,16 @@ public sealed record SlotState(long Revision, IReadOnlyDictionary<Key, LockedWri
     /// <param name="slot">Null if the slot has no entry.</param>
     public static SlotState Of(Entry? slot) => new(slot?.Revision ?? 0, LockCodec.ReadRecord(slot?.Value ?? Empty));
 
-    public bool IsOpen(SlotAttempt attempt) => Revision <= attempt.Revision;
+    public bool IsOpen(SlotExecution execution) => Revision <= execution.Revision;
 
     /// <summary>The step that ends the lock of an attempt that is no longer open.</summary>
-    public LockStep.Release ReleaseOf(SlotAttempt attempt, Key key) =>
-        new(attempt, Revision == attempt.Revision + 1 ? Record.GetValueOrDefault(key) : null);
+    public LockStep.Release ReleaseOf(SlotExecution execution, Key key) =>
+        new(execution, Revision == execution.Revision + 1 ? Record.GetValueOrDefault(key) : null);
 
     /// <summary>
     /// A locked entry as it is once its lock is released: with the write, if the attempt has committed one at this
     /// base. Nothing is stored. An attempt that is open counts as aborted.
     /// </summary>
     public Entry Resolve(Key key, Entry locked) =>
-        Batch.Apply(locked, [new Proposal(null, 0) { Step = ReleaseOf(locked.Lock!.Attempt, key) }]).Entry;
+        Batch.Apply(locked, [new Proposal(null, 0) { Step = ReleaseOf(locked.Lock!.Execution, key) }]).Entry;
 }

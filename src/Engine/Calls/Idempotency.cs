@@ -22,5 +22,5 @@ public readonly record struct Idempotency(string Text, TimeSpan Age = default, U
     public Change IdentifyTransaction(uint fingerprint) =>
         Identify(OfTransactions, new(default, null, default)) with { Fingerprint = Math.Max(fingerprint, 1) };
 
-    private static Key OfTransactions => new SlotAttempt(default, 0, 0).SlotKey;
+    private static Key OfTransactions => new SlotExecution(default, 0, 0).SlotKey;
 }

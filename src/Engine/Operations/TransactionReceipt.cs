@@ -81,6 +81,6 @@ internal static class TransactionReceipt
                     Value = (flags & HasValue) != 0 ? from.Value() : null,
                 },
             }));
-        return new(new WriteResult.Committed(0, false), succeeded, results) { IsRepeat = true };
+        return new(new WriteResult.Committed(0, false), succeeded, results) { IsRetry = true };
     }
 }

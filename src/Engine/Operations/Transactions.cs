@@ -209,5 +209,5 @@ public sealed record TransactionOutcome(WriteResult Result, bool Succeeded, IRea
     public int? RefusedAt { get; init; }
 
     /// <summary>An earlier request with the idempotency key has committed. The results of its gets are empty.</summary>
-    public bool IsRepeat { get; init; }
+    public bool IsRetry { get; init; }
 }

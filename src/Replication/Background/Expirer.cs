@@ -65,7 +65,7 @@ internal sealed class Expirer(
     public string? StuckLock =>
         _stuck.ToArray().OrderBy(pair => pair.Value.Rank).FirstOrDefault() is (var key, { } held)
         ? $"The key '{key}' has been locked for {Math.Max(0, Now - held.ArrivedAt) / 1000} s by a transaction of "
-            + $"{held.Attempt.Node}. It is released once a majority of the nodes is up and has room on its disks"
+            + $"{held.Execution.Node}. It is released once a majority of the nodes is up and has room on its disks"
         : null;
 
     /// <summary>The clock of this node alone expires nothing (rule R48).</summary>

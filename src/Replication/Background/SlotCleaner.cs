@@ -18,7 +18,7 @@ internal sealed class SlotCleaner(Replica replica, SlotPool slots, ClusterContex
     private const int ForeignLooks = 6;
 
     /// <summary>How often each record has been seen, by its slot at its revision.</summary>
-    private Dictionary<SlotAttempt, int> _seen = [];
+    private Dictionary<SlotExecution, int> _seen = [];
 
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -35,11 +35,11 @@ internal sealed class SlotCleaner(Replica replica, SlotPool slots, ClusterContex
         }
     }
 
-    private static List<SlotAttempt> Records(IAcceptorStore store)
+    private static List<SlotExecution> Records(IAcceptorStore store)
     {
-        var found = new List<SlotAttempt>();
-        foreach (var key in store.Scan(SlotAttempt.SlotPrefix, null, NodeId.Last * SlotAttempt.Slots))
-            if (SlotAttempt.OfSlot(key) is { } slot && store.Read(key)?.Entry is { Value.Bytes.Length: > 0 } entry)
+        var found = new List<SlotExecution>();
+        foreach (var key in store.Scan(SlotExecution.SlotPrefix, null, NodeId.Last * SlotExecution.Slots))
+            if (SlotExecution.OfSlot(key) is { } slot && store.Read(key)?.Entry is { Value.Bytes.Length: > 0 } entry)
                 found.Add(slot with { Revision = entry.Revision });
         return found;
     }

@@ -12,7 +12,7 @@ internal sealed class NodeOperations
         Quorum = quorum;
         Forwarding = new(cluster, owners, quorum, links, new(replica));
         Forwarded = new(cluster, quorum);
-        Attempts = new(cluster, owners, Forwarding, quorum);
+        Dispatches = new(cluster, owners, Forwarding, quorum);
         Reads = new(cluster, owners, quorum.Proposers, quorum, Forwarding);
         Transactions = new(cluster, replica, Forwarding, quorum);
         Lister = new(cluster, Reads.ReadListedAsync);
@@ -28,7 +28,7 @@ internal sealed class NodeOperations
 
     public ForwardedOperations Forwarded { get; }
 
-    public ChangeAttempts Attempts { get; }
+    public ChangeDispatches Dispatches { get; }
 
     public KeyReads Reads { get; }
 

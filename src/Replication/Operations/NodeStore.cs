@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Operations;
 
 /// <summary>
 /// The store as served by one node, to every door: it gives each call its deadline, and measures it. A change continues
-/// in <see cref="ChangeAttempts"/>, a get in <see cref="KeyReads"/>. docs/internals/architecture.md follows both
+/// in <see cref="ChangeDispatches"/>, a get in <see cref="KeyReads"/>. docs/internals/architecture.md follows both
 /// through the files.
 /// </summary>
 public sealed class NodeStore : INodeStore
@@ -58,8 +58,8 @@ public sealed class NodeStore : INodeStore
         {
             if (_gate.RefusalOf(key, change) is { } refusal) return result = refusal;
             if (DeadlineBy(deadline) is not { } end) return result = Refusals.TooLate;
-            change = _cluster.RepeatLog.WithSentAfter(change);
-            return result = await _parts.Attempts.RunAsync(key, change, end).WaitAsync(cancellationToken);
+            change = _cluster.RetryLog.WithSentAfter(change);
+            return result = await _parts.Dispatches.RunAsync(key, change, end).WaitAsync(cancellationToken);
         }
         finally
         {

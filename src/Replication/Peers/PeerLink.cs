@@ -144,7 +144,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
 
     void IStreamUser.Receive(long id, ref ByteReader reply)
     {
-        var answer = _range.Checked(PeerCodec.ReadReply(ref reply));
+        var answer = _range.Checked(PeerReplyCodec.Read(ref reply));
         _silence.Heard();
         _report.Heard();
         Waiter? waiting;
@@ -174,7 +174,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
             if (request.Trace is not null && !stream.TakesTraces) request = request with { Trace = null };
             try
             {
-                if (!stream.Sender.TryAdd(++_nextId, request, PeerCodec.Write)) return false;
+                if (!stream.Sender.TryAdd(++_nextId, request, PeerRequestCodec.Write)) return false;
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {

@@ -49,7 +49,7 @@ internal sealed class PeerSession(
 
     private void OnRequest(long id, ref ByteReader body)
     {
-        var request = PeerCodec.ReadRequest(ref body, identity.ConfigurationEpoch);
+        var request = PeerRequestCodec.Read(ref body, identity.ConfigurationEpoch);
         Volatile.Write(ref _heard, _heard + 1);
         var responder = new Responder(this, id);
         if (!_mayPropose && NeedsVote(request)) responder.Respond(ReadsOnly);
@@ -82,7 +82,7 @@ internal sealed class PeerSession(
     {
         try
         {
-            _sender.TryAdd(id, reply, PeerCodec.Write);
+            _sender.TryAdd(id, reply, PeerReplyCodec.Write);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

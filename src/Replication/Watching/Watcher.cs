@@ -169,7 +169,7 @@ internal sealed class Watcher
     private async Task<Entry?> CaughtUpAsync(Key key, Entry locked, CancellationToken cancellation)
     {
         ProvenEntry? visible;
-        while ((visible = await ForeignAttempts.VisibleAsync(
+        while ((visible = await ForeignExecutions.VisibleAsync(
             Cluster, key, locked, Cluster.Clock.Deadline, async () => new(await ReadAsync()))) is null)
             await PauseAsync(cancellation);
         if (visible.Entry?.Revision == locked.Revision) return locked;

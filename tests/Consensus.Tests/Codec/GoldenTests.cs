@@ -39,7 +39,7 @@ public sealed class GoldenTests
     [Fact]
     public void The_steps_of_a_group_have_its_span_and_all_its_changes()
     {
-        var attempt = new SlotAttempt(NodeId.Parse("B"), 3, 9);
+        var attempt = new SlotExecution(NodeId.Parse("B"), 3, 9);
         var write = new LockedWrite(null, 0, new(new(1, 3), 5, false, 0)) { Before = [new(new(1, 2), 4, true, 0)] };
         Check(new LockStep.Take(new(attempt, 7) { Span = 2 }), "01" + "028309" + "07" + "02");
         Check(new LockStep.Release(attempt, write), "02" + "020309" + "01" + "04" + "0101010204" + "00" + "00010305");

@@ -6,9 +6,9 @@ namespace OrleansKv.Replication.Background;
 
 public sealed class ExpirerTests : IAsyncLifetime
 {
-    private TestCluster _cluster = null!;
+    private HostCluster _cluster = null!;
 
-    public async Task InitializeAsync() => _cluster = await TestCluster.FormedAsync("A", "B", "C");
+    public async Task InitializeAsync() => _cluster = await HostCluster.FormedAsync("A", "B", "C");
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 

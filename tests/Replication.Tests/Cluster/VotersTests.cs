@@ -129,7 +129,7 @@ public sealed class VotersTests : IDisposable
     [Fact]
     public async Task A_node_without_a_vote_answers_nothing_but_pings()
     {
-        await using var cluster = new Hosts.TestCluster("A", "B", "C");
+        await using var cluster = new Hosts.HostCluster("A", "B", "C");
         await cluster.StartAsync("A", noVote: "it is only in memory");
         var node = cluster["A"].Local;
         Assert.IsType<PeerReply.Pong>(Ask(PeerRequest.Ping.Instance));

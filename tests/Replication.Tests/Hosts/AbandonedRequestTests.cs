@@ -11,12 +11,12 @@ public sealed class AbandonedRequestTests : IAsyncLifetime
     private static readonly Key Large = Key.From("large"), Other = Key.From("other");
     private static readonly Change Put = Change.Set(default, new(new byte[20_000], Value.Binary));
 
-    private TestCluster _cluster = null!;
+    private HostCluster _cluster = null!;
     private StoreEngine _engine = null!;
 
     public async Task InitializeAsync()
     {
-        _cluster = await TestCluster.AtLevelAsync(FeatureLevel.Latest);
+        _cluster = await HostCluster.AtLevelAsync(FeatureLevel.Latest);
         var host = _cluster["A"];
         _engine = new(host.Store, host.Watches, host.Ids, new(), host.Cluster.StoreTime);
         await RequestAsync(async caller => await _engine.ChangeAsync(caller, Large, Put, default));

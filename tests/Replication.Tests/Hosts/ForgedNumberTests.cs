@@ -39,7 +39,7 @@ public sealed class ForgedNumberTests
     [Theory, MemberData(nameof(Forged))]
     public async Task A_number_that_no_cluster_reaches_is_refused(string what)
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await cluster.SetAsync("A", "k", "before");
         await using (var forger = await Forger.ConnectAsync(cluster, pretended: "C", victim: "A"))
         {
@@ -54,7 +54,7 @@ public sealed class ForgedNumberTests
     [Fact]
     public async Task Counters_continue_above_the_highest_that_is_accepted()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await using (var forger = await Forger.ConnectAsync(cluster, pretended: "C", victim: "A"))
         {
             var highest = cluster["A"].Cluster.StoreTime.OwnUnixNow * 1000;
@@ -68,7 +68,7 @@ public sealed class ForgedNumberTests
         Assert.True(cluster["A"].Cluster.Terms.Epoch > 1_000_000_000);
     }
 
-    private static async Task ServesAsync(TestCluster cluster)
+    private static async Task ServesAsync(HostCluster cluster)
     {
         foreach (var node in cluster.Hosts.Keys)
         {

@@ -15,7 +15,7 @@ internal sealed class Forger : IAsyncDisposable
     private Task _reading = Task.CompletedTask;
     private long _last;
 
-    private Forger(TestCluster cluster, string pretended, string victim)
+    private Forger(HostCluster cluster, string pretended, string victim)
     {
         var disk = cluster.Disks[pretended];
         var stamp = new FrameStamp(disk.Identity.Starts.Current.Id, disk.LastChange);
@@ -26,7 +26,7 @@ internal sealed class Forger : IAsyncDisposable
 
     private FrameIdentity Identity { get; }
 
-    public static async Task<Forger> ConnectAsync(TestCluster cluster, string pretended, string victim)
+    public static async Task<Forger> ConnectAsync(HostCluster cluster, string pretended, string victim)
     {
         var forger = new Forger(cluster, pretended, victim);
         var stream = forger._stream = await forger._transport.OpenAsync(forger._sender, CancellationToken.None);
@@ -39,7 +39,7 @@ internal sealed class Forger : IAsyncDisposable
     {
         var id = Interlocked.Increment(ref _last);
         var reply = _waiting[id] = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        Assert.True(_sender.TryAdd(id, request, PeerCodec.Write));
+        Assert.True(_sender.TryAdd(id, request, PeerRequestCodec.Write));
         return await reply.Task.Soon();
     }
 
@@ -64,7 +64,7 @@ internal sealed class Forger : IAsyncDisposable
 
     private void OnReply(long id, ref ByteReader body)
     {
-        var reply = PeerCodec.ReadReply(ref body);
+        var reply = PeerReplyCodec.Read(ref body);
         if (_waiting.TryRemove(id, out var waiting)) waiting.SetResult(reply);
     }
 }

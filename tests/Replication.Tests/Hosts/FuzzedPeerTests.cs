@@ -10,7 +10,7 @@ public sealed class FuzzedPeerTests
     [Fact]
     public async Task The_cluster_serves_whatever_a_peer_sends()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         Forger? forger = null;
         foreach (var seed in Fuzz.Seeds(usually: 500))
         {
@@ -32,7 +32,7 @@ public sealed class FuzzedPeerTests
     {
         var (samples, random) = (new Samples(seed), new Random(seed));
         var to = new ByteWriter();
-        PeerCodec.Write(to, new PeerRequest.Protocol(samples.Request()));
+        PeerRequestCodec.Write(to, new PeerRequest.Protocol(samples.Request()));
         var bytes = to.ToArray();
         for (var hits = random.Next(4); hits > 0; hits--)
             bytes[random.Next(bytes.Length)] = (byte)random.Next(random.Next(2) == 0 ? 32 : 256);

@@ -9,14 +9,14 @@ namespace OrleansKv.Replication.Hosts;
 public sealed class HandoverTests
 {
     /// <summary>A commit that takes three seconds counts as a hang.</summary>
-    private static readonly ReplicationTiming Timing = TestCluster.Quick with { Suspicion = 3000 };
+    private static readonly ReplicationTiming Timing = HostCluster.Quick with { Suspicion = 3000 };
 
     private static readonly string[] Names = ["A", "B", "C"];
 
     [Fact]
     public async Task A_node_that_prepares_to_stop_is_not_ready_its_peers_know_and_it_still_serves()
     {
-        await using var cluster = await TestCluster.FormedAsync(Names);
+        await using var cluster = await HostCluster.FormedAsync(Names);
         Assert.All(Names, name => Assert.Equal(default, cluster[name].Owners.Yielding));
 
         await cluster["C"].PrepareToStopAsync();
@@ -38,7 +38,7 @@ public sealed class HandoverTests
     [Fact]
     public async Task A_node_whose_disk_hangs_yields_its_keys_and_every_node_still_serves()
     {
-        await using var cluster = new TestCluster(Names) { Timing = Timing };
+        await using var cluster = new HostCluster(Names) { Timing = Timing };
         var disk = new GatedStore(cluster.Disks["C"]);
         cluster.Gates["C"] = disk;
         foreach (var name in Names) await cluster.StartAsync(name);
@@ -73,8 +73,8 @@ public sealed class HandoverTests
     [Fact]
     public async Task A_node_is_not_ready_while_the_only_other_one_that_it_reaches_does_not_vote_yet()
     {
-        var timing = TestCluster.Quick with { Operation = 1000, Suspicion = 60_000 };
-        await using var cluster = await TestCluster.FormedAsync(timing, Names);
+        var timing = HostCluster.Quick with { Operation = 1000, Suspicion = 60_000 };
+        await using var cluster = await HostCluster.FormedAsync(timing, Names);
         await cluster.StopAsync("B");
         await cluster.StopAsync("C");
         await cluster.StartAsync("B");

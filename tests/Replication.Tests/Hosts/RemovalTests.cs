@@ -14,7 +14,7 @@ public sealed class RemovalTests
     [Fact]
     public async Task A_removed_node_ends_its_watches_and_says_that_it_was_removed()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await cluster.SetAsync("A", "k", "v");
         var (a, c) = (cluster["A"], cluster["C"]);
         var without = "A B".Split(' ').ToDictionary(NodeId.Parse, name => ("127.0.0.1:1", cluster.PeerAddress(name)));

@@ -9,7 +9,7 @@ public sealed class ThreeHostsTests
     [Fact]
     public async Task Three_empty_nodes_form_one_cluster_and_each_serves_what_another_wrote()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         Assert.Single(cluster.Hosts.Values.Select(host => host.Status.ClusterId).Distinct());
         foreach (var at in new[] { "A", "B", "C" })
         {
@@ -23,7 +23,7 @@ public sealed class ThreeHostsTests
     [Fact]
     public async Task A_cluster_of_one_serves_by_itself()
     {
-        await using var cluster = await TestCluster.FormedAsync("A");
+        await using var cluster = await HostCluster.FormedAsync("A");
         Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("A", "k", "v"));
         Assert.Equal("v", await cluster.GetAsync("A", "k"));
     }
@@ -31,7 +31,7 @@ public sealed class ThreeHostsTests
     [Fact]
     public async Task A_node_that_was_away_catches_up_with_thousands_of_keys_deletes_and_a_clear()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         for (var i = 0; i < 100; i++) await cluster.SetAsync("A", $"before-{i}", "x");
         await cluster.StopAsync("C");
         Assert.IsType<WriteResult.Committed>(
@@ -56,7 +56,7 @@ public sealed class ThreeHostsTests
     [Fact]
     public async Task A_clear_that_names_its_epoch_is_repeated_at_any_node_without_deleting_what_came_after_it()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await cluster.SetAsync("A", "before", "x");
         var begun = Assert.IsType<WriteResult.Committed>(
             await cluster["A"].Store.BeginClearAsync(CancellationToken.None).Soon());
@@ -78,7 +78,7 @@ public sealed class ThreeHostsTests
     [Fact]
     public async Task A_new_key_needs_no_prepare_at_its_owner_also_after_a_clear()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await BeginsWithAnAcceptAsync("before");
         Assert.IsType<WriteResult.Committed>(
             await cluster["B"].Store.ClearAsync(0, CancellationToken.None).AsTask().Soon());
@@ -109,7 +109,7 @@ public sealed class ThreeHostsTests
     public async Task After_a_clear_with_a_floor_every_revision_is_above_it_whichever_two_replicas_answer()
     {
         const long Floor = 5000;
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         foreach (var key in new[] { "deleted", "held" }) await cluster.SetAsync("A", key, "v");
         await cluster.DeleteAsync("A", "deleted");
         await cluster.StopAsync("C");
@@ -126,7 +126,7 @@ public sealed class ThreeHostsTests
     [Fact]
     public async Task The_lag_in_the_status_falls_to_zero_everywhere()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         for (var i = 0; i < 50; i++) await cluster.SetAsync("A", $"k{i}", "x");
         foreach (var name in new[] { "A", "B", "C" }) await CaughtUpAsync(cluster, name);
     }
@@ -134,7 +134,7 @@ public sealed class ThreeHostsTests
     [Fact]
     public async Task A_majority_goes_on_without_the_third_and_one_alone_refuses()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await cluster.StopAsync("C");
         Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("A", "k", "v"));
         await cluster.StopAsync("B");
@@ -149,7 +149,7 @@ public sealed class ThreeHostsTests
     [Fact]
     public async Task A_node_whose_disk_was_replaced_never_votes_never_proposes_and_still_reads()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await cluster.SetAsync("A", "k", "v");
         await cluster.StopAsync("C");
         cluster.Disks["C"] = new(NodeId.Parse("C"), Guid.NewGuid());
@@ -173,7 +173,7 @@ public sealed class ThreeHostsTests
     [Fact]
     public async Task A_disk_that_is_replaced_is_filled_and_serves_with_either_of_the_others()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         for (var i = 0; i < 20; i++) await cluster.SetAsync("A", $"k{i}", $"{i}");
         await cluster.StopAsync("C");
         cluster.Disks["C"] = new(NodeId.Parse("C"), Guid.NewGuid());
@@ -195,7 +195,7 @@ public sealed class ThreeHostsTests
     public async Task The_status_says_how_much_a_new_disk_still_has_to_copy_and_how_long_it_takes()
     {
         const int Keys = 500;
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         foreach (var part in Enumerable.Range(0, Keys).Chunk(100))
             await Task.WhenAll(part.Select(i => cluster.SetAsync("A", $"k{i}", "0123456789")));
         await cluster.StopAsync("C");
@@ -219,7 +219,7 @@ public sealed class ThreeHostsTests
     public async Task A_node_that_must_not_vote_keeps_an_empty_cluster_from_forming()
     {
         var hellos = new CountedHellos();
-        await using var cluster = new TestCluster("A", "B") { Wire = hellos.Transport };
+        await using var cluster = new HostCluster("A", "B") { Wire = hellos.Transport };
         await cluster.StartAsync("A", noVote: "it is only in memory");
         await cluster.StartAsync("B");
         // Two empty nodes form a cluster by the second or third hello, and send no more.
@@ -235,7 +235,7 @@ public sealed class ThreeHostsTests
     [Fact]
     public async Task Peers_meet_again_after_every_restart()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B");
+        await using var cluster = await HostCluster.FormedAsync("A", "B");
         for (var turn = 0; turn < 3; turn++)
         {
             await cluster.StopAsync("B");
@@ -250,7 +250,7 @@ public sealed class ThreeHostsTests
     [Fact]
     public async Task A_listing_at_any_node_shows_what_was_written_at_another()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         for (var i = 0; i < 25; i++) await cluster.SetAsync("A", $"k{i:d2}", "x");
         await cluster.DeleteAsync("B", "k03");
         var listing = cluster["C"].Store.ListAsync(new("k", null, 10), CancellationToken.None);
@@ -264,7 +264,7 @@ public sealed class ThreeHostsTests
     {
         var (a, b) = (NodeId.Parse("A"), NodeId.Parse("B"));
         var id = Guid.NewGuid();
-        await using var cluster = new TestCluster("A");
+        await using var cluster = new HostCluster("A");
         cluster.Disks["A"].Commit(new()
         {
             Configuration = new(
@@ -275,6 +275,6 @@ public sealed class ThreeHostsTests
         Assert.Contains("no address for the voter B", cluster["A"].Status.Problem, StringComparison.Ordinal);
     }
 
-    private static Task CaughtUpAsync(TestCluster cluster, string at) => Poll.UntilAsync(
+    private static Task CaughtUpAsync(HostCluster cluster, string at) => Poll.UntilAsync(
         $"{at} has caught up", () => cluster[at].Status.Nodes.All(n => n.Lag == 0 && n.CaughtUp == true));
 }

@@ -18,7 +18,7 @@ public sealed class VerificationTests
     [InlineData("a newer ballot")]
     public async Task One_altered_entry_among_thousands_is_found_and_repaired_from_the_other_two(string damage)
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await FillAsync(cluster, 1500);
         var key = Key.From("k0777");
         await cluster.SetAsync("A", "k0777", "first");
@@ -47,7 +47,7 @@ public sealed class VerificationTests
     [Fact]
     public async Task Writes_deletes_expiries_clears_and_a_node_that_catches_up_are_no_differences()
     {
-        await using var cluster = await TestCluster.FormedAsync(TestCluster.Quick with { Grace = 1000 }, "A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync(HostCluster.Quick with { Grace = 1000 }, "A", "B", "C");
         await FillAsync(cluster, 1200);
         using var stop = new CancellationTokenSource();
         var load = Enumerable.Range(0, 4).Select(i => LoadAsync(cluster, i, stop.Token)).ToArray();
@@ -71,8 +71,8 @@ public sealed class VerificationTests
     [Fact]
     public async Task Without_all_replicas_nothing_is_compared_and_the_result_says_so()
     {
-        var timing = TestCluster.Quick with { Operation = 500 };
-        await using var cluster = await TestCluster.FormedAsync(timing, "A", "B", "C");
+        var timing = HostCluster.Quick with { Operation = 500 };
+        await using var cluster = await HostCluster.FormedAsync(timing, "A", "B", "C");
         await cluster.StopAsync("C");
         Assert.Null(cluster["A"].Verify(Fast));
         await cluster.StartAsync("C", noVote: "a test");
@@ -84,7 +84,7 @@ public sealed class VerificationTests
     [Fact]
     public async Task An_altered_key_of_an_application_is_repaired_too()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await Poll.UntilAsync("the level is raised", () => cluster.Disks.Values.All(disk => disk.Level > 1));
         var key = Applications.Stored("shop", Key.From("state"));
         await cluster["A"].Store.ChangeAsync(key, Change.Set(cluster["A"].Ids.Next(), Bench.Text("right")), default);
@@ -95,7 +95,7 @@ public sealed class VerificationTests
         Assert.Equal("right", Bench.TextOf(cluster.Disks["C"].Read(key)!.Entry));
     }
 
-    private static async Task<VerificationStatus> VerifyAsync(TestCluster cluster, string at)
+    private static async Task<VerificationStatus> VerifyAsync(HostCluster cluster, string at)
     {
         Assert.Null(cluster[at].Verify(Fast));
         await Poll.UntilAsync("it ends", () => cluster[at].Status.Verification is { Ended: not null });
@@ -104,14 +104,14 @@ public sealed class VerificationTests
         return result;
     }
 
-    private static async Task FillAsync(TestCluster cluster, int keys)
+    private static async Task FillAsync(HostCluster cluster, int keys)
     {
         foreach (var part in Enumerable.Range(0, keys).Chunk(100))
             await Task.WhenAll(part.Select(i => cluster.SetAsync(i % 2 == 0 ? "A" : "B", $"k{i:d4}", $"{i}")));
     }
 
     /// <summary>Every replica has examined what the others stored: what one loses is not delivered again.</summary>
-    private static Task SettledAsync(TestCluster cluster, Key key)
+    private static Task SettledAsync(HostCluster cluster, Key key)
     {
         var disks = cluster.Disks.Values;
         return Poll.UntilAsync(
@@ -123,10 +123,10 @@ public sealed class VerificationTests
     private static bool HasExamined(MemoryStore disk, MemoryStore peer, Key key) =>
         disk.Progress(peer.Identity.Node, peer.Identity.DiskId) >= peer.ReadCopy(key).Change;
 
-    private static void Alter(TestCluster cluster, Key key, Func<Register, Register?> change) =>
+    private static void Alter(HostCluster cluster, Key key, Func<Register, Register?> change) =>
         cluster.Disks["C"].Damage(key, change(cluster.Disks["C"].Read(key)!));
 
-    private static async Task LoadAsync(TestCluster cluster, int number, CancellationToken stop)
+    private static async Task LoadAsync(HostCluster cluster, int number, CancellationToken stop)
     {
         var random = new Random(number);
         while (!stop.IsCancellationRequested)

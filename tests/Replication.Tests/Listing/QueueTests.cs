@@ -11,7 +11,7 @@ public sealed class QueueTests : IAsyncLifetime
     private static readonly string[] Names = ["A", "B", "C"];
     private static readonly ListQuery First = new("q/", null, 1);
 
-    private readonly TestCluster _cluster =
+    private readonly HostCluster _cluster =
         new(Names) { Timing = new(Operation: 30_000, Round: 10_000, Suspicion: 30_000) };
 
     private int Scanned => _cluster.Gates.Values.Sum(gate => gate.Scanned);

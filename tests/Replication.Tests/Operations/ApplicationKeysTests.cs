@@ -10,9 +10,9 @@ namespace OrleansKv.Replication.Operations;
 /// <remarks>docs/internals/protocol.md, R61.</remarks>
 public sealed class ApplicationKeysTests : IAsyncLifetime
 {
-    private TestCluster _cluster = null!;
+    private HostCluster _cluster = null!;
 
-    public async Task InitializeAsync() => _cluster = await TestCluster.FormedAsync("A", "B", "C");
+    public async Task InitializeAsync() => _cluster = await HostCluster.FormedAsync("A", "B", "C");
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
@@ -46,7 +46,7 @@ public sealed class ApplicationKeysTests : IAsyncLifetime
     [Fact]
     public async Task They_wait_for_the_feature_level()
     {
-        await using var alone = new TestCluster("A", "B", "C");
+        await using var alone = new HostCluster("A", "B", "C");
         await alone.StartAsync("A");
         var result = await alone["A"].Store.ChangeAsync(
             KeyOf("shop", "k"), Change.Set(alone["A"].Ids.Next(), Bench.Text("v")), default);

@@ -52,9 +52,9 @@ public sealed class LegacyKeysTests
         Assert.Empty(Assert.IsType<PeerReply.Scan>(scanned).Keys);
     }
 
-    private static async Task<TestCluster> StartAsync(params string[] running)
+    private static async Task<HostCluster> StartAsync(params string[] running)
     {
-        var cluster = new TestCluster("A", "B", "C");
+        var cluster = new HostCluster("A", "B", "C");
         var ballot = new Ballot(1, NodeId.Parse("A"), 1, 1);
         foreach (var disk in cluster.Disks.Values)
         {

@@ -24,7 +24,7 @@ public sealed class RepeatTimeTests
             await store.ChangeAsync(key, bench.Set("v"), group.Clock.Deadline);
         bench.Pass(quiet);
         var repeat = bench.Set("v") with { Age = 1, SentAfter = isSaid ? group.StoreTime.Median.Earliest : 0 };
-        var result = await store.ChangeAsync(key, group.RepeatLog.WithSentAfter(repeat), group.Clock.Deadline);
+        var result = await store.ChangeAsync(key, group.RetryLog.WithSentAfter(repeat), group.Clock.Deadline);
         Assert.Equal(isApplied, result is WriteResult.Committed);
     }
 }

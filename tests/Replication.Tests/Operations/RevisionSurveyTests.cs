@@ -91,7 +91,7 @@ public sealed class RevisionSurveyTests : IDisposable
     [Fact]
     public async Task A_node_that_was_down_knows_of_deleted_and_cleared_keys_and_of_the_floor_of_a_restore()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await cluster.StopAsync("A");
         for (var i = 0; i < 5; i++) await cluster.SetAsync("B", "cleared", "v");
         await cluster["B"].Store.ClearAsync(0, default);

@@ -10,9 +10,9 @@ public sealed class SystemKeysTests : IAsyncLifetime
 {
     private const string In = "membership/";
 
-    private TestCluster _cluster = null!;
+    private HostCluster _cluster = null!;
 
-    public async Task InitializeAsync() => _cluster = await TestCluster.FormedAsync("A", "B", "C");
+    public async Task InitializeAsync() => _cluster = await HostCluster.FormedAsync("A", "B", "C");
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 

@@ -36,7 +36,7 @@ public sealed class FrameTests
         var value = new Value(new byte[600 * 1024], Value.Binary);
         var accept = new PeerRequest.Protocol(Accept(value));
         var sender = new FrameSender(Ours, () => Stamp);
-        for (var id = 1; id <= 5; id++) Assert.True(sender.TryAdd(id, accept, PeerCodec.Write));
+        for (var id = 1; id <= 5; id++) Assert.True(sender.TryAdd(id, accept, PeerRequestCodec.Write));
         Assert.Equal([1, 2, 3, 4, 5], await ReadAsync(await WrittenAsync(sender), 100_000));
     }
 
@@ -45,8 +45,8 @@ public sealed class FrameTests
     {
         var large = new PeerRequest.Protocol(Accept(new(new byte[Limits.ValueBytes], Value.Binary)));
         var sender = new FrameSender(Ours, () => Stamp);
-        for (var id = 1; id <= 5; id++) Assert.True(sender.TryAdd(id, large, PeerCodec.Write));
-        var output = new Interrupted(() => sender.TryAdd(6, PeerRequest.Ping.Instance, PeerCodec.Write));
+        for (var id = 1; id <= 5; id++) Assert.True(sender.TryAdd(id, large, PeerRequestCodec.Write));
+        var output = new Interrupted(() => sender.TryAdd(6, PeerRequest.Ping.Instance, PeerRequestCodec.Write));
         var bytes = await WrittenAsync(sender, output);
         Assert.Equal([1, 6, 2, 3, 4, 5], await ReadAsync(bytes, 100_000));
     }
@@ -83,13 +83,13 @@ public sealed class FrameTests
     {
         var (change, stamps) = (1L, new List<FrameStamp>());
         var sender = new FrameSender(Ours, () => Stamp with { Change = change });
-        sender.TryAdd(1, PeerRequest.Ping.Instance, PeerCodec.Write);
+        sender.TryAdd(1, PeerRequest.Ping.Instance, PeerRequestCodec.Write);
         change = 9;
         var input = PipeReader.Create(new ReadOnlySequence<byte>(await WrittenAsync(sender)));
         await new FrameReader(Ours, stamps.Add, Take).RunAsync(input, CancellationToken.None);
         Assert.Equal([Stamp with { Change = 9 }], stamps);
 
-        static void Take(long id, ref ByteReader body) => PeerCodec.ReadRequest(ref body, 0);
+        static void Take(long id, ref ByteReader body) => PeerRequestCodec.Read(ref body, 0);
     }
 
     /// <remarks>src/Consensus/Codec/FORMAT.md, Example: an accept.</remarks>
@@ -103,7 +103,7 @@ public sealed class FrameTests
         var start = new Guid([.. Enumerable.Repeat((byte)0xB2, 16)]);
         var sender = new FrameSender(
             new(Guid.Parse("33221100-5544-7766-8899-aabbccddeeff"), 1), () => new(start, 300));
-        sender.TryAdd(42, new PeerRequest.Protocol(accept), PeerCodec.Write);
+        sender.TryAdd(42, new PeerRequest.Protocol(accept), PeerRequestCodec.Write);
         var bytes = Convert.ToHexString(await WrittenAsync(sender));
         Assert.Equal(
             "5C000000569421EF0300112233445566778899AABBCCDDEEFF01B2B2B2B2B2B2B2B2B2B2B2B2B2B2B2B22C010000000000002A0102"
@@ -116,7 +116,7 @@ public sealed class FrameTests
     public async Task A_change_number_that_no_disk_can_reach_ends_the_stream()
     {
         var sender = new FrameSender(Ours, () => Stamp with { Change = Limits.LastChange + 1 });
-        sender.TryAdd(1, PeerRequest.Ping.Instance, PeerCodec.Write);
+        sender.TryAdd(1, PeerRequest.Ping.Instance, PeerRequestCodec.Write);
         var bytes = await WrittenAsync(sender);
         await Assert.ThrowsAsync<CodecException>(() => ReadAsync(bytes, bytes.Length));
     }
@@ -166,7 +166,7 @@ public sealed class FrameTests
         else await reading;
         Assert.Equal((1, 1), (pool.Rented, pool.Returned));
 
-        static void Take(long id, ref ByteReader body) => PeerCodec.ReadRequest(ref body, 0);
+        static void Take(long id, ref ByteReader body) => PeerRequestCodec.Read(ref body, 0);
     }
 
     [Fact]
@@ -174,9 +174,9 @@ public sealed class FrameTests
     {
         var sender = new FrameSender(Ours, () => Stamp);
         Assert.Throws<InvalidOperationException>(() => sender.TryAdd(1, 0, Broken));
-        sender.TryAdd(2, PeerRequest.Ping.Instance, PeerCodec.Write);
+        sender.TryAdd(2, PeerRequest.Ping.Instance, PeerRequestCodec.Write);
         Assert.Throws<InvalidOperationException>(() => sender.TryAdd(3, 0, Broken));
-        sender.TryAdd(4, PeerRequest.Ping.Instance, PeerCodec.Write);
+        sender.TryAdd(4, PeerRequest.Ping.Instance, PeerRequestCodec.Write);
         var bytes = await WrittenAsync(sender);
         Assert.Equal([2, 4], await ReadAsync(bytes, bytes.Length));
 
@@ -193,7 +193,7 @@ public sealed class FrameTests
         var sender = new FrameSender(Ours, () => Stamp);
         var accept = new PeerRequest.Protocol(Accept(new(new byte[Limits.ValueBytes], Value.Binary)));
         var taken = 0;
-        while (sender.TryAdd(1, accept, PeerCodec.Write)) Assert.True(++taken < 64);
+        while (sender.TryAdd(1, accept, PeerRequestCodec.Write)) Assert.True(++taken < 64);
         Assert.InRange(taken, 30, 34);
     }
 
@@ -202,7 +202,7 @@ public sealed class FrameTests
     {
         var sender = new FrameSender(Ours, () => Stamp);
         await WrittenAsync(sender);
-        Assert.False(sender.TryAdd(1, PeerRequest.Ping.Instance, PeerCodec.Write));
+        Assert.False(sender.TryAdd(1, PeerRequest.Ping.Instance, PeerRequestCodec.Write));
     }
 
     /// <summary>Does something during the first write.</summary>
@@ -250,7 +250,7 @@ public sealed class FrameTests
     private static Task<byte[]> Frames(FrameIdentity identity, params long[] ids)
     {
         var sender = new FrameSender(identity, () => Stamp);
-        foreach (var id in ids) sender.TryAdd(id, PeerRequest.Ping.Instance, PeerCodec.Write);
+        foreach (var id in ids) sender.TryAdd(id, PeerRequest.Ping.Instance, PeerRequestCodec.Write);
         return WrittenAsync(sender);
     }
 
@@ -282,7 +282,7 @@ public sealed class FrameTests
 
         void Take(long id, ref ByteReader body)
         {
-            PeerCodec.ReadRequest(ref body, 0);
+            PeerRequestCodec.Read(ref body, 0);
             ids.Add(id);
         }
     }

@@ -243,11 +243,11 @@ public sealed class GoldenTests
     [MemberData(nameof(Requests))]
     public void A_request_has_these_bytes(PeerRequest request, string hex)
     {
-        Assert.Equal(hex, Written(to => PeerCodec.Write(to, request)));
+        Assert.Equal(hex, Written(to => PeerRequestCodec.Write(to, request)));
         var from = new ByteReader(Convert.FromHexString(hex));
-        var read = PeerCodec.ReadRequest(ref from, 0);
+        var read = PeerRequestCodec.Read(ref from, 0);
         from.ExpectEnd();
-        Assert.Equal(hex, Written(to => PeerCodec.Write(to, read)));
+        Assert.Equal(hex, Written(to => PeerRequestCodec.Write(to, read)));
     }
 
     [Theory]
@@ -255,11 +255,11 @@ public sealed class GoldenTests
     [MemberData(nameof(Outcomes))]
     public void A_reply_has_these_bytes(PeerReply reply, string hex)
     {
-        Assert.Equal(hex, Written(to => PeerCodec.Write(to, reply)));
+        Assert.Equal(hex, Written(to => PeerReplyCodec.Write(to, reply)));
         var from = new ByteReader(Convert.FromHexString(hex));
-        var read = PeerCodec.ReadReply(ref from);
+        var read = PeerReplyCodec.Read(ref from);
         from.ExpectEnd();
-        Assert.Equal(hex, Written(to => PeerCodec.Write(to, read)));
+        Assert.Equal(hex, Written(to => PeerReplyCodec.Write(to, read)));
     }
 
     [Theory]

@@ -20,10 +20,10 @@ public sealed class PeerCodecTests
     {
         const string Trace = "1E0AF7651916CD43DD8448EB211C80319CB7AD6B7169203331";
         var to = new ByteWriter();
-        PeerCodec.Write(to, PeerRequest.Ping.Instance with { Trace = Parent });
+        PeerRequestCodec.Write(to, PeerRequest.Ping.Instance with { Trace = Parent });
         Assert.Equal(Trace + "02", Convert.ToHexString(to.Written));
         Assert.True(IsRefused(
-            Convert.FromHexString(Trace + Trace + "02"), (ref ByteReader from) => PeerCodec.ReadRequest(ref from, 0)));
+            Convert.FromHexString(Trace + Trace + "02"), (ref ByteReader from) => PeerRequestCodec.Read(ref from, 0)));
     }
 
     [Fact]
@@ -54,9 +54,9 @@ public sealed class PeerCodecTests
         foreach (var request in requests)
         {
             var to = new ByteWriter();
-            PeerCodec.Write(to, request);
+            PeerRequestCodec.Write(to, request);
             var from = new ByteReader(to.Written);
-            Assert.Equal(request, PeerCodec.ReadRequest(ref from, 0));
+            Assert.Equal(request, PeerRequestCodec.Read(ref from, 0));
             from.ExpectEnd();
         }
     }
@@ -91,9 +91,9 @@ public sealed class PeerCodecTests
         Assert.Equal((3, 12), (there.Epoch, Assert.Single(there.Examined).Value));
         Assert.Equal(held, there.Held);
         var to = new ByteWriter();
-        PeerCodec.Write(to, new PeerRequest.Copies([Key.From("a"), Key.From("ö")]));
+        PeerRequestCodec.Write(to, new PeerRequest.Copies([Key.From("a"), Key.From("ö")]));
         var from = new ByteReader(to.Written);
-        var request = Assert.IsType<PeerRequest.Copies>(PeerCodec.ReadRequest(ref from, 5));
+        var request = Assert.IsType<PeerRequest.Copies>(PeerRequestCodec.Read(ref from, 5));
         Assert.Equal((2, 5), (request.Keys.Count, request.ConfigurationEpoch));
     }
 
@@ -161,7 +161,7 @@ public sealed class PeerCodecTests
         var refused = Assert.Throws<CodecException>(() =>
         {
             var from = new ByteReader(Convert.FromHexString(hex));
-            PeerCodec.ReadReply(ref from);
+            PeerReplyCodec.Read(ref from);
         });
         Assert.True(refused.Message == "2 is not a flag.", what);
     }
@@ -175,7 +175,7 @@ public sealed class PeerCodecTests
         Assert.Throws<CodecException>(() =>
         {
             var from = new ByteReader(to.Written);
-            PeerCodec.ReadReply(ref from);
+            PeerReplyCodec.Read(ref from);
         });
     }
 
@@ -189,9 +189,9 @@ public sealed class PeerCodecTests
             var bytes = new byte[random.Next(1, 48)];
             random.NextBytes(bytes);
             bytes[0] = (byte)random.Next(22);
-            if (IsRefused(bytes, (ref ByteReader from) => PeerCodec.ReadRequest(ref from, 0))) refused++;
+            if (IsRefused(bytes, (ref ByteReader from) => PeerRequestCodec.Read(ref from, 0))) refused++;
             else read++;
-            if (IsRefused(bytes, (ref ByteReader from) => PeerCodec.ReadReply(ref from))) refused++;
+            if (IsRefused(bytes, (ref ByteReader from) => PeerReplyCodec.Read(ref from))) refused++;
             else read++;
         }
         Assert.True(refused > 0 && read > 0);
@@ -216,9 +216,9 @@ public sealed class PeerCodecTests
     private static PeerReply Through(PeerReply reply)
     {
         var to = new ByteWriter();
-        PeerCodec.Write(to, reply);
+        PeerReplyCodec.Write(to, reply);
         var from = new ByteReader(to.Written);
-        var read = PeerCodec.ReadReply(ref from);
+        var read = PeerReplyCodec.Read(ref from);
         from.ExpectEnd();
         return read;
     }

@@ -30,15 +30,15 @@ public sealed class PeerStreamsTests
         var added = senders.Sum(sender =>
         {
             var count = 0;
-            while (sender.TryAdd(1, reply, PeerCodec.Write)) count++;
+            while (sender.TryAdd(1, reply, PeerReplyCodec.Write)) count++;
             return count;
         });
         Assert.Equal(Limits.PeerReplyBytes / Limits.ValueBytes, added);
-        Assert.False(senders[^1].TryAdd(1, reply, PeerCodec.Write));
+        Assert.False(senders[^1].TryAdd(1, reply, PeerReplyCodec.Write));
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
             () => senders[0].RunAsync(Stream.Null, new(canceled: true)));
-        Assert.True(senders[^1].TryAdd(1, reply, PeerCodec.Write));
+        Assert.True(senders[^1].TryAdd(1, reply, PeerReplyCodec.Write));
     }
 
     /// <summary>
@@ -47,7 +47,7 @@ public sealed class PeerStreamsTests
     [Fact]
     public async Task Nodes_stay_connected_while_a_stranger_opens_streams()
     {
-        await using var cluster = await TestCluster.FormedAsync("A", "B", "C");
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var strangers = new List<IPeerStream>();
         using var transport = new HttpPeerTransport(NodeId.Parse("A"), cluster.PeerAddress("A"));
         for (var i = 0; i < 4 * PeerStreams.MaxOpen; i++)

@@ -22,14 +22,14 @@ internal static class Rows
             accepted, accepted, new(ClearEpochs.Of(key, store.State.Epoch), revision, value, expiresAt, 0, [])));
     }
 
-    public static void Lock(this IAcceptorStore store, string name, SlotAttempt attempt)
+    public static void Lock(this IAcceptorStore store, string name, SlotExecution attempt)
     {
         var row = store.Read(Named(name))!;
         store.Put(Named(name), row with { Entry = row.Entry! with { Lock = new(attempt, 0) } });
     }
 
     /// <summary>The slot holds a record, at the base revision 7: "deleted" is deleted, other keys get "new".</summary>
-    public static void Record(this IAcceptorStore store, SlotAttempt attempt, long revision, params string[] names)
+    public static void Record(this IAcceptorStore store, SlotExecution attempt, long revision, params string[] names)
     {
         var record = LockCodec.WriteRecord(names.ToDictionary(
             Named,

@@ -14,7 +14,7 @@ public sealed class SnapshotHostTests
     [Fact]
     public async Task Any_node_reads_on_in_a_snapshot_which_ends_with_its_last_page_or_with_a_restart()
     {
-        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Snapshots);
+        await using var cluster = await HostCluster.AtLevelAsync(FeatureLevel.Snapshots);
         foreach (var key in new[] { "_/apps/shop/k", "a", "z" }) await SetAsync(cluster, key, "1");
         var first = await ReadAsync(cluster, "A", "", null);
         foreach (var key in new[] { "_/apps/shop/k", "m", "z" }) await SetAsync(cluster, key, "2");
@@ -38,7 +38,7 @@ public sealed class SnapshotHostTests
     [Fact]
     public async Task A_cursor_of_the_whole_store_shows_nothing_outside_a_prefix()
     {
-        await using var cluster = await TestCluster.AtLevelAsync(FeatureLevel.Snapshots);
+        await using var cluster = await HostCluster.AtLevelAsync(FeatureLevel.Snapshots);
         foreach (var key in new[] { "_/apps/other/k", "_/apps/shop/k", "a" }) await SetAsync(cluster, key, "1");
         foreach (var (prefix, expected) in new[] { ("_/apps/shop/", "_/apps/shop/k"), ("_", null) })
         {
@@ -55,7 +55,7 @@ public sealed class SnapshotHostTests
     public async Task The_engine_writes_a_backup_key_by_key_while_nodes_run_an_older_program(int level, int format)
     {
         using var folder = new TempFolder();
-        await using var cluster = await TestCluster.AtLevelAsync(level);
+        await using var cluster = await HostCluster.AtLevelAsync(level);
         foreach (var key in new[] { "_/apps/shop/k", "a", "gone", "gone", "gone" }) await SetAsync(cluster, key, "1");
         var deleted = Assert.IsType<WriteResult.Committed>(await cluster.DeleteAsync("A", "gone"));
         using var engine = new StoreEngine(
@@ -70,11 +70,11 @@ public sealed class SnapshotHostTests
         }
     }
 
-    private static async Task SetAsync(TestCluster cluster, string key, string text) =>
+    private static async Task SetAsync(HostCluster cluster, string key, string text) =>
         Assert.IsType<WriteResult.Committed>(await cluster["A"].Store
             .ChangeAsync(Rows.Named(key), Change.Set(cluster["A"].Ids.Next(), Bench.Text(text)), default));
 
-    private static async Task<SnapshotPage?> ReadAsync(TestCluster cluster, string at, string prefix, string? cursor) =>
+    private static async Task<SnapshotPage?> ReadAsync(HostCluster cluster, string at, string prefix, string? cursor) =>
         await cluster[at].Store
             .ReadSnapshotAsync(prefix, SnapshotCursor.Parse(cursor ?? ""), 1, default).AsTask().Soon();
 }

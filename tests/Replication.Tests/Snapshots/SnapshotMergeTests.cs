@@ -70,7 +70,7 @@ public sealed class SnapshotMergeTests
     [InlineData(6, "deleted=old, stale=old, unlocked=old, written=old")]
     public async Task A_lock_is_resolved_by_the_merged_slot_of_the_same_snapshots(long slotRevision, string expected)
     {
-        var attempt = new SlotAttempt(Bench.A, 0, 4);
+        var attempt = new SlotExecution(Bench.A, 0, 4);
         foreach (var store in new[] { A, B })
         {
             foreach (var name in new[] { "created", "deleted", "stale", "unlocked", "written" })

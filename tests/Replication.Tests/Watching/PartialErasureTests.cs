@@ -9,13 +9,13 @@ public sealed class PartialErasureTests : IAsyncLifetime
 {
     private static readonly Key Deleted = Key.From("old");
 
-    private TestCluster _cluster = null!;
+    private HostCluster _cluster = null!;
     private Register _blank = null!;
     private string _token = "";
 
     public async Task InitializeAsync()
     {
-        _cluster = await TestCluster.FormedAsync(TestCluster.Undisturbed, "A", "B", "C");
+        _cluster = await HostCluster.FormedAsync(HostCluster.Undisturbed, "A", "B", "C");
         await using (var watch = await Follower.StartAsync(_cluster["A"]))
         {
             await _cluster.SetAsync("A", Deleted.Text, "1");

@@ -5,10 +5,10 @@ namespace OrleansKv.Replication.Watching;
 
 public sealed class ResumeTests : IAsyncLifetime
 {
-    private TestCluster _cluster = null!;
+    private HostCluster _cluster = null!;
 
-    public async Task InitializeAsync() => _cluster = await TestCluster.FormedAsync(
-        TestCluster.Quick with { Heartbeat = 50 }, "A", "B", "C");
+    public async Task InitializeAsync() => _cluster = await HostCluster.FormedAsync(
+        HostCluster.Quick with { Heartbeat = 50 }, "A", "B", "C");
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
@@ -83,7 +83,7 @@ public sealed class ResumeTests : IAsyncLifetime
     public async Task An_erased_deletion_causes_a_resync()
     {
         await _cluster.DisposeAsync();
-        _cluster = await TestCluster.FormedAsync(_cluster.Timing with { Grace = 1000 }, "A", "B", "C");
+        _cluster = await HostCluster.FormedAsync(_cluster.Timing with { Grace = 1000 }, "A", "B", "C");
         await _cluster.SetAsync("A", "kept", "1");
         var token = await LastTokenAsync("A");
         await _cluster.DeleteAsync("A", "old");

@@ -8,10 +8,10 @@ namespace OrleansKv.Replication.Watching;
 
 public sealed class WatchTests : IAsyncLifetime
 {
-    private TestCluster _cluster = null!;
+    private HostCluster _cluster = null!;
 
     public async Task InitializeAsync() =>
-        _cluster = await TestCluster.FormedAsync(TestCluster.Quick with { Heartbeat = 100 }, "A", "B", "C");
+        _cluster = await HostCluster.FormedAsync(HostCluster.Quick with { Heartbeat = 100 }, "A", "B", "C");
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 

@@ -22,7 +22,7 @@ internal static class ReplicationMutants
         .. GroupMutants.All,
         .. GrainMutants.All,
         Rare("the age of a repeat has no slack", "ARepeatIsSlow",
-            new(typeof(RepeatLogCopy), "WithSentAfter", "+ AgeSlack", "")),
+            new(typeof(RetryLogCopy), "WithSentAfter", "+ AgeSlack", "")),
         Rare("catch-up moves on before it looks", "CatchUpIsInterrupted", new(
             typeof(PeerCatchUp), "PullAsync", "if (asked is not PeerReply.Changes page) return false;",
             "await AdvanceAsync(until); if (asked is not PeerReply.Changes page) return false;")),

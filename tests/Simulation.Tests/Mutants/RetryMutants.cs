@@ -11,12 +11,12 @@ internal static class RetryMutants
     public static IEnumerable<Mutant> All =>
     [
         new("there is no repeat log", 20, new Edit(
-            typeof(RepeatLogCopy), "IsInUse", ">= FeatureLevel.RepeatLog", "< 0"))
+            typeof(RetryLogCopy), "IsInUse", ">= FeatureLevel.RetryLog", "< 0"))
         {
             Check = typeof(RetryRun).FullName!,
         },
         Wrong("a repeat is not noted", "AFirstAttemptArrivesLast",
-            new(typeof(RepeatLog), "Lacks", "change.IsRepeat", "Count < 0")),
+            new(typeof(RetryLog), "Lacks", "change.IsRetry", "Count < 0")),
         Wrong("a repeat is applied although the log is full", "AFullLogRefusesRepeats",
             new(typeof(KeyOperations), "ChangeAsync", "log.Lacks(change)", "cluster.Clock.Now < 0")),
         Wrong("an old copy of the log is trusted", "AFirstAttemptArrivesLast",
@@ -24,15 +24,15 @@ internal static class RetryMutants
         Wrong("a repeated transaction leaves no revision of the log", "AFirstAttemptArrivesLast",
             new(typeof(TransactionRules), "Writes", "stamp.NotedBy()", "0")),
         Wrong("a late repeat trusts its own age", "ARepeatArrivesLast",
-            new(typeof(RepeatLogCopy), "LookUp", "|| noted.Milliseconds < own.Milliseconds", "")),
+            new(typeof(RetryLogCopy), "LookUp", "|| noted.Milliseconds < own.Milliseconds", "")),
         Wrong("a copy of the log outlasts a clear", "AFirstAttemptArrivesAfterAClear",
-            new(typeof(RepeatLogRounds), "GetRepeatLogAsync", "return isEnough ?", "return isEnough || epoch > 1 ?")),
+            new(typeof(RetryLogRounds), "GetRetryLogAsync", "return isEnough ?", "return isEnough || epoch > 1 ?")),
         Wrong("a clear leaves no time", "ARepeatAfterAClearIsForgotten",
-            new(typeof(RepeatLog), "With", "epoch > Version.Epoch ? latest :", "")),
+            new(typeof(RetryLog), "With", "epoch > Version.Epoch ? latest :", "")),
         Wrong("a copy of the log outlasts an erased key", "AFirstAttemptArrivesAfterErasing",
-            new(typeof(RepeatLogCopy), "Current", "< timing.Grace / 2", ">= 0")),
+            new(typeof(RetryLogCopy), "Current", "< timing.Grace / 2", ">= 0")),
         Wrong("the dropped ids are not asked for a client's repeat", "ARepeatOnABusyKeyHasAnOutcome",
-            new(typeof(EarlierAttempts), "FindAsync", "change.Log is null", "change.IsRepeat")),
+            new(typeof(EarlierAttempts), "FindAsync", "change.Log is null", "change.IsRetry")),
         Wrong("the changes during a recall are overlooked", "ARepeatOnABusyKeyHasAnOutcome",
             new(typeof(Batch), "IsRuledOut", "if (Entry.Since >", "if (Counter > 0) return true; if (Entry.Since >")),
         Wrong("a key that may not have been written proves a transaction", "AQuietKeyProvesATransaction",

@@ -12,13 +12,13 @@ namespace OrleansKv.Simulation.Mutants;
 internal static class TransactionMutants
 {
     private static readonly Edit IgnoresLock = new(
-        typeof(ForeignAttempts), "VisibleAsync", "slot.IsOpen(attempt)", "slot.Revision >= 0");
+        typeof(ForeignExecutions), "VisibleAsync", "slot.IsOpen(attempt)", "slot.Revision >= 0");
 
     private static readonly Edit DoesNotWait =
         new(typeof(Batch), "Decide", "Entry.Lock is not null", "Entry.Epoch < 0");
 
     private static readonly Edit CommitsAlways = new(
-        typeof(ForeignAttempts), "Decision", "Condition.At(attempt.Revision)", "Condition.Always");
+        typeof(ForeignExecutions), "Decision", "Condition.At(attempt.Revision)", "Condition.Always");
 
     /// <summary>That the random runs and their checker notice damage, too.</summary>
     public static IEnumerable<Mutant> BySeeds =>
@@ -31,22 +31,22 @@ internal static class TransactionMutants
     public static IEnumerable<Mutant> ByScenarios =>
     [
         Wrong("keys that are only compared are not locked", "ComparedKeysAreLocked",
-            new(typeof(LockingAttempt), "LockAsync", "index], take,",
+            new(typeof(GroupExecution), "LockAsync", "index], take,",
                 "index], First.MayWrite.Contains(index) ? take : null,"),
-            new(typeof(LockingAttempt), "LockAsync", "|| entry.Lock != take.Lock", "")),
+            new(typeof(GroupExecution), "LockAsync", "|| entry.Lock != take.Lock", "")),
         Wrong("a lock takes a revision", "ALockKeepsTheRevision",
             new Edit(typeof(Batch), "Take", "Entry.IsUnwritten ? 1 : 0", "1")),
         Wrong("an overdue value is locked", "AnOverdueValueIsNotLocked",
             new Edit(typeof(Batch), "Take", "take.ProposedAt.Milliseconds", "0")),
         Wrong("locks of two clear epochs are used together", "AClearSplitsNoLocks",
-            new Edit(typeof(LockingAttempt), "RunAsync", "entry.Epoch != _entries[0].Epoch", "entry.Epoch < 0")),
+            new Edit(typeof(GroupExecution), "RunAsync", "entry.Epoch != _entries[0].Epoch", "entry.Epoch < 0")),
         Wrong("a commit has no condition", "AnAbortedAttemptCommitsNothing", CommitsAlways),
         Wrong("an abort deletes the slot, so that it can be erased", "AChangeWaitsForALock", new Edit(
-            typeof(ForeignAttempts), "Decision",
+            typeof(ForeignExecutions), "Decision",
                 "Change.Set(cluster.Ids.Next(), record, Condition.At(attempt.Revision))",
             "record.Bytes.IsEmpty ? Change.Delete(cluster.Ids.Next()) : Change.Set(cluster.Ids.Next(), record)")),
         Wrong("a failed comparison is answered without a commit", "AFailedComparisonIsProven", new Edit(
-            typeof(LockingAttempt), "CommitAsync", "if (hasWon is not true)",
+            typeof(GroupExecution), "CommitAsync", "if (hasWon is not true)",
                 "if (hasWon is not true && writes.Count > 0)")),
         Wrong("an unknown commit is only read", "AnUnknownCommitIsSettled", new Edit(
             typeof(SlotPool), "DecideAsync", "if (first.Result is not WriteResult.Unknown)",
@@ -57,9 +57,9 @@ internal static class TransactionMutants
         Wrong("a release ignores the base", "ALateLockWritesNothing",
             new Edit(typeof(Batch), "Release", "&& write.Base == Entry.Revision", "")),
         Wrong("a release ends any lock", "AReleaseEndsOnlyItsLock",
-            new Edit(typeof(Batch), "Release", "Entry.Lock?.Attempt != release.Attempt", "Entry.Lock is null")),
+            new Edit(typeof(Batch), "Release", "Entry.Lock?.Execution != release.Execution", "Entry.Lock is null")),
         Wrong("a slot is reused before its keys are released", "ASlotKeepsItsRecord", new Edit(
-            typeof(LockingAttempt), "FinishAsync", "(await ReleaseAllAsync(writes)).All(isReleased => isReleased)",
+            typeof(GroupExecution), "FinishAsync", "(await ReleaseAllAsync(writes)).All(isReleased => isReleased)",
             "await Task.FromResult(true)")),
         Wrong("a new process does not release what its slot holds", "ANewProcessAdoptsItsSlots",
             new Edit(typeof(SlotPool), "AdoptAsync", "state.Record.Keys.Select(", "state.Record.Keys.Take(0).Select(")),
@@ -70,8 +70,8 @@ internal static class TransactionMutants
             new Edit(typeof(SlotPool), "AdoptAsync", "entry.IsTombstone", "entry.Revision < 0")),
         Wrong("a change does not wait for a lock", "AChangeWaitsForALock", DoesNotWait),
         Wrong("a lock is released before its abort is chosen", "AChangeWaitsForALock",
-            new(typeof(ForeignAttempts), "EndLockAsync", "slot?.IsOpen(attempt) is true &&", "key.IsSystem &&"),
-            new(typeof(ForeignAttempts), "EndLockAsync", "|| slot.IsOpen(attempt)",
+            new(typeof(ForeignExecutions), "EndLockAsync", "slot?.IsOpen(attempt) is true &&", "key.IsSystem &&"),
+            new(typeof(ForeignExecutions), "EndLockAsync", "|| slot.IsOpen(attempt)",
                 "|| (slot.IsOpen(attempt) && !mustEnd)")),
         Wrong("a waiter never aborts an attempt by its age", "AChangeWaitsForALock",
             new(typeof(LockWait), "Tick", "now >= end", "false"),
@@ -86,9 +86,9 @@ internal static class TransactionMutants
             new Edit(typeof(Watcher), "CaughtUpAsync", "Revision == locked.Revision", "Revision >= 0")),
         Wrong("a get ignores a lock", "AGetSeesThroughALock", IgnoresLock),
         Wrong("a get does not read the key again", "AGetReadsAgain",
-            new Edit(typeof(ForeignAttempts), "VisibleAsync", "await again()", "new(locked)")),
+            new Edit(typeof(ForeignExecutions), "VisibleAsync", "await again()", "new(locked)")),
         Wrong("a get reads the slot at one replica", "AGetReadsTheSlotAtAMajority", new Edit(
-            typeof(ForeignAttempts), "ReadAsync",
+            typeof(ForeignExecutions), "ReadAsync",
                 "await QuorumRead.RunAsync(cluster, attempt.SlotKey, deadline) is { } read",
             """
             await cluster.Replicas.Links[0].AskAsync(new Request.Read(attempt.SlotKey, 0, Ballot.None), cluster)

@@ -60,7 +60,7 @@ internal static class RetryScenarios
         this TransactionScript s, params RetriedCall[] calls)
     {
         var owner = s.World.OwnerOf(Counter);
-        s.Do(owner, host => host.Cluster.ReadRepeatLogAsync(host.Cluster.Clock.Deadline));
+        s.Do(owner, host => host.Cluster.ReadRetryLogAsync(host.Cluster.Clock.Deadline));
         owner.Process!.Pause(1500);
         s.Pass(1000);
         var answers = Array.ConvertAll(calls, call => s.Succeed(s.Other(owner), call, age: 900));
@@ -183,9 +183,9 @@ internal static class RetryScenarios
     private static void AFullLogRefusesRepeats(TransactionScript s)
     {
         var first = Array.ConvertAll(Calls, call => s.Succeed(s.A, call));
-        var many = Enumerable.Range(0, RepeatLog.Capacity)
+        var many = Enumerable.Range(0, RetryLog.Capacity)
             .Select(_ => s.World.NewPut() with { FirstSentAfter = new(s.World.EarliestClock) }).ToArray();
-        s.Do(s.A, host => host.Cluster.GetRepeatLogAsync(many, [], host.Cluster.Clock.Deadline).AsTask());
+        s.Do(s.A, host => host.Cluster.GetRetryLogAsync(many, [], host.Cluster.Clock.Deadline).AsTask());
         foreach (var (call, answer) in Calls.Zip(first)) Expect(answer, s.Send(s.B, call, age: 500), call.Name);
         foreach (var lost in new[] { Increment("1"), Transfer("2"), Push("3"), Take("4") })
             Expect(Refused, s.Send(s.B, lost, age: 500), "a repeat without a note");

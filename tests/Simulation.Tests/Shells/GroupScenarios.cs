@@ -48,7 +48,7 @@ internal static class GroupScenarios
     /// <returns>Their results; null for an exception.</returns>
     private static WriteResult?[] Together(this TransactionScript s, params TransactionPlan[] plans)
     {
-        s.Do(s.A, host => host.Cluster.ReadRepeatLogAsync(host.Cluster.Clock.Deadline));
+        s.Do(s.A, host => host.Cluster.ReadRetryLogAsync(host.Cluster.Clock.Deadline));
         var ends = plans.Prepend(s.Writes(_ => null)).Select(plan => s.Begin(s.A, async host =>
         {
             try
@@ -90,7 +90,7 @@ internal static class GroupScenarios
         s.Release(holder, s.X, write);
         Expect(Attempt.ValueOf(2), waiting().Value, "what the next group finds");
 
-        Func<Entry> Lock(SlotAttempt attempt) => s.Begin(s.B, async host => (await host.Operations.Forwarding.StepAsync(
+        Func<Entry> Lock(SlotExecution attempt) => s.Begin(s.B, async host => (await host.Operations.Forwarding.StepAsync(
             s.X, new LockStep.Take(new(attempt, s.World.EarliestClock) { Span = Limits.BatchChanges }),
             host.Cluster.Clock.Deadline)).Entry!);
     }

@@ -29,7 +29,7 @@ internal sealed class ShellRequests(ShellWorld world)
             received = host.Cluster.StoreTime.Median.Earliest;
             return isRouted
                 ? host.Store.ChangeAsync(key, change, CancellationToken.None).AsTask()
-                : host.Operations.Quorum.ChangeAsync(key, host.Cluster.RepeatLog.WithSentAfter(change),
+                : host.Operations.Quorum.ChangeAsync(key, host.Cluster.RetryLog.WithSentAfter(change),
                     host.Cluster.Clock.Deadline);
         });
 

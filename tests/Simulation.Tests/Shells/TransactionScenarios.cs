@@ -100,12 +100,12 @@ internal static class TransactionScenarios
     {
         var lease =
             s.Do(s.C, host => host.Operations.Transactions.Slots.TakeAsync(host.Cluster.Clock.Deadline).AsTask())!;
-        var write = s.WriteOf(s.Lock(lease.Attempt, s.X), 1);
+        var write = s.WriteOf(s.Lock(lease.Execution, s.X), 1);
         var record = LockCodec.WriteRecord(new Dictionary<Key, LockedWrite> { [s.X] = write })!;
         s.A.Process!.Pause(60);
         s.B.Process!.Pause(60);
         var (_, hasWon) = s.Do(s.C, host =>
-            host.Operations.Transactions.Slots.DecideAsync(lease.Attempt, record, new(host.Cluster.Clock.Now + 30)));
+            host.Operations.Transactions.Slots.DecideAsync(lease.Execution, record, new(host.Cluster.Clock.Now + 30)));
         s.Pass(100);
         Expect(s.Get(s.X) == "1", hasWon, "the commit has won");
     }
@@ -126,7 +126,7 @@ internal static class TransactionScenarios
         var (earlier, later) = (s.Open(), s.Open());
         s.Lock(later, s.X);
         s.Release(earlier, s.X, null);
-        Expect(later, s.Chosen(s.X).Lock?.Attempt, "the lock");
+        Expect(later, s.Chosen(s.X).Lock?.Execution, "the lock");
     }
 
     /// <summary>The owner of X does not run while the release is sent, and the next transaction needs a slot.</summary>
@@ -139,7 +139,7 @@ internal static class TransactionScenarios
         var next =
             s.Do(s.C, host => host.Operations.Transactions.Slots.TakeAsync(host.Cluster.Clock.Deadline).AsTask())!;
         s.Do(s.C, host =>
-            host.Operations.Transactions.Slots.DecideAsync(next.Attempt, SlotState.Empty, host.Cluster.Clock.Deadline));
+            host.Operations.Transactions.Slots.DecideAsync(next.Execution, SlotState.Empty, host.Cluster.Clock.Deadline));
         var read = s.Do(s.C, host => host.Store.GetAsync(key, Consistency.Linearizable, default).AsTask());
         Expect(true, read is ReadResult.Found, "the acknowledged write is there");
     }
@@ -161,8 +161,8 @@ internal static class TransactionScenarios
             new SlotPool(host.Cluster, host.Operations.Forwarding, new LosesFirstChange(host.Proposers))
                 .TakeAsync(host.Cluster.Clock.Deadline).AsTask());
         Expect(true, lease is not null, "the slot is open");
-        var write = s.WriteOf(s.Lock(lease!.Attempt, s.X), 1);
-        Expect((true, "1"), (s.Commit(lease.Attempt, s.X, write), s.Get(s.X)), "whether its commit wins, and X");
+        var write = s.WriteOf(s.Lock(lease!.Execution, s.X), 1);
+        Expect((true, "1"), (s.Commit(lease.Execution, s.X, write), s.Get(s.X)), "whether its commit wins, and X");
     }
 
     private static void AChangeWaitsForALock(TransactionScript s)
@@ -196,8 +196,8 @@ internal static class TransactionScenarios
         var before = s.A.Disk.Content.Read(s.X)!.Accepted;
         s.Release(attempt, s.X, null);
         s.Pass(10);
-        var (row, expected) = (s.A.Disk.Content.Read(s.X)!, (before.Next(), locked.Revision + 1, (SlotAttempt?)old));
-        Expect(expected, (row.Accepted, row.Entry!.Revision, row.Entry.Lock?.Attempt), "the next accept");
+        var (row, expected) = (s.A.Disk.Content.Read(s.X)!, (before.Next(), locked.Revision + 1, (SlotExecution?)old));
+        Expect(expected, (row.Accepted, row.Entry!.Revision, row.Entry.Lock?.Execution), "the next accept");
     }
 
     /// <summary>
@@ -217,7 +217,7 @@ internal static class TransactionScenarios
         s.Open();
         Expect(true, waiting().Result is WriteResult.ConditionFailed, "it is to ask again");
 
-        LockStep TakeFor(SlotAttempt attempt) => new LockStep.Take(new(attempt, s.World.LatestClock));
+        LockStep TakeFor(SlotExecution attempt) => new LockStep.Take(new(attempt, s.World.LatestClock));
     }
 
     /// <summary>X has a value and Y has none when a transaction commits, and its node does not release them.</summary>
@@ -256,7 +256,7 @@ internal static class TransactionScenarios
         var (attempt, locked, write) = s.Committed(s.X, 1);
         s.Release(attempt, s.X, write);
         s.Open();
-        var shown = s.Do(s.A, host => ForeignAttempts.VisibleAsync(
+        var shown = s.Do(s.A, host => ForeignExecutions.VisibleAsync(
             host.Cluster, s.X, locked, host.Cluster.Clock.Deadline,
             () => host.Operations.Quorum.TryReadEntryAsync(s.X)));
         Expect("1", TransactionHistory.TextOf(shown?.Entry?.Value), "what it shows");

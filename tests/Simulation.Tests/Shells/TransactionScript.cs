@@ -148,16 +148,16 @@ internal sealed class TransactionScript
             UnixTime.None, default).AsTask());
 
     /// <summary>Opens an attempt that is played by hand.</summary>
-    public SlotAttempt Open(int slot = HandSlot)
+    public SlotExecution Open(int slot = HandSlot)
     {
-        var attempt = new SlotAttempt(C.Id, slot, 0);
+        var attempt = new SlotExecution(C.Id, slot, 0);
         return attempt with { Revision = Propose(attempt, Change.Set(World.NewId(), SlotState.Empty)).Entry!.Revision };
     }
 
-    public Entry Lock(SlotAttempt attempt, Key key, int span = 1) =>
+    public Entry Lock(SlotExecution attempt, Key key, int span = 1) =>
         Step(key, new LockStep.Take(new(attempt, World.EarliestClock) { Span = span })).Entry!;
 
-    public void Release(SlotAttempt attempt, Key key, LockedWrite? write) =>
+    public void Release(SlotExecution attempt, Key key, LockedWrite? write) =>
         Step(key, new LockStep.Release(attempt, write));
 
     public LockedWrite WriteOf(Entry locked, int? value, long expiresAt = 0) => new(
@@ -165,14 +165,14 @@ internal sealed class TransactionScript
         new(World.NewId(), locked.Revision + 1, locked.IsTombstone, 0));
 
     /// <returns>Whether the commit was chosen.</returns>
-    public bool Commit(SlotAttempt attempt, Dictionary<Key, LockedWrite> record) =>
-        Propose(attempt, ForeignAttempts.Decision(B.Host!.Cluster, attempt, LockCodec.WriteRecord(record)!))
+    public bool Commit(SlotExecution attempt, Dictionary<Key, LockedWrite> record) =>
+        Propose(attempt, ForeignExecutions.Decision(B.Host!.Cluster, attempt, LockCodec.WriteRecord(record)!))
             .Result is WriteResult.Committed;
 
-    public bool Commit(SlotAttempt attempt, Key key, LockedWrite write) => Commit(attempt, new() { [key] = write });
+    public bool Commit(SlotExecution attempt, Key key, LockedWrite write) => Commit(attempt, new() { [key] = write });
 
     /// <summary>Locks the key and commits a write, without releasing it.</summary>
-    public (SlotAttempt Attempt, Entry Locked, LockedWrite Write) Committed(Key key, int? value, int slot = HandSlot)
+    public (SlotExecution Execution, Entry Locked, LockedWrite Write) Committed(Key key, int? value, int slot = HandSlot)
     {
         var attempt = Open(slot);
         var locked = Lock(attempt, key);
@@ -187,6 +187,6 @@ internal sealed class TransactionScript
     private Proposed Step(Key key, LockStep? step) =>
         Do(B, host => host.Operations.Forwarding.StepAsync(key, step, host.Cluster.Clock.Deadline));
 
-    private Proposed Propose(SlotAttempt attempt, Change change) =>
+    private Proposed Propose(SlotExecution attempt, Change change) =>
         Do(B, host => host.Proposers.ProposeAsync(attempt.SlotKey, change, host.Cluster.Clock.Deadline));
 }

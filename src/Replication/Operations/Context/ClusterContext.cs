@@ -19,7 +19,7 @@ public sealed record ClusterContext
         Replicas = new(links, terms, node, Clock);
         StoreTime = new(time, Replicas);
         Refusals = new(Self, node, Replicas);
-        RepeatLog = new(node, terms, Clock, StoreTime, Pauses, timing);
+        RetryLog = new(node, terms, Clock, StoreTime, Pauses, timing);
     }
 
     public NodeId Self { get; }
@@ -60,9 +60,9 @@ public sealed record ClusterContext
 
     public RoundCounts Rounds { get; } = new();
 
-    internal OpenAttempts Transactions { get; } = new();
+    internal OpenExecutions Transactions { get; } = new();
 
-    internal RepeatLogCopy RepeatLog { get; }
+    internal RetryLogCopy RetryLog { get; }
 
     /// <summary>A context whose rounds count by another quorum, or use other links.</summary>
     internal ClusterContext With(IReplicaLinks links, ITermSource terms, INodeState node)

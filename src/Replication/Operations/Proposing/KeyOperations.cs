@@ -28,16 +28,16 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         {
             if (usesLog && (change.Log is null || (seen is [var entry] && change.Log.IsBehind(entry))))
             {
-                if (await cluster.GetRepeatLogAsync([change], seen, deadline) is not { } log)
+                if (await cluster.GetRetryLogAsync([change], seen, deadline) is not { } log)
                     return cluster.Refusals.Unanswered;
-                change = cluster.RepeatLog.LookUp(log, change);
-                if (log.Lacks(change)) return await FindAsync(key, change, deadline) ?? RepeatLogCopy.Full;
+                change = cluster.RetryLog.LookUp(log, change);
+                if (log.Lacks(change)) return await FindAsync(key, change, deadline) ?? RetryLogCopy.Full;
             }
             if (change.BuildsOnValue) change = change with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
             var proposed = await proposer.ProposeAsync(key, change, deadline).OffScheduler();
             var (result, chosen) = proposed;
-            if (result is WriteResult.NotApplied { Cause: Cause.RepeatLogIsBehind }) seen = [chosen!];
-            else if (result is WriteResult.Unknown { IsForgotten: true } && usesLog && change.IsRepeat)
+            if (result is WriteResult.NotApplied { Cause: Cause.RetryLogIsBehind }) seen = [chosen!];
+            else if (result is WriteResult.Unknown { IsForgotten: true } && usesLog && change.IsRetry)
             {
                 // The log does not know of this clear, which may have taken the change's own accept.
                 if (change.Log!.Epoch < chosen!.Epoch) return result;
@@ -45,7 +45,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
                     return earlier;
                 change = change with { AbsentUpTo = chosen.Revision };
             }
-            else if (result is WriteResult.InsufficientStorage && (change.IsRepeat || change.Fingerprint != 0))
+            else if (result is WriteResult.InsufficientStorage && (change.IsRetry || change.Fingerprint != 0))
                 return await FindAsync(key, change, deadline) ?? result;
             else if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
             else if (!result.MetOverdue()) return result;
@@ -77,7 +77,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         var proposed = await proposer.ProposeAsync(key, null, deadline);
         if (proposed.Entry is { Lock: not null } locked)
         {
-            var visible = await ForeignAttempts.VisibleAsync(cluster, key, locked, deadline, async () =>
+            var visible = await ForeignExecutions.VisibleAsync(cluster, key, locked, deadline, async () =>
                 (await proposer.ProposeAsync(key, null, deadline)).Proven);
             if (visible is null) return new ReadResult.Unavailable(Refusals.NoAnswer);
             proposed = proposed with { Entry = visible.Entry };
@@ -118,8 +118,8 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     }
 
     /// <summary>A change that names a revision cannot be applied twice, and no client changes a vital key.</summary>
-    private bool UsesLog(Key key, Change change) => cluster.RepeatLog.IsInUse && !key.IsVital
-        && (change.IsRepeat || change.Condition.Kind != ConditionKind.Revision);
+    private bool UsesLog(Key key, Change change) => cluster.RetryLog.IsInUse && !key.IsVital
+        && (change.IsRetry || change.Condition.Kind != ConditionKind.Revision);
 
     /// <summary>A change that cannot be applied now still gets the result of an earlier attempt (rule R109).</summary>
     private async Task<WriteResult?> FindAsync(Key key, Change change, Deadline deadline) =>

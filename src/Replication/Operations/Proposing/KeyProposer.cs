@@ -214,7 +214,7 @@ public sealed class KeyProposer : IProposer, IDisposable
                 Send(send, BeginSpan(send));
                 break;
             case Effect.Wound wound:
-                ForeignAttempts.Wound(_cluster, wound.Attempt);
+                ForeignExecutions.Wound(_cluster, wound.Execution);
                 break;
             case Effect.Inquire inquiry:
                 _ = InquireAsync(inquiry);
@@ -232,7 +232,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         }
         try
         {
-            await ForeignAttempts.EndLockAsync(_cluster, this, _key, inquiry.Attempt, inquiry.MustEnd).OffScheduler();
+            await ForeignExecutions.EndLockAsync(_cluster, this, _key, inquiry.Execution, inquiry.MustEnd).OffScheduler();
         }
         finally
         {

@@ -53,7 +53,7 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     /// <returns>Null if a snapshot is lost.</returns>
     private async Task<Entry?> ResolveAsync(Key key, Entry locked)
     {
-        var name = locked.Lock!.Attempt.SlotKey;
+        var name = locked.Lock!.Execution.SlotKey;
         if (!_slots.TryGetValue(name, out var slot))
         {
             var keys = new KeySelection(new(name.Text, KeySpan.Above(name.Text)), Descending: false, ShowsSystem: true);

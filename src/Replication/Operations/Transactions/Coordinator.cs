@@ -21,7 +21,7 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, Forwa
     public int Queued => Queue.Count;
 
     private TransactionQueue Queue =>
-        _queue ?? Interlocked.CompareExchange(ref _queue, new(cluster, AttemptAsync, OutOfTime), null) ?? _queue;
+        _queue ?? Interlocked.CompareExchange(ref _queue, new(cluster, ExecuteAsync, OutOfTime), null) ?? _queue;
 
     /// <param name="deadline">One more round may be spent on the outcome.</param>
     public async Task<WriteResult> RunAsync(TransactionPlan plan, Deadline deadline)
@@ -32,22 +32,22 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, Forwa
             return cluster.Refusals.Explain(KeyOperations.ClocksUnknown);
         var stamp = Dated(plan.Identity) with { LastSentBy = new(now) };
         if (plan.Requests.Count > 0) plan = plan with { Requests = [.. plan.Requests.Select(Dated)] };
-        if (!plan.MayBeRepeated) return await CarryOutAsync(plan, stamp, deadline);
+        if (!plan.MayBeRetried) return await CarryOutAsync(plan, stamp, deadline);
         var result = await NoteAsync([stamp, .. plan.Requests], deadline) ?? await CarryOutAsync(plan, stamp, deadline);
         // It cannot be applied now, but an earlier attempt may have been (rule R109).
-        return result is WriteResult.InsufficientStorage or WriteResult.NotApplied { Cause: Cause.RepeatLogIsFull }
+        return result is WriteResult.InsufficientStorage or WriteResult.NotApplied { Cause: Cause.RetryLogIsFull }
             ? await _instant.TryAsync(plan, stamp, deadline) ?? result
             : result;
 
         Change Dated(Change request) =>
-            cluster.RepeatLog.WithSentAfter(request.After(TimeSpan.FromMilliseconds(cluster.Clock.Now - arrived)));
+            cluster.RetryLog.WithSentAfter(request.After(TimeSpan.FromMilliseconds(cluster.Clock.Now - arrived)));
     }
 
     /// <returns>Null once the repeats among them are in the repeat log (rule R104).</returns>
     private async ValueTask<WriteResult?> NoteAsync(Change[] requests, Deadline deadline) =>
-        !cluster.RepeatLog.IsInUse ? null
-        : await cluster.GetRepeatLogAsync(requests, [], deadline) is not { } log ? cluster.Refusals.Unanswered
-        : requests.Any(log.Lacks) ? RepeatLogCopy.Full
+        !cluster.RetryLog.IsInUse ? null
+        : await cluster.GetRetryLogAsync(requests, [], deadline) is not { } log ? cluster.Refusals.Unanswered
+        : requests.Any(log.Lacks) ? RetryLogCopy.Full
         : null;
 
     private async Task<WriteResult> CarryOutAsync(TransactionPlan plan, Change stamp, Deadline deadline)
@@ -69,7 +69,7 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, Forwa
                 || cluster.Node.Level < FeatureLevel.Groups,
         });
 
-    private async Task AttemptAsync(TransactionGroup group)
+    private async Task ExecuteAsync(TransactionGroup group)
     {
         var members = group.Members;
         if (members.TrueForAll(member => IsOutdated(member.Plan)))
@@ -83,7 +83,7 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, Forwa
             .NotAfter(members.MaxBy(one => one.Deadline.Milliseconds)!.Deadline);
         if (await quorum.Operations.WaitForClocksAsync(deadline) is not null && !cluster.Clock.IsPast(deadline)
             && await Slots.TakeAsync(deadline) is { } slot)
-            await new LockingAttempt(cluster, owners, Slots, slot, group).RunAsync(deadline);
+            await new GroupExecution(cluster, owners, Slots, slot, group).RunAsync(deadline);
         else
             members.FindAll(member => member.Deadline.Milliseconds <= deadline.Milliseconds)
                 .ForEach(member => member.SetResult(OutOfTime()));

@@ -13,14 +13,14 @@ internal static class EarlierCommits
         ClusterContext cluster, TransactionPlan plan, Change stamp, Entry[] entries, KeyState[] states,
         Deadline deadline)
     {
-        if (!plan.MayBeRepeated) return (null, stamp);
+        if (!plan.MayBeRetried) return (null, stamp);
         var requests = plan.Requests;
-        if (cluster.RepeatLog.IsInUse)
+        if (cluster.RetryLog.IsInUse)
         {
-            if (await cluster.GetRepeatLogAsync([], entries, deadline) is not { } log)
+            if (await cluster.GetRetryLogAsync([], entries, deadline) is not { } log)
                 return (cluster.Refusals.Unanswered, stamp);
-            stamp = cluster.RepeatLog.LookUp(log, stamp);
-            requests = [.. requests.Select(request => cluster.RepeatLog.LookUp(log, request))];
+            stamp = cluster.RetryLog.LookUp(log, stamp);
+            requests = [.. requests.Select(request => cluster.RetryLog.LookUp(log, request))];
         }
         TransactionRules.MarkLosses(requests, entries, states);
         var earlier = TransactionRules.Earlier(plan, stamp, entries);

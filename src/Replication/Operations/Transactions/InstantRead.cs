@@ -37,7 +37,7 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, Forwa
                 return await DecideAsync(plan, stamp, got!, states, deadline);
             before = states;
             // A receipt needs no single instant.
-            if (gets == Tries && plan.MayBeRepeated)
+            if (gets == Tries && plan.MayBeRetried)
                 return (await EarlierCommits.FindAsync(
                     cluster, plan, stamp, EntriesOf(got!), states, deadline)).Earlier;
         }
@@ -121,7 +121,7 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, Forwa
     }
 
     private Task<ProvenEntry?> VisibleAsync(Key key, Entry locked, Deadline deadline) =>
-        ForeignAttempts.VisibleAsync(cluster, key, locked, deadline, () => ChosenAsync(key, deadline));
+        ForeignExecutions.VisibleAsync(cluster, key, locked, deadline, () => ChosenAsync(key, deadline));
 
     private async Task<ProvenEntry?> ChosenAsync(Key key, Deadline deadline) =>
         await QuorumRead.RunAsync(cluster, key, deadline) ?? (await owners.StepAsync(key, null, deadline)).Proven;

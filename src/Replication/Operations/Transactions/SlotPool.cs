@@ -13,14 +13,14 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
 
     private static readonly int[] AnySlot = [0];
 
-    private readonly Turns<int> _turns = new(SlotAttempt.Slots, cluster.Time);
+    private readonly Turns<int> _turns = new(SlotExecution.Slots, cluster.Time);
 
     /// <summary>
     /// The last one is taken first, so that few are in use and their terms are held. Revision 0: what it holds is not
     /// known.
     /// </summary>
-    private readonly List<SlotAttempt> _free =
-        [.. Enumerable.Range(0, SlotAttempt.Slots).Reverse().Select(slot => new SlotAttempt(cluster.Self, slot, 0))];
+    private readonly List<SlotExecution> _free =
+        [.. Enumerable.Range(0, SlotExecution.Slots).Reverse().Select(slot => new SlotExecution(cluster.Self, slot, 0))];
 
     /// <summary>The attempts that have a slot or wait for one.</summary>
     public int Users => _turns.Count;
@@ -29,7 +29,7 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
     public async ValueTask<SlotLease?> TakeAsync(Deadline deadline)
     {
         if (await EnterAsync(deadline) is not { } turn) return null;
-        SlotAttempt slot;
+        SlotExecution slot;
         lock (_free)
         {
             slot = _free[^1];
@@ -45,7 +45,7 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
     /// <param name="revision">Of the slot, if all keys of its record are released; otherwise 0.</param>
     public void GiveBack(SlotLease lease, long revision)
     {
-        lock (_free) _free.Insert(revision == 0 ? 0 : _free.Count, lease.Attempt with { Revision = revision });
+        lock (_free) _free.Insert(revision == 0 ? 0 : _free.Count, lease.Execution with { Revision = revision });
         lease.Turn.Dispose();
     }
 
@@ -54,16 +54,16 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
     /// The revision of the slot afterwards, 0 if it is not known; and whether this decision is the one that was chosen,
     /// null if that is not known.
     /// </returns>
-    public async Task<(long Revision, bool? HasWon)> DecideAsync(SlotAttempt attempt, Value record, Deadline deadline)
+    public async Task<(long Revision, bool? HasWon)> DecideAsync(SlotExecution execution, Value record, Deadline deadline)
     {
-        var first = await ProposeAsync(attempt, record, deadline);
-        if (first.Result is WriteResult.Committed) return (attempt.Revision + 1, true);
+        var first = await ProposeAsync(execution, record, deadline);
+        if (first.Result is WriteResult.Committed) return (execution.Revision + 1, true);
         if (first.Result is not WriteResult.Unknown) return (0, false);
         // Only an abort can keep a commit that is on its way from being chosen later.
         for (var end = deadline.NotBefore(cluster.Clock.RoundEnd); !cluster.Clock.IsPast(end);)
         {
-            if ((await ProposeAsync(attempt, SlotState.Empty, end)).Entry is { } slot)
-                return slot.Revision == attempt.Revision + 1 ? (slot.Revision, HasRecord(slot)) : (0, null);
+            if ((await ProposeAsync(execution, SlotState.Empty, end)).Entry is { } slot)
+                return slot.Revision == execution.Revision + 1 ? (slot.Revision, HasRecord(slot)) : (0, null);
             if (!cluster.Replicas.ReachesMajority && cluster.Clock.IsPast(deadline)) break;
             await cluster.Clock.PauseAsync(Pause, CancellationToken.None);
         }
@@ -71,7 +71,7 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
     }
 
     /// <summary>Removes the record of a slot of any node. A slot of this node that is in use is left alone.</summary>
-    public async Task EmptyAsync(SlotAttempt slot)
+    public async Task EmptyAsync(SlotExecution slot)
     {
         if (slot.Node != cluster.Self)
         {
@@ -99,7 +99,7 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
     /// on its way. It is safe at any time and at any node.
     /// </summary>
     /// <returns>The revision at which the slot is open; 0 if it could not be opened.</returns>
-    private async Task<long> AdoptAsync(SlotAttempt slot, Deadline deadline)
+    private async Task<long> AdoptAsync(SlotExecution slot, Deadline deadline)
     {
         var abort = FirstOpening();
         while (await proposers.ProposeAsync(slot.SlotKey, abort, deadline) is { Entry: { } entry } proposed)
@@ -110,7 +110,7 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
             if ((await Task.WhenAll(releases)).Any(released => released.Result is not WriteResult.Committed)) return 0;
             abort = entry.IsTombstone
                 ? FirstOpening() // the last one had an unknown outcome, and no revision matches a key without a value
-                : ForeignAttempts.Decision(cluster, slot with { Revision = entry.Revision }, SlotState.Empty);
+                : ForeignExecutions.Decision(cluster, slot with { Revision = entry.Revision }, SlotState.Empty);
         }
         return 0;
 
@@ -118,11 +118,11 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
         Change FirstOpening() => Change.Set(cluster.Ids.Next(), SlotState.Empty, Condition.Absent);
     }
 
-    private Task<Proposed> ProposeAsync(SlotAttempt attempt, Value record, Deadline deadline) =>
-        proposers.ProposeAsync(attempt.SlotKey, ForeignAttempts.Decision(cluster, attempt, record), deadline);
+    private Task<Proposed> ProposeAsync(SlotExecution execution, Value record, Deadline deadline) =>
+        proposers.ProposeAsync(execution.SlotKey, ForeignExecutions.Decision(cluster, execution, record), deadline);
 
     private static bool HasRecord(Entry slot) => slot.Value is { Bytes.Length: > 0 };
 }
 
 /// <summary>A slot that one attempt has to itself.</summary>
-internal sealed record SlotLease(SlotAttempt Attempt, IDisposable Turn);
+internal sealed record SlotLease(SlotExecution Execution, IDisposable Turn);

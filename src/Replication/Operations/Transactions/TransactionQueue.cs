@@ -7,10 +7,10 @@ namespace OrleansKv.Replication.Operations;
 /// meanwhile share the next one. A transaction that meets no other starts immediately, and none overtakes an earlier
 /// one that waits for the same key.
 /// </summary>
-/// <param name="attempt">Makes one attempt for a group, and gives some or all of its members their results.</param>
+/// <param name="execution">Makes one attempt for a group, and gives some or all of its members their results.</param>
 /// <param name="outOfTime">The result of a transaction whose deadline has passed, or that is tried only once.</param>
 internal sealed class TransactionQueue(
-    ClusterContext cluster, Func<TransactionGroup, Task> attempt, Func<WriteResult> outOfTime)
+    ClusterContext cluster, Func<TransactionGroup, Task> execution, Func<WriteResult> outOfTime)
 {
     private readonly Lock _gate = new();
 
@@ -56,7 +56,7 @@ internal sealed class TransactionQueue(
         Key[] keys = [.. group.Keys]; // the attempt may add more
         try
         {
-            var running = attempt(group);
+            var running = execution(group);
             // Otherwise a queue of transactions that all fail immediately would be worked off by recursion.
             if (running.IsCompleted) await Task.Yield();
             await running.OffScheduler();

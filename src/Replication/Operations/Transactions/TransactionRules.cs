@@ -64,7 +64,7 @@ public static class TransactionRules
     /// <summary>Sets <see cref="KeyState.MayHaveLost"/> in the states of the entries.</summary>
     public static void MarkLosses(IReadOnlyList<Change> requests, Entry[] entries, KeyState[] states)
     {
-        if (!requests.Any(request => request.IsRepeat)) return;
+        if (!requests.Any(request => request.IsRetry)) return;
         foreach (var (i, entry) in entries.Index())
             states[i] = states[i] with
             {

@@ -39,7 +39,7 @@ public sealed class QuorumOperations
     }
 
     private Task<ProvenEntry?> VisibleAsync(Key key, Entry locked, Deadline deadline) =>
-        ForeignAttempts.VisibleAsync(_cluster, key, locked, deadline, () =>
+        ForeignExecutions.VisibleAsync(_cluster, key, locked, deadline, () =>
             QuorumRead.RunAsync(_cluster, key, deadline));
 
     /// <summary>Reads by proposing the identity if nothing else is proof.</summary>
@@ -73,7 +73,7 @@ public sealed class QuorumOperations
     /// <summary>Ends a lock that has stayed, although no operation waits for it (rule R100).</summary>
     /// <returns>Whether it is gone.</returns>
     internal Task<bool> EndLockAsync(Key key, KeyLock held, bool mustEnd) =>
-        ForeignAttempts.EndLockAsync(_cluster, Proposers, key, held.Attempt, mustEnd);
+        ForeignExecutions.EndLockAsync(_cluster, Proposers, key, held.Execution, mustEnd);
 
     /// <inheritdoc cref="SystemKeys.Peek"/>
     internal Value? Peek(Key key) => _replica.TryReadRow(key, out var row) ? row?.Entry?.Value : null;

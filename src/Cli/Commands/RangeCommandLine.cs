@@ -1,0 +1,151 @@
+using System.CommandLine;
+using OrleansKv.Cli.Store;
+
+namespace OrleansKv.Cli.Commands;
+
+/// <summary>The commands on a prefix or a range of keys, as command lines.</summary>
+internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
+{
+    public Command Delete()
+    {
+        var key = new Argument<string?>("key") { Description = words.Key.Description, Arity = ArgumentArity.ZeroOrOne };
+        var prefix = new Option<string?>("--prefix")
+        {
+            Description = "All keys that begin with this, one by one: not atomically.",
+            HelpName = "prefix",
+        };
+        var command = new Command("del", "Delete a key, a prefix or a range.") { key, prefix, words.From, words.To, words.Yes };
+        foreach (var (_, option) in words.Conditions) command.Add(option);
+        return words.Make(command, async (parsed, cancellation) =>
+        {
+            var (one, condition) = (parsed.GetValue(key), await words.ConditionAsync(parsed, cancellation));
+            var (start, from, to) = (parsed.GetValue(prefix), parsed.GetValue(words.From), parsed.GetValue(words.To));
+            if ((one is null) == ((start ?? from ?? to) is null))
+                throw CliException.Usage("Name either one key, or several with --prefix, --from and --to.");
+            if (one is not null) return StoreCommand.Write.Of(OperationTable.Delete, one, condition ?? default);
+            if (condition is not null) throw CliException.Usage("A condition is for one key, not for a range.");
+            if (start is "" or "*") throw CliException.Usage("The prefix is empty. 'kv clear' deletes every key.");
+            var range = new KeyRange { Prefix = Prefix.Of(start ?? ""), From = from, To = to };
+            if (FolderWalk.ProblemOfDelete(range) is { } problem) throw CliException.Usage(problem);
+            var which = Clause("that begins with", range.Prefix) + Clause("from", from) + Clause("below", to);
+            await words.ConfirmDeleteAsync(parsed, $"every key{which}", cancellation);
+            return new StoreCommand.DeleteRange(range);
+        });
+
+        static string Clause(string text, string? key) => key is null or "" ? "" : $" {text} '{Print.Visible(key)}'";
+    }
+
+    public IEnumerable<Command> Folders()
+    {
+        var prefix = new Argument<string>("prefix")
+        {
+            Description = "A folder, such as users/.",
+            DefaultValueFactory = _ => "",
+        };
+        var separator = new Option<string?>("--separator")
+        {
+            Description = "What ends the name of a folder (default: a slash or a colon).",
+            HelpName = "char",
+        };
+        var text = new Argument<string>("text") { Description = "A part of the name, in any case; not a pattern." };
+        var limit = new Option<int?>("--limit")
+        {
+            Description = $"How many of the largest to show (default: {StoreCommand.Measure.Usual}).",
+            HelpName = "count",
+        };
+        limit.RequireRange(1, int.MaxValue, "entries");
+        yield return words.Make(new("ls", "List the keys and folders of one level.") { prefix, separator }, List);
+        yield return words.Make(new("find", "Find keys by a part of their name.") { text, prefix }, List);
+        yield return words.Make(
+            new("du", "Show the largest folders and keys.") { prefix, separator, limit },
+            (parsed, _) => Task.FromResult<StoreCommand>(
+                new StoreCommand.Measure(Query(parsed), parsed.GetValue(limit) ?? StoreCommand.Measure.Usual)));
+
+        Task<StoreCommand> List(ParseResult parsed, CancellationToken _) =>
+            Task.FromResult<StoreCommand>(new StoreCommand.Folder(Query(parsed)));
+
+        FolderQuery Query(ParseResult parsed) =>
+            FolderQuery.Of(Prefix.Of(parsed.GetValue(prefix) ?? ""), parsed.GetValue(separator), parsed.GetValue(text));
+    }
+
+    public Command Keys()
+    {
+        var prefix = new Argument<string>("prefix")
+        {
+            Description = "Only keys that begin with this prefix.",
+            DefaultValueFactory = _ => "",
+        };
+        var limit = new Option<int?>("--limit")
+        {
+            Description = "The maximum number of keys to list (default: all).",
+            HelpName = "count",
+        };
+        limit.RequireRange(1, int.MaxValue, "keys");
+        var count = new Option<bool>("--count") { Description = "Show only the number of keys." };
+        return words.Make(
+            new("keys", "List keys in order.") { prefix, limit, words.From, words.To, words.Reverse, count }, (parsed, _) =>
+            {
+                var (range, most) = (RangeOf(parsed, prefix), parsed.GetValue(limit));
+                if (!parsed.GetValue(count)) return Task.FromResult<StoreCommand>(new StoreCommand.Keys(range, most));
+                return most is null
+                    ? Task.FromResult<StoreCommand>(new StoreCommand.CountKeys(range))
+                    : throw CliException.Usage("Use --count or --limit, not both.");
+            });
+    }
+
+    public Command Take()
+    {
+        var prefix = new Argument<string>("prefix") { Description = "What the keys of the queue begin with." };
+        return words.Make(
+            new("take", "Delete the first key with a prefix, and show it.") { prefix, words.From, words.To, words.Reverse },
+            (parsed, _) =>
+            {
+                // An unset shell variable would otherwise widen the range unnoticed.
+                var json = ClientOptions.IsJson(parsed);
+                if (parsed.GetValue(prefix) == "")
+                    Print.Warning(
+                        terminal, "The prefix is empty, so any key may be taken. If you mean that, write '*'.", json);
+                foreach (var bound in new[] { words.From, words.To }.Where(bound => parsed.GetValue(bound) == ""))
+                    Print.Warning(terminal, $"{bound.Name} is empty, so it does not limit which key is taken.", json);
+                return Task.FromResult<StoreCommand>(
+                    new StoreCommand.Take(RangeOf(parsed, prefix), parsed.GetRequiredValue(prefix).EndsWith('*')));
+            });
+    }
+
+    /// <summary>The node checks the bounds.</summary>
+    private KeyRange RangeOf(ParseResult parsed, Argument<string> prefix) => new()
+    {
+        Prefix = Prefix.Of(parsed.GetValue(prefix) ?? ""),
+        From = parsed.GetValue(words.From) is { Length: > 0 } from ? from : null,
+        To = parsed.GetValue(words.To) is { Length: > 0 } to ? to : null,
+        Descending = parsed.GetValue(words.Reverse),
+    };
+
+    public Command Clear() => words.Make(new("clear", "Delete every key, atomically.") { words.Yes }, async (parsed, stop) =>
+    {
+        await words.ConfirmDeleteAsync(parsed, "every key", stop);
+        return new StoreCommand.Clear();
+    });
+
+    public Command Watch()
+    {
+        var prefix = new Argument<string>("prefix")
+        {
+            Description = "Only keys that begin with this prefix.",
+            DefaultValueFactory = _ => "",
+        };
+        var keysOnly = new Option<bool>("--keys-only") { Description = "Omit the values." };
+        var snapshot = new Option<bool>("--snapshot") { Description = "Begin with everything that exists." };
+        var count = new Option<int?>("--count")
+        {
+            Description = "End after this many changes.",
+            HelpName = "changes",
+        };
+        const string does = "Show changes as they happen, until Ctrl-C.";
+        return words.Make(
+            new("watch", does) { prefix, keysOnly, snapshot, count },
+            (parsed, _) => Task.FromResult<StoreCommand>(new StoreCommand.Watch(
+                Prefix.Of(parsed.GetValue(prefix) ?? ""), !parsed.GetValue(keysOnly), parsed.GetValue(snapshot),
+                parsed.GetValue(count))));
+    }
+}

@@ -1,0 +1,113 @@
+using System.CommandLine;
+using OrleansKv.Cli.Editing;
+using OrleansKv.Cli.Store;
+
+namespace OrleansKv.Cli.Commands;
+
+/// <summary>The arguments and options that the commands on the store share, and how such a command runs.</summary>
+internal sealed class StoreWords(Terminal terminal)
+{
+    public Argument<string> Key { get; } =
+        new("key") { Description = "Any text up to 1 KiB." };
+
+    public Argument<string> Value { get; } = new("value")
+    {
+        Description = "Text, @file, @- for standard input, or @@text for text that begins with @.",
+    };
+
+    public (ConditionOption Kind, Option<string?> Option)[] Conditions { get; } =
+    [
+        .. ConditionOption.All.Select(kind => (kind, new Option<string?>(kind.Flag)
+        {
+            Description = Sentence(kind.Help),
+            HelpName = kind.Argument,
+        })),
+    ];
+
+    public Option<bool> Raw { get; } =
+        new("--raw") { Description = "Write the bytes unchanged, without a trailing newline." };
+
+    public Option<bool> IfAbsent { get; } =
+        new("--if-absent") { Description = "Only if there is no such key." };
+
+    public Option<double?> Ttl { get; } = new("--ttl")
+    {
+        Description = "Seconds until the key expires, such as 60 or 1.5.",
+        HelpName = "seconds",
+        CustomParser = result => OptionParsing.TimeToLive(result),
+    };
+
+    public Option<string?> Type { get; } = new("--type")
+    {
+        Description = "Media type to store with the value; application/json checks that it is JSON.",
+        HelpName = "type",
+    };
+
+    public Option<string?> From { get; } = new("--from")
+    {
+        Description = "Only this key and higher ones.",
+        HelpName = "key",
+    };
+
+    public Option<string?> To { get; } = new("--to")
+    {
+        Description = "Only keys below this one.",
+        HelpName = "key",
+    };
+
+    public Option<bool> Reverse { get; } = new("--reverse") { Description = "Begin with the highest key." };
+
+    public Option<bool> Yes { get; } = new("--yes", "-y") { Description = "Do not ask." };
+
+    public static string Sentence(string help) => $"{char.ToUpperInvariant(help[0])}{help[1..]}.";
+
+    /// <returns>Null if no option gives one.</returns>
+    public async Task<Condition?> ConditionAsync(ParseResult parsed, CancellationToken cancellation)
+    {
+        var flag = parsed.GetValue(IfAbsent) ? IfAbsent.Name : null;
+        Condition? condition = flag is null ? null : Condition.Absent;
+        foreach (var (kind, option) in Conditions)
+        {
+            if (parsed.GetValue(option) is not { } text) continue;
+            if (flag is not null) throw CliException.Usage($"Use {flag} or {kind.Flag}, not both.");
+            if (text == "@-" && parsed.GetValue(Value) == text)
+                throw CliException.Usage($"Standard input cannot be both the value and that of {kind.Flag}.");
+            (flag, condition) = (kind.Flag, kind.Parse(kind.TakesValue
+                ? await Content.FromArgumentAsync(text, null, terminal, cancellation)
+                : Content.Text(text)));
+        }
+        return condition;
+    }
+
+    public async Task ConfirmDeleteAsync(ParseResult parsed, string keys, CancellationToken cancellation)
+    {
+        if (parsed.GetValue(Yes)) return;
+        if (!terminal.Interactive)
+            throw CliException.Usage($"This deletes {keys}: without a terminal, confirm it with --yes.");
+        var where = ClientOptions.ContextOf(parsed, terminal) is { } context ? $" in '{context}'" : "";
+        if (ClientOptions.ApplicationIn(parsed) is { } name) where = $" of the application {name}{where}";
+        if (!await terminal.ConfirmAsync($"Delete {keys}{where}?", cancellation))
+            throw CliException.Usage("Nothing was deleted.");
+    }
+
+    /// <summary>A command that talks to servers: converts its arguments into a store command.</summary>
+    public Command Make(
+        Command command, Func<ParseResult, CancellationToken, Task<StoreCommand>> word)
+    {
+        var options = new ClientOptions();
+        options.AddTo(command);
+        command.Options.Add(ClientOptions.NewApplication());
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            var wanted = await word(parsed, cancellation);
+            var beside = ClientOptions.ValueIn<bool>(parsed, Raw.Name)
+                ? terminal with { Error = Devices.ErrorBesideOutput(terminal) }
+                : terminal;
+            using var connection = options.Connect(parsed, beside);
+            await new StoreCommandRunner(connection.Client, beside, ClientOptions.IsJson(parsed))
+                .RunAsync(wanted, connection.Servers, cancellation);
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+}

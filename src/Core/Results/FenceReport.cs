@@ -1,0 +1,11 @@
+namespace OrleansKv;
+
+/// <summary>The answer to a change that its fence has kept out: a chosen entry that does not have its id.</summary>
+/// <param name="Counter">Of the term under which the entry is chosen.</param>
+/// <param name="Epoch">The clear epoch of the entry.</param>
+/// <param name="Horizon">How far back the ids of the entry reach.</param>
+internal sealed record FenceReport(long Counter, long Epoch, IdHorizon Horizon)
+{
+    public WriteResult.NotApplied ToResult() =>
+        new("Its key was cleared or taken over by another node while it waited.") { Fenced = this };
+}

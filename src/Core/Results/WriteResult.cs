@@ -1,0 +1,97 @@
+namespace OrleansKv;
+
+/// <summary>
+/// The outcome of a change. Every change has exactly one; an unknown outcome is never reported as a failure.
+/// </summary>
+public abstract record WriteResult
+{
+    private WriteResult()
+    {
+    }
+
+    /// <summary>Chosen, and synced to the disks of a majority.</summary>
+    /// <param name="Revision">The key's revision after the change.</param>
+    /// <param name="Created">The key had no value before.</param>
+    /// <param name="Number">
+    /// The number that the operation returns, such as the sum of an increment, or the expiry set by a touch in Unix
+    /// milliseconds (0: never); otherwise null.
+    /// </param>
+    public sealed record Committed(long Revision, bool Created, long? Number = null) : WriteResult
+    {
+        /// <summary>The value that the operation returns; null if it returns none.</summary>
+        public Value? Value { get; init; }
+    }
+
+    /// <summary>The condition failed; nothing was changed.</summary>
+    /// <param name="Revision">The current revision; null when the key has no value.</param>
+    public sealed record ConditionFailed(long? Revision) : WriteResult
+    {
+        /// <summary>The condition held, but the value is overdue: the change is judged again (rule R19).</summary>
+        internal bool IsOverdue { get; init; }
+    }
+
+    /// <summary>An increment found a value that is not a 64-bit integer; nothing was changed.</summary>
+    public sealed record NotANumber(long Revision) : WriteResult;
+
+    /// <summary>The sum would not fit in 64 bits; nothing was changed.</summary>
+    /// <param name="Revision">The current revision; null when the key has no value.</param>
+    public sealed record Overflow(long? Revision) : WriteResult;
+
+    /// <summary>The operation does not apply to a value of this media type; nothing was changed.</summary>
+    public sealed record WrongType(string Reason) : WriteResult;
+
+    /// <summary>The value would become longer than a value may be; nothing was changed.</summary>
+    public sealed record TooLong(string Reason) : WriteResult;
+
+    /// <summary>The idempotency key was used before, for a different request; nothing was changed.</summary>
+    public sealed record IdempotencyMismatch : WriteResult;
+
+    /// <summary>Definitely not applied, and will not be applied later. Safe to retry.</summary>
+    public sealed record NotApplied(string Reason) : WriteResult
+    {
+        /// <summary>Not null: the fence of the attempt kept it out, and another one may follow (rule R68).</summary>
+        internal FenceReport? Fenced { get; init; }
+
+        internal Cause Cause { get; init; }
+    }
+
+    /// <summary>
+    /// Definitely not applied: too few replicas have room on their disks for another value. Deleting keys, or freeing
+    /// disk space, helps; retrying alone does not.
+    /// </summary>
+    public sealed record InsufficientStorage(string Reason) : WriteResult;
+
+    /// <summary>May have taken effect, or may still: an accept was sent and no majority answered.</summary>
+    public sealed record Unknown(string Reason) : WriteResult
+    {
+        /// <summary>
+        /// The key no longer has the id of the change, so a repeat would not be recognized and could apply it twice.
+        /// Read the key to find out; do not repeat the change.
+        /// </summary>
+        public bool IsForgotten { get; init; }
+
+        /// <summary>
+        /// A client's retry failed its condition, so the store had ruled out an earlier attempt (rule R60). If the
+        /// condition names a revision that the key once had, no attempt can be applied later either.
+        /// </summary>
+        internal bool RetryFailedCondition { get; init; }
+    }
+}
+
+/// <summary>Why a change was not applied, where the node that proposed it acts on that. It is never sent.</summary>
+internal enum Cause
+{
+    Other,
+
+    /// <summary>The key is locked: the change stays in the queue of its proposer (rule R95).</summary>
+    Locked,
+
+    /// <summary>The change must be looked up in a newer repeat log (rule R105).</summary>
+    RetryLogIsBehind,
+
+    /// <summary>The change is a repeat that cannot be noted (rule R104).</summary>
+    RetryLogIsFull,
+
+    /// <summary>The change of a guest must go to the owner of the key (rule R110).</summary>
+    AskOwner,
+}

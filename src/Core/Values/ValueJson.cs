@@ -1,0 +1,130 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+
+namespace OrleansKv;
+
+/// <summary>
+/// A value as members of a JSON object: "value" is JSON as it is, other UTF-8 as a string, anything else as base64 with
+/// "encoding":"base64"; "contentType" says which of the first two it is.
+/// </summary>
+internal static class ValueJson
+{
+    /// <summary>The deepest JSON value: our reader needs one bit per level, but other parsers are recursive.</summary>
+    public const int Depth = 1000;
+
+    /// <summary>For the deepest value and the levels around it.</summary>
+    public static readonly JsonDocumentOptions Deep = new() { MaxDepth = Depth + 10 };
+
+    private static readonly JsonReaderOptions Reading = new() { MaxDepth = Depth };
+
+    /// <summary>Whether a node stores it as <see cref="Value.Json"/>; case and parameters are ignored.</summary>
+    public static bool IsJson(string contentType) =>
+        contentType.AsSpan().Trim().StartsWith(Value.Json, StringComparison.OrdinalIgnoreCase)
+        && contentType.AsSpan().Trim()[Value.Json.Length..].TrimStart() is "" or [';', ..];
+
+    /// <summary>Writes "value", "encoding" if it is needed, and "contentType" if it is asked for.</summary>
+    public static void Write(Utf8JsonWriter json, Value value, bool withType = true)
+    {
+        var bytes = value.Bytes.Span;
+        json.WritePropertyName("value"u8);
+        if (!Utf8.IsValid(bytes))
+        {
+            json.WriteBase64StringValue(bytes);
+            json.WriteString("encoding"u8, "base64"u8);
+        }
+        else if (value.ContentType == Value.Json && IsWellFormed(bytes))
+        {
+            json.WriteRawValue(bytes, skipInputValidation: true);
+        }
+        else
+        {
+            json.WriteStringValue(bytes);
+        }
+        if (withType) json.WriteString("contentType"u8, value.ContentType);
+    }
+
+    /// <summary>The same for a value that is to be stored: what claims to be JSON must be JSON.</summary>
+    /// <exception cref="JsonException">It is not.</exception>
+    public static void WriteToStore(Utf8JsonWriter json, Value value)
+    {
+        if (!IsJson(value.ContentType))
+        {
+            Write(json, value);
+            return;
+        }
+        JsonDocument.Parse(value.Bytes, Deep).Dispose();
+        json.WritePropertyName("value"u8);
+        json.WriteRawValue(value.Bytes.Span, skipInputValidation: true);
+    }
+
+    /// <summary>Reads what <see cref="Write"/> has written.</summary>
+    /// <returns>Null if the object has no "value".</returns>
+    /// <exception cref="JsonException">It is not in that form.</exception>
+    public static Value? Read(JsonElement holder)
+    {
+        if (!holder.TryGetProperty("value"u8, out var value)) return null;
+        var (type, encoding) = (Text(holder, "contentType") ?? Value.Json, Text(holder, "encoding"));
+        var member = JsonMarshal.GetRawUtf8Value(value);
+        if (encoding is null && (type == Value.Json || value.ValueKind != JsonValueKind.String))
+            return new(member.ToArray(), type);
+        return Decode(member, encoding, out var bytes) is { } error ? throw new JsonException(error) : new(bytes, type);
+    }
+
+    /// <summary>The bytes of a value that is not JSON.</summary>
+    /// <param name="member">The JSON text of "value".</param>
+    /// <returns>What is wrong; null if nothing is.</returns>
+    public static string? Decode(ReadOnlySpan<byte> member, string? encoding, out byte[] bytes)
+    {
+        bytes = [];
+        var reader = new Utf8JsonReader(member);
+        if (!reader.Read() || reader.TokenType != JsonTokenType.String) return "The member \"value\" must be a string.";
+        if (encoding is not (null or "base64")) return "\"encoding\" must be \"base64\" or absent.";
+        try
+        {
+            var text = reader.GetString()!;
+            bytes = encoding is null ? Encoding.UTF8.GetBytes(text) : Convert.FromBase64String(text);
+            return null;
+        }
+        catch (FormatException)
+        {
+            return "\"value\" is not valid base64.";
+        }
+        catch (InvalidOperationException)
+        {
+            return "The member \"value\" has an unpaired surrogate, which is not valid Unicode.";
+        }
+    }
+
+    public static void WriteExpiry(Utf8JsonWriter json, DateTimeOffset? expiresAt)
+    {
+        if (expiresAt is { } at) json.WriteString("expiresAt"u8, at.UtcDateTime);
+    }
+
+    public static DateTimeOffset? ExpiryOf(JsonElement holder) =>
+        holder.TryGetProperty("expiresAt"u8, out var at) && at.ValueKind == JsonValueKind.String
+            ? at.GetDateTimeOffset()
+            : null;
+
+    /// <returns>Null if the object has no such string.</returns>
+    public static string? Text(JsonElement holder, string name) =>
+        holder.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
+            ? value.GetString()
+            : null;
+
+    /// <summary>A value that was not stored over HTTP may only claim to be JSON, and would break the answer.</summary>
+    private static bool IsWellFormed(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            var reader = new Utf8JsonReader(bytes, Reading);
+            while (reader.Read()) { }
+            return true;
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,59 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Slots;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>The attempts at transactions that this node has open, and how the earlier ones ended.</summary>
+internal sealed class OpenExecutions
+{
+    private readonly ConcurrentDictionary<SlotExecution, Action> _wounds = new();
+    private readonly long[] _ends = new long[Enum.GetValues<ExecutionEnd>().Length];
+    private long _waits;
+
+    /// <summary>Operations that have waited for a lock at a proposer of this node.</summary>
+    public long Waits => Volatile.Read(ref _waits);
+
+    /// <summary>The operations that wait for a read of the slot of an attempt, of any node.</summary>
+    public Lanes<SlotExecution, SlotReader> Readers { get; } = new();
+
+    /// <param name="wound">Has the attempt give way, unless it holds all its locks already.</param>
+    public void Begin(SlotExecution execution, Action wound) => _wounds[execution] = wound;
+
+    public void End(SlotExecution execution, ExecutionEnd end)
+    {
+        _wounds.TryRemove(execution, out _);
+        Interlocked.Increment(ref _ends[(int)end]);
+    }
+
+    public void Wound(SlotExecution execution) => _wounds.GetValueOrDefault(execution)?.Invoke();
+
+    public void CountWait() => Interlocked.Increment(ref _waits);
+
+    public IEnumerable<Measurement<long>> ReadEnds() =>
+        Enum.GetValues<ExecutionEnd>().Select(end => new Measurement<long>(
+        Volatile.Read(ref _ends[(int)end]),
+        new KeyValuePair<string, object?>("orleanskv.outcome", end.ToString().ToLowerInvariant())));
+}
+
+/// <summary>Its result is null if no majority answered in time.</summary>
+internal sealed class SlotReader()
+    : TaskCompletionSource<SlotState?>(TaskCreationOptions.RunContinuationsAsynchronously), IWaiter;
+
+/// <summary>How an attempt at a transaction ended.</summary>
+internal enum ExecutionEnd
+{
+    /// <summary>It could not get its locks, or was aborted by another operation or a clear.</summary>
+    Aborted,
+
+    /// <summary>It gave way to an older transaction.</summary>
+    Conflict,
+
+    Committed,
+
+    /// <summary>It had nothing to write.</summary>
+    Unchanged,
+
+    Unknown,
+}

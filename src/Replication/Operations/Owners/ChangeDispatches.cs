@@ -1,0 +1,111 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Sees a client's change through, although the node that proposes it fails (rules R68 to R70). Each attempt carries a
+/// fence. If its outcome is unknown, this node closes the fence, finds out whether the change was applied, and only if
+/// it was not makes another attempt.
+/// </summary>
+internal sealed class ChangeDispatches(
+    ClusterContext cluster, KeyOwners owners, Forwarding forwarding, QuorumOperations quorum)
+{
+    /// <summary>
+    /// How far a fence lies above the highest counter that a proposer has reported. Each time that the terms of the
+    /// cluster pass it, the changes in flight take one more round trip; each closing skips so many counters.
+    /// </summary>
+    internal const long Reach = 1 << 16;
+
+    /// <summary>Milliseconds before a failed closing is tried again.</summary>
+    private const int Pause = 10;
+
+    /// <summary>Not exact, and need not be: any counter makes a safe fence.</summary>
+    private long _counter;
+
+    /// <param name="deadline">No attempt begins after it; one more round may be spent on the outcome.</param>
+    public async Task<WriteResult> RunAsync(Key key, Change change, Deadline deadline)
+    {
+        var (epoch, failed) = (ClearEpochs.Of(key, cluster.Terms.Epoch), default(NodeSet));
+        while (true)
+        {
+            var (owner, sentAt) = (owners.OwnerOf(key, failed), cluster.Clock.Now);
+            change = WithFence(change, epoch);
+            var result = await forwarding.ChangeAsync(owner, key, change, deadline);
+            // If a proposer of this node has found no majority in time, more rounds would not either.
+            var isOutOfTime = cluster.Clock.IsPast(deadline) && owner == cluster.Self;
+            if (result is WriteResult.Unknown unknown && !isOutOfTime && CanSettle(change, unknown))
+                (result, failed) = await SettleAsync(new(key, change, sentAt, unknown), failed, deadline);
+            if (result is not WriteResult.NotApplied { Fenced: { } report }) return result;
+            Volatile.Write(ref _counter, Math.Max(Volatile.Read(ref _counter), report.Counter));
+            if (cluster.Clock.IsPast(deadline)) return new WriteResult.NotApplied(Refusals.NoAnswer);
+            epoch = report.Epoch;
+        }
+    }
+
+    private Change WithFence(Change change, long epoch) => cluster.Node.Level < FeatureLevel.Fences
+        ? change
+        : change with
+        {
+            Fence =
+                new(Volatile.Read(ref _counter) + Reach, epoch, new(Math.Max(1, cluster.StoreTime.Median.Earliest))),
+        };
+
+    /// <summary>
+    /// If a client's repeat is forgotten, that may concern an attempt at another node (rule R60), or one that was
+    /// applied and has lost the value that it returned (rule R66).
+    /// </summary>
+    private static bool CanSettle(Change change, WriteResult.Unknown unknown) => !unknown.IsForgotten
+        || (change is { Fence: not null, IsRetry: false }
+            && (change.Fingerprint == 0 || change.Operation.Returns != Returns.Value));
+
+    /// <summary>Ends an attempt whose outcome is unknown, and finds out what became of it (rule R69).</summary>
+    /// <returns>
+    /// Its outcome, with a report if it was not applied and never will be; and the nodes that have failed by then.
+    /// </returns>
+    private async Task<(WriteResult, NodeSet)> SettleAsync(Doubt doubt, NodeSet failed, Deadline deadline)
+    {
+        if (doubt.Change.Fence is not { } fence)
+            return (await quorum.TryFindAsync(doubt.Key, doubt.Change) ?? (WriteResult)doubt.Unknown, failed);
+        if (doubt.Unknown.IsForgotten && await IsRepeatedAsync(doubt.Change, deadline)) return (doubt.Unknown, failed);
+        // A proposer that says "forgotten" has ended the attempt itself: any term will do.
+        var closing = fence with { IsClosing = true, Counter = doubt.Unknown.IsForgotten ? 0 : fence.Counter };
+        var lookup = Change.Delete(doubt.Change.Id, revision: 0) with
+        {
+            Fingerprint = doubt.Change.Fingerprint,
+            Fence = closing,
+        };
+        var end = deadline.NotBefore(cluster.Clock.RoundEnd);
+        while (!cluster.Clock.IsPast(cluster.Replicas.ReachesMajority ? end : deadline) && !cluster.Node.IsOutside)
+        {
+            var owner = owners.OwnerOf(doubt.Key, failed);
+            var answer = await forwarding.ChangeAsync(owner, doubt.Key, lookup, end);
+            if (answer is WriteResult.Committed or WriteResult.Unknown { IsForgotten: true }) return (answer, failed);
+            if (answer is WriteResult.NotApplied { Fenced: { } report })
+            {
+                if (report.Counter > closing.Counter) return (await JudgeAsync(doubt, fence, report, end), failed);
+            }
+            else if (owner != cluster.Self) failed = failed.With(owner);
+            else await cluster.Clock.PauseAsync(Pause, CancellationToken.None);
+        }
+        return (doubt.Unknown, failed);
+    }
+
+    /// <summary>The attempt can no longer be applied, and is not among the ids of the entry. Was it before?</summary>
+    private async Task<WriteResult> JudgeAsync(Doubt doubt, Fence fence, FenceReport report, Deadline deadline)
+    {
+        // A clear takes all ids of a key with it, and so does the erasing of a tombstone that is this old.
+        if (report.Epoch != fence.Epoch) return OutcomeTable.Forgotten;
+        if (cluster.Clock.Now - doubt.SentAt >= cluster.Timing.Grace) return doubt.Unknown;
+        var query = new IdQuery(doubt.Key, doubt.Change.Id, doubt.Change.Fingerprint, fence.Mark, report.Horizon);
+        var (result, horizon) = await EarlierAttempts.RecallAsync(cluster, query, deadline);
+        return result ?? (horizon.Covers(fence.Mark) ? report.ToResult() : OutcomeTable.Forgotten);
+    }
+
+    /// <summary>Whether the owner has judged the change as a repeat, which this node could not know (R105).</summary>
+    private async Task<bool> IsRepeatedAsync(Change change, Deadline deadline) => cluster.RetryLog.IsInUse
+        && await cluster.ReadRetryLogAsync(deadline) is { } log && !log.FirstSentAfter(change).IsNone;
+
+    /// <summary>An attempt whose outcome is unknown.</summary>
+    /// <param name="SentAt">On <see cref="OperationClock.Now"/>.</param>
+    private sealed record Doubt(Key Key, Change Change, long SentAt, WriteResult.Unknown Unknown);
+}

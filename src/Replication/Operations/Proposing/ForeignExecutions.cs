@@ -1,0 +1,96 @@
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Slots;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>What an operation does about the lock of a transaction that it meets (rules R95 and R97).</summary>
+internal static class ForeignExecutions
+{
+    /// <summary>Between two quorum reads of a slot, in milliseconds: usually its accept is in flight.</summary>
+    private static readonly int[] Pauses = [2, 8];
+
+    /// <summary>
+    /// Asks the attempt's own node to abort it: that node holds the term of the slot, and releases all its keys. If the
+    /// request is lost, the waiter aborts the attempt by its age.
+    /// </summary>
+    public static void Wound(ClusterContext cluster, SlotExecution execution)
+    {
+        if (execution.Node == cluster.Self) cluster.Transactions.Wound(execution);
+        else LinkOf(cluster, execution)?.Send(new PeerRequest.Wound(execution), _ => { });
+    }
+
+    /// <summary>
+    /// Releases the lock if its attempt is decided. An open one of a suspected node is aborted first.
+    /// </summary>
+    /// <param name="mustEnd">So is any other open one.</param>
+    /// <returns>Whether the lock is gone.</returns>
+    public static async Task<bool> EndLockAsync(
+        ClusterContext cluster, IProposer proposer, Key key, SlotExecution execution, bool mustEnd)
+    {
+        var slot = await ShareReadAsync(cluster, execution, cluster.Clock.Deadline);
+        if (slot?.IsOpen(execution) is true && (mustEnd || LinkOf(cluster, execution) is not { IsReachable: true }))
+            slot = await ProposeAsync(
+                cluster, execution, Decision(cluster, execution, SlotState.Empty), cluster.Clock.Deadline);
+        if (slot is null || slot.IsOpen(execution)) return false;
+        var released = await proposer.StepAsync(key, slot.ReleaseOf(execution, key), cluster.Clock.Deadline);
+        return released.Result is WriteResult.Committed;
+    }
+
+    /// <summary>
+    /// What a get shows of a chosen entry, which may be locked (rule R97). It is not checked for expiry.
+    /// </summary>
+    /// <param name="again">Reads the chosen entry once more.</param>
+    /// <returns>Null if there is no proof.</returns>
+    public static async Task<ProvenEntry?> VisibleAsync(
+        ClusterContext cluster, Key key, Entry locked, Deadline deadline, Func<Task<ProvenEntry?>> again)
+    {
+        var execution = locked.Lock!.Execution;
+        if (await ShareReadAsync(cluster, execution, deadline) is not { } slot) return null;
+        if (slot.IsOpen(execution)) return new(locked);
+        return slot.Resolve(key, locked) is var after && after.Revision != locked.Revision ? new(after) : await again();
+    }
+
+    /// <summary>The compare-and-set that commits an attempt, or with an empty record aborts it (rule R91).</summary>
+    public static Change Decision(ClusterContext cluster, SlotExecution execution, Value record) =>
+        Change.Set(cluster.Ids.Next(), record, Condition.At(execution.Revision));
+
+    /// <summary>
+    /// The operations that meet the locks of one attempt share the next read of its slot: it may have a thousand keys,
+    /// and a record of megabytes. A read that is already under way could be too old (rule R97).
+    /// </summary>
+    private static async Task<SlotState?> ShareReadAsync(ClusterContext cluster, SlotExecution execution, Deadline deadline)
+    {
+        var (readers, reader) = (cluster.Transactions.Readers, new SlotReader());
+        using var limit = cluster.Clock.At(deadline, () => reader.TrySetResult(null));
+        if (readers.Add(execution, reader))
+            _ = readers.RunAsync(execution, async round =>
+            {
+                var slot = await ReadAsync(cluster, execution, cluster.Clock.Deadline).OffScheduler();
+                round.ForEach(one => one.TrySetResult(slot));
+            });
+        return await reader.Task;
+    }
+
+    /// <returns>Null if no majority answered in time.</returns>
+    private static async Task<SlotState?> ReadAsync(ClusterContext cluster, SlotExecution execution, Deadline deadline)
+    {
+        for (var turn = 0; ; turn++)
+        {
+            if (await QuorumRead.RunAsync(cluster, execution.SlotKey, deadline) is { } read)
+                return SlotState.Of(read.Entry);
+            if (turn == Pauses.Length) return await ProposeAsync(cluster, execution, null, deadline);
+            await Task.Delay(TimeSpan.FromMilliseconds(Pauses[turn]), cluster.Time);
+        }
+    }
+
+    private static async Task<SlotState?> ProposeAsync(
+        ClusterContext cluster, SlotExecution execution, Change? change, Deadline deadline)
+    {
+        using var proposer = new KeyProposer(execution.SlotKey, cluster);
+        return (await proposer.ProposeAsync(change, deadline)).Entry is { } chosen ? SlotState.Of(chosen) : null;
+    }
+
+    private static IReplicaLink? LinkOf(ClusterContext cluster, SlotExecution execution) =>
+        cluster.Replicas.Links.FirstOrDefault(link => link.Node == execution.Node);
+}

@@ -1,0 +1,155 @@
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Slots;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>One attempt at a group of transactions: lock, decide, commit, release (rules R89 to R94).</summary>
+internal sealed class GroupExecution(
+    ClusterContext cluster, Forwarding owners, SlotPool slots, SlotLease slot, TransactionGroup group)
+{
+    private static readonly Dictionary<Key, LockedWrite> NoWrites = [];
+
+    private static readonly WriteResult Undecided =
+        new WriteResult.Unknown("The commit was sent, and no majority of the replicas answered in time.");
+
+    private Entry[] _entries = new Entry[group.Keys.Count];
+    private Task<Proposed>[] _locks = new Task<Proposed>[group.Keys.Count];
+
+    /// <summary>Completes when it holds all locks, with null, or with why it gives up.</summary>
+    private volatile TaskCompletionSource<Setback?> _locked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private int _missing = group.Keys.Count;
+    private long _bytes;
+    private ExecutionEnd _end = ExecutionEnd.Aborted;
+
+    private TransactionPlan First => group.Members[0].Plan;
+
+    /// <summary>The members that have no result afterward were not applied, and another attempt may succeed.</summary>
+    public async Task RunAsync(Deadline deadline)
+    {
+        cluster.Transactions.Begin(slot.Execution, () => _locked.TrySetResult(new(null, ExecutionEnd.Conflict)));
+        for (var i = 0; i < _locks.Length; i++) _locks[i] = LockAsync(i, deadline);
+        var (decided, result) = (new List<GroupMember>(), (WriteResult?)null);
+        try
+        {
+            var (setback, extended) = (await _locked.Task, (TransactionPlan?)null);
+            if (setback is null && First.MoreKeys is not null)
+                setback = await LockMoreAsync(extended = TransactionRules.Extended(First, _entries), deadline);
+            if (setback is not null)
+            {
+                Fail(setback);
+                return;
+            }
+            if (_entries.Any(entry => entry.Epoch != _entries[0].Epoch)) return; // rule R90
+            var decision = new GroupDecision(cluster, group, _entries);
+            await decision.RunAsync(extended);
+            if ((decided = decision.Decided).Count > 0)
+                result = await CommitAsync(decision.Writes, decision.Record, deadline);
+        }
+        finally
+        {
+            cluster.Transactions.End(slot.Execution, _end);
+            if (decided.Count == 0) _ = AbortAsync();
+        }
+        // One that only reads has no outcome to be in doubt about: it reads again.
+        foreach (var member in decided)
+            if (result is WriteResult.Committed || (result is not null && member.Plan.MayWrite.Count > 0))
+                member.Outcome = result;
+    }
+
+    /// <summary>In a group, the cause may be the key or the deadline of another member (rule R114).</summary>
+    private void Fail(Setback setback)
+    {
+        _end = setback.End;
+        if (setback.Result is not { } failure) return;
+        var concernsAll = group.Members.Count == 1 || failure is WriteResult.InsufficientStorage
+            || cluster.Refusals.NoVote is not null || cluster.Replicas.LacksMajority;
+        var naming = group.Members.FindAll(member => setback.Key is { } key && member.Plan.Keys.Contains(key));
+        foreach (var member in group.Members)
+            if (concernsAll || (naming.Count < group.Members.Count && naming.Contains(member)))
+                member.TrySetResult(failure);
+            else member.IsAlone |= failure is WriteResult.TooLong;
+    }
+
+    /// <summary>The first locks are kept, so all are still held together when it decides.</summary>
+    private Task<Setback?> LockMoreAsync(TransactionPlan extended, Deadline deadline)
+    {
+        var held = group.Keys.Count;
+        group.Extend(extended);
+        if (group.Keys.Count == held) return _locked.Task;
+        Array.Resize(ref _entries, group.Keys.Count);
+        Array.Resize(ref _locks, group.Keys.Count);
+        (_missing, _locked) = (group.Keys.Count - held, new(TaskCreationOptions.RunContinuationsAsynchronously));
+        for (var i = held; i < _locks.Length; i++) _locks[i] = LockAsync(i, deadline);
+        return _locked.Task;
+    }
+
+    private async Task<Proposed> LockAsync(int index, Deadline deadline)
+    {
+        var take = new LockStep.Take(group.LockOf(index, slot.Execution));
+        var proposed = await owners.StepAsync(group.Keys[index], take, deadline, () => !_locked.Task.IsCompleted);
+        if (proposed is not { Result: WriteResult.Committed, Entry: { } entry } || entry.Lock != take.Lock)
+            _locked.TrySetResult(new(FailureOf(proposed.Result), ExecutionEnd.Aborted, group.Keys[index]));
+        else if (Interlocked.Add(ref _bytes, entry.Value?.Bytes.Length ?? 0) > First.MaxReadBytes)
+            _locked.TrySetResult(new(TransactionRules.TooMuchRead(First), ExecutionEnd.Aborted));
+        else
+        {
+            _entries[index] = entry;
+            if (Interlocked.Decrement(ref _missing) == 0) _locked.TrySetResult(null);
+        }
+        return proposed with { Entry = null };
+    }
+
+    /// <summary>Whatever became of the lock, the transaction is not applied.</summary>
+    private static WriteResult? FailureOf(WriteResult locking) => locking switch
+    {
+        WriteResult.Unknown(var reason) => new WriteResult.NotApplied(reason),
+        WriteResult.NotApplied or WriteResult.InsufficientStorage => locking,
+        _ => null,
+    };
+
+    /// <summary>Also without writes: only the slot proves that all locks were held together (rule R91).</summary>
+    private async Task<WriteResult?> CommitAsync(Dictionary<Key, LockedWrite> writes, Value record, Deadline deadline)
+    {
+        var end = deadline.NotBefore(cluster.Clock.RoundEnd);
+        var (revision, hasWon) = await slots.DecideAsync(slot.Execution, record, end);
+        if (hasWon is null && writes.Count > 0)
+        {
+            slots.GiveBack(slot, 0); // its locks stay, until the slot can be read
+            _end = ExecutionEnd.Unknown;
+            return Undecided;
+        }
+        group.Released = FinishAsync(hasWon is true ? writes : NoWrites, revision);
+        if (hasWon is not true) return null;
+        _end = writes.Count > 0 ? ExecutionEnd.Committed : ExecutionEnd.Unchanged;
+        return TransactionRules.Done;
+    }
+
+    /// <summary>This node never commits the attempt, so its keys need not wait for the abort.</summary>
+    private async Task AbortAsync()
+    {
+        _ = ReleaseAllAsync(NoWrites);
+        slots.GiveBack(slot, (await slots.DecideAsync(slot.Execution, SlotState.Empty, cluster.Clock.Deadline)).Revision);
+    }
+
+    /// <summary>The record must stay in the slot until its keys are released (rule R94).</summary>
+    private async Task FinishAsync(Dictionary<Key, LockedWrite> writes, long revision) =>
+        slots.GiveBack(slot, (await ReleaseAllAsync(writes)).All(isReleased => isReleased) ? revision : 0);
+
+    private Task<bool[]> ReleaseAllAsync(Dictionary<Key, LockedWrite> writes) =>
+        Task.WhenAll(group.Keys.Select((key, i) => ReleaseAsync(key, _locks[i], writes.GetValueOrDefault(key))));
+
+    /// <summary>A release withdraws a lock that waits. One that it has overtaken is released once more.</summary>
+    private async Task<bool> ReleaseAsync(Key key, Task<Proposed> locking, LockedWrite? write)
+    {
+        var (release, isUnderWay) = (new LockStep.Release(slot.Execution, write), !locking.IsCompleted);
+        var released = await owners.StepAsync(key, release, cluster.Clock.Deadline);
+        if (isUnderWay && (await locking).Result is WriteResult.Committed)
+            released = await owners.StepAsync(key, release, cluster.Clock.Deadline);
+        return released.Result is WriteResult.Committed;
+    }
+
+    /// <param name="Result">Of the transaction; null: another attempt follows.</param>
+    /// <param name="Key">The key that could not be locked, if that is the cause.</param>
+    private sealed record Setback(WriteResult? Result, ExecutionEnd End, Key? Key = null);
+}

@@ -1,0 +1,38 @@
+namespace OrleansKv.Replication.Peers;
+
+/// <summary>The first byte of a message on the peer stream. A request and its reply have the same.</summary>
+internal enum MessageKind : byte
+{
+    Protocol = 1,
+    Ping = 2,
+    Changes = 3,
+    Scan = 4,
+    Unreachable = 5,
+    ForwardedChange = 6,
+    ForwardedRead = 7,
+    News = 8,
+    CopyPoint = 9,
+    Reconfigure = 10,
+    Digest = 20,
+    Copies = 21,
+    Rows = 22,
+    Ballots = 23,
+    Next = 24,
+    Recall = 25,
+    Traced = 30,
+    Page = 40,
+    Cut = 41,
+    Release = 42,
+    Count = 43,
+    Entries = 31,
+    Highest = 32,
+    HandOver = 33,
+    ChangeVoters = 34,
+    Drain = 35,
+    Heads = 36,
+    Copy = 37,
+    Step = 50,
+    Wound = 51,
+    Message = 56,
+    GrainRead = 60,
+}

@@ -1,0 +1,88 @@
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
+
+namespace OrleansKv.Replication.Peers;
+
+/// <summary>Pages with ballots, and the messages about snapshots, as bytes.</summary>
+internal static class PageCodec
+{
+    public static void Write(ByteWriter to, PeerRequest.Page request)
+    {
+        ListingCodec.Write(to, request.Keys);
+        to.Number(request.Values);
+        to.Number(request.Bytes);
+        to.Number(request.Snapshot);
+        to.Flag(request.WithEntries);
+    }
+
+    public static PeerRequest.Page ReadRequest(ref ByteReader from) => new(
+        ListingCodec.ReadSelection(ref from), Math.Max(1, ListingCodec.PageLength(from.Number())),
+        (int)Math.Clamp(from.Number(), 1, PeerRequest.Page.MaxBytes))
+    {
+        Snapshot = from.Number(),
+        WithEntries = from.Flag(),
+    };
+
+    public static void Write(ByteWriter to, PeerReply.Page reply)
+    {
+        to.Number(reply.Epoch);
+        ListingCodec.WriteBound(to, reply.End);
+        to.Number(reply.HighestRevision);
+        to.Flag(reply.IsBusy);
+        to.Number(reply.Keys.Count);
+        foreach (var row in reply.Keys)
+        {
+            EntryCodec.Write(to, row.Key);
+            EntryCodec.Write(to, row.Accepted);
+            to.Flag(row.HasValue);
+            EntryCodec.WriteOptional(to, row.Entry);
+        }
+    }
+
+    public static PeerReply.Page ReadReply(ref ByteReader from)
+    {
+        var (epoch, end) = (from.Number(), ListingCodec.ReadBound(ref from));
+        var (highest, isBusy) = (from.Number(), from.Flag());
+        var rows = new PageRow[ListingCodec.PageLength(from.Number())];
+        for (var i = 0; i < rows.Length; i++)
+            rows[i] = new(
+                EntryCodec.ReadKey(ref from), EntryCodec.ReadBallot(ref from), from.Flag(),
+                EntryCodec.ReadOptional(ref from));
+        return new(epoch, rows, end, highest) { IsBusy = isBusy };
+    }
+
+    public static void Write(ByteWriter to, PeerRequest.Count request)
+    {
+        ListingCodec.Write(to, request.Keys);
+        to.Number(request.Values);
+    }
+
+    public static PeerRequest.Count ReadCountRequest(ref ByteReader from) =>
+        new(ListingCodec.ReadSelection(ref from), (int)Math.Clamp(from.Number(), 1, PeerRequest.Count.MaxValues));
+
+    public static void Write(ByteWriter to, PeerReply.Count reply)
+    {
+        to.UInt32((uint)reply.Values);
+        to.UInt64((ulong)(reply.Hash >> 64));
+        to.UInt64((ulong)reply.Hash);
+        ListingCodec.Write(to, reply.Others);
+        ListingCodec.WriteBound(to, reply.Last);
+    }
+
+    public static PeerReply.Count ReadCount(ref ByteReader from) =>
+        new((int)from.UInt32(), new(from.UInt64(), from.UInt64()), ListingCodec.ReadRows(ref from))
+        {
+            Last = ListingCodec.ReadBound(ref from),
+        };
+
+    public static void Write(ByteWriter to, PeerRequest.Cut request)
+    {
+        to.Number(request.Id);
+        to.UInt32(request.Rest.Bits);
+    }
+
+    public static PeerRequest.Cut ReadCut(ref ByteReader from) => new(from.Number(), new(from.UInt32()));
+
+    public static PeerReply.Snapshot ReadSnapshot(ref ByteReader from) =>
+        new(from.Reason() is { Length: > 0 } problem ? problem : null);
+}

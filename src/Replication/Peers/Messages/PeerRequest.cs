@@ -1,0 +1,194 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Peers;
+
+/// <summary>A request of one node to another.</summary>
+public abstract record PeerRequest
+{
+    /// <param name="level">See <see cref="Level"/>.</param>
+    /// <param name="answer">Where its answer counts.</param>
+    private PeerRequest(int level, Counts answer) =>
+        (Level, IsOfConfiguration) = (level, answer == Counts.InConfiguration);
+
+    private enum Counts
+    {
+        Anywhere,
+        InConfiguration,
+    }
+
+    /// <summary>The feature level from which a program knows the request (rule R59).</summary>
+    public virtual int Level { get; }
+
+    /// <summary>Whether its answer counts only in <see cref="ConfigurationEpoch"/> (rule R45).</summary>
+    public virtual bool IsOfConfiguration { get; }
+
+    /// <summary>
+    /// The configuration epoch in which the sender counts the answer; a replica in another one refuses (rule R45). Not
+    /// part of a message on the wire, since its frame has it.
+    /// </summary>
+    public long ConfigurationEpoch { get; init; }
+
+    /// <summary>Null unless the request belongs to a sampled trace.</summary>
+    internal TraceParent? Trace { get; init; }
+
+    public sealed record Protocol(Request Request) : PeerRequest(FeatureLevel.First, Counts.InConfiguration)
+    {
+        public override int Level =>
+            Request is Request.Read { WithPromise: true } ? FeatureLevel.GrainReads : base.Level;
+    }
+
+    /// <summary>A get at the owner of its key, where the grain answers if it is active (rule R123).</summary>
+    internal sealed record GrainRead(Request.Read Read) : PeerRequest(FeatureLevel.GrainReads, Counts.InConfiguration)
+    {
+        public Protocol WithoutGrain() => new(Read) { ConfigurationEpoch = ConfigurationEpoch, Trace = Trace };
+    }
+
+    public sealed record Ping() : PeerRequest(FeatureLevel.First, Counts.Anywhere)
+    {
+        public static readonly Ping Instance = new();
+    }
+
+    /// <summary>Says that the status of the sender has changed, before the receiver pings again.</summary>
+    public sealed record News(NodeId Node, PeerStatus Status) : PeerRequest(FeatureLevel.First, Counts.Anywhere);
+
+    /// <summary>Asks for the rows stored after a change number.</summary>
+    public sealed record Changes(long Since, int Limit) : PeerRequest(FeatureLevel.First, Counts.InConfiguration);
+
+    /// <summary>Asks for the keys of all rows of the replica, in byte order.</summary>
+    public sealed record Scan(string Prefix, string? After, int Limit)
+        : PeerRequest(FeatureLevel.First, Counts.InConfiguration);
+
+    /// <summary>Asks for the rows that may have a value (rule R63).</summary>
+    /// <param name="Values">The answer ends after so many that have one.</param>
+    public sealed record Rows(KeySelection Keys, int Values) : PeerRequest(FeatureLevel.Ranges, Counts.InConfiguration);
+
+    /// <summary>Asks for the accepted ballots of these keys (rule R20).</summary>
+    public sealed record Ballots(IReadOnlyList<Key> Keys) : PeerRequest(FeatureLevel.Ranges, Counts.InConfiguration);
+
+    /// <summary>Asks for the first rows of a range with their accepted ballots (rules R82 and R88).</summary>
+    /// <param name="Values">The answer ends after so many rows that have a value.</param>
+    /// <param name="Bytes">It also ends once keys and entries have this size, whether or not it carries them.</param>
+    internal sealed record Page(KeySelection Keys, int Values, int Bytes)
+        : PeerRequest(FeatureLevel.Pages, Counts.InConfiguration)
+    {
+        /// <summary>With one more entry of any size, a page fits into a frame.</summary>
+        public const int MaxBytes = 1024 * 1024;
+
+        /// <summary>The id of the cut whose snapshot is read, in any configuration; 0: the current rows.</summary>
+        public long Snapshot { get; init; }
+
+        public bool WithEntries { get; init; }
+
+        public override bool IsOfConfiguration => Snapshot == 0;
+    }
+
+    /// <summary>Asks for a digest of the next keys that have a value, in ascending order (rule R88).</summary>
+    /// <param name="Values">The most that it covers.</param>
+    internal sealed record Count(KeySelection Keys, int Values)
+        : PeerRequest(FeatureLevel.Pages, Counts.InConfiguration)
+    {
+        /// <summary>Some ten milliseconds of work.</summary>
+        public const int MaxValues = 16 * Limits.PageKeys;
+    }
+
+    /// <summary>Asks for a snapshot that shares an instant with those of the rest of the chain (rule R79).</summary>
+    /// <param name="Id">Positive.</param>
+    /// <param name="Rest">The replicas that have not taken theirs yet, without the receiver.</param>
+    internal sealed record Cut(long Id, NodeSet Rest) : PeerRequest(FeatureLevel.Snapshots, Counts.InConfiguration);
+
+    /// <summary>Says that the snapshot of a cut is no longer needed.</summary>
+    internal sealed record Release(long Id) : PeerRequest(FeatureLevel.Snapshots, Counts.Anywhere);
+
+    /// <summary>Asks for a key that no other worker of a queue is taking.</summary>
+    public sealed record Next(KeySelection Keys) : PeerRequest(FeatureLevel.Ranges, Counts.Anywhere);
+
+    /// <summary>Asks for a hash of the values in a range of keys, as they are on the disk (rule R53).</summary>
+    public sealed record Digest(string? After, string? UpTo) : PeerRequest(FeatureLevel.First, Counts.InConfiguration);
+
+    /// <summary>Asks for what is on the disk for these keys (rule R53).</summary>
+    public sealed record Copies(IReadOnlyList<Key> Keys) : PeerRequest(FeatureLevel.First, Counts.InConfiguration);
+
+    /// <summary>Asks for the clear epoch and the revision floor, after the rows were examined (rule R58).</summary>
+    public sealed record AskCopyPoint() : PeerRequest(FeatureLevel.First, Counts.Anywhere)
+    {
+        public static readonly AskCopyPoint Instance = new();
+    }
+
+    /// <summary>How programs below feature level 3 ask to replace a disk. It is refused.</summary>
+    public sealed record Reconfigure(NodeId Node, Guid Disk) : PeerRequest(FeatureLevel.First, Counts.Anywhere);
+
+    /// <summary>Asks for the entries of these keys, or of as many as fit in one answer (rule R31).</summary>
+    public sealed record Entries(IReadOnlyList<Key> Keys) : PeerRequest(FeatureLevel.Handovers, Counts.InConfiguration);
+
+    /// <summary>Asks for the highest ballot and revision that the replica has promised or stored (rule R74).</summary>
+    public sealed record Highest() : PeerRequest(FeatureLevel.Handovers, Counts.InConfiguration);
+
+    /// <summary>Has the replica store a seal, and then asks for a page of all its rows (rule R75).</summary>
+    /// <param name="After">Null: from the first key.</param>
+    public sealed record HandOver(Request.Seal Seal, string? After, int Limit)
+        : PeerRequest(FeatureLevel.Handovers, Counts.InConfiguration);
+
+    /// <summary>Asks for a digest of the keys and accepted ballots of the next rows (rules R117 and R118).</summary>
+    /// <param name="After">Null: from the first key.</param>
+    /// <param name="Seal">It is stored first, as for a <see cref="HandOver"/>.</param>
+    internal sealed record Heads(string? After, int Limit, Request.Seal? Seal = null)
+        : PeerRequest(FeatureLevel.SortedCopies, Counts.InConfiguration)
+    {
+        /// <summary>Pages that a digest covers: a few milliseconds, in which clients rarely change a row.</summary>
+        public const int Pages = 4;
+    }
+
+    /// <summary>Asks for the entries of the next rows, with tombstones and system keys (rule R117).</summary>
+    /// <param name="After">Null: from the first key.</param>
+    internal sealed record Copy(string? After, int Limit)
+        : PeerRequest(FeatureLevel.SortedCopies, Counts.InConfiguration);
+
+    /// <summary>Asks a node that is about to be removed to end the changes of its clients.</summary>
+    public sealed record Drain() : PeerRequest(FeatureLevel.Handovers, Counts.InConfiguration);
+
+    /// <summary>Asks a voter to begin a change for a node whose disk has no vote.</summary>
+    /// <param name="Change">Null: to cancel one.</param>
+    public sealed record ChangeVoters(VoterChange? Change) : PeerRequest(FeatureLevel.Handovers, Counts.Anywhere);
+
+    /// <summary>Forwards an operation to the owner of its key.</summary>
+    /// <param name="Change">Null: a linearizable read.</param>
+    /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
+    public sealed record Forward(Key Key, Change? Change, long Deadline) : ForOwner(Key, Deadline)
+    {
+        public override int Level => Change?.Fence is null ? base.Level : FeatureLevel.Fences;
+    }
+
+    /// <summary>Forwards a step of a transaction to the owner of its key.</summary>
+    /// <param name="Step">Null: reads the chosen entry.</param>
+    public sealed record ForwardStep(Key Key, LockStep? Step, long Deadline) : ForOwner(Key, Deadline)
+    {
+        public override int Level => FeatureLevel.Transactions;
+    }
+
+    /// <summary>An operation on its way to the owner of its key.</summary>
+    /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
+    public abstract record ForOwner(Key Key, long Deadline) : PeerRequest(FeatureLevel.First, Counts.Anywhere);
+
+    /// <summary>Asks the node of an attempt to give way to an older transaction (rule R95).</summary>
+    public sealed record Wound(SlotExecution Execution) : PeerRequest(FeatureLevel.Transactions, Counts.Anywhere);
+
+    /// <summary>See <see cref="IPeerMessages"/>.</summary>
+    internal sealed record Message(byte[] Bytes) : PeerRequest(FeatureLevel.Messages, Counts.Anywhere);
+
+    /// <summary>Asks for a change among the ids that its key has dropped (rule R70).</summary>
+    internal sealed record Recall(IdQuery Query) : PeerRequest(FeatureLevel.Fences, Counts.Anywhere);
+}
+
+/// <summary>The keys of a listing, and their order.</summary>
+/// <param name="ShowsSystem">System keys are included (rule R51).</param>
+public readonly record struct KeySelection(KeySpan Span, bool Descending, bool ShowsSystem)
+{
+    public static KeySelection Of(ListQuery query) => new(
+        KeySpan.Of(query), query.Descending, Key.IsOfSystem(query.Prefix));
+
+    /// <returns>What is left after a scan has covered its first part; null: nothing.</returns>
+    public KeySelection? Beyond(KeySpan covered) =>
+        covered == Span ? null : this with { Span = Span.Beyond(Descending ? covered.From : covered.To!, Descending) };
+}

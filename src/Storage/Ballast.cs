@@ -1,0 +1,59 @@
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// A part of the reserve, allocated in a file: other programs may fill the disk, but not use this space. It is released
+/// when the disk is full, so that the store can still write deletes and be opened.
+/// </summary>
+/// <remarks>
+/// A file system that cannot allocate space in advance has an empty file, which is of no use and does no harm.
+/// </remarks>
+internal sealed class Ballast(string folder, long bytes)
+{
+    public const string FileName = "store.ballast";
+
+    private readonly string _path = Path.Combine(folder, FileName);
+    private bool _isHeld = File.Exists(Path.Combine(folder, FileName));
+    private bool _isWhole; // a file of an earlier start may have been allocated for a smaller reserve
+
+    /// <summary>Releases the file, or allocates it again, according to the free space.</summary>
+    /// <param name="surplus">Free bytes that neither the reserve nor a merge needs.</param>
+    /// <returns>Whether the free space has changed.</returns>
+    public bool Adjust(long freeBytes, long surplus)
+    {
+        if (surplus >= 2 * bytes && !(_isHeld && _isWhole)) Allocate();
+        else if (_isHeld && freeBytes < bytes) Release();
+        else return false;
+        return true;
+    }
+
+    private void Release()
+    {
+        try
+        {
+            File.Delete(_path);
+            _isHeld = false;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // It is tried again at the next measurement; the store itself reports a disk that fails.
+        }
+    }
+
+    private void Allocate()
+    {
+        try
+        {
+            new FileStream(_path, new FileStreamOptions
+            {
+                Mode = FileMode.Create,
+                Access = FileAccess.Write,
+                PreallocationSize = bytes,
+            }).Dispose();
+            _isHeld = _isWhole = true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            Release();
+        }
+    }
+}

@@ -1,0 +1,137 @@
+using System.Buffers.Binary;
+using System.Numerics;
+using System.Security.Cryptography;
+using System.Text;
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// Remembers under which ballot and clear epoch rows were accepted, in 16 bytes each. Without reading the disk, that is
+/// enough to confirm to a reader that this replica has its entry, and to overwrite the row by the next accept.
+/// </summary>
+/// <remarks>
+/// A fingerprint is a hash of key, ballot and epoch under a secret of this process. A lookup gives a wrong answer with
+/// a probability of 2^-63, even for keys chosen by an attacker; an undetected checksum error is far more likely. The
+/// table is 8-way set-associative, and a full bucket replaces its slots in turn. One thread at a time may use it, but
+/// any thread may call <see cref="Contains"/>.
+/// </remarks>
+/// <param name="slots">The number of rows; rounded up to whole buckets.</param>
+internal sealed class BallotFingerprints(int slots)
+{
+    public const int SlotBytes = StoreOptions.FingerprintBytes;
+
+    private const int Ways = 8;
+    private const int BallotBytes = (4 * sizeof(long)) + 1; // counter, node, boot, seq, epoch
+
+    /// <summary>Bits of a change number in a slot: a million changes a second use them up in eight years.</summary>
+    private const int ChangeBits = 48;
+
+    /// <summary>
+    /// Pinned, to keep it off the large object heap. The collector lets the garbage there grow about as large as what
+    /// is live, so backups and large values would take the memory of the table a second time.
+    /// </summary>
+    private readonly Slot[] _slots =
+        GC.AllocateArray<Slot>(Math.Max(1, (slots + Ways - 1) / Ways) * Ways, pinned: true);
+
+    private readonly SipHash _hash = new(RandomNumber(), RandomNumber());
+    private int _victim;
+
+    public int Slots => _slots.Length;
+
+    /// <summary>Replaces what is known of the key.</summary>
+    /// <param name="row">Null: the key is absent.</param>
+    public void Set(Key key, StoredRow? row)
+    {
+        var bucket = BucketOf(key, out var tag);
+        // A key with the same tag is forgotten as well, which only costs it a read.
+        var at = IndexOf(bucket, tag);
+        if (row?.Register is not { Entry: { } entry } register)
+        {
+            if (at >= 0) bucket[at] = default;
+            return;
+        }
+        if (at < 0) at = IndexOf(bucket, 0);
+        if (at < 0) at = _victim++ & (Ways - 1);
+        // A stand-in has no lock, so LiveKeys would not see that one is released.
+        var change = register.IsOverwritable && entry.Lock is null && row.Change < 1L << ChangeBits ? row.Change : 0;
+        bucket[at].Details = ((ulong)change << 16) | ((ulong)SizeClass(row.Bytes) << 8) | tag;
+        Volatile.Write(ref bucket[at].Fingerprint, Hash(key, register.Accepted, entry.Epoch));
+    }
+
+    public bool Contains(Key key, Ballot accepted, long epoch) => !Find(key, accepted, epoch).IsEmpty;
+
+    /// <returns>
+    /// A stand-in with the change number and about the size of the row, if that is known to be overwritable and to hold
+    /// the entry of this ballot and epoch; otherwise null.
+    /// </returns>
+    public StoredRow? StandIn(Key key, Ballot accepted, long epoch) =>
+        Find(key, accepted, epoch) is [{ Change: > 0 } slot]
+            ? new(key, Register.StandIn(accepted, epoch), slot.Change) { Bytes = SizeOf(slot.SizeClass) }
+            : null;
+
+    private static int IndexOf(ReadOnlySpan<Slot> bucket, byte tag)
+    {
+        for (var i = 0; i < bucket.Length; i++)
+            if (bucket[i].Tag == tag)
+                return i;
+        return -1;
+    }
+
+    /// <summary>A floating-point number of 5 + 3 bits: at most an eighth too low.</summary>
+    private static byte SizeClass(int bytes)
+    {
+        var shift = Math.Max(0, BitOperations.Log2((uint)bytes) - 3);
+        return (byte)((shift << 3) | ((bytes >> shift) & 7));
+    }
+
+    private static int SizeOf(byte sizeClass) => (8 | (sizeClass & 7)) << (sizeClass >> 3);
+
+    /// <returns>The slot; empty if there is none.</returns>
+    private ReadOnlySpan<Slot> Find(Key key, Ballot accepted, long epoch)
+    {
+        var bucket = BucketOf(key, out var tag);
+        var at = IndexOf(bucket, tag);
+        return at >= 0 && Volatile.Read(ref bucket[at].Fingerprint) == Hash(key, accepted, epoch)
+            ? bucket.Slice(at, 1)
+            : default;
+    }
+
+    /// <param name="tag">Never 0, which marks an empty slot. A bucket has each tag at most once.</param>
+    private Span<Slot> BucketOf(Key key, out byte tag)
+    {
+        var hash = (uint)key.GetHashCode();
+        tag = Math.Max((byte)1, (byte)hash);
+        return _slots.AsSpan((int)(((ulong)hash * (ulong)(_slots.Length / Ways)) >> 32) * Ways, Ways);
+    }
+
+    private ulong Hash(Key key, Ballot accepted, long epoch)
+    {
+        Span<byte> bytes = stackalloc byte[BallotBytes + Math.Min(Limits.KeyBytes, 3 * key.Text.Length)];
+        BinaryPrimitives.WriteInt64LittleEndian(bytes, accepted.Counter);
+        BinaryPrimitives.WriteInt64LittleEndian(bytes[8..], accepted.Boot);
+        BinaryPrimitives.WriteInt64LittleEndian(bytes[16..], accepted.Seq);
+        BinaryPrimitives.WriteInt64LittleEndian(bytes[24..], epoch);
+        bytes[32] = accepted.Node.Number;
+        var length = BallotBytes + Encoding.UTF8.GetBytes(key.Text, bytes[BallotBytes..]);
+        return Math.Max(1, _hash.Of(bytes[..length])); // an empty slot has 0
+    }
+
+    private static ulong RandomNumber() =>
+#pragma warning disable RS0030 // a secret seed of a hash in memory: no client may construct collisions
+        BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+#pragma warning restore RS0030
+
+    private struct Slot
+    {
+        public ulong Fingerprint;
+        public ulong Details;
+
+        /// <summary>0: the row must be read before it is overwritten.</summary>
+        public readonly long Change => (long)(Details >> 16);
+
+        public readonly byte SizeClass => (byte)(Details >> 8);
+
+        public readonly byte Tag => (byte)Details;
+    }
+}

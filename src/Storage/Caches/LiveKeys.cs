@@ -1,0 +1,207 @@
+using System.Runtime.InteropServices;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// What is known of all rows without reading them: how many keys have a value, which ones may have none, and the
+/// highest ballot and revision. After a start without a <see cref="KeySummary"/> the rows are read once, in the order
+/// of their changes, and every commit corrects the result.
+/// </summary>
+/// <param name="isComplete">The store is new: there is nothing to count.</param>
+internal sealed class LiveKeys(bool isComplete)
+{
+    private const int Page = 500;
+
+    private readonly Lock _lock = new();
+
+    /// <summary>
+    /// A counting filter of the rows without a value: 4 MiB, of which only pages that were used take memory. With a
+    /// million tombstones it is wrong about a fifth of the other keys, which are then read.
+    /// </summary>
+    private readonly byte[] _valueless = new byte[1 << 22];
+
+    /// <summary>The change numbers of rows that were replaced while a page is read.</summary>
+    private readonly HashSet<long> _replaced = [];
+
+    /// <summary>The rows that were added while a page is read.</summary>
+    private readonly List<StoredRow> _added = [];
+    private PreparedCommit? _writing;
+    private bool _isReading;
+    private KeyTotals _totals;
+    private long _erasures;
+
+    /// <summary>The rows up to this change number are counted. MaxValue: all are, and new ones are added.</summary>
+    private long _counted = isComplete ? long.MaxValue : 0;
+
+    /// <summary>Null: not all rows have been counted yet.</summary>
+    public KeyTotals? Totals
+    {
+        get
+        {
+            lock (_lock) return IsComplete ? _totals : null;
+        }
+    }
+
+    public long Erasures => Volatile.Read(ref _erasures);
+
+    /// <summary>Whether <see cref="IsKnownToHaveValue"/> can be true for any key.</summary>
+    public bool KnowsValues
+    {
+        get
+        {
+            lock (_lock) return IsComplete && _totals.Cleared == 0;
+        }
+    }
+
+    private bool IsComplete => _counted == long.MaxValue;
+
+    /// <summary>What <see cref="TryWrite"/> has written.</summary>
+    public static LiveKeys Read(ref ByteReader from)
+    {
+        var keys = new LiveKeys(isComplete: true) { _totals = KeyTotals.Read(ref from) };
+        for (var slot = 0L; from.Remaining > 0; slot++)
+        {
+            if ((ulong)(slot += from.Number()) >= (ulong)keys._valueless.Length)
+                throw new CodecException("A slot is beyond the filter.");
+            keys._valueless[slot] = from.Byte();
+        }
+        return keys;
+    }
+
+    /// <returns>False if not all rows have been counted.</returns>
+    public bool TryWrite(ByteWriter to)
+    {
+        lock (_lock)
+        {
+            if (!IsComplete) return false;
+            _totals.Write(to);
+            for (var rest = _valueless.AsSpan(); rest.IndexOfAnyExcept((byte)0) is >= 0 and var gap;)
+            {
+                to.Number(gap);
+                to.Byte(rest[gap]);
+                rest = rest[(gap + 1)..];
+            }
+            return true;
+        }
+    }
+
+    /// <summary>Counts a row that is loaded into a new store.</summary>
+    public void AddLoaded(StoredRow row)
+    {
+        lock (_lock)
+        {
+            _totals.Enter(ReplicaState.Initial);
+            Tally(row, +1);
+        }
+    }
+
+    /// <summary>For a key that had a row after so many erasures. False: it has no value, or it may not.</summary>
+    public bool IsKnownToHaveValue(Key key, long erasures)
+    {
+        lock (_lock) return IsComplete && erasures == _erasures && _totals.Cleared == 0 && Slot(key) == 0;
+    }
+
+    /// <summary>
+    /// Brings what was saved earlier up to date, before it is used. The rows that were replaced meanwhile stay in the
+    /// filter, which only costs their keys a read.
+    /// </summary>
+    /// <param name="since">All rows that were stored since.</param>
+    public void CatchUp(KeyTotals totals, IEnumerable<StoredRow> since)
+    {
+        _totals = totals;
+        foreach (var row in since) Filter(row, +1);
+    }
+
+    /// <summary>Called before the commit is written.</summary>
+    /// <returns>The totals after it; null if not all rows have been counted.</returns>
+    public KeyTotals? Begin(PreparedCommit commit)
+    {
+        lock (_lock)
+        {
+            _writing = commit;
+            return IsComplete ? _totals.After(commit) : null;
+        }
+    }
+
+    /// <summary>Called after the commit was written, and before it is published.</summary>
+    public void Add(PreparedCommit commit)
+    {
+        lock (_lock)
+        {
+            _writing = null;
+            if (commit.Survivors is not null || commit.After.Exists(row => row.Register is null)) _erasures++;
+            if (IsComplete) AddToAll(commit);
+            else AddWhileCounting(commit);
+        }
+    }
+
+    /// <summary>Counts a page of rows. One call at a time.</summary>
+    /// <returns>False if all rows have been counted.</returns>
+    public bool CountPage(IAcceptorStore store)
+    {
+        lock (_lock)
+        {
+            if (IsComplete) return false;
+            _totals.Enter(store.State);
+            _isReading = true;
+        }
+        var page = store.Changes(_counted, Page);
+        var rows = page.Select(changed => new StoredRow(changed.Key, store.Read(changed.Key), changed.Change)).ToList();
+        lock (_lock)
+        {
+            if (page.Count < Page) rows.AddRange(_added); // some may have come after the page was read
+            // A commit that is being written may have removed rows from the page, and is about to subtract them.
+            var end = page.Count < Page ? long.MaxValue : page[^1].Change;
+            var leaving = _writing?.Before.Values.OfType<StoredRow>() ?? [];
+            rows.AddRange(leaving.Where(row => row.Change > _counted && row.Change <= end));
+            foreach (var row in rows.DistinctBy(row => row.Change).Where(row => !_replaced.Contains(row.Change)))
+                Tally(row, +1);
+            _counted = end;
+            _isReading = false;
+            _replaced.Clear();
+            _added.Clear();
+            return !IsComplete;
+        }
+    }
+
+    private void AddToAll(PreparedCommit commit)
+    {
+        _totals = commit.State.Totals ?? _totals.After(commit);
+        if (commit.Survivors is { } survivors)
+        {
+            Array.Clear(_valueless);
+            foreach (var row in survivors) Filter(row, +1);
+        }
+        foreach (var row in commit.Before.Values) Filter(row, -1);
+        foreach (var row in commit.After) Filter(row, +1);
+    }
+
+    /// <summary>It is no sweep, which needs the totals.</summary>
+    private void AddWhileCounting(PreparedCommit commit)
+    {
+        _totals.Enter(commit.State.State);
+        foreach (var old in commit.Before.Values.OfType<StoredRow>())
+            if (old.Change <= _counted) Tally(old, -1);
+            else if (_isReading) _replaced.Add(old.Change);
+        if (_isReading) _added.AddRange(commit.After);
+    }
+
+    private void Tally(StoredRow row, int sign)
+    {
+        _totals.Add(row, sign);
+        Filter(row, sign);
+    }
+
+    private void Filter(StoredRow? row, int sign)
+    {
+        if (row?.Register is null or { Entry: { IsTombstone: false, Lock: null } }) return;
+        ref var slot = ref Slot(row.Key);
+        if (slot < byte.MaxValue) slot = (byte)(slot + sign); // one that has overflowed stays set
+    }
+
+    /// <summary>The same in every process.</summary>
+    private ref byte Slot(Key key) =>
+        ref _valueless[Crc32C.Of(MemoryMarshal.AsBytes(key.Text.AsSpan())) & (_valueless.Length - 1)];
+}

@@ -1,0 +1,120 @@
+using OrleansKv.Backups;
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// The store of a folder that this process has locked and read, before it is opened for writing: whose it is, and
+/// whether it is readable, is known before the first byte is written.
+/// </summary>
+public sealed class LockedStore : IDisposable
+{
+    private readonly StoreOptions _options;
+    private bool _isDatabase;
+    private StoreFolder? _folder;
+
+    private LockedStore(StoreFolder folder, StoreOptions options)
+    {
+        (_folder, _options) = (folder, options.On(folder.MeasureUse(withStore: false).DiskBytes));
+        Inspect();
+    }
+
+    /// <summary>Null when the folder has no store.</summary>
+    public StorePeek? Found { get; private set; }
+
+    /// <summary>Takes the exclusive lock of the folder, which is created if it does not exist.</summary>
+    /// <exception cref="StoreException">
+    /// The folder is in use or cannot be written, or its store cannot be read.
+    /// </exception>
+    public static LockedStore Lock(string folder, StoreOptions? options = null)
+    {
+        RocksNative.Load();
+        options ??= StoreOptions.Default;
+        // No process can use a folder without the lock file. It is read first: if it is refused, it gets no such file.
+        if (!StoreFolder.WasLocked(folder)) _ = Read(Path.GetFullPath(folder), options);
+        var held = StoreFolder.Lock(folder);
+        try
+        {
+            return new(held, options);
+        }
+        catch
+        {
+            held.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Opens the store, which takes over the lock, and adds a start to its history; creates the store if there is none,
+    /// and converts one of an older format.
+    /// </summary>
+    /// <exception cref="StoreException">
+    /// The store cannot be opened, or is another node's. Nothing was overwritten.
+    /// </exception>
+    public RocksStore Open(NodeId node)
+    {
+        ObjectDisposedException.ThrowIf(_folder is null, this);
+        if (Found is not null && Found.Identity.Node != node)
+            throw StoreErrors.OtherNode(_folder.Path, Found.Identity.Node);
+        var (_, free, disk) = _folder.MeasureUse(withStore: false);
+        var reserve = _options.ReserveOn(disk);
+        var ballast = _options.HasBallast ? new Ballast(_folder.Path, reserve / 2) : null;
+        ballast?.Adjust(free, surplus: free - reserve);
+        var open = StoreOpening.Open(_folder, node, _options, _isDatabase ? Found?.Identity : null);
+        var store = new RocksStore(_folder, open, _options, ballast);
+        _folder = null;
+        return store;
+    }
+
+    /// <summary>Creates the store from a backup, in place of a <see cref="StorePeek.IsUnused"/> one.</summary>
+    /// <param name="entries">All entries of the file. If they throw, the folder is left without a store.</param>
+    /// <exception cref="FormatException">The backup has a key twice.</exception>
+    /// <exception cref="StoreException">The store cannot be written.</exception>
+    public void Load(NodeId node, BackupHeader header, IEnumerable<BackupItem.Entry> entries)
+    {
+        Discard();
+        BackupLoad.Run(_folder!.Path, node, _options, header, entries);
+        Inspect();
+    }
+
+    /// <summary>Deletes the store, if there is one. It must be <see cref="StorePeek.IsUnused"/>.</summary>
+    public void Discard()
+    {
+        ObjectDisposedException.ThrowIf(_folder is null, this);
+        if (Found is null) return;
+        if (!Found.IsUnused) throw new InvalidOperationException("A store with data of its own is never deleted.");
+        StoreOpening.Delete(_folder.Path);
+        (Found, _isDatabase) = (null, false);
+    }
+
+    /// <summary>Releases the lock, unless the store was opened.</summary>
+    public void Dispose() => _folder?.Dispose();
+
+    private void Inspect()
+    {
+        (var found, _isDatabase) = Read(_folder!.Path, _options);
+        Found = found is not var (identity, state) ? null : new(identity, state.Configuration)
+        {
+            Origin = state.Origin,
+            IsUnused = _isDatabase && state is { Configuration: null, Loss: null }
+                && state.LastChange == (state.Origin?.Rows ?? 0),
+        };
+    }
+
+    private static (StoredMeta? Found, bool IsDatabase) Read(string folder, StoreOptions options)
+    {
+        if (StoreOpening.Inspect(folder, options) is { } found) return (found, true);
+        if (!LegacyStore.IsPresent(folder)) return (null, false);
+        using var legacy = new LegacyStore(folder);
+        return (legacy.Meta, false);
+    }
+}
+
+/// <summary>The content of a store that tells whose it is.</summary>
+public sealed record StorePeek(StoreIdentity Identity, ClusterConfiguration? Configuration)
+{
+    public StoreOrigin? Origin { get; init; }
+
+    /// <summary>It belongs to no cluster, and has stored nothing since it was created or loaded.</summary>
+    public bool IsUnused { get; init; }
+}

@@ -1,0 +1,50 @@
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Storage;
+
+/// <summary>A snapshot of the database. Its state comes from its own meta rows, so it belongs to its rows.</summary>
+internal sealed class RocksSnapshot : IStoreSnapshot
+{
+    private readonly RocksStore _store;
+    private readonly DiskReserve _reserve;
+    private readonly long _left;
+    private readonly Lock _gate = new();
+    private nint _handle;
+
+    /// <exception cref="CodecException">A meta row is damaged.</exception>
+    public RocksSnapshot(RocksStore store, DiskReserve reserve)
+    {
+        (_store, _reserve, _left) = (store, reserve, reserve.Left);
+        using var use = store.Database.Use();
+        _handle = store.Database.TakeSnapshot();
+        var meta = MetaRow.Load(store.Database, _handle).State;
+        (State, ConfigurationEpoch) = (meta.State, meta.Configuration?.ConfigurationEpoch ?? 0);
+    }
+
+    public ReplicaState State { get; }
+
+    public long ConfigurationEpoch { get; }
+
+    public bool IsOpen => Volatile.Read(ref _handle) != 0;
+
+    public bool IsSpaceNeeded => _reserve.HasShrunkSince(_left);
+
+    public void Visit(KeySpan span, bool descending, Func<Key, Register, bool> next) =>
+        _store.Walks.Visit(() => Open(span), descending, next);
+
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            if (_handle != 0) _store.Database.ReleaseSnapshot(_handle);
+            Volatile.Write(ref _handle, 0);
+        }
+    }
+
+    /// <summary>An iterator keeps its files, so it may outlive the snapshot.</summary>
+    private RocksIterator? Open(KeySpan span)
+    {
+        lock (_gate) return _handle == 0 || span.IsEmpty ? null : _store.Database.Registers.Rows(span, _handle);
+    }
+}

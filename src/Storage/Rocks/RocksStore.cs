@@ -1,0 +1,403 @@
+using System.Text;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// The state of a replica in a RocksDB database. FORMAT.md beside this file has the bytes, docs/storage.md the reasons.
+/// </summary>
+public sealed class RocksStore : IAcceptorStore
+{
+    private readonly StoreFolder _folder;
+    private readonly StoreOptions _options;
+    private readonly RocksDatabase _database;
+    private readonly SyncMark _mark;
+    private readonly DiskReserve _reserve;
+    private readonly SpaceReclaimer _reclaimer;
+    private readonly RowCache _cache;
+    private readonly StoreWriter _writer;
+    private readonly KeySummary _summary;
+    private readonly LiveKeys _keys;
+    private readonly DamageRecord _damage;
+    private readonly RowWalks _walks;
+
+    /// <summary>A stand-in for each row that the next commit overwrites unread; null for an absent one.</summary>
+    /// <remarks>For the thread that commits.</remarks>
+    private readonly Dictionary<Key, StoredRow?> _standIns = [];
+    private volatile CommittedState _committed;
+    private volatile CommitInFlight _inFlight = CommitInFlight.None();
+    private volatile bool _isBroken;
+    private volatile bool _isDisposed;
+    private long _leftAtScrub;
+
+    internal RocksStore(StoreFolder folder, OpenStore open, StoreOptions options, Ballast? ballast = null)
+    {
+        (_folder, _options, _database, _mark, _committed) = (folder, options, open.Database, open.Mark, open.State);
+        Identity = open.Identity;
+        _cache = new(options.CacheBytes, options.BallotFingerprints);
+        _cache.Fit(open.State.Count, areLarge: !IsMostlySorted);
+        _writer = new(_database);
+        _damage = new(folder.Path, _mark);
+        _walks = new(folder.Path, _database, _damage, AwaitPublished);
+        _summary = new(folder.Path, Identity.DiskId);
+        _keys = _summary.Load(_database, open.State);
+        _reserve = new(options, Measure, ballast);
+        _reclaimer = new(_database, _reserve, options.Time);
+    }
+
+    public StoreIdentity Identity { get; }
+
+    public ClusterConfiguration? Configuration => _committed.Configuration;
+
+    public StoreOrigin? Origin => _committed.Origin;
+
+    public int Level => _committed.Level;
+
+    public ReplicaState State => _committed.State;
+
+    public long LastChange => _committed.LastChange;
+
+    public long ErasedUpTo => _committed.ErasedUpTo;
+
+    public string? Loss => _committed.Loss ?? _damage.First;
+
+    public IReadOnlyCollection<PeerStart> Peers => [.. _committed.Peers.Values];
+
+    public long Count => _committed.Count;
+
+    public long? Keys => _keys.Totals?.Count;
+
+    public long? ApplicationKeys => _keys.Totals?.OfApplications;
+
+    public Floor? Highest => Count >= Sweep.MinRows ? _keys.Totals?.Highest : null;
+
+    public Floor? HighestOfAll => _keys.Totals?.HighestOfAll;
+
+    public long? HighestRevision =>
+        _keys.Totals?.HighestRevision is { } rows ? Math.Max(rows, State.Floor.Revision) : null;
+
+    public long DiskBytes => _folder.DiskBytes;
+
+    public DiskRoom Room => _reserve.Room;
+
+    public bool IsMostlySorted => _database.IsMostlySorted;
+
+    /// <summary>Measured now.</summary>
+    public DiskUse Use => _folder.MeasureUse(withStore: false);
+
+    /// <summary>Called with the time that writing and syncing a commit took; null: it is not measured.</summary>
+    public Action<TimeSpan>? Synced { get; set; }
+
+    /// <summary>The space that a scrub holds back is needed.</summary>
+    public bool IsShortOfSpace => _reclaimer.IsUrgent || _reserve.IsRunningOutSince(_leftAtScrub);
+
+    /// <summary>
+    /// Opens the store of a folder under an exclusive lock and adds a start to its history; creates the store if there
+    /// is none, and converts one of an older format.
+    /// </summary>
+    /// <exception cref="StoreException">
+    /// The store cannot be opened, or is another node's. Nothing was overwritten.
+    /// </exception>
+    public static RocksStore Open(string folder, NodeId node, StoreOptions? options = null)
+    {
+        using var locked = LockedStore.Lock(folder, options);
+        return locked.Open(node);
+    }
+
+    public Register? Read(Key key)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        try
+        {
+            return Row(key)?.Register;
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw _damage.Recorded(e);
+        }
+    }
+
+    public bool IsKnownToHold(Key key, Ballot accepted, long epoch)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        while (true)
+        {
+            var inFlight = _inFlight;
+            bool holds;
+            if (inFlight.TryGet(key, out var row) || _cache.TryGet(key, out row))
+                holds = row?.Register is { } register && register.Holds(accepted, epoch);
+            else
+                holds = _cache.Holds(key, accepted, epoch);
+            if (ReferenceEquals(_inFlight, inFlight)) return holds;
+        }
+    }
+
+    public Register? ReadToOverwrite(Key key, Ballot accepted, long epoch)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        if (_cache.TryGet(key, out var row)) return row?.Register;
+        // The fingerprints of older epochs outlast a sweep of their rows.
+        return epoch == ClearEpochs.Of(key, State.Epoch) && _cache.StandIn(key, accepted, epoch) is { } standIn
+            ? (_standIns[key] = standIn).Register
+            : Read(key);
+    }
+
+    public Register? ReadToCopy(Key key)
+    {
+        try
+        {
+            if (_cache.TryGet(key, out var row) || (row = Find(key)) is not null) return row?.Register;
+            _standIns[key] = null;
+            return null;
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw _damage.Recorded(e);
+        }
+    }
+
+    public void Commit(StoreBatch batch)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        if (_isBroken) throw StoreErrors.Broken(_folder.Path);
+        if (batch.IsEmpty) return;
+        try
+        {
+            var prepared = _writer.Prepare(_committed, batch, RowForWriter);
+            _standIns.Clear();
+            Begin(prepared);
+            if (_keys.Begin(prepared) is { } totals && prepared.State.Level >= FeatureLevel.StoredTotals)
+                prepared = prepared with { State = prepared.State with { Totals = totals } };
+            var began = _options.Time.GetTimestamp();
+            _writer.Write(prepared);
+            Synced?.Invoke(_options.Time.GetElapsedTime(began));
+            _mark.Advance(prepared.State.Commits, prepared.State.LastChange);
+            if (batch.Level != 0) StoreBarrier.Put(_folder.Path);
+            _keys.Add(prepared);
+            Publish(prepared);
+            var bytes = prepared.Bytes;
+            _reserve.Wrote(bytes);
+            _reclaimer.Count(bytes, prepared.SupersededBytes);
+            if (Room == DiskRoom.Ample) _summary.Committed(prepared, bytes, _keys);
+            if (batch.Survivors is not null) _reclaimer.Swept();
+        }
+        catch (Exception e)
+        {
+            // It is unknown what is on disk now. A second sync may report success for lost pages; only a restart
+            // reads what is really there.
+            _isBroken = true;
+            if (e is StoreException { IsDamage: true } damage) throw _damage.Recorded(damage);
+            throw;
+        }
+    }
+
+    public bool CountKeys() => _keys.CountPage(this);
+
+    public long Progress(NodeId peer, Guid peerDisk) =>
+        _committed.Progress.TryGetValue(peer, out var seen) && seen.PeerDisk == peerDisk ? seen.Change : 0;
+
+    public IReadOnlyList<ChangedKey> Changes(long since, int limit) => Walks.Changes(since, limit);
+
+    public IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit) =>
+        Walks.Scan(span, descending, limit, withRecords: false, rows => _walks.DecodeKey(rows.Key));
+
+    public IReadOnlyList<(Key Key, bool HasValue)> ScanValues(KeySpan span, bool descending, int limit)
+    {
+        var erasures = Erasures;
+        // If every record has to be read, the iterator does that several times faster than a lookup of each.
+        return Walks.Scan(span, descending, limit, withRecords: !_keys.KnowsValues, rows =>
+        {
+            var key = _walks.DecodeKey(rows.Key);
+            if (IsKnownToHaveValue(key, erasures)) return (key, true);
+            // A small record comes with its key; a large one is in a file of its own, and looks empty here.
+            var row = rows.Value.IsEmpty ? Read(key) : _walks.Published(rows.Value).Register;
+            return (key, row.HasValueIn(ClearEpochs.Of(key, State.Epoch)));
+        });
+    }
+
+    public void Visit(KeySpan span, bool descending, Func<Key, Register, bool> next) =>
+        Walks.Visit(() => span.IsEmpty ? null : _database.Registers.Rows(span, 0, isOnce: false), descending, next);
+
+    public void VisitOnce(string? after, Func<Key, Register, bool> next) => Walks.VisitOnce(after, next);
+
+    public void VisitHeads(string? after, Func<RowHead, bool> next) => Walks.VisitHeads(after, next);
+
+    public bool IsKnownToHaveValue(Key key) => IsKnownToHaveValue(key, Erasures);
+
+    public IStoreSnapshot Snapshot()
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        try
+        {
+            return new RocksSnapshot(this, _reserve);
+        }
+        catch (CodecException e)
+        {
+            throw _damage.Recorded(StoreErrors.Damaged(_folder.Path, $"a meta row: {e.Message}", e));
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw _damage.Recorded(e);
+        }
+    }
+
+    public RangeDigest Digest(string? after, string? upTo)
+    {
+        var hasher = new RangeHasher(State.Epoch, hasEnd: upTo is not null);
+        var more = false;
+        VisitOnce(after, (key, row) =>
+        {
+            if ((upTo is not null && KeySpan.IsBelow(upTo, key.Text)) || (more = hasher.IsFull)) return false;
+            hasher.Add(key, row);
+            return true;
+        });
+        return hasher.Result(more);
+    }
+
+    public StoredCopy ReadCopy(Key key)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        try
+        {
+            return RangeHasher.CopyOf(Find(key));
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw _damage.Recorded(e);
+        }
+    }
+
+    /// <summary>
+    /// Begins to read and verify everything on the disk; one at a time. Dispose the result before the store. Blocks
+    /// while the rows in memory are written to files.
+    /// </summary>
+    /// <exception cref="StoreException">The store is damaged, or cannot be read.</exception>
+    public StoreScrub BeginScrub()
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        _leftAtScrub = _reserve.Left;
+        return new(_folder.Path, _database, _options, _damage.Recorded);
+    }
+
+    /// <summary>Waits for the reads in progress. Everything committed is already on disk.</summary>
+    public void Dispose()
+    {
+        if (_isDisposed) return;
+        _isDisposed = true;
+        _summary.Settle();
+        if (!_isBroken && Loss is null && Room == DiskRoom.Ample) _summary.SaveLast(_committed, _keys);
+        _reclaimer.Dispose();
+        _writer.Dispose();
+        _database.Dispose();
+        _mark.Dispose();
+        _folder.Dispose();
+    }
+
+    /// <summary>Changes whenever rows are erased.</summary>
+    internal long Erasures => _keys.Erasures;
+
+    /// <param name="erasures"><see cref="Erasures"/> before the scan that found the key: its row may be gone.</param>
+    internal bool IsKnownToHaveValue(Key key, long erasures) => _keys.IsKnownToHaveValue(key, erasures);
+
+    internal RowWalks Walks
+    {
+        get
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            return _walks;
+        }
+    }
+
+    internal RocksDatabase Database => _database;
+
+    /// <summary>Writes the rows that are only in the log and in memory to files. For tests.</summary>
+    internal void Flush()
+    {
+        try
+        {
+            _database.Flush();
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw _damage.Recorded(e);
+        }
+    }
+
+    /// <summary>
+    /// The row as of the last published commit. A read that overlaps the beginning or the end of a commit is repeated,
+    /// so that no reader sees a row of a commit while another one still reads the state before it.
+    /// </summary>
+    private StoredRow? Row(Key key)
+    {
+        while (true)
+        {
+            var inFlight = _inFlight;
+            if (inFlight.TryGet(key, out var before))
+            {
+                if (before?.Register is not { IsStandIn: true }) return before;
+                if (Find(key) is { } stored && stored.Change == before.Change) return stored;
+                AwaitPublished(inFlight.LastChange);
+                continue;
+            }
+            var isCached = _cache.TryGet(key, out var row);
+            if (!isCached) row = Find(key);
+            if (!ReferenceEquals(_inFlight, inFlight)) continue;
+            if (!isCached) Install(key, row, inFlight);
+            return row;
+        }
+    }
+
+    /// <summary>A method of its own, so that a read from the cache allocates no closure.</summary>
+    private void Install(Key key, StoredRow? row, CommitInFlight inFlight) =>
+        _cache.Install(key, row, () => ReferenceEquals(_inFlight, inFlight));
+
+    private DiskUse Measure() =>
+        _database.LimitCompactions(_folder.MeasureUse(withStore: _options.QuotaBytes is not null));
+
+    /// <summary>For the one thread that commits.</summary>
+    private StoredRow? RowForWriter(Key key) =>
+        _cache.TryGet(key, out var row) || _standIns.TryGetValue(key, out row) ? row : Find(key);
+
+    private StoredRow? Find(Key key)
+    {
+        Span<byte> name = stackalloc byte[Limits.KeyBytes];
+        var length = Encoding.UTF8.GetBytes(key.Text, name);
+        var row = _database.Registers.Find(name[..length]);
+        return row is null || row.Key == key
+            ? row
+            : throw StoreErrors.Damaged(_folder.Path, $"the row of {key} has the record of {row.Key}");
+    }
+
+    /// <summary>
+    /// An iterator may show a commit that is synced and will be published within moments. To leave out its rows would
+    /// leave out keys that it has moved: their older rows are gone.
+    /// </summary>
+    private void AwaitPublished(long change)
+    {
+        for (var wait = new SpinWait(); LastChange < change; wait.SpinOnce())
+            if (_isBroken)
+                throw StoreErrors.Broken(_folder.Path);
+    }
+
+    /// <summary>From here to <see cref="Publish"/> the keys of the commit read as before it.</summary>
+    private void Begin(PreparedCommit commit) =>
+        _cache.Exclusively(() => _inFlight = new(commit.Before, commit.State.LastChange));
+
+    /// <summary>
+    /// The order matters: a floor is visible before its row disappears, and a change number is published once
+    /// everything up to it is visible.
+    /// </summary>
+    private void Publish(PreparedCommit commit)
+    {
+        if (_cache.MissesBallots) _cache.Fit(commit.State.Count, areLarge: !IsMostlySorted);
+        foreach (var row in commit.After) _cache.Replace(row.Key, row.Register is null ? null : row);
+        _committed = commit.State with { LastChange = _committed.LastChange };
+        _cache.Exclusively(() =>
+        {
+            if (commit.Survivors is not null) _cache.Clear();
+            _inFlight = CommitInFlight.None();
+        });
+        _committed = commit.State;
+    }
+}

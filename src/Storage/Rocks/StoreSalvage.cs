@@ -1,0 +1,247 @@
+using System.Text;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Slots;
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// The store of a node that does not run, read for a recovery. Nothing in the folder is changed. What is damaged is
+/// passed over and counted.
+/// </summary>
+public sealed class StoreSalvage : IDisposable
+{
+    /// <summary>Change numbers are below it.</summary>
+    private const long ChangeEnd = 1L << 56;
+
+    private const int NamedKeys = 20;
+
+    private readonly string _folder;
+    private readonly StoreFolder? _lock;
+    private readonly RocksDatabase _database;
+    private readonly StoredMeta? _meta;
+    private readonly List<string> _unreadable = [];
+    private long _rows;
+    private long _failed;
+
+    private StoreSalvage(string folder, StoreFolder? held)
+    {
+        (_folder, _lock) = (folder, held);
+        if (TryOpen(out _meta, out var loss) is { } whole)
+        {
+            _database = whole;
+            return;
+        }
+        Loss = StoreErrors.WithoutAdvice(loss);
+        _database = Open(isSalvage: true);
+        _meta = TryLoad(_database, out _) ?? _meta;
+    }
+
+    /// <summary>Whose store it is; null when that cannot be read.</summary>
+    public StorePeek? Found => _meta is null ? null : new(_meta.Identity, _meta.State.Configuration);
+
+    /// <summary>What the store is known to have lost, for the operator; null if it is whole.</summary>
+    public string? Loss { get; }
+
+    /// <summary>The number of registers, including deleted keys; 0 when it cannot be read.</summary>
+    public long Count => _meta?.State.Count ?? 0;
+
+    /// <summary>The highest revision that was read so far, also of deleted and cleared keys.</summary>
+    public long HighestRevision { get; private set; }
+
+    /// <summary>The keys that a transaction had locked: one replica may hold only a part of it.</summary>
+    public long Locks { get; private set; }
+
+    /// <summary>The registers that could not be read or, once all entries were read, not be found.</summary>
+    public long Unreadable => _failed;
+
+    /// <summary>The names of the first of them, as far as they are known.</summary>
+    public IReadOnlyList<string> UnreadableKeys => _unreadable;
+
+    /// <exception cref="StoreException">A process uses the folder, or it has no store that can be read.</exception>
+    public static StoreSalvage Open(string folder)
+    {
+        RocksNative.Load();
+        folder = Path.GetFullPath(folder);
+        if (!Directory.Exists(StoreFolder.DatabaseIn(folder))) throw StoreErrors.NoStore(folder, LegacyStore.IsPresent(folder));
+        var held = StoreFolder.LockForReading(folder);
+        try
+        {
+            return new(folder, held);
+        }
+        catch
+        {
+            held?.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// The values of this replica in its clear epoch, in byte order of the keys, with those of applications and
+    /// without the store's own. Some may never have been chosen.
+    /// </summary>
+    public IEnumerable<KeyValuePair<Key, Entry>> Entries()
+    {
+        HighestRevision = _meta?.State.State.Floor.Revision ?? 0;
+        var epoch = _meta?.State.State.Epoch
+            ?? Keys().Where(key => !key.IsSystem).Select(key => Read(key)?.Epoch ?? 0).DefaultIfEmpty().Max();
+        (_rows, _failed, Locks) = (0, 0, 0);
+        _unreadable.Clear();
+        foreach (var key in Keys())
+        {
+            if (Read(key) is not { } entry || key.IsVital) continue;
+            HighestRevision = Math.Max(HighestRevision, entry.HighestRevision);
+            if (entry.Epoch != ClearEpochs.Of(key, epoch)) continue;
+            if (Resolved(key, entry) is { IsTombstone: false } value) yield return new(key, value);
+        }
+        _failed += Math.Max(0, Count - _rows);
+    }
+
+    public void Dispose()
+    {
+        _database.Dispose();
+        _lock?.Dispose();
+    }
+
+    /// <summary>Opens the store as a node would.</summary>
+    /// <param name="loss">What is damaged.</param>
+    /// <returns>Null when it is damaged.</returns>
+    private RocksDatabase? TryOpen(out StoredMeta? meta, out string? loss)
+    {
+        meta = null;
+        RocksDatabase? database = null;
+        try
+        {
+            database = Open(isSalvage: false);
+            meta = TryLoad(database, out loss);
+            if (meta is not null && (loss = meta.State.Loss ?? LossBeside(meta)) is null) return database;
+        }
+        catch (StoreException e)
+        {
+            loss = e.Message;
+        }
+        database?.Dispose();
+        return null;
+    }
+
+    private string? LossBeside(StoredMeta meta)
+    {
+        try
+        {
+            var (found, loss) = SyncMark.Peek(_folder, meta.Identity.DiskId);
+            return loss ?? StoreOpening.LossOf(found, meta.State);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return StoreOpening.LossOf(null, meta.State);
+        }
+    }
+
+    private static StoredMeta? TryLoad(RocksDatabase database, out string? why)
+    {
+        why = null;
+        try
+        {
+            return MetaRow.Load(database);
+        }
+        catch (Exception e) when (e is StoreException or CodecException)
+        {
+            why = e.Message;
+            return null;
+        }
+    }
+
+    private RocksDatabase Open(bool isSalvage) => new(
+        _folder, StoreFolder.DatabaseIn(_folder), StoreOptions.Default with { IsSalvage = isSalvage }, readOnly: true);
+
+    /// <returns>Null when the key has no entry, or it cannot be read.</returns>
+    private Entry? Read(Key key)
+    {
+        _rows++;
+        try
+        {
+            return _database.Registers.Find(Encoding.UTF8.GetBytes(key.Text))?.Register?.Entry;
+        }
+        catch (StoreException)
+        {
+            _failed++;
+            if (_unreadable.Count < NamedKeys) _unreadable.Add(key.Text);
+            return null;
+        }
+    }
+
+    /// <summary>A locked entry gets the write that this replica's copy of the slot has for it.</summary>
+    private Entry Resolved(Key key, Entry entry)
+    {
+        if (entry.Lock is not { } held) return entry;
+        Locks++;
+        try
+        {
+            var slot = _database.Registers.Find(Encoding.UTF8.GetBytes(held.Execution.SlotKey.Text));
+            return SlotState.Of(slot?.Register?.Entry).Resolve(key, entry);
+        }
+        catch (StoreException)
+        {
+            return entry; // the slot is counted as unreadable when its turn comes
+        }
+    }
+
+    /// <summary>
+    /// All keys, in byte order. If the registers cannot be listed any further, the changes have the rest.
+    /// </summary>
+    private IEnumerable<Key> Keys()
+    {
+        string? last = null;
+        using var rows = _database.Registers.Keys(KeySpan.All);
+        for (rows.SeekToFirst(); rows.IsValid; rows.Next())
+        {
+            last = Encoding.UTF8.GetString(rows.Key);
+            if (Key.TryCreateAny(last, out var key, out _)) yield return key;
+        }
+        if (IsWhole(rows)) yield break;
+        foreach (var key in KeysOfChanges(last)) yield return key;
+    }
+
+    private SortedSet<Key> KeysOfChanges(string? after)
+    {
+        var keys = new SortedSet<Key>(Comparer<Key>.Create((a, b) => KeyOrder.Instance.Compare(a.Text, b.Text)));
+        using var rows = _database.Changes.Rows();
+        for (long next = 0, step = 1; next < ChangeEnd; next += step, step *= 2) // past a damaged block
+        {
+            for (rows.Seek(ChangeRow.Key(next)); rows.IsValid; rows.Next())
+            {
+                if (TryReadChange(rows) is not { } changed) continue;
+                (next, step) = (changed.Change, 1);
+                if (after is null || KeyOrder.Instance.Compare(changed.Key.Text, after) > 0) keys.Add(changed.Key);
+            }
+            if (IsWhole(rows)) break;
+        }
+        return keys;
+    }
+
+    private ChangedKey? TryReadChange(RocksIterator rows)
+    {
+        try
+        {
+            return ChangeRow.Read(rows.Key, rows.Value, _folder);
+        }
+        catch (StoreException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Whether the rows ended because there are no more.</summary>
+    private bool IsWhole(RocksIterator rows)
+    {
+        try
+        {
+            _database.Check(rows);
+            return true;
+        }
+        catch (StoreException)
+        {
+            return false;
+        }
+    }
+}
