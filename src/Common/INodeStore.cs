@@ -10,6 +10,12 @@ public interface INodeStore : IKeyValueStore
     /// </param>
     ValueTask<WriteResult> ChangeAsync(Key key, Change change, UnixTime deadline, CancellationToken cancellationToken);
 
+    /// <summary>
+    /// Records the retries of a batch in one write, which spares each of them a wait of its own (rule R104). It only
+    /// saves time: a retry that it leaves out is recorded when it is carried out.
+    /// </summary>
+    ValueTask NoteRetriesAsync(IEnumerable<Change> changes, CancellationToken cancellationToken) => default;
+
     /// <summary>False until all nodes run a program that knows them.</summary>
     bool HasTransactions { get; }
 
@@ -48,8 +54,7 @@ public interface INodeStore : IKeyValueStore
     /// </summary>
     /// <param name="prefix">That of an application; empty: the ordinary keys.</param>
     /// <param name="cursor">From the previous step; null for the first.</param>
-    /// <returns>A page without keys; that of the last step has no cursor.</returns>
-    ValueTask<ListResult> RaiseFloorAsync(
+    ValueTask<FloorStep> RaiseFloorAsync(
         long floor, string prefix, string? cursor, CancellationToken cancellationToken);
 
     /// <summary>A page of the store as it was at one instant (rules R79 to R85).</summary>

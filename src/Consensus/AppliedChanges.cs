@@ -75,13 +75,15 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
     }
 
     /// <summary>Writes the changes up to a revision. One of more than so many bytes loses its value.</summary>
-    internal void WriteUpTo(ByteWriter to, long revision, int longest)
+    /// <param name="written">Receives their ids.</param>
+    internal void WriteUpTo(ByteWriter to, long revision, int longest, IdFilter written)
     {
         for (var from = new ByteReader(_bytes.Span); from.Remaining > 0;)
         {
             var start = from;
             var change = ReadOne(ref from, withValue: false);
             if (change.Revision > revision) return;
+            written.Add(change.Id);
             if (start.Remaining - from.Remaining is var length && length > longest) WriteOne(to, change);
             else to.Raw(start.Take(length));
         }

@@ -16,7 +16,7 @@ public sealed class Batch
         new("Another node uses the key.") { Cause = Cause.AskOwner };
 
     private static readonly WriteResult.NotApplied LogIsBehind =
-        new("The repeat log has changed.") { Cause = Cause.RetryLogIsBehind };
+        new("The retry log has changed.") { Cause = Cause.RetryLogIsBehind };
 
     private static readonly WriteResult.NotApplied Waits = new("The key is locked.") { Cause = Cause.Locked };
 
@@ -38,7 +38,7 @@ public sealed class Batch
     /// <summary>The counter of the term under which the batch is proposed: a fence may exclude it (rule R68).</summary>
     internal long Counter { get; init; }
 
-    /// <summary>The ids that this node has seen the key drop (rule R108); null: none.</summary>
+    /// <summary>The ids that this node has seen the key drop (rules R108 and R125); null: none.</summary>
     internal DroppedIds? DroppedIds { get; init; }
 
     /// <summary>Only needed with <see cref="DroppedIds"/>.</summary>
@@ -149,6 +149,7 @@ public sealed class Batch
         if (change.Fence?.Admits(Counter, Entry.Epoch) is false)
             return (new FenceReport(Counter, Entry.Epoch, Entry.Horizon).ToResult(), null);
         if (found is not null) return (new WriteResult.IdempotencyMismatch(), null);
+        if (Dropped(change) is { } earlier) return (earlier, null);
         if (Entry.Lock is not null) return (change.IsGuest ? AskOwner : Waits, null);
         if (change.Log?.IsBehind(Entry) is true) return (LogIsBehind, null);
         if (change.MayBeDroppedBy(Entry) && !IsRuledOut(change)) return (Forgotten, null);
@@ -157,6 +158,15 @@ public sealed class Batch
             return (new WriteResult.ConditionFailed(Entry.Revision) { IsOverdue = true }, null);
         var update = ChangeRules.Apply(change, Entry);
         return update.Refusal is { } refusal ? (refusal, null) : Write(change, update);
+    }
+
+    /// <summary>The result of an earlier attempt whose id this batch or an earlier one has dropped (rule R125).</summary>
+    private WriteResult? Dropped(Change change)
+    {
+        if (!change.Id.IsFromClient) return null;
+        return Entry.Since > _start.Since && _start.Find(change.Id) is { } lately && change.IsRequestOf(lately)
+            ? lately.Result ?? Forgotten
+            : DroppedIds?.Find(Key, change, _start);
     }
 
     /// <summary>

@@ -17,7 +17,7 @@ public sealed class DroppedIds
 {
     /// <summary>
     /// Milliseconds for which a change may be looked for: the .NET client retries for 10 s, and a node adds 6 s to the
-    /// age of a repeat.
+    /// age of a retry.
     /// </summary>
     private const long Recent = 20_000;
 
@@ -34,8 +34,8 @@ public sealed class DroppedIds
 
     private const int LongestRecord = Limits.KeyBytes + (Limits.AppliedChanges * LongestChange) + 64;
 
-    /// <summary>Oldest first, each with the time of the change that opened it. Also the lock.</summary>
-    private readonly List<(ByteWriter Records, long OpenedAt)> _blocks = [];
+    /// <summary>Oldest first. Also the lock.</summary>
+    private readonly List<Block> _blocks = [];
 
     /// <summary>Whether the entry has dropped an id so soon that its sender may still be waiting.</summary>
     public static bool IsBusy(Entry entry) =>
@@ -59,23 +59,37 @@ public sealed class DroppedIds
         var last = Math.Min(later.Since, chosen.Revision);
         lock (_blocks)
         {
-            var to = BlockWithRoom(later.Applied.LatestTime);
+            var (to, ids, _) = BlockWithRoom(later.Applied.LatestTime);
             var start = to.Length;
             to.Text(key.Text);
-            chosen.Applied.WriteUpTo(to, last, LongestChange);
+            chosen.Applied.WriteUpTo(to, last, LongestChange, ids);
             var trailer = new Trailer(chosen.Since, chosen.SinceTime, last, start);
             to.Raw(MemoryMarshal.AsBytes(new ReadOnlySpan<Trailer>(in trailer)));
         }
+    }
+
+    /// <summary>
+    /// Looks among all kept ids for one that a client chose, whatever its age (rule R125). Unlike
+    /// <see cref="Recall"/>, it proves nothing if it finds nothing.
+    /// </summary>
+    /// <param name="chosen">The entry of the key, which lacks the id.</param>
+    /// <returns>The result of the earlier attempt; null if none is found.</returns>
+    internal WriteResult? Find(Key key, Change change, Entry chosen)
+    {
+        if (!change.Id.IsFromClient || chosen.SinceTime == 0) return null;
+        lock (_blocks)
+            for (var block = _blocks.Count - 1; block >= 0; block--)
+                if (_blocks[block].Ids.MayHave(change.Id)
+                    && FindIn(_blocks[block].Records.Written, key, change) is { } found)
+                    return found.Result ?? (WriteResult)OutcomeTable.Forgotten;
+        return null;
     }
 
     /// <summary>Looks for a change below a horizon, downward, until a revision is missing.</summary>
     /// <param name="known">It is not at a revision up to this one.</param>
     internal Recollection Recall(IdQuery query, long known = 0)
     {
-        var (key, id, horizon) = (new ByteWriter(), new ByteWriter(), query.Horizon);
-        key.Text(query.Key.Text);
-        id.Number(query.Id.High);
-        id.Number(query.Id.Low);
+        var ((key, id), horizon) = (Encoded(query.Key, query.Id), query.Horizon);
         // The proposer and the replica both add records, so one pass may meet them out of order.
         for (var before = long.MaxValue; horizon.Revision < before;)
         {
@@ -95,9 +109,7 @@ public sealed class DroppedIds
         {
             while (!rest.IsEmpty && !IsDone())
             {
-                var trailer = MemoryMarshal.Read<Trailer>(rest[^Unsafe.SizeOf<Trailer>()..]);
-                var record = rest[trailer.Start..^Unsafe.SizeOf<Trailer>()];
-                rest = rest[..trailer.Start];
+                var record = TakeLast(ref rest, out var trailer);
                 if (trailer.Since >= horizon.Revision || trailer.Last < horizon.Revision) continue;
                 if (!record.StartsWith(key.Written)) continue;
                 if (record.IndexOf(id.Written) >= 0 && AppliedChanges.Find(record[key.Length..], query.Id) is { } change
@@ -109,18 +121,50 @@ public sealed class DroppedIds
         }
     }
 
-    private ByteWriter BlockWithRoom(long now)
+    private static (ByteWriter Key, ByteWriter Id) Encoded(Key key, OperationId id)
     {
-        if (_blocks is [.., var (newest, _)] && newest.Length + LongestRecord <= BlockBytes) return newest;
-        ByteWriter? block = null;
+        var (name, numbers) = (new ByteWriter(), new ByteWriter());
+        name.Text(key.Text);
+        numbers.Number(id.High);
+        numbers.Number(id.Low);
+        return (name, numbers);
+    }
+
+    private static ReadOnlySpan<byte> TakeLast(scoped ref ReadOnlySpan<byte> records, out Trailer trailer)
+    {
+        trailer = MemoryMarshal.Read<Trailer>(records[^Unsafe.SizeOf<Trailer>()..]);
+        var record = records[trailer.Start..^Unsafe.SizeOf<Trailer>()];
+        records = records[..trailer.Start];
+        return record;
+    }
+
+    private static AppliedChange? FindIn(ReadOnlySpan<byte> records, Key of, Change change)
+    {
+        var (key, id) = Encoded(of, change.Id);
+        for (var first = records.IndexOf(id.Written); first >= 0 && first < records.Length;)
+            if (TakeLast(ref records, out _) is var record && record.StartsWith(key.Written)
+                && AppliedChanges.Find(record[key.Length..], change.Id) is { } found && change.IsRequestOf(found))
+                return found;
+        return null;
+    }
+
+    private Block BlockWithRoom(long now)
+    {
+        if (_blocks is [.., var newest] && newest.Records.Length + LongestRecord <= BlockBytes) return newest;
+        Block? evicted = null;
         while (_blocks.Count >= MaxBlocks || (_blocks.Count >= MinBlocks && now - _blocks[1].OpenedAt > Recent))
         {
-            (block = _blocks[0].Records).Clear();
+            evicted = _blocks[0];
             _blocks.RemoveAt(0);
         }
-        _blocks.Add((block ??= new(BlockBytes), now));
-        return block;
+        evicted?.Records.Clear();
+        evicted?.Ids.Clear();
+        _blocks.Add(new(evicted?.Records ?? new(BlockBytes), evicted?.Ids ?? new(), now));
+        return _blocks[^1];
     }
+
+    /// <param name="OpenedAt">The time of the change that opened it.</param>
+    private sealed record Block(ByteWriter Records, IdFilter Ids, long OpenedAt);
 
     /// <summary>The record has all changes above <paramref name="Since"/>, up to <paramref name="Last"/>.</summary>
     /// <param name="SinceTime">The latest time of the changes before them.</param>

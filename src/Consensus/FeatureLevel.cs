@@ -50,6 +50,9 @@ public static class FeatureLevel
     /// <summary>The repeat log, and its revisions in entries (rules R104 to R107).</summary>
     public const int RetryLog = 4;
 
+    /// <summary>The retry log consists of a head and segments (rule R124).</summary>
+    public const int RetrySegments = 5;
+
     /// <summary>The time of the last backup is a system key.</summary>
     public const int BackupTimes = 4;
 

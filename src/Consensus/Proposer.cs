@@ -56,8 +56,9 @@ public sealed class Proposer(
 
     /// <summary>The entry chosen last under the held term.</summary>
     private Entry? _chosen;
-    /// <summary>Until then a repeat may need the dropped ids, sooner than a slow replica keeps them (R108).</summary>
-    private long _keepsIdsUntil;
+
+    /// <summary>The chosen entry that the accept in flight replaces, until this node's replica has stored it.</summary>
+    private Entry? _replaced;
 
     /// <summary>The reads that wait for the accept in flight; null until one has.</summary>
     private List<ChosenQuery>? _queries;
@@ -116,7 +117,6 @@ public sealed class Proposer(
             return;
         }
         if (proposal.Change?.Fence is { IsClosing: true } fence) Observe(new(fence.Counter + 1, default, 0, 0));
-        if (proposal.Change is { IsRetry: true }) _keepsIdsUntil = Math.Max(_keepsIdsUntil, proposal.Deadline);
         _queue.AddLast(proposal);
         _earliestDeadline = Math.Min(_earliestDeadline, proposal.Deadline);
         if (_phase == Phase.Idle) Begin(now);
@@ -175,6 +175,7 @@ public sealed class Proposer(
         var yes = IsYes(reply);
         if (!_tally.Add(from, yes)) return;
         if (yes && reply is Reply.Promise promise) _adopted.Add(promise);
+        if (yes && from == _ballot.Node) _replaced = null;
         if (IsRefusal(reply)) _refusals++;
         _isCleared |= reply is Reply.StaleEpoch;
         if (_tally.IsWon) Won(now);
@@ -276,7 +277,7 @@ public sealed class Proposer(
             "under a term, a revision grows unless only a lock changes (R7, R89)");
         _refused = null;
         _batch!.MarkSent();
-        if (_chosen is not null && now < _keepsIdsUntil) DroppedIds?.Add(key, _chosen, entry);
+        _replaced = _chosen;
         _chosen = null; // until this accept is resolved, nothing is known to be chosen under the term
         _accepting = entry;
         _ballot = _ballot.Next();
@@ -301,7 +302,9 @@ public sealed class Proposer(
             return;
         }
         if (_phase == Phase.Accepting) _chosen = _accepting;
-        _accepting = null;
+        // The next batch may need the dropped ids sooner than a slow replica keeps them (rules R108 and R125).
+        if (_replaced is not null) DroppedIds?.Add(key, _replaced, _chosen!);
+        (_accepting, _replaced) = (null, null);
         OfferToWaiting();
         if (_batch!.Items.Count > 0 || _queue.Count == 0) _failures = 0; // the identity alone is no progress
         CompleteBatch();
@@ -344,8 +347,7 @@ public sealed class Proposer(
         if (_isContested) EndGuests();
         DropTerm();
         OfferToWaiting();
-        _batch = null;
-        _accepting = null;
+        (_batch, _accepting, _replaced) = (null, null, null);
         _phase = Phase.BackingOff;
         _failures++;
         var limit = Math.Min(timing.MaxBackOff, timing.MinBackOff << Math.Min(_failures, 10));

@@ -1,19 +1,19 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>What an entry shows about the other attempts of a change: docs/internals/protocol.md, Repeats.</summary>
+/// <summary>What an entry shows about the other attempts of a change: docs/internals/protocol.md, Retries.</summary>
 public static class RetryChecks
 {
     /// <summary>Whether the applied change is this request, and not a different one with the same id.</summary>
     public static bool IsRequestOf(this Change change, AppliedChange applied) =>
         applied.IsOf(change.Id, change.Fingerprint);
 
-    /// <summary>Whether another attempt of a repeat may have been applied, although the entry lacks its id.</summary>
+    /// <summary>Whether another attempt of a retry may have been applied, although the entry lacks its id.</summary>
     public static bool MayBeDroppedBy(this Change change, Entry entry) =>
         change.MayBeBelow(entry.Horizon) || change.MayBeCleared(entry);
 
     /// <summary>
     /// Whether it may be among the changes that the horizon does not cover (rule R60). An erased entry leaves no time,
-    /// but only one that is older than any repeat whose time is known.
+    /// but only one that is older than any retry whose time is known.
     /// </summary>
     internal static bool MayBeBelow(this Change change, IdHorizon horizon) => change.IsRetry
         && (!horizon.Covers(change.FirstSentAfter)
@@ -24,7 +24,7 @@ public static class RetryChecks
         && entry.Epoch != ClearEpochs.OfSystemKeys
         && change.FirstSentAfter.Milliseconds <= change.Log?.ClearedBy.Milliseconds;
 
-    /// <summary>Whether this version may lack a repeat that was applied to the key (rules R105 and R106).</summary>
+    /// <summary>Whether this version may lack a retry that was applied to the key (rules R105 and R106).</summary>
     internal static bool IsBehind(this LogVersion log, Entry entry) =>
         log.Revision < entry.LogRevision || log.Epoch < entry.Epoch;
 

@@ -1,43 +1,37 @@
-using System.Buffers.Binary;
-using OrleansKv.Consensus.Binary;
-
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// The changes that clients have lately repeated, and the time of the last clear: the value of one system key (rules
-/// R104 to R107). A first attempt that arrives after its repeat finds its own age here.
+/// The changes that clients have lately retried, and the time of the last clear, as of one revision of the log's head
+/// (rules R104 to R107). A first attempt that arrives after its retry finds its own age here.
 /// </summary>
-/// <remarks>Immutable. The notes stay encoded and sorted, so a node searches them without parsing.</remarks>
+/// <remarks>
+/// Immutable, so a note is never seen with an older version than the one that has it. The notes are kept in sorted runs
+/// of 16 bytes each. Runs of similar size and age are merged, and a run is dropped when all of its notes have expired.
+/// </remarks>
 internal sealed class RetryLog
 {
-    /// <summary>Milliseconds for which a note is kept: the longest delay that a request may have.</summary>
-    public const long Window = 300_000;
+    /// <summary>The most notes, which take 24 MB of each node's memory.</summary>
+    public const int Capacity = 1_500_000;
 
-    /// <summary>So many notes fit into one value.</summary>
-    public const int Capacity = 50_000;
+    /// <summary>The most notes with which a batch is still noted: the rest is reserved for single requests.</summary>
+    public const int BulkCapacity = 1_200_000;
 
-    private const int NoteBytes = 20;
+    /// <summary>Seconds that a merged run may span. Its oldest notes are kept that much longer.</summary>
+    private const int RunSeconds = 30;
 
-    /// <summary>Within a range of system keys that exists, so that it hides no legacy key.</summary>
-    public static readonly Key Key = Key.TryCreateAny("_/membership/.repeats", out var key, out _) ? key : default;
+    public static readonly RetryLog Empty = new(RetryLogPage.Of(null, 0), []);
 
-    public static readonly RetryLog Empty = new(new(0, ReplicaState.Initial.Epoch, UnixTime.None), default);
+    private readonly Run[] _runs;
 
-    private readonly ReadOnlyMemory<byte> _notes;
+    private RetryLog(RetryLogPage head, Run[] runs) => (Head, _runs) = (head, runs);
 
-    private RetryLog(LogVersion version, ReadOnlyMemory<byte> notes) => (Version, _notes) = (version, notes);
+    public RetryLogPage Head { get; }
 
-    public LogVersion Version { get; }
+    public LogVersion Version => Head.Version;
 
-    private int Count => _notes.Length / NoteBytes;
-
-    /// <param name="chosen">Null if the key has no entry.</param>
-    public static RetryLog Of(Entry? chosen)
-    {
-        if (chosen?.Value is not { Bytes: var bytes }) return Empty;
-        var from = new ByteReader(bytes.Span);
-        return new(new(chosen.Revision, from.Number(), new(from.Number())), bytes[^from.Remaining..]);
-    }
+    /// <summary>The number of notes that take room.</summary>
+    /// <param name="earliest">The time of the store is at least this (rule R46).</param>
+    public int CountAt(long earliest) => _runs.Sum(run => run.HasExpired(earliest) ? 0 : run.Names.Length);
 
     /// <summary>
     /// Whether the change must be noted before it may be applied. A revision is current only once, so a change that
@@ -46,60 +40,82 @@ internal sealed class RetryLog
     public bool Lacks(Change change) =>
         change.IsRetry && change.Condition.Kind != ConditionKind.Revision && FirstSentAfter(change).IsNone;
 
-    /// <returns>The time after which the first attempt was sent, as a repeat said; none if there is no note.</returns>
+    /// <returns>The time after which the first attempt was sent, as a retry said; none if there is no note.</returns>
     public UnixTime FirstSentAfter(Change change)
     {
-        var name = NameOf(change);
-        for (var (low, high) = (0, Count); low < high;)
-        {
-            var middle = (low + high) / 2;
-            var note = NoteAt(middle);
-            if (note.Name == name) return new(note.FirstSentAfter);
-            (low, high) = note.Name < name ? (middle + 1, high) : (low, middle);
-        }
-        return UnixTime.None;
+        var (name, earliest) = (RetryNote.NameOf(change), long.MaxValue);
+        foreach (var run in _runs)
+            if (Array.BinarySearch(run.Names, name) is >= 0 and var index)
+                earliest = Math.Min(earliest, run.Times[index]);
+        return earliest == long.MaxValue ? UnixTime.None : new(earliest);
     }
 
-    /// <summary>The next value: without the expired notes, and with as many of the missing ones as fit.</summary>
-    /// <param name="epoch">A clear epoch that a majority had entered before the clocks were read.</param>
-    /// <param name="earliest">The time of the store is at least this (rule R46).</param>
-    /// <param name="latest">It is at most this. Later times are from clocks that were wrong, and are lowered.</param>
-    /// <returns>Null if there is nothing to add, or no room.</returns>
-    public Value? With(IEnumerable<Change> repeats, long epoch, long earliest, long latest)
+    /// <summary>The notes that the log lacks and has room for, as many as one write takes.</summary>
+    /// <param name="capacity">The most notes that the format of the log holds.</param>
+    public List<RetryNote> NotesFor(IEnumerable<Change> retries, int capacity, long earliest, long latest)
     {
-        var now = (uint)Math.Min((latest / 1000) + 1, uint.MaxValue);
-        var notes = Enumerable.Range(0, Count).Select(NoteAt)
-            .Where(note => (note.NotedAtSecond * 1000L) + Window > earliest).ToList();
-        var kept = notes.Count;
-        notes.AddRange(repeats.Where(Lacks)
-            .Select(repeat => new Note(NameOf(repeat), repeat.FirstSentAfter.Milliseconds, now))
-            .OrderBy(note => note.FirstSentAfter).DistinctBy(note => note.Name).Take(Capacity - kept));
-        if (notes.Count == kept && epoch <= Version.Epoch) return null;
-
-        notes.Sort((a, b) => a.Name.CompareTo(b.Name));
-        var to = new ByteWriter((notes.Count + 1) * NoteBytes);
-        to.Number(Math.Max(epoch, Version.Epoch));
-        to.Number(epoch > Version.Epoch ? latest : Math.Min(Version.ClearedBy.Milliseconds, latest));
-        foreach (var note in notes)
-        {
-            to.UInt64(note.Name);
-            to.UInt64((ulong)note.FirstSentAfter);
-            to.UInt32(Math.Min(note.NotedAtSecond, now));
-        }
-        return new(to.WrittenMemory, Value.Binary);
+        var (notes, count) = (new List<RetryNote>(), CountAt(earliest));
+        foreach (var retry in retries.Where(Lacks).OrderBy(one => one.FirstSentAfter.Milliseconds)
+                     .DistinctBy(RetryNote.NameOf))
+            if (notes.Count < RetryLogPage.LargestAppend
+                && count + notes.Count < Math.Min(capacity, retry.IsBulk ? BulkCapacity : Capacity))
+                notes.Add(RetryNote.Of(retry, latest));
+        return notes;
     }
 
-    /// <summary>If two changes share a name, one of them is needlessly treated as a repeat.</summary>
-    private static ulong NameOf(Change change) =>
-        (change.Id.High * 0x9e3779b97f4a7c15) ^ change.Id.Low ^ ((ulong)change.Fingerprint << 32);
-
-    private Note NoteAt(int index)
+    /// <summary>The log as of a later page.</summary>
+    /// <param name="page">No segment between this version and that page has notes that still count.</param>
+    public RetryLog After(RetryLogPage page, long earliest, long latest)
     {
-        var bytes = _notes.Span.Slice(index * NoteBytes, NoteBytes);
-        return new(
-            BinaryPrimitives.ReadUInt64LittleEndian(bytes), BinaryPrimitives.ReadInt64LittleEndian(bytes[8..]),
-            BinaryPrimitives.ReadUInt32LittleEndian(bytes[16..]));
+        if (page.Version.Revision <= Version.Revision) return this;
+        // Between two segments the head only grows at its end.
+        var known = page.IsSegmented && Head.IsSegmented && page.Previous == Head.Previous ? Head.Count : 0;
+        List<Run> runs = page.IsSegmented ? [.. _runs.Where(run => !run.HasExpired(earliest))] : [];
+        if (Run.Of(RetryNote.Current(page.NotesFrom(known), earliest, latest)) is { } added) runs.Add(added);
+        for (; runs is [.., var older, var newer] && older.MayJoin(newer); runs.RemoveAt(runs.Count - 1))
+            runs[^2] = older.Join(newer);
+        return new(page, [.. runs]);
     }
 
-    private readonly record struct Note(ulong Name, long FirstSentAfter, uint NotedAtSecond);
+    /// <summary>Frees the memory of the notes that have expired.</summary>
+    public RetryLog Trimmed(long earliest) => Array.Exists(_runs, run => run.HasExpired(earliest))
+        ? new(Head, Array.FindAll(_runs, run => !run.HasExpired(earliest)))
+        : this;
+
+    /// <param name="Names">Sorted, and each only once.</param>
+    /// <param name="Times">The <see cref="RetryNote.FirstSentAfter"/> of each name.</param>
+    private sealed record Run(ulong[] Names, long[] Times, uint OldestSecond, uint NewestSecond)
+    {
+        public static Run? Of(IEnumerable<RetryNote> notes)
+        {
+            var all = notes.OrderBy(note => note.Name).ThenBy(note => note.FirstSentAfter).ToList();
+            if (all.Count == 0) return null;
+            var earliest = all.DistinctBy(note => note.Name).ToList();
+            return new(
+                [.. earliest.Select(note => note.Name)], [.. earliest.Select(note => note.FirstSentAfter)],
+                all.Min(note => note.NotedAtSecond), all.Max(note => note.NotedAtSecond));
+        }
+
+        public bool HasExpired(long earliest) => RetryNote.HasExpired(NewestSecond, earliest);
+
+        public bool MayJoin(Run newer) => Names.Length <= 2 * newer.Names.Length
+            && Math.Max(NewestSecond, newer.NewestSecond) - Math.Min(OldestSecond, newer.OldestSecond) <= RunSeconds;
+
+        public Run Join(Run other)
+        {
+            var names = new ulong[Names.Length + other.Names.Length];
+            var (times, count) = (new long[names.Length], 0);
+            for (var (i, j) = (0, 0); i < Names.Length || j < other.Names.Length;)
+            {
+                var isMine = j == other.Names.Length || (i < Names.Length && Names[i] <= other.Names[j]);
+                var (name, time) = isMine ? (Names[i], Times[i++]) : (other.Names[j], other.Times[j++]);
+                if (count > 0 && names[count - 1] == name) times[count - 1] = Math.Min(times[count - 1], time);
+                else (names[count], times[count], count) = (name, time, count + 1);
+            }
+            Array.Resize(ref names, count);
+            Array.Resize(ref times, count);
+            return new(
+                names, times, Math.Min(OldestSecond, other.OldestSecond), Math.Max(NewestSecond, other.NewestSecond));
+        }
+    }
 }

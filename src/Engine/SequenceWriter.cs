@@ -43,7 +43,21 @@ public sealed class SequenceWriter(StoreEngine engine)
         group.RemoveAll(push => push.Waited > EngineLimits.EditTimeout && push.TrySetResult(Starved));
         if (group.Count == 0) return;
         var results = await new SequenceTransaction(engine, prefix, group).RunAsync();
-        foreach (var (push, result) in group.Zip(results)) push.SetResult(result);
+        var unnoted = new List<Push>();
+        foreach (var (push, result) in group.Zip(results))
+            if (group.Count > 1 && result.Value is WriteResult.NotApplied { Cause: Cause.RetryLogIsFull })
+                unnoted.Add(push);
+            else
+                push.SetResult(result);
+        if (unnoted.Count > 0) await CommitApartAsync(prefix, unnoted);
+    }
+
+    /// <summary>A retry that finds no room in the retry log fails alone, and not with its group (rule R104).</summary>
+    private async Task CommitApartAsync(Key prefix, List<Push> group)
+    {
+        var firstAttempts = group.FindAll(push => push.Put.RepeatAge == TimeSpan.Zero);
+        if (firstAttempts.Count < group.Count) await CommitAsync(prefix, firstAttempts);
+        foreach (var push in group.Where(push => !push.Task.IsCompleted)) await CommitAsync(prefix, [push]);
     }
 }
 

@@ -31,6 +31,12 @@ public static class NodeMetrics
         meter.CreateObservableCounter(
             "orleanskv.transaction.waits", () => cluster.Transactions.Waits, "{operation}",
             "Operations that have waited at this node for the lock of a transaction.");
+        meter.CreateObservableGauge(
+            "orleanskv.retries.noted", () => cluster.RetryLog.Count, "{change}",
+            "Changes that clients have retried within five minutes, as far as this node has read the retry log.");
+        meter.CreateObservableCounter(
+            "orleanskv.retries.refused", () => cluster.RetryLog.Refused, "{request}",
+            "Retries that this node has refused because the retry log was full.");
         meter.CreateObservableUpDownCounter<int>(
             "orleanskv.queue.length",
             () =>

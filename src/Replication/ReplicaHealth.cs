@@ -105,7 +105,8 @@ internal sealed class ReplicaHealth(
         return status.OrProblem(ProblemCodes.DisksFull, cluster.Refusals.NoRoom?.Reason)
             .OrProblem(ProblemCodes.VoterChangeWaiting, Waiting(change))
             .OrProblem(ProblemCodes.NoAddress, Unlisted)
-            .OrProblem(ProblemCodes.ReplicasDiffer, background.Verifier.Alarm);
+            .OrProblem(ProblemCodes.ReplicasDiffer, background.Verifier.Alarm)
+            .OrProblem(ProblemCodes.ManyRetries, cluster.RetryLog.Problem);
     }
 
     private (string Code, string Text)? WhyNotReady(bool isReady, bool isStopping, TimeSpan? hangsFor)

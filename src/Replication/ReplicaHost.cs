@@ -46,7 +46,8 @@ public sealed class ReplicaHost : IAsyncDisposable
             (node, peer) => new(node, peer, machine.Transport(node, peer), _voters, options.Timing, time, log));
         _links.Set(options.Nodes.Select(node => KeyValuePair.Create(node.Key, node.Value.Peer)));
         var terms = new NodeTerms(options.Node, disk, _voters);
-        Cluster = new(_voters, _links, terms, Ids, options.Timing, time, seed, new(options.ParkedTerms));
+        Cluster = new(
+            _voters, _links, terms, Ids, options.Timing, time, seed, new(options.ParkedTerms), Replica.DroppedIds);
         Proposers = new(Cluster, new(Cluster, Replica, options.ActiveKeyBytes));
         var quorum = new QuorumOperations(Cluster, Replica, Proposers);
         var pace = new CatchUpPace(options.CatchUpRecords, time, () => Replica.Served);

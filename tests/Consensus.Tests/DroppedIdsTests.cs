@@ -28,6 +28,31 @@ public sealed class DroppedIdsTests
         Assert.InRange(horizon.Revision, 1, 150_000 - 20_000);
     }
 
+    /// <remarks>Rule R125.</remarks>
+    [Fact]
+    public void A_kept_id_of_a_client_is_found_without_its_age()
+    {
+        Write(changes: 20_000, millisecondsEach: 0);
+        foreach (var number in new[] { 1, 2, 4711, 19_000 })
+        {
+            var change = Change.Increment(IdOf(0, number), 1);
+            Assert.Equal(
+                new WriteResult.Committed(number, number == 1, number), _dropped.Find(Keys[0], change, _entries[0]));
+            Assert.Null(_dropped.Find(Keys[1], change, _entries[1]));
+        }
+        Assert.Null(_dropped.Find(Keys[0], Change.Increment(IdOf(0, 99_999), 1), _entries[0]));
+    }
+
+    [Fact]
+    public void The_filter_of_a_block_has_all_of_its_ids_and_few_others()
+    {
+        var ids = Enumerable.Range(0, 53_000).Select(n => IdempotencyKeys.ToOperationId(Keys[0], $"{n}")).ToArray();
+        var filter = new IdFilter();
+        foreach (var id in ids[..3000]) filter.Add(id);
+        Assert.All(ids[..3000], id => Assert.True(filter.MayHave(id)));
+        Assert.InRange(ids[3000..].Count(filter.MayHave), 0, 25);
+    }
+
     private static OperationId IdOf(int key, long number) => new(ulong.MaxValue - (ulong)key, (ulong)number);
 
     private Recollection Recall(int key, OperationId id) =>

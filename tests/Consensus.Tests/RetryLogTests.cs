@@ -7,11 +7,25 @@ namespace OrleansKv.Consensus.Tests;
 public sealed class RetryLogTests
 {
     private const long Now = 1_000_000;
+    private const string Note = "177C4A7FB979379E" + "0200000000000000" + "E9030000";
 
     [Fact]
-    public void It_is_stored_as_these_bytes() => Assert.Equal(
-        "02" + "C0843D" + "177C4A7FB979379E" + "0200000000000000" + "E9030000",
-        Convert.ToHexString(RetryLog.Empty.With([Repeat(2)], 2, Now, Now)!.Bytes.Span));
+    public void Below_level_5_it_is_stored_as_these_bytes() => Assert.Equal(
+        "02" + "C0843D" + Note,
+        Convert.ToHexString(RetryLog.Empty.Head.Rewritten([RetryNote.Of(Retry(2), Now)], 2, Now, Now).Bytes.Span));
+
+    [Fact]
+    public void A_head_names_the_segment_before_it_and_grows_at_its_end()
+    {
+        RetryNote[] notes = [RetryNote.Of(Retry(2), Now)];
+        var old = RetryLogPage.Of(RetryLog.Empty.Head.Rewritten(notes, 2, Now, Now), revision: 7);
+        var head = old.Successor(notes, 2, Now);
+        Assert.Equal(
+            ("02" + "C0843D" + "07" + Note, "application/x-retry-log", Note),
+            (Convert.ToHexString(head.Bytes.Span), head.ContentType,
+                Convert.ToHexString(RetryLogPage.Appendix(notes).Bytes.Span)));
+        Assert.Equal("_/membership/.retries/00000000000000000007", RetryLogPage.SegmentKey(7).Text);
+    }
 
     [Fact]
     public void Entries_and_the_records_of_transactions_carry_its_revision()
@@ -28,42 +42,81 @@ public sealed class RetryLogTests
         Assert.Equal(write, LockCodec.ReadRecord(record)[Key.From("k")]);
     }
 
-    [Fact]
-    public void It_finds_exactly_the_repeats_that_were_noted()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void It_finds_and_counts_exactly_the_retries_that_were_noted(bool isSegmented)
     {
         var (random, log, noted) = (new Random(1), RetryLog.Empty, new HashSet<int>());
-        for (var round = 0; round < 40; round++)
+        for (var round = 0; round < 80; round++)
         {
             var numbers = Enumerable.Range(0, random.Next(10)).Select(_ => random.Next(1, 300)).ToList();
             noted.UnionWith(numbers);
-            log = Add(log, Now, numbers);
+            log = Add(log, Now + (1000 * round), numbers.Select(Retry), isSegmented);
+            Assert.Equal(noted.Count, log.CountAt(Now));
             foreach (var number in Enumerable.Range(1, 300))
-                Assert.Equal(noted.Contains(number) ? number : 0, log.FirstSentAfter(Repeat(number)).Milliseconds);
+                Assert.Equal(noted.Contains(number) ? number : 0, log.FirstSentAfter(Retry(number)).Milliseconds);
         }
     }
 
     [Fact]
-    public void A_full_log_has_room_again_after_five_minutes_and_no_sooner()
+    public void The_earliest_of_two_notes_of_one_change_counts()
     {
-        const int next = RetryLog.Capacity + 1;
-        var full = Add(RetryLog.Empty, Now, Enumerable.Range(1, RetryLog.Capacity));
-        Assert.True(Add(full, Now + 300_000, [next]).Lacks(Repeat(next)));
-        var later = Add(full, Now + 301_000, [next]);
-        Assert.Equal((false, true), (later.Lacks(Repeat(next)), later.Lacks(Repeat(1))));
+        var log = RetryLog.Empty;
+        foreach (var time in new[] { 5, 3, 4 })
+            log = log.After(Appended(log.Head, [RetryNote.Of(Retry(1) with { FirstSentAfter = new(time) }, Now)]), 0, Now);
+        Assert.Equal(3, log.FirstSentAfter(Retry(1)).Milliseconds);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_full_log_has_room_again_after_five_minutes_and_no_sooner(bool isSegmented)
+    {
+        var full = Add(RetryLog.Empty, Now, Enumerable.Range(1, 100).Select(Retry), isSegmented, capacity: 100);
+        Assert.True(Add(full, Now + 300_000, [Retry(101)], isSegmented, capacity: 100).Lacks(Retry(101)));
+        var later = Add(full, Now + 301_000, [Retry(101)], isSegmented, capacity: 100);
+        Assert.Equal((false, true), (later.Lacks(Retry(101)), later.Lacks(Retry(1))));
+        Assert.True(full.Trimmed(Now + 301_000).Lacks(Retry(1)));
+    }
+
+    [Fact]
+    public void Batches_get_more_than_a_million_notes_and_leave_room_for_single_retries()
+    {
+        var log = RetryLog.Empty;
+        for (var first = 1; first <= RetryLog.BulkCapacity; first += RetryLogPage.LargestAppend)
+        {
+            var notes = Enumerable.Range(first, RetryLogPage.LargestAppend).Select(n => new RetryNote((ulong)n, n, 1001));
+            log = log.After(RetryLogPage.Of(log.Head.Successor([.. notes], 1, Now), log.Version.Revision + 1), Now, Now);
+        }
+        var single = Retry(int.MaxValue);
+        var room = log.NotesFor([Retry(int.MaxValue - 1) with { IsBulk = true }, single], RetryLog.Capacity, Now, Now);
+        Assert.Equal((1_200_000, RetryNote.Of(single, Now)), (log.CountAt(Now), Assert.Single(room)));
     }
 
     [Fact]
     public void The_time_of_a_clear_is_lowered_once_the_clocks_are_right_again()
     {
-        var ahead = Stored(RetryLog.Empty.With([], 2, 9 * Now, 9 * Now)!);
-        Assert.Equal(new(1, 2, new(Now)), Add(ahead, Now, [1]).Version);
+        var ahead = RetryLogPage.Of(RetryLog.Empty.Head.Successor([], 2, 9 * Now), 1);
+        Assert.Equal(new(2, 2, new(Now)), RetryLogPage.Of(ahead.Successor([], 1, Now), 2).Version);
     }
 
-    private static Change Repeat(int number) =>
+    private static Change Retry(int number) =>
         Change.Increment(new(1, (ulong)number), 1) with { FirstSentAfter = new(number) };
 
-    private static RetryLog Add(RetryLog log, long now, IEnumerable<int> numbers) =>
-        log.With(numbers.Select(Repeat), 1, now, now) is { } next ? Stored(next) : log;
+    private static RetryLog Add(
+        RetryLog log, long now, IEnumerable<Change> retries, bool isSegmented, int capacity = RetryLog.Capacity)
+    {
+        var (head, notes) = (log.Head, log.NotesFor(retries, capacity, now, now));
+        if (isSegmented && head.Count < RetryLogPage.HeadNotes) return log.After(Appended(head, notes), now, now);
+        var next = isSegmented ? head.Successor(notes, 1, now) : head.Rewritten(notes, 1, now, now);
+        return log.After(RetryLogPage.Of(next, head.Version.Revision + 1), now, now);
+    }
 
-    private static RetryLog Stored(Value value) => RetryLog.Of(new(0, 1, value, 0, 0, []));
+    private static RetryLogPage Appended(RetryLogPage head, IReadOnlyList<RetryNote> notes)
+    {
+        var start = head.Value ?? head.Successor([], 1, Now);
+        byte[] joined = [.. start.Bytes.Span, .. RetryLogPage.Appendix(notes).Bytes.Span];
+        return RetryLogPage.Of(new(joined, start.ContentType), head.Version.Revision + 1);
+    }
 }

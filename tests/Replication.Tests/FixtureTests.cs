@@ -38,11 +38,12 @@ public sealed class FixtureTests
     }
 
     [Fact]
-    public void A_folder_of_level_4_keeps_its_repeat_log_and_its_count()
+    public void A_folder_of_level_4_keeps_its_retry_log_and_its_count()
     {
         using var folder = CopyOf("level-4");
         using var store = RocksStore.Open(folder.Path, NodeId.Parse("A"));
-        var (log, entry) = (RetryLog.Of(store.Read(RetryLog.Key)!.Entry), store.Read(Key.From("repeated"))!.Entry!);
+        var (head, entry) = (store.Read(RetryLogPage.Key)!.Entry!, store.Read(Key.From("repeated"))!.Entry!);
+        var log = RetryLog.Empty.After(RetryLogPage.Of(head.Value, head.Revision), earliest: 0, latest: long.MaxValue);
         var applied = Assert.Single(entry.Applied);
         var first = new Change(applied.Id, entry.Value, default) { Fingerprint = applied.Fingerprint };
 

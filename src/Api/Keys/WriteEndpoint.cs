@@ -76,7 +76,13 @@ internal sealed class WriteEndpoint(StoreEngine engine)
         if (next.Refusal is { } refusal) return Problems.Of(refusal);
         var answer = JsonBody.Rent();
         answer.Writer.WriteStartObject();
-        answer.Writer.WriteString("cursor"u8, next.Value);
+        answer.Writer.WriteString("cursor"u8, next.Value!.Cursor);
+        if (next.Value.Unreached.Count > 0)
+        {
+            answer.Writer.WriteStartArray("unreached"u8);
+            foreach (var node in next.Value.Unreached) answer.Writer.WriteStringValue(node.ToString());
+            answer.Writer.WriteEndArray();
+        }
         answer.Writer.WriteEndObject();
         await answer.SendAsync(request.Context);
         return null;

@@ -8,6 +8,8 @@ namespace OrleansKv.Cli.Backups;
 /// <summary>The cluster that a backup is restored into: empty, and with revisions above those saved.</summary>
 internal sealed class RestoreTarget(Terminal terminal, StoreClient client, ServerChoice servers)
 {
+    private readonly HashSet<string> _unreached = [];
+
     public Task<ClusterIdentity> IdentifyAsync(CancellationToken cancellation) =>
         ClusterIdentity.AskAsync(client, servers, terminal.Time, cancellation);
 
@@ -41,6 +43,9 @@ internal sealed class RestoreTarget(Terminal terminal, StoreClient client, Serve
             }
             if (!reply.Succeeded) throw StoreClient.FailureOf(reply);
             using var answer = JsonDocument.Parse(reply.Body);
+            if (answer.RootElement.TryGetProperty("unreached", out var nodes))
+                foreach (var node in nodes.EnumerateArray())
+                    WarnOf(node.GetString()!);
             if (answer.RootElement.GetProperty("cursor").GetString() is not { } next) return null;
             cursor = next;
         }
@@ -53,5 +58,13 @@ internal sealed class RestoreTarget(Terminal terminal, StoreClient client, Serve
             if (KeyListing.EntriesOf(page).ToArray() is [var first, ..])
                 return first.GetProperty("key").GetString();
         return null;
+    }
+
+    private void WarnOf(string node)
+    {
+        if (_unreached.Add(node))
+            terminal.Error.WriteLine(
+                $"The revision floor did not reach node {node}. If that node is paused or cut off, restart it before "
+                + "it returns: otherwise its first new keys may get revisions from before the backup.");
     }
 }

@@ -266,6 +266,8 @@ internal sealed partial class Examination(
         { Disk.HangsForSeconds: not null } =>
             "The other nodes serve in the meantime. Look for errors of the disk with 'dmesg'; a broken disk is replaced"
             + " with 'kv node replace'.",
+        { ProblemCode: ProblemCodes.ManyRetries } =>
+            "Look for a client that sends Idempotency-Age with its first attempts, or whose timeout is too short.",
         { Ready: true } or { Fill: not null } or { Removed: true } => null,
         // An emptied disk belongs to no cluster either, but its problem says what to do.
         { ProblemCode: ProblemCodes.NoVote } => null,

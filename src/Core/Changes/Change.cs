@@ -44,7 +44,7 @@ public sealed partial record Change
     public TimeSpan TimeToLive { get; init; }
 
     /// <summary>
-    /// Of a repeat: how long ago its first attempt was sent, by the monotonic clock of the client. Zero: this is the
+    /// How long ago the first attempt was sent, by the monotonic clock of the client. Zero: this is the
     /// first attempt, or the client does not say.
     /// </summary>
     public TimeSpan RepeatAge { get; init; }
@@ -61,19 +61,19 @@ public sealed partial record Change
     /// <summary>It does not build on a value that is overdue by this time (rule R19). None: not checked.</summary>
     internal UnixTime ProposedAt { get; init; }
 
-    /// <summary>Where this attempt may be applied (rule R68); null: anywhere.</summary>
+    /// <summary>Where this dispatch may be applied (rule R68); null: anywhere.</summary>
     internal Fence? Fence { get; init; }
 
-    /// <summary>The version of the repeat log in which it was looked up (rule R105); null: it was not.</summary>
+    /// <summary>The version of the retry log in which it was looked up (rule R105); null: it was not.</summary>
     internal LogVersion? Log { get; init; }
 
-    /// <summary>No attempt of this repeat was applied at a revision up to this one (rule R108); 0: not known.</summary>
+    /// <summary>No attempt of this retry was applied at a revision up to this one (rule R108); 0: not known.</summary>
     internal long AbsentUpTo { get; init; }
 
     /// <summary>Its node does not own the key, and leaves the change to the owner if it meets another (R110).</summary>
     internal bool IsGuest { get; init; }
 
-    /// <summary>Whether another attempt of it may have been applied, as its client or the repeat log says.</summary>
+    /// <summary>Whether another attempt of it may have been applied, as its client or the retry log says.</summary>
     internal bool IsRetry => !FirstSentAfter.IsNone;
 
     /// <summary>
@@ -106,11 +106,11 @@ public sealed partial record Change
     internal uint HashOfRequest() =>
         IdempotencyKeys.Fingerprint(Condition, Value, Expiry.Add(TimeToLive).Milliseconds, Kind, By);
 
-    /// <summary>The same change after it has waited in this node: a repeat is that much older.</summary>
+    /// <summary>This change after it has waited in this node: a retry is that much older.</summary>
     internal Change After(TimeSpan wait) =>
         RepeatAge == TimeSpan.Zero ? this : this with { RepeatAge = RepeatAge + wait };
 
-    /// <summary>The same change with an absolute expiry.</summary>
+    /// <summary>This change with an absolute expiry.</summary>
     /// <param name="start">The time from which the time to live counts.</param>
     internal Change ExpiringFrom(UnixTime start) =>
         TimeToLive == TimeSpan.Zero ? this : this with { Expiry = start.Add(TimeToLive), TimeToLive = TimeSpan.Zero };

@@ -8,6 +8,9 @@ public readonly record struct OperationId(ulong High, ulong Low)
 {
     private const ulong FromClient = 1UL << 63;
 
+    /// <summary>Whether a client chose it, and so may send it again.</summary>
+    internal bool IsFromClient => (High & FromClient) != 0;
+
     /// <summary>
     /// A new id. It is unique because each start draws another number and the counter belongs to one process.
     /// </summary>

@@ -18,6 +18,7 @@ internal static class ProblemCodes
     public const string VoterChangeWaiting = "voter-change-waiting";
     public const string NoAddress = "no-address";
     public const string ReplicasDiffer = "replicas-differ";
+    public const string ManyRetries = "many-retries";
     public const string ClocksDiffer = "clocks-differ";
     public const string SiloRefused = "silo-refused";
 

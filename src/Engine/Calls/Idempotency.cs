@@ -2,10 +2,10 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Engine;
 
-/// <summary>What a client sends so that its repeats of a change are applied once (rule R60).</summary>
+/// <summary>What a client sends so that its retries of a change are applied once (rule R60).</summary>
 /// <param name="Text">Its idempotency key, which <see cref="IdempotencyKeys.IsValid"/> accepts.</param>
-/// <param name="Age">Of a repeat: how long ago the first attempt was sent; zero: not said.</param>
-/// <param name="Received">Of a repeat: when a node received that attempt; none: not said.</param>
+/// <param name="Age">How long ago the first attempt was sent; zero: not said.</param>
+/// <param name="Received">When a node received the first attempt; none: not said.</param>
 public readonly record struct Idempotency(string Text, TimeSpan Age = default, UnixTime Received = default)
 {
     /// <summary>The change with the id that every attempt has, at every node.</summary>
@@ -18,7 +18,7 @@ public readonly record struct Idempotency(string Text, TimeSpan Age = default, U
     };
 
     /// <summary>The <see cref="TransactionPlan.Identity"/> that every attempt has. No change has its id.</summary>
-    /// <param name="fingerprint">A hash of everything that a repeat must repeat.</param>
+    /// <param name="fingerprint">A hash of everything that a retry must keep.</param>
     public Change IdentifyTransaction(uint fingerprint) =>
         Identify(OfTransactions, new(default, null, default)) with { Fingerprint = Math.Max(fingerprint, 1) };
 

@@ -17,11 +17,13 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
     private bool IsFull => Interlocked.Read(ref _answerBytes) >= _maxAnswerBytes;
 
     /// <remarks>Only writes are bulk: what other operations return is bounded by how many run at a time.</remarks>
-    public Task<OperationResult[]> RunAsync(IReadOnlyList<KeyOperation> operations, CancellationToken cancellation)
+    public async Task<OperationResult[]> RunAsync(IReadOnlyList<KeyOperation> operations, CancellationToken cancellation)
     {
-        var isBulk = operations.Count > BatchSchedule.Concurrent
-            && operations.All(operation => operation.Change is { Kind: ChangeKind.Write });
-        return isBulk ? engine.Admission.InBulkAsync(ScheduleAsync) : ScheduleAsync(BatchSchedule.Concurrent);
+        var isLarge = operations.Count > BatchSchedule.Concurrent;
+        var isBulk = isLarge && operations.All(operation => operation.Change is { Kind: ChangeKind.Write });
+        if (operations.Where(IsRetry).ToList() is { Count: > 1 } retries)
+            await engine.Store.NoteRetriesAsync(retries.Select(retry => Prepared(retry.Change!)), cancellation);
+        return await (isBulk ? engine.Admission.InBulkAsync(ScheduleAsync) : ScheduleAsync(BatchSchedule.Concurrent));
 
         Task<OperationResult[]> ScheduleAsync(int concurrent) => BatchSchedule.RunAsync(
             operations, operation => operation.Key, Within, engine.Time,
@@ -31,8 +33,15 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
             operation => new OperationResult(Forbidden(operation) ?? new Refusal.NotBegun()), cancellation,
             concurrent);
 
-        Change Prepared(Change change) => change.After(engine.Time.GetElapsedTime(_arrived)) with { IsBulk = isBulk };
+        // The retry log keeps room for single requests, which bulk retries do not get.
+        Change Prepared(Change change) => change.After(engine.Time.GetElapsedTime(_arrived)) with
+        {
+            IsBulk = isBulk || (isLarge && change.RepeatAge != TimeSpan.Zero),
+        };
     }
+
+    private bool IsRetry(KeyOperation operation) =>
+        operation.Change is { RepeatAge.Ticks: not 0 } && Forbidden(operation) is null;
 
     /// <summary>It comes before the refusals of a batch, which advise sending the operation again.</summary>
     private Refusal? Forbidden(KeyOperation operation) =>

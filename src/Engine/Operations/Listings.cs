@@ -59,8 +59,7 @@ public static class Listings
 
     /// <inheritdoc cref="INodeStore.RaiseFloorAsync" path="/summary"/>
     /// <remarks>All keys share the floors of the replicas, so the caller needs the right to all of them.</remarks>
-    /// <returns>The cursor for the next step; null after the last.</returns>
-    public static async ValueTask<Result<string?>> RaiseFloorAsync(
+    public static async ValueTask<Result<FloorStep>> RaiseFloorAsync(
         this StoreEngine engine, Caller caller, long floor, string? cursor, CancellationToken cancellation)
     {
         if ((caller with { Application = null }).Lacks(Role.Admin, "") is { } refusal) return refusal;
@@ -70,8 +69,8 @@ public static class Listings
             && !(cursor.StartsWith(prefix, StringComparison.Ordinal) && Key.TryCreateAny(cursor, out _, out _)))
             return new Refusal.Invalid("The cursor is not valid: send the one from the previous answer.");
         if (caller.Reservation?.TryList() == false) return new Refusal.Overloaded();
-        var page = await engine.Store.RaiseFloorAsync(floor, prefix, cursor, cancellation);
-        return page.Error is { } error ? new Refusal.Unavailable(error) : page.Cursor;
+        var step = await engine.Store.RaiseFloorAsync(floor, prefix, cursor, cancellation);
+        return step.Error is { } error ? new Refusal.Unavailable(error) : step;
     }
 
     /// <inheritdoc cref="INodeStore.HighestRevisionAsync" path="/summary"/>

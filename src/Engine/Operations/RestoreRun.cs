@@ -21,6 +21,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         foreach (var entry in entries)
             if (engine.RefusalOf(unlimited, entry.Key, mustExist: true) is { } refusal)
                 return refusal;
+        if (idempotency.Age != TimeSpan.Zero) await engine.Store.NoteRetriesAsync(entries.Select(Creation), cancellation);
         var fates = await engine.Admission.InBulkAsync(concurrent => BatchSchedule.RunAsync(
             entries, entry => entry.Key, EngineLimits.BatchTime, engine.Time,
             (entry, _, stop) => RestoreAsync(entry, stop),
@@ -30,15 +31,16 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         int Count(Fate wanted) => fates.Count(fate => fate == wanted);
     }
 
+    private Change Creation(BackupItem.Entry entry) => idempotency.Identify(
+        entry.Key, Change.Set(default, entry.Value, Condition.Absent, entry.ExpiresAt) with { IsBulk = true });
+
     private async ValueTask<Fate> RestoreAsync(BackupItem.Entry entry, CancellationToken cancellation)
     {
         if (Volatile.Read(ref _failure) is not null) return Fate.Failed;
         if (entry.ExpiresAt != 0 && entry.ExpiresAt <= engine.Time.GetUtcNow().ToUnixTimeMilliseconds())
             return Fate.Expired;
-        var create = idempotency.Identify(
-            entry.Key, Change.Set(default, entry.Value, Condition.Absent, entry.ExpiresAt) with { IsBulk = true });
         var key = StoreEngine.Stored(caller, entry.Key);
-        var fate = FateOf(await engine.Store.ChangeAsync(key, create, cancellation));
+        var fate = FateOf(await engine.Store.ChangeAsync(key, Creation(entry), cancellation));
         return fate == Fate.Existing && SequenceKeys.PrefixOfHead(entry.Key.Text) is not null
             ? await AdvanceAsync(entry, cancellation)
             : fate;

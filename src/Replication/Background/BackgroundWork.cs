@@ -25,6 +25,7 @@ internal sealed class BackgroundWork
     private readonly Expirer _expirer;
     private readonly Eraser _eraser;
     private readonly SlotPool _slots;
+    private readonly RetryLogUpkeep _retries;
     private readonly CancellationToken _stop;
     private long _diskBytes;
 
@@ -40,6 +41,7 @@ internal sealed class BackgroundWork
         _sharePreparer = new(cluster, links, CatchUp);
         Driver = new(cluster, voters, links, replica, operations, CatchUp, log);
         _levels = new(links, replica, cluster, voters, log);
+        _retries = new(cluster, log);
         _slots = operations.Transactions.Slots;
         _expirer = new(replica, operations.Quorum, cluster, log);
         if (replica.Store is RocksStore rocks && options.ScrubBytes is > 0 and var rate)
@@ -127,7 +129,7 @@ internal sealed class BackgroundWork
             await _cluster.Clock.PauseAsync(TickInterval, _stop);
             _commits.Report();
             CatchUp.Tick();
-            _cluster.RecordClears();
+            _retries.Tick();
             _replica.Snapshots.Tick();
             Clocks.Report();
             if (storing.IsCompleted) storing = StoreSeenAsync(); // on a disk that hangs it does not complete

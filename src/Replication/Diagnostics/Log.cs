@@ -118,4 +118,7 @@ internal static partial class Log
         "{Node} uses feature level {Level} from now on, which the programs of all nodes know; older ones can no longer"
         + " read its disk")]
     public static partial void LevelRaised(ILogger log, NodeId node, int level);
+
+    [LoggerMessage(50, LogLevel.Warning, "{Node} reports many retries: {Problem}. It has refused {Refused} so far")]
+    public static partial void ManyRetries(ILogger log, NodeId node, string problem, long refused);
 }

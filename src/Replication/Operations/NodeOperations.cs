@@ -14,7 +14,7 @@ internal sealed class NodeOperations
         Forwarded = new(cluster, quorum);
         Dispatches = new(cluster, owners, Forwarding, quorum);
         Reads = new(cluster, owners, quorum.Proposers, quorum, Forwarding);
-        Transactions = new(cluster, replica, Forwarding, quorum);
+        Transactions = new(cluster, replica, Forwarding, quorum, Dispatches);
         Lister = new(cluster, Reads.ReadListedAsync);
         Next = new(cluster, replica, Lister, Reads.ReadListedAsync);
         Snapshots = new(cluster, replica);

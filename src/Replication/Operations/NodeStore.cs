@@ -68,6 +68,13 @@ public sealed class NodeStore : INodeStore
         }
     }
 
+    public async ValueTask NoteRetriesAsync(IEnumerable<Change> changes, CancellationToken cancellationToken)
+    {
+        if (!_cluster.RetryLog.IsInUse || _gate.WriteRefusal is not null) return;
+        Change[] dated = [.. changes.Select(_cluster.RetryLog.WithSentAfter)];
+        await _parts.Dispatches.NoteAsync(dated, _cluster.Clock.Deadline).AsTask().WaitAsync(cancellationToken);
+    }
+
     public async ValueTask<WriteResult> TransactAsync(
         TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken)
     {
@@ -115,7 +122,7 @@ public sealed class NodeStore : INodeStore
     public ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken) =>
         new(new RevisionSurvey(_cluster, _replica).RunAsync(cancellationToken));
 
-    public ValueTask<ListResult> RaiseFloorAsync(
+    public ValueTask<FloorStep> RaiseFloorAsync(
         long floor, string prefix, string? cursor, CancellationToken cancellationToken) =>
         new(new FloorRaise(_cluster, _parts.Quorum, floor, prefix).RunAsync(cursor, cancellationToken));
 

@@ -336,11 +336,17 @@ public sealed class Replica : IDisposable
         }
     }
 
-    /// <summary>An older program would not keep a share promise for the keys of applications (rule R122).</summary>
-    private static int? LevelOf(Request request, Step step) =>
-        request is Request.PrepareShare { CoversApplications: true }
-            ? FeatureLevel.ApplicationShares
-            : step.Row?.Entry?.Level;
+    /// <summary>
+    /// An older program would not keep a share promise for the keys of applications (rule R122), and would misread a
+    /// segmented retry log (rule R124).
+    /// </summary>
+    private static int? LevelOf(Request request, Step step) => request switch
+    {
+        Request.PrepareShare { CoversApplications: true } => FeatureLevel.ApplicationShares,
+        Request.Accept { Key.IsVital: true } when RetryLogPage.IsOfSegmentedLog(step.Row?.Entry?.Value) =>
+            FeatureLevel.RetrySegments,
+        _ => step.Row?.Entry?.Level,
+    };
 
     private void Commit(StoreBatch batch)
     {

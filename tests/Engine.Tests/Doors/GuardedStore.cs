@@ -52,7 +52,7 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
     public ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
         inner.ClearEpochAsync(epoch, cancellationToken);
 
-    public ValueTask<ListResult> RaiseFloorAsync(
+    public ValueTask<FloorStep> RaiseFloorAsync(
         long floor, string prefix, string? cursor, CancellationToken cancellationToken) =>
         inner.RaiseFloorAsync(floor, prefix, cursor, cancellationToken);
 

@@ -20,7 +20,8 @@ internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
     {
         _links = [.. Enumerable.Range(1, 3).Select(n => new Link(new((byte)n)))];
         Cluster = new(
-            this, new FixedLinks([.. _links]), this, new(new(1), Guid.NewGuid()), new(Grace: Grace), Time, 1, new());
+            this, new FixedLinks([.. _links]), this, new(new(1), Guid.NewGuid()), new(Grace: Grace), Time, 1, new(),
+            new());
         Store = new(Cluster, OwnReplica, new(Cluster, new(Cluster, OwnReplica, Limits.IdleProposerBytes)));
     }
 

@@ -20,7 +20,8 @@ internal sealed class Bench : ITermSource, INodeState
         Links = [.. Enumerable.Range(1, voters).Select(number => new InstantLink(new((byte)number)))];
         Quorum = Quorum.Of(NodeSet.First(voters), 0);
         var links = ImmutableArray<IReplicaLink>.CastUp(Links);
-        Cluster = new(this, new FixedLinks(links), this, new(A, Guid.NewGuid()), new(), Time, 7, parked ?? new());
+        Cluster = new(
+            this, new FixedLinks(links), this, new(A, Guid.NewGuid()), new(), Time, 7, parked ?? new(), new());
     }
 
     public static NodeId A { get; } = NodeId.Parse("A");

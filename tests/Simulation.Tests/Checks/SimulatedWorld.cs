@@ -112,6 +112,8 @@ internal abstract class SimulatedWorld
 internal sealed class Dice(int seed)
 {
     /// <summary>For what takes a <see cref="System.Random"/> itself.</summary>
+    public int Seed => seed;
+
     public Random Random { get; } = new(seed);
 
     public bool Chance(double share) => share > 0 && Random.NextDouble() < share;

@@ -11,6 +11,7 @@ internal sealed class World : SimulatedWorld
     private readonly PriorityQueue<Action, (long At, long Order)> _events = new();
     private long _now;
     private long _order;
+    private long _steps;
     private readonly Dictionary<Guid, uint> _joined = [];
     private int _disks;
     private int _lostDisks;
@@ -91,6 +92,7 @@ internal sealed class World : SimulatedWorld
     public bool Run(long atMost, Func<bool> until)
     {
         var end = Now + atMost;
+        using var watchdog = new Watchdog(Dice.Seed, () => Volatile.Read(ref _steps));
         while (!until())
         {
             if (!_events.TryPeek(out _, out var next) || next.At > end)
@@ -98,7 +100,7 @@ internal sealed class World : SimulatedWorld
                 _now = end;
                 return until();
             }
-            _now = next.At;
+            (_now, _steps) = (next.At, _steps + 1);
             _events.Dequeue()();
         }
         return true;

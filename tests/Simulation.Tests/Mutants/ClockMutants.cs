@@ -33,13 +33,13 @@ internal static class ClockMutants
             Theme = "clocks",
         },
         new("a time to live counts by the clock of the proposer", 100, new Edit(
-            typeof(KeyOperations), "WaitForClocksAsync", "{ IsKnown: true, Latest: var now }) return now;",
+            typeof(ClockWait), "WaitForClocksAsync", "{ IsKnown: true, Latest: var now }) return now;",
             "{ IsKnown: true }) return cluster.StoreTime.OwnUnixNow;"))
         {
             Theme = "clocks",
         },
         new("a time to live counts from the slower of two clocks", 500, new Edit(
-            typeof(KeyOperations), "WaitForClocksAsync", "{ IsKnown: true, Latest: var now }",
+            typeof(ClockWait), "WaitForClocksAsync", "{ IsKnown: true, Latest: var now }",
             "{ IsKnown: true, Earliest: var now }"))
         {
             Theme = "clocks",

@@ -12,13 +12,13 @@ namespace OrleansKv.Simulation.Mutants;
 internal static class TransactionMutants
 {
     private static readonly Edit IgnoresLock = new(
-        typeof(ForeignExecutions), "VisibleAsync", "slot.IsOpen(attempt)", "slot.Revision >= 0");
+        typeof(ForeignExecutions), "VisibleAsync", "slot.IsOpen(execution)", "slot.Revision >= 0");
 
     private static readonly Edit DoesNotWait =
         new(typeof(Batch), "Decide", "Entry.Lock is not null", "Entry.Epoch < 0");
 
     private static readonly Edit CommitsAlways = new(
-        typeof(ForeignExecutions), "Decision", "Condition.At(attempt.Revision)", "Condition.Always");
+        typeof(ForeignExecutions), "Decision", "Condition.At(execution.Revision)", "Condition.Always");
 
     /// <summary>That the random runs and their checker notice damage, too.</summary>
     public static IEnumerable<Mutant> BySeeds =>
@@ -43,7 +43,7 @@ internal static class TransactionMutants
         Wrong("a commit has no condition", "AnAbortedAttemptCommitsNothing", CommitsAlways),
         Wrong("an abort deletes the slot, so that it can be erased", "AChangeWaitsForALock", new Edit(
             typeof(ForeignExecutions), "Decision",
-                "Change.Set(cluster.Ids.Next(), record, Condition.At(attempt.Revision))",
+                "Change.Set(cluster.Ids.Next(), record, Condition.At(execution.Revision))",
             "record.Bytes.IsEmpty ? Change.Delete(cluster.Ids.Next()) : Change.Set(cluster.Ids.Next(), record)")),
         Wrong("a failed comparison is answered without a commit", "AFailedComparisonIsProven", new Edit(
             typeof(GroupExecution), "CommitAsync", "if (hasWon is not true)",
@@ -51,8 +51,8 @@ internal static class TransactionMutants
         Wrong("an unknown commit is only read", "AnUnknownCommitIsSettled", new Edit(
             typeof(SlotPool), "DecideAsync", "if (first.Result is not WriteResult.Unknown)",
             """
-            if (await QuorumRead.RunAsync(cluster, attempt.SlotKey, new(cluster.Clock.Now + 5)) is var read
-                && !(read?.Entry?.Revision > attempt.Revision))
+            if (await QuorumRead.RunAsync(cluster, execution.SlotKey, new(cluster.Clock.Now + 5)) is var read
+                && !(read?.Entry?.Revision > execution.Revision))
             """)),
         Wrong("a release ignores the base", "ALateLockWritesNothing",
             new Edit(typeof(Batch), "Release", "&& write.Base == Entry.Revision", "")),
@@ -70,9 +70,9 @@ internal static class TransactionMutants
             new Edit(typeof(SlotPool), "AdoptAsync", "entry.IsTombstone", "entry.Revision < 0")),
         Wrong("a change does not wait for a lock", "AChangeWaitsForALock", DoesNotWait),
         Wrong("a lock is released before its abort is chosen", "AChangeWaitsForALock",
-            new(typeof(ForeignExecutions), "EndLockAsync", "slot?.IsOpen(attempt) is true &&", "key.IsSystem &&"),
-            new(typeof(ForeignExecutions), "EndLockAsync", "|| slot.IsOpen(attempt)",
-                "|| (slot.IsOpen(attempt) && !mustEnd)")),
+            new(typeof(ForeignExecutions), "EndLockAsync", "slot?.IsOpen(execution) is true &&", "key.IsSystem &&"),
+            new(typeof(ForeignExecutions), "EndLockAsync", "|| slot.IsOpen(execution)",
+                "|| (slot.IsOpen(execution) && !mustEnd)")),
         Wrong("a waiter never aborts an attempt by its age", "AChangeWaitsForALock",
             new(typeof(LockWait), "Tick", "now >= end", "false"),
             new(typeof(Expirer), "Announce", "cluster.Timing.Suspicion", "cluster.Timing.Operation")),
@@ -89,9 +89,9 @@ internal static class TransactionMutants
             new Edit(typeof(ForeignExecutions), "VisibleAsync", "await again()", "new(locked)")),
         Wrong("a get reads the slot at one replica", "AGetReadsTheSlotAtAMajority", new Edit(
             typeof(ForeignExecutions), "ReadAsync",
-                "await QuorumRead.RunAsync(cluster, attempt.SlotKey, deadline) is { } read",
+                "await QuorumRead.RunAsync(cluster, execution.SlotKey, deadline) is { } read",
             """
-            await cluster.Replicas.Links[0].AskAsync(new Request.Read(attempt.SlotKey, 0, Ballot.None), cluster)
+            await cluster.Replicas.Links[0].AskAsync(new Request.Read(execution.SlotKey, 0, Ballot.None), cluster)
                 is Reply.ReadAnswer read
             """)),
         Wrong("an overdue value under a lock is absent without its expiry", "ALockedValueExpiresThroughConsensus",

@@ -21,11 +21,13 @@ internal static class RetryScenarios
 
     public static readonly Dictionary<string, Action<TransactionScript>> All = new Action<TransactionScript>[]
     {
-        AFirstAttemptArrivesLast, ARepeatArrivesLast, AFirstAttemptArrivesAfterAClear,
-        AFirstAttemptArrivesAfterErasing, ARepeatAfterAClearIsForgotten, ARepeatOnABusyKeyHasAnOutcome,
-        AQuietKeyProvesATransaction, AFullLogRefusesRepeats, AFullDiskAnswersRepeats, AReturnedValueStaysWithItsKey,
+        AFirstAttemptArrivesLast, ARetryArrivesLast, AFirstAttemptArrivesAfterAClear,
+        AFirstAttemptArrivesAfterErasing, ARetryAfterAClearIsForgotten, ARetryOnABusyKeyHasAnOutcome,
+        AQuietKeyProvesATransaction, AFullLogRefusesRetries, AFullDiskAnswersRetries, AReturnedValueStaysWithItsKey,
         FullDisksFinishWhatWasBegun, OneFullDiskTakesARelease, TransactionsDoNotStarveAPut, ASoleWriterStaysLocal,
-        ASharedKeyStaysAtItsOwner,
+        ASharedKeyStaysAtItsOwner, ANodeReadsTheSegmentsThatItMissed, ManyRetriesShareSmallWrites,
+        TheNotesOfLevel4AreKept, AKeptIdIsFoundWhateverItsAge, AnIdIsFoundAsSoonAsItIsDropped,
+        APauseCountsInTheAgeOfARetry,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     private static RetriedCall[] Calls => [Increment("i"), Transfer("t"), Push("p"), Take("k")];
@@ -49,14 +51,14 @@ internal static class RetryScenarios
             ? answer
             : throw new Violation(null, $"{call.Name} ends as {answer}");
 
-    /// <summary>More changes than an entry keeps ids, none of which looks at the repeat log.</summary>
+    /// <summary>More changes than an entry keeps ids, none of which looks at the retry log.</summary>
     private static void DropIds(this TransactionScript s)
     {
         for (var i = 0; i <= Limits.AppliedChanges; i++) s.Transact(s.A, _ => Task.FromResult(new[] { i, i }))();
     }
 
-    /// <summary>The owner of the counter gets a copy of the log, and then misses these repeats.</summary>
-    private static (ShellNode Owner, string[] Answers) RepeatElsewhere(
+    /// <summary>The owner of the counter gets a copy of the log, and then misses these retries.</summary>
+    private static (ShellNode Owner, string[] Answers) RetryElsewhere(
         this TransactionScript s, params RetriedCall[] calls)
     {
         var owner = s.World.OwnerOf(Counter);
@@ -93,26 +95,35 @@ internal static class RetryScenarios
     {
         foreach (var call in Calls)
         {
-            var (owner, answers) = s.RepeatElsewhere(call);
+            var (owner, answers) = s.RetryElsewhere(call);
             s.DropIds();
             Expect(answers[0], s.Send(owner, call), $"the first attempt of {call.Name}");
+        }
+        // Only the log keeps it out if its id is no longer kept, here because the key has dropped it slowly.
+        foreach (var call in new[] { Increment("slow"), Transfer("slow") })
+        {
+            var (owner, _) = s.RetryElsewhere(call);
+            s.Pass(21_000);
+            s.DropIds();
+            Expect(Forgotten, s.Send(owner, call), "a first attempt whose id is gone");
         }
     }
 
     /// <summary>The second of three attempts is delayed for so long that its age is wrong.</summary>
-    private static void ARepeatArrivesLast(TransactionScript s)
+    private static void ARetryArrivesLast(TransactionScript s)
     {
         var first = s.Succeed(s.A, Increment("i"));
         Expect(first, s.Send(s.B, Increment("i"), age: 20), "the third attempt");
         s.DropIds();
+        s.LoseDroppedIds();
         s.Pass(8000);
-        Expect(first, s.Send(s.C, Increment("i"), age: 10), "the second attempt");
+        Expect(Forgotten, s.Send(s.C, Increment("i"), age: 10), "the second attempt");
     }
 
     /// <summary>The node that gets them has not heard of the clear.</summary>
     private static void AFirstAttemptArrivesAfterAClear(TransactionScript s)
     {
-        var (owner, _) = s.RepeatElsewhere(Calls);
+        var (owner, _) = s.RetryElsewhere(Calls);
         foreach (var node in s.World.Nodes.Where(node => node != owner))
             s.Do(node, host => host.Replica.HandleAsync(new Request.InstallEpoch(2), 1));
         foreach (var end in Array.ConvertAll(Calls, call => s.Begin(owner, host => call.SendAsync(host, 0))))
@@ -122,19 +133,19 @@ internal static class RetryScenarios
 
     private static void AFirstAttemptArrivesAfterErasing(TransactionScript s)
     {
-        var (owner, _) = s.RepeatElsewhere(Increment("i"));
+        var (owner, _) = s.RetryElsewhere(Increment("i"));
         s.Do(s.Other(owner), host =>
             host.Operations.Quorum.ChangeAsync(Counter, Change.Delete(s.World.NewId()), host.Cluster.Clock.Deadline));
         s.Until("the key is erased", () => s.World.Nodes.All(node => node.Disk.Content.Read(Counter) is null));
         Expect(Forgotten, s.Send(owner, Increment("i")), "the first attempt");
     }
 
-    private static void ARepeatAfterAClearIsForgotten(TransactionScript s)
+    private static void ARetryAfterAClearIsForgotten(TransactionScript s)
     {
         foreach (var call in Calls) s.Succeed(s.A, call);
         s.Clear();
         s.Succeed(s.A, Push("later"));
-        foreach (var call in Calls) Expect(Forgotten, s.Send(s.B, call, age: 500), $"the repeat of {call.Name}");
+        foreach (var call in Calls) Expect(Forgotten, s.Send(s.B, call, age: 500), $"the retry of {call.Name}");
         Expect<(string?, long?)>((null, 1), (s.Get(Counter), s.Count(Queue)), "the keys");
         s.Clear();
         s.Pass(8000);
@@ -142,7 +153,7 @@ internal static class RetryScenarios
     }
 
     /// <summary>Every accept drops all ids. Some first attempts were applied, some lost, and some overlap.</summary>
-    private static void ARepeatOnABusyKeyHasAnOutcome(TransactionScript s)
+    private static void ARetryOnABusyKeyHasAnOutcome(TransactionScript s)
     {
         var first = Array.ConvertAll(Calls, call => s.Succeed(s.A, call));
         s.DropIds();
@@ -159,7 +170,7 @@ internal static class RetryScenarios
             var one = s.Begin(s.B, host => Increment($"{lag}").SendAsync(host, 4000));
             s.Pass(3 * lag);
             var other = s.Succeed(s.C, Increment($"{lag}"), age: 4000);
-            Expect(other, one(), "two overlapping repeats");
+            Expect(other, one(), "two overlapping retries");
         }
         end();
     }
@@ -173,26 +184,132 @@ internal static class RetryScenarios
         s.Succeed(s.A, delete);
         s.Succeed(s.A, otherwise);
         s.DropIds();
-        foreach (var node in s.World.Nodes) node.Crash(); // and with them the dropped ids
-        s.Start([.. s.World.Nodes]);
+        s.LoseDroppedIds();
         Expect(Forgotten, s.Send(s.B, delete, age: 3000), "a key that is not always written");
         Expect(Forgotten, s.Send(s.B, otherwise, age: 3000), "a key of the other list");
         s.Succeed(s.B, Of("lost", new([], [count, put], [])), age: 3000);
     }
 
-    private static void AFullLogRefusesRepeats(TransactionScript s)
+    private static void AFullLogRefusesRetries(TransactionScript s)
     {
         var first = Array.ConvertAll(Calls, call => s.Succeed(s.A, call));
-        var many = Enumerable.Range(0, RetryLog.Capacity)
-            .Select(_ => s.World.NewPut() with { FirstSentAfter = new(s.World.EarliestClock) }).ToArray();
-        s.Do(s.A, host => host.Cluster.GetRetryLogAsync(many, [], host.Cluster.Clock.Deadline).AsTask());
+        s.FillLog();
         foreach (var (call, answer) in Calls.Zip(first)) Expect(answer, s.Send(s.B, call, age: 500), call.Name);
         foreach (var lost in new[] { Increment("1"), Transfer("2"), Push("3"), Take("4") })
-            Expect(Refused, s.Send(s.B, lost, age: 500), "a repeat without a note");
-        s.Succeed(s.B, Increment("no repeat"));
+            Expect(Refused, s.Send(s.B, lost, age: 500), "a retry without a note");
+        Expect(4, s.World.Nodes.Sum(node => node.Host!.Cluster.RetryLog.Refused), "the refusals that were counted");
+        Expect(ProblemCodes.ManyRetries, s.B.Host!.Status.ProblemCode, "the problem in the status");
+        s.Succeed(s.B, Increment("no retry"));
+        // The first push starts alone, and the others share a transaction.
+        var ends = "0123".Select(name => s.Begin(s.B, host => Push($"p{name}").SendAsync(host, name == '2' ? 500 : 0)));
+        Expect("done done refused done", string.Join(' ', ends.ToList().Select(end => end().Split(' ')[0])), "pushes");
     }
 
-    private static void AFullDiskAnswersRepeats(TransactionScript s)
+    /// <summary>Gives every node a full copy, which is older than any head: writing it would take too long.</summary>
+    private static void FillLog(this TransactionScript s)
+    {
+        var now = s.World.EarliestClock;
+        var many = Enumerable.Range(1, RetryLog.Capacity).Select(n => new RetryNote((ulong)n, n, (uint)(now / 1000)));
+        var full = RetryLog.Empty.After(RetryLogPage.Of(RetryLog.Empty.Head.Successor([.. many], 1, now), 1), now, now);
+        foreach (var node in s.World.Nodes) node.Host!.Cluster.RetryLog.Keep(full, 0);
+    }
+
+    /// <summary>Retries are noted in segments that one node misses, and the dropped ids are lost.</summary>
+    private static void ANodeReadsTheSegmentsThatItMissed(TransactionScript s)
+    {
+        var owner = s.World.OwnerOf(Counter);
+        s.Succeed(owner, Increment("seen"), age: 10);
+        owner.Crash();
+        s.Pass(600);
+        s.Succeed(s.Other(owner), Increment("missed"), age: 10);
+        for (var i = 0; i < 3 * RetryLogPage.HeadNotes; i++) s.Succeed(s.Other(owner), Increment($"{i}"), age: 10);
+        s.LoseDroppedIds();
+        Expect(Forgotten, s.Send(owner, Increment("missed")), "the first attempt");
+    }
+
+    /// <summary>All nodes note retries together, in fewer writes than retries, and each write stays small.</summary>
+    private static void ManyRetriesShareSmallWrites(TransactionScript s)
+    {
+        const int each = 150;
+        var ends = s.World.Nodes.SelectMany(node => Enumerable.Range(0, 10).Select(client => s.Begin(node, async host =>
+        {
+            for (var i = 0; i < each / 10; i++)
+                if (await Increment($"{node.Id}{client}-{i}").SendAsync(host, 10) is var answer && !IsDone(answer))
+                    return answer;
+            return "done";
+        }))).ToList();
+        foreach (var end in ends) Expect("done", end(), "a retry");
+        Expect($"{3 * each}", s.Get(Counter), "the counter");
+        var heads = s.World.Witness.Accepted(RetryLogPage.Key).ToList();
+        Expect(true, heads.Max(head => head.Value?.Bytes.Length) < 3000, "every head is short");
+        Expect(1, heads.Max(head => head.Revision) / each + 1, "the writes of the head, in 150s");
+        foreach (var node in s.World.Nodes)
+            Expect(3 * each, s.Do(node, host => host.Cluster.ReadRetryLogAsync(host.Cluster.Clock.Deadline))!
+                .CountAt(s.World.EarliestClock), $"the notes at {node.Id}");
+    }
+
+    /// <summary>The notes in the one value of feature level 4 still count when the log has segments.</summary>
+    private static void TheNotesOfLevel4AreKept(TransactionScript s)
+    {
+        var retry = new Idempotency("old").Identify(Counter, Change.Increment(default, 1));
+        var now = s.World.EarliestClock;
+        var old = RetryLog.Empty.Head.Rewritten([RetryNote.Of(retry with { FirstSentAfter = new(2) }, now)], 1, now, now);
+        s.Do(s.A, host => host.Operations.Quorum.ChangeAsync(
+            RetryLogPage.Key, Change.Set(s.World.NewId(), old), host.Cluster.Clock.Deadline));
+        s.Succeed(s.B, Increment("new"), age: 10);
+        var log = s.Do(s.C, host => host.Cluster.ReadRetryLogAsync(host.Cluster.Clock.Deadline))!;
+        Expect((true, 2L), (log.Head.IsSegmented, log.FirstSentAfter(retry).Milliseconds), "the old note");
+    }
+
+    /// <summary>A retry that has no age, or took much longer than it says, after the entry has dropped its id.</summary>
+    private static void AKeptIdIsFoundWhateverItsAge(TransactionScript s)
+    {
+        foreach (var age in new[] { 0, 10 })
+        {
+            RetriedCall[] calls = [Increment($"i{age}"), Transfer($"t{age}")];
+            var first = Array.ConvertAll(calls, call => s.Succeed(s.A, call));
+            s.DropIds();
+            s.Pass(8000);
+            foreach (var (call, answer) in calls.Zip(first)) Expect(answer, s.Send(s.B, call, age), call.Name);
+        }
+    }
+
+    /// <summary>A request is sent again while others push its id out.</summary>
+    private static void AnIdIsFoundAsSoonAsItIsDropped(TransactionScript s)
+    {
+        var owner = s.World.OwnerOf(Counter);
+        var end = Load(owner, 48, host =>
+            host.Store.ChangeAsync(Counter, Change.Increment(s.World.NewId(), 1), default).AsTask());
+        for (var lag = 0; lag < 40; lag++)
+        {
+            var first = s.Succeed(owner, Increment($"{lag}"));
+            s.Pass(lag % 4);
+            Expect(first, s.Send(owner, Increment($"{lag}")), "the request without an age");
+        }
+        end();
+    }
+
+    /// <summary>The retry is 4 s on the network, and then waits for 3.6 s in a node that is paused.</summary>
+    private static void APauseCountsInTheAgeOfARetry(TransactionScript s)
+    {
+        s.Succeed(s.A, Increment("i"));
+        var sent = s.World.Now;
+        s.DropIds();
+        s.LoseDroppedIds();
+        var age = s.World.Now - sent;
+        s.Pass(4000);
+        s.B.Process!.Pause(3600);
+        var answer = s.Send(s.B, Increment("i"), age);
+        Expect(true, answer is Forgotten or Refused, $"the retry ends as {answer}");
+    }
+
+    private static void LoseDroppedIds(this TransactionScript s)
+    {
+        foreach (var node in s.World.Nodes.Where(node => node.Process is not null)) node.Crash();
+        s.Start([.. s.World.Nodes]);
+    }
+
+    private static void AFullDiskAnswersRetries(TransactionScript s)
     {
         s.Succeed(s.A, Push("more"));
         var first = Array.ConvertAll(Calls, call => s.Succeed(s.A, call));
@@ -202,10 +319,11 @@ internal static class RetryScenarios
             // They share the transaction of the push.
             var others = "12".Select(name => s.Begin(s.B, host => Push($"{name}").SendAsync(host, age))).ToList();
             var ends = Array.ConvertAll(Calls, call => s.Begin(s.B, host => call.SendAsync(host, age)));
-            foreach (var (end, answer) in ends.Zip(first)) Expect(answer, end(), "a repeat");
+            foreach (var (end, answer) in ends.Zip(first)) Expect(answer, end(), "a retry");
             foreach (var end in others) Expect(Full, end(), "another push");
             foreach (var call in new[] { Increment("3"), Transfer("4") }) Expect(Full, s.Send(s.B, call, age), "new");
         }
+        Expect(null, s.A.Disk.Content.Read(RetryLogPage.Key)?.Entry?.Value, "the notes on full disks");
     }
 
     private static void AReturnedValueStaysWithItsKey(TransactionScript s)
@@ -216,7 +334,7 @@ internal static class RetryScenarios
         KeyOperation count = new(Counter, Change.Increment(default, 1));
         var call = Of("t", new([], [count, new(tickets[0], getDel), new(tickets[1], getDel)], []));
         var first = s.Succeed(s.A, call);
-        Expect(first, s.Send(s.B, call, age: 100), "the repeat");
+        Expect(first, s.Send(s.B, call, age: 100), "the retry");
         foreach (var key in tickets.Append(Counter))
             foreach (var ticket in tickets)
                 Expect(key == ticket, Keeps(s.Chosen(key), $"<{ticket}>"), $"{key} keeps the value of {ticket}");

@@ -22,7 +22,7 @@ internal static class FloorScenarios
         do
         {
             var page = s.Do(s.B, host => host.Store.RaiseFloorAsync(Floor, prefix, cursor, default).AsTask());
-            Expect(null, page.Error, "a step of raising the floor");
+            Expect((null, 0), (page.Error, page.Unreached.Count), "a step of raising the floor");
             cursor = page.Cursor;
         }
         while (cursor is not null);
@@ -40,6 +40,7 @@ internal static class FloorScenarios
         var page =
             s.Do(s.B, host => new FloorRaise(withoutA, host.Operations.Quorum, Floor, "").RunAsync(null, default));
         Expect((null, 0L), (page.Error, s.A.Disk.Content.State.Floor.Revision), "a raise that A has missed");
+        Expect($"{s.A.Id}", string.Join(' ', page.Unreached), "the nodes that the raise did not reach");
         return [.. Enumerable.Range(0, 99).Select(i => Key.From($"new{i}")).Where(key => s.World.OwnerOf(key) == s.A)];
     }
 

@@ -13,6 +13,7 @@ internal sealed class Loop(Dice dice)
     private readonly int _home = Environment.CurrentManagedThreadId;
     private bool _isHeldUp;
     private long _order;
+    private long _steps;
     private int _atOnce;
     private volatile string? _escape;
     private Violation? _broken;
@@ -34,6 +35,7 @@ internal sealed class Loop(Dice dice)
     public bool Run(long atMost, Func<bool> until)
     {
         var end = Now + atMost;
+        using var watchdog = new Watchdog(dice.Seed, () => Volatile.Read(ref _steps));
         while (!until())
         {
             if (!_events.TryPeek(out _, out var next) || next.At > end)
@@ -43,7 +45,7 @@ internal sealed class Loop(Dice dice)
             }
             _atOnce = next.At == Now ? _atOnce + 1 : 0;
             if (_atOnce > MostAtOnce) throw new Violation(null, "something runs without end and takes no time");
-            Now = next.At;
+            (Now, _steps) = (next.At, _steps + 1);
             _events.Dequeue()();
             if (_escape is { } stack) throw new InvalidOperationException($"The pool was used:\n{stack}");
             if (_broken is { } violation) throw violation;

@@ -8,7 +8,7 @@ internal static class RareScenarios
 {
     private static readonly Dictionary<string, Action<TransactionScript>> All = new Action<TransactionScript>[]
     {
-        ABlankErasesADeletion, ARepeatIsSlow, CatchUpIsInterrupted,
+        ABlankErasesADeletion, ARetryIsSlow, CatchUpIsInterrupted,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -28,7 +28,7 @@ internal static class RareScenarios
     }
 
     /// <summary>Its age is three seconds too low, and the key has dropped its id (rule R60).</summary>
-    private static void ARepeatIsSlow(TransactionScript s)
+    private static void ARetryIsSlow(TransactionScript s)
     {
         var first = Change.Increment(s.World.NewId(), 1);
         Send(first);

@@ -180,13 +180,16 @@ internal sealed class Witness(ShellWorld world)
     {
         _chosen.Proposed(key, ballot, Ballot.None, entry);
         if (!_seen.TryGetValue((key, entry.Revision), out var same)) _seen[(key, entry.Revision)] = same = [];
-        if (!same.Add(entry) || SlotExecution.OfSlot(key) is not null || key == RetryLog.Key) return;
+        if (!same.Add(entry) || SlotExecution.OfSlot(key) is not null || IsOfRetryLog(key)) return;
         if (world.Plan.TransactionClients > 0) return; // a value may be released and expire in one accept
         CheckExpiry(key, entry);
         foreach (var applied in entry.Applied)
             if (applied.Id.High >> 63 == 0 && _expired.Add((key, applied.Id)))
                 Expired(key, applied);
     }
+
+    private static bool IsOfRetryLog(Key key) =>
+        key == RetryLogPage.Key || key.Text.StartsWith("_/membership/.retries/", StringComparison.Ordinal);
 
     /// <summary>A time to live may not be shortened, whatever the clock of the node that proposed the change.</summary>
     private void CheckExpiry(Key key, Entry entry)

@@ -43,11 +43,14 @@ public static class TestEngine
         public ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken) =>
             store.ListAsync(query, cancellationToken);
 
-        public ValueTask<ListResult> RaiseFloorAsync(
-            long floor, string prefix, string? cursor, CancellationToken cancellationToken) =>
-            store is MemoryStore memory
-                ? new(memory.RaiseFloor(floor, prefix))
-                : store.ListAsync(new(prefix, cursor, 1), cancellationToken);
+        public async ValueTask<FloorStep> RaiseFloorAsync(
+            long floor, string prefix, string? cursor, CancellationToken cancellationToken)
+        {
+            var page = store is MemoryStore memory
+                ? memory.RaiseFloor(floor, prefix)
+                : await store.ListAsync(new(prefix, cursor, 1), cancellationToken);
+            return new(page.Cursor, page.Error);
+        }
 
         public ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken) =>
             new((store as MemoryStore)?.HighestRevision);

@@ -12,10 +12,11 @@ public sealed record ClusterContext
     /// <param name="seed">The seed of the back-offs.</param>
     public ClusterContext(
         INodeState node, IReplicaLinks links, ITermSource terms, OperationIdAllocator ids, ReplicationTiming timing,
-        TimeProvider time, int seed, ParkedTerms parked)
+        TimeProvider time, int seed, ParkedTerms parked, DroppedIds droppedIds)
     {
         (Self, Node, Terms, Ids, Timing, Time) = (links.WithOwn[0].Node, node, terms, ids, timing, time);
         (Seeds, Parked, Pauses, Clock) = (new(seed), parked, new(time), new(time, timing));
+        DroppedIds = droppedIds;
         Replicas = new(links, terms, node, Clock);
         StoreTime = new(time, Replicas);
         Refusals = new(Self, node, Replicas);
@@ -48,6 +49,9 @@ public sealed record ClusterContext
     public PauseDetector Pauses { get; }
 
     public ParkedTerms Parked { get; }
+
+    /// <summary>The ids that this node's replica has seen busy keys drop.</summary>
+    public DroppedIds DroppedIds { get; }
 
     /// <summary>The term under which this node creates the keys of its share; null until one is prepared.</summary>
     public ShareTerm? Share

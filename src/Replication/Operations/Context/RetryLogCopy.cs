@@ -5,7 +5,7 @@ using OrleansKv.Replication.Cluster;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// This node's copy of the <see cref="RetryLog"/> (rules R104 to R107). While clients repeat nothing, a change only
+/// This node's copy of the <see cref="RetryLog"/> (rules R104 to R107). While clients retry nothing, a change only
 /// looks at the copy.
 /// </summary>
 internal sealed class RetryLogCopy(
@@ -19,32 +19,74 @@ internal sealed class RetryLogCopy(
     private const long AgeSlack = 5000 + ClockSlack;
     private const long ClockSlack = 1000;
 
-    /// <summary>The result of a repeat that cannot be noted, and whose first attempt is not found.</summary>
-    public static readonly WriteResult Full = new WriteResult.NotApplied(
-        $"Clients have retried {RetryLog.Capacity:N0} changes within five minutes. This retry was not applied, but "
-        + "its first attempt may still be: retry later.")
-    { Cause = Cause.RetryLogIsFull };
-
-    private volatile Copy? _copy;
+    private readonly Lock _gate = new();
+    private volatile Copy _copy = new(RetryLog.Empty, null);
+    private long _refused;
 
     public bool IsInUse => node.Level >= FeatureLevel.RetryLog;
 
+    /// <summary>The newest version that this node has read, however long ago.</summary>
+    public RetryLog Last => _copy.Log;
+
     /// <summary>
-    /// Null if it must be read again: a key may have been erased since, with the sign of a repeat (rule R107).
+    /// Null if it must be read again: a key may have been erased since, with the sign of a retry (rule R107).
     /// </summary>
     public RetryLog? Current =>
-        _copy is var (log, readAt) && clock.Now - readAt < timing.Grace / 2 ? log : null;
+        _copy is (var log, { } readAt) && clock.Now - readAt < timing.Grace / 2 ? log : null;
 
-    public bool LacksClear => IsInUse && (_copy?.Log ?? RetryLog.Empty).Version.Epoch < terms.Epoch;
+    public bool LacksClear => IsInUse && Last.Version.Epoch < terms.Epoch;
 
-    /// <summary>The changes that need a newer copy.</summary>
-    public Lanes<Key, Waiter> Waiting { get; } = new();
+    /// <summary>Whether notes are appended (rule R124). Another node may have reached that level first.</summary>
+    public bool IsSegmented => node.Level >= FeatureLevel.RetrySegments || Last.Head.IsSegmented;
 
-    /// <param name="readAt">When its read began, on <see cref="OperationClock.Now"/>.</param>
-    public void Keep(RetryLog log, long readAt) => _copy = new(log, readAt);
+    public int Capacity => IsSegmented ? RetryLog.Capacity : RetryLogPage.LargestValue;
+
+    public int Count => Last.CountAt(storeTime.Median.Earliest);
+
+    /// <summary>The retries that this node has refused for lack of room.</summary>
+    public long Refused => Interlocked.Read(ref _refused);
+
+    /// <summary>A warning for the status and the log; null while at least half of the room is free.</summary>
+    public string? Problem => Count is var count && count > Math.Min(Capacity, RetryLog.BulkCapacity) / 2
+        ? $"clients have retried {count:N0} changes within five minutes, and from "
+            + $"{Math.Min(Capacity, RetryLog.BulkCapacity):N0} on retries are refused"
+        : null;
 
     /// <summary>
-    /// Turns the age of a repeat that has just arrived into the time after which its first attempt was sent, by the
+    /// The changes that need a newer copy. Those that only read have a lane of their own, so they wait for no write.
+    /// </summary>
+    public Lanes<bool, Waiter> Waiting { get; } = new();
+
+    /// <summary>The result of a retry that cannot be noted.</summary>
+    public WriteResult Full => new WriteResult.NotApplied(
+        $"Clients have retried {Count:N0} changes within five minutes. This retry was not applied, but its first "
+        + "attempt may still be: retry later.")
+    { Cause = Cause.RetryLogIsFull };
+
+    /// <summary>Counts the result of a request if it is <see cref="Full"/>, and returns it.</summary>
+    public WriteResult Counted(WriteResult result)
+    {
+        if (result is WriteResult.NotApplied { Cause: Cause.RetryLogIsFull }) Interlocked.Increment(ref _refused);
+        return result;
+    }
+
+    /// <summary>Keeps the later of two versions, which is as recent as the later of the two reads.</summary>
+    /// <param name="readAt">When the read of its head began, on <see cref="OperationClock.Now"/>.</param>
+    public void Keep(RetryLog log, long readAt)
+    {
+        lock (_gate)
+            _copy = new(
+                log.Version.Revision > Last.Version.Revision ? log : Last, Math.Max(readAt, _copy.ReadAt ?? readAt));
+    }
+
+    public void ForgetExpired()
+    {
+        var earliest = storeTime.Median.Earliest;
+        lock (_gate) _copy = _copy with { Log = Last.Trimmed(earliest) };
+    }
+
+    /// <summary>
+    /// Turns the age of a retry that has just arrived into the time after which its first attempt was sent, by the
     /// clocks of a majority (rule R60). If it says when a node received that attempt, no delay has to be assumed.
     /// </summary>
     public Change WithSentAfter(Change change)
@@ -59,7 +101,7 @@ internal sealed class RetryLogCopy(
         return change with { FirstSentAfter = sentAfter > 0 ? new(sentAfter) : Change.SentLongAgo };
     }
 
-    /// <summary>The change as the log knows it: an attempt whose repeat is noted is a repeat itself (R105).</summary>
+    /// <summary>The change as the log knows it: an attempt whose retry is noted is a retry itself (R105).</summary>
     public Change LookUp(RetryLog log, Change change)
     {
         var (own, noted) = (change.FirstSentAfter, log.FirstSentAfter(change));
@@ -71,14 +113,20 @@ internal sealed class RetryLogCopy(
             : change with { Log = log.Version };
     }
 
-    private sealed record Copy(RetryLog Log, long ReadAt);
+    /// <param name="ReadAt">Null: it was never read.</param>
+    private sealed record Copy(RetryLog Log, long? ReadAt);
 
-    public sealed class Waiter(Change[] changes, long epoch)
+    /// <param name="Changes">The log must have notes of the retries among them, if it has room.</param>
+    /// <param name="Epoch">The clear epoch that the log must have reached.</param>
+    /// <param name="Route">How the log is written; null: by a proposer of this node.</param>
+    public sealed record Need(Change[] Changes, long Epoch, ChangeRoute? Route = null);
+
+    public sealed class Waiter(Need need)
         : TaskCompletionSource<RetryLog?>(TaskCreationOptions.RunContinuationsAsynchronously), IWaiter
     {
-        public Change[] Changes => changes;
-
-        /// <summary>The clear epoch that the log must have reached.</summary>
-        public long Epoch => epoch;
+        public Need Need => need;
     }
 }
+
+/// <summary>Takes a change to a proposer of its key.</summary>
+internal delegate Task<WriteResult> ChangeRoute(Key key, Change change, Deadline deadline);

@@ -21,10 +21,13 @@ internal sealed class ChangeDispatches(
 
     /// <summary>Not exact, and need not be: any counter makes a safe fence.</summary>
     private long _counter;
+    private ChangeRoute? _route;
 
     /// <param name="deadline">No attempt begins after it; one more round may be spent on the outcome.</param>
     public async Task<WriteResult> RunAsync(Key key, Change change, Deadline deadline)
     {
+        if (change.IsRetry && cluster.RetryLog.IsInUse && !key.IsVital && await NoteAsync([change], deadline) is null)
+            return cluster.Refusals.Unanswered;
         var (epoch, failed) = (ClearEpochs.Of(key, cluster.Terms.Epoch), default(NodeSet));
         while (true)
         {
@@ -41,6 +44,14 @@ internal sealed class ChangeDispatches(
             epoch = report.Epoch;
         }
     }
+
+    /// <summary>
+    /// Has the owner of the retry log note the retries among the changes (rule R124). The proposer of a key would do
+    /// that too, but in competition with those of other nodes.
+    /// </summary>
+    /// <returns>The log, which lacks the retries that found no room; null if no majority answered in time.</returns>
+    public ValueTask<RetryLog?> NoteAsync(ReadOnlySpan<Change> changes, Deadline deadline) =>
+        cluster.GetRetryLogAsync(changes, [], deadline, _route ??= RunAsync);
 
     private Change WithFence(Change change, long epoch) => cluster.Node.Level < FeatureLevel.Fences
         ? change
@@ -66,7 +77,7 @@ internal sealed class ChangeDispatches(
     {
         if (doubt.Change.Fence is not { } fence)
             return (await quorum.TryFindAsync(doubt.Key, doubt.Change) ?? (WriteResult)doubt.Unknown, failed);
-        if (doubt.Unknown.IsForgotten && await IsRepeatedAsync(doubt.Change, deadline)) return (doubt.Unknown, failed);
+        if (doubt.Unknown.IsForgotten && await IsNotedAsync(doubt.Change, deadline)) return (doubt.Unknown, failed);
         // A proposer that says "forgotten" has ended the attempt itself: any term will do.
         var closing = fence with { IsClosing = true, Counter = doubt.Unknown.IsForgotten ? 0 : fence.Counter };
         var lookup = Change.Delete(doubt.Change.Id, revision: 0) with
@@ -102,7 +113,7 @@ internal sealed class ChangeDispatches(
     }
 
     /// <summary>Whether the owner has judged the change as a repeat, which this node could not know (R105).</summary>
-    private async Task<bool> IsRepeatedAsync(Change change, Deadline deadline) => cluster.RetryLog.IsInUse
+    private async Task<bool> IsNotedAsync(Change change, Deadline deadline) => cluster.RetryLog.IsInUse
         && await cluster.ReadRetryLogAsync(deadline) is { } log && !log.FirstSentAfter(change).IsNone;
 
     /// <summary>An attempt whose outcome is unknown.</summary>

@@ -5,7 +5,7 @@ namespace OrleansKv.Replication.Operations;
 
 /// <summary>
 /// Finds out whether another attempt of a change was applied, from the chosen entry and from the ids that the replicas
-/// have kept (rules R70 and R108).
+/// have kept (rules R70, R108 and R125).
 /// </summary>
 internal static class EarlierAttempts
 {
@@ -23,6 +23,7 @@ internal static class EarlierAttempts
         if (chosen.Find(change.Id) is { } found)
             return !change.IsRequestOf(found) ? new WriteResult.IdempotencyMismatch()
                 : found.Result ?? (WriteResult)OutcomeTable.Forgotten;
+        if (cluster.DroppedIds.Find(key, change, chosen) is { } dropped) return dropped;
         if (!change.MayBeDroppedBy(chosen)) return null;
         if (change.Log is null) return OutcomeTable.Forgotten;
         var query = new IdQuery(key, change.Id, change.Fingerprint, change.FirstSentAfter, chosen.Horizon);

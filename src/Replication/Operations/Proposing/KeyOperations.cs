@@ -7,10 +7,6 @@ namespace OrleansKv.Replication.Operations;
 /// </summary>
 public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 {
-    /// <summary>In milliseconds.</summary>
-    private const int ClockPause = 10;
-    private const int MajorityTimeout = 80;
-
     internal static readonly WriteResult ClocksUnknown =
         new WriteResult.NotApplied("The clocks of a majority of the nodes are not known yet.");
 
@@ -19,7 +15,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         if (FeatureLevel.Refusal(cluster.Node.Level, change) is { } tooEarly) return tooEarly;
         if (change.TimeToLive != TimeSpan.Zero || IsTimed(change))
         {
-            if (await WaitForClocksAsync(deadline) is not { } now)
+            if (await cluster.WaitForClocksAsync(deadline) is not { } now)
                 return cluster.Refusals.Explain(ClocksUnknown);
             change = Stamped(change, now).ExpiringFrom(new(now));
         }
@@ -31,7 +27,9 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
                 if (await cluster.GetRetryLogAsync([change], seen, deadline) is not { } log)
                     return cluster.Refusals.Unanswered;
                 change = cluster.RetryLog.LookUp(log, change);
-                if (log.Lacks(change)) return await FindAsync(key, change, deadline) ?? RetryLogCopy.Full;
+                if (log.Lacks(change))
+                    return cluster.RetryLog.Counted(
+                        await FindAsync(key, change, deadline) ?? cluster.Refusals.NoRoom ?? cluster.RetryLog.Full);
             }
             if (change.BuildsOnValue) change = change with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
             var proposed = await proposer.ProposeAsync(key, change, deadline).OffScheduler();
@@ -134,22 +132,6 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     private Change Stamped(Change change, long now) => IsTimed(change) ? change with { LastSentBy = new(now) } : change;
 
     /// <summary>
-    /// The latest time of the store (rules R47 and R60). It is known once a majority has answered a ping, which is only
-    /// a moment after the first streams were opened, or after the clock of this node was set.
-    /// </summary>
-    /// <returns>Null if it is not known in time, or no majority is reachable.</returns>
-    internal async ValueTask<long?> WaitForClocksAsync(Deadline deadline)
-    {
-        for (var waited = 0; ; waited += ClockPause)
-        {
-            if (cluster.StoreTime.Median is { IsKnown: true, Latest: var now }) return now;
-            if (cluster.Clock.Until(deadline) <= ClockPause) return null;
-            if (waited >= MajorityTimeout && cluster.Replicas.LacksMajority) return null;
-            await Task.Delay(TimeSpan.FromMilliseconds(ClockPause), cluster.Time);
-        }
-    }
-
-    /// <summary>
     /// Handles a condition that was judged on an overdue entry: the entry expires first, then the condition is judged
     /// again.
     /// </summary>
@@ -160,7 +142,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             : null;
 
     private async Task<WriteResult> ExpireAsync(Key key, Entry overdue, Deadline deadline) =>
-        await WaitForClocksAsync(deadline) is { } now
+        await cluster.WaitForClocksAsync(deadline) is { } now
             ? (await proposer.ProposeAsync(key, Stamped(Expiry(cluster, overdue), now), deadline)).Result
             : ClocksUnknown;
 }

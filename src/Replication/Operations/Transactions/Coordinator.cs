@@ -4,10 +4,11 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// Runs the transactions that this node receives (docs/internals/protocol.md, Transactions), and retries each one until
-/// an attempt is not aborted.
+/// Runs the transactions that this node receives (docs/internals/protocol.md, Transactions), and executes each one again
+/// until it is not aborted.
 /// </summary>
-internal sealed class Coordinator(ClusterContext cluster, Replica replica, Forwarding owners, QuorumOperations quorum)
+internal sealed class Coordinator(
+    ClusterContext cluster, Replica replica, Forwarding owners, QuorumOperations quorum, ChangeDispatches dispatches)
 {
     private static readonly WriteResult Starved =
         new WriteResult.NotApplied("Other transactions on these keys kept coming first.");
@@ -28,7 +29,7 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, Forwa
     {
         if (cluster.Refusals.NoVote is { } noVote) return noVote;
         var arrived = cluster.Clock.Now;
-        if (await quorum.Operations.WaitForClocksAsync(deadline) is not { } now)
+        if (await cluster.WaitForClocksAsync(deadline) is not { } now)
             return cluster.Refusals.Explain(KeyOperations.ClocksUnknown);
         var stamp = Dated(plan.Identity) with { LastSentBy = new(now) };
         if (plan.Requests.Count > 0) plan = plan with { Requests = [.. plan.Requests.Select(Dated)] };
@@ -36,19 +37,21 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, Forwa
         var result = await NoteAsync([stamp, .. plan.Requests], deadline) ?? await CarryOutAsync(plan, stamp, deadline);
         // It cannot be applied now, but an earlier attempt may have been (rule R109).
         return result is WriteResult.InsufficientStorage or WriteResult.NotApplied { Cause: Cause.RetryLogIsFull }
-            ? await _instant.TryAsync(plan, stamp, deadline) ?? result
+            ? cluster.RetryLog.Counted(await _instant.TryAsync(plan, stamp, deadline) ?? result)
             : result;
 
         Change Dated(Change request) =>
             cluster.RetryLog.WithSentAfter(request.After(TimeSpan.FromMilliseconds(cluster.Clock.Now - arrived)));
     }
 
-    /// <returns>Null once the repeats among them are in the repeat log (rule R104).</returns>
-    private async ValueTask<WriteResult?> NoteAsync(Change[] requests, Deadline deadline) =>
-        !cluster.RetryLog.IsInUse ? null
-        : await cluster.GetRetryLogAsync(requests, [], deadline) is not { } log ? cluster.Refusals.Unanswered
-        : requests.Any(log.Lacks) ? RetryLogCopy.Full
-        : null;
+    /// <returns>Null once the retries among them are in the retry log (rule R104).</returns>
+    private async ValueTask<WriteResult?> NoteAsync(Change[] requests, Deadline deadline)
+    {
+        if (!cluster.RetryLog.IsInUse) return null;
+        if (requests.Any(request => request.IsRetry) && cluster.Refusals.NoRoom is { } noRoom) return noRoom;
+        if (await dispatches.NoteAsync(requests, deadline) is not { } log) return cluster.Refusals.Unanswered;
+        return requests.Any(log.Lacks) ? cluster.Refusals.NoRoom ?? cluster.RetryLog.Full : null;
+    }
 
     private async Task<WriteResult> CarryOutAsync(TransactionPlan plan, Change stamp, Deadline deadline)
     {
@@ -81,7 +84,7 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, Forwa
         var deadline = cluster.Clock.RoundEnd
             .NotBefore(members.MinBy(one => one.Deadline.Milliseconds)!.Deadline)
             .NotAfter(members.MaxBy(one => one.Deadline.Milliseconds)!.Deadline);
-        if (await quorum.Operations.WaitForClocksAsync(deadline) is not null && !cluster.Clock.IsPast(deadline)
+        if (await cluster.WaitForClocksAsync(deadline) is not null && !cluster.Clock.IsPast(deadline)
             && await Slots.TakeAsync(deadline) is { } slot)
             await new GroupExecution(cluster, owners, Slots, slot, group).RunAsync(deadline);
         else

@@ -8,7 +8,7 @@ internal static class EarlierCommits
     /// <summary>Prepares the decision of a transaction on the entries that it has locked or read.</summary>
     /// <param name="stamp">Has the id and the times of the transaction.</param>
     /// <param name="states">Of the entries. They are given their <see cref="KeyState.MayHaveLost"/>.</param>
-    /// <returns>Its result if it must not be decided; and the stamp as the repeat log knows it.</returns>
+    /// <returns>Its result if it must not be decided; and the stamp as the retry log knows it.</returns>
     public static async ValueTask<(WriteResult? Earlier, Change Stamp)> FindAsync(
         ClusterContext cluster, TransactionPlan plan, Change stamp, Entry[] entries, KeyState[] states,
         Deadline deadline)
@@ -24,10 +24,14 @@ internal static class EarlierCommits
         }
         TransactionRules.MarkLosses(requests, entries, states);
         var earlier = TransactionRules.Earlier(plan, stamp, entries);
-        if (earlier is not WriteResult.Unknown) return (earlier, stamp);
+        var isDropped = earlier is null && stamp.Fingerprint != 0
+            && plan.MayWrite.Any(index => cluster.DroppedIds.Find(plan.Keys[index], stamp, entries[index]) is not null);
+        if (earlier is not WriteResult.Unknown && !isDropped) return (earlier, stamp);
         var recalled = await Task.WhenAll(plan.MayWrite.Select(async index => KeyValuePair.Create(
             index, await EarlierAttempts.FindAsync(cluster, plan.Keys[index], stamp, entries[index], deadline))));
         earlier = TransactionRules.Earlier(plan, stamp, entries, recalled.ToDictionary());
+        // Its age may be too low, so no other key rules out an attempt whose id was found (rule R125).
+        if (isDropped) earlier ??= OutcomeTable.Forgotten;
         var isOpen = earlier is WriteResult.Unknown && recalled.Any(key => key.Value == EarlierAttempts.Unanswered);
         return (isOpen ? EarlierAttempts.Unanswered : earlier, stamp);
     }

@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Operations;
 /// Raises the revision floor without deleting anything, so that keys which are created afterward begin above it (rules
 /// R115 and R116). It works page by page, and any node can continue from a cursor or repeat a page.
 /// </summary>
-/// <param name="prefix">That of an application; empty: the ordinary keys.</param>
+/// <param name="prefix">The prefix of an application; empty for the ordinary keys.</param>
 internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, long floor, string prefix)
 {
     /// <summary>Few enough to be lifted before a client gives up on its request.</summary>
@@ -26,9 +26,9 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
         "Raising the floor needs feature level 3, which begins once all nodes are up and run a program that knows it.";
 
     /// <inheritdoc cref="INodeStore.RaiseFloorAsync"/>
-    public async Task<ListResult> RunAsync(string? cursor, CancellationToken cancellation)
+    public async Task<FloorStep> RunAsync(string? cursor, CancellationToken cancellation)
     {
-        if (cluster.Node.Level < FeatureLevel.Handovers) return new([], null, OlderProgram);
+        if (cluster.Node.Level < FeatureLevel.Handovers) return new(null, OlderProgram);
         for (var deadline = cluster.Clock.Deadline; !cluster.Clock.IsPast(deadline) && cluster.Node.HasVote;)
         {
             if (await TryAsync(cursor).WaitAsync(cancellation) is { } page)
@@ -39,17 +39,17 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
             }
             await cluster.Clock.PauseAsync(RetryPause, cancellation);
         }
-        return new([], null, Refusals.NoAnswer);
+        return new(null, Refusals.NoAnswer);
     }
 
-    private async Task<ListResult?> TryAsync(string? cursor)
+    private async Task<FloorStep?> TryAsync(string? cursor)
     {
         var quorum = cluster.Replicas.Quorum;
         if ((cursor is null ? await FindSealAsync(quorum) : Ballot.None) is not { } seal) return null;
         var after = cursor ?? (prefix == "" ? null : prefix);
         var request = new PeerRequest.HandOver(new(cluster.Terms.Epoch, seal, floor), after, PageRows);
-        if (await AskAllAsync<PeerReply.HandedOver>(quorum, link => AskAsync(link, request, quorum)) is not { } pages)
-            return null;
+        if (await AskAllAsync<PeerReply.HandedOver>(quorum, link => AskAsync(link, request, quorum))
+            is not var (pages, reached)) return null;
         var last = pages.Select(page => page.Last).OfType<string>().Min(KeyOrder.Instance);
         var found = pages.SelectMany(page => page.Held, (_, row) => row.Key).Distinct()
             .Where(key => prefix == "" ? !key.IsSystem : IsInRange(key.Text))
@@ -57,8 +57,9 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
         foreach (var chunk in found.Chunk(Parallel))
             if ((await Task.WhenAll(chunk.Select(LiftAsync))).Contains(false))
                 return null;
-        if (last is null || !IsInRange(last)) return new([], null);
-        return new([], prefix == "" && Applications.IsStoredKey(last) ? AfterApplications : last);
+        var step = new FloorStep(null) { Unreached = (quorum.Members - reached).ToArray() };
+        if (last is null || !IsInRange(last)) return step;
+        return step with { Cursor = prefix == "" && Applications.IsStoredKey(last) ? AfterApplications : last };
     }
 
     /// <summary>
@@ -90,7 +91,7 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
             await AskAsync(link, raise, quorum) is PeerReply.Protocol { Reply: Reply.CurrentEpoch }
                 ? await AskAsync(link, new PeerRequest.Highest(), quorum)
                 : null);
-        return answers?.Max(highest => highest.Of.Ballot).Seal();
+        return answers?.Replies.Max(highest => highest.Of.Ballot).Seal();
     }
 
     /// <returns>Whether the key has a value, has no entry, or is at the floor by now.</returns>
@@ -111,13 +112,14 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
 
     /// <summary>Waits for every replica that is up: a tombstone that only one has can still be adopted.</summary>
     /// <returns>Null if those that answered are not a quorum.</returns>
-    private async Task<T[]?> AskAllAsync<T>(Quorum quorum, Func<IReplicaLink, Task<PeerReply?>> ask)
+    private async Task<(T[] Replies, NodeSet From)?> AskAllAsync<T>(
+        Quorum quorum, Func<IReplicaLink, Task<PeerReply?>> ask)
     {
         var links = cluster.Replicas.LinksOf(quorum).Where(link => link is { IsVoting: true, IsFilling: false })
             .ToArray();
         var replies = await Task.WhenAll(links.Select(ask));
         var answered = NodeSet.Of(links.Where((_, i) => replies[i] is T).Select(link => link.Node));
-        return quorum.IsMet(answered) ? [.. replies.OfType<T>()] : null;
+        return quorum.IsMet(answered) ? ([.. replies.OfType<T>()], answered) : null;
     }
 
     private async Task<PeerReply?> AskAsync(IReplicaLink link, PeerRequest request, Quorum quorum) =>

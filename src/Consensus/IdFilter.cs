@@ -1,0 +1,31 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>
+/// A blocked Bloom filter (F. Putze, P. Sanders and J. Singler, 2007) of the ids that clients chose. All bits of an id
+/// are in one word, so a question reads memory once. With 3,000 ids, it admits about one other id in 5,000.
+/// </summary>
+internal sealed class IdFilter
+{
+    private const int Words = 2048;
+    private const int BitsOfId = 6;
+
+    /// <summary>Null while it is empty: the ids of nodes are never looked up in it.</summary>
+    private ulong[]? _words;
+
+    public void Add(OperationId id)
+    {
+        if (id.IsFromClient) (_words ??= new ulong[Words])[id.High % Words] |= BitsOf(id);
+    }
+
+    public bool MayHave(OperationId id) => _words is { } words && (~words[id.High % Words] & BitsOf(id)) == 0;
+
+    public void Clear() => _words.AsSpan().Clear();
+
+    /// <summary>The id of a client is a hash already.</summary>
+    private static ulong BitsOf(OperationId id)
+    {
+        var bits = 0UL;
+        for (var i = 0; i < BitsOfId; i++) bits |= 1UL << (int)((id.Low >> (6 * i)) & 63);
+        return bits;
+    }
+}

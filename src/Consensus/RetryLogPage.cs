@@ -1,0 +1,119 @@
+using System.Buffers.Binary;
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Consensus;
+
+/// <summary>
+/// One value of the retry log: its head, or a segment, which is a copy of an earlier head (rule R124). The bytes are in
+/// Codec/FORMAT.md.
+/// </summary>
+internal sealed class RetryLogPage
+{
+    /// <summary>A head with so many notes moves to a segment, because each append rewrites it.</summary>
+    public const int HeadNotes = 32;
+
+    /// <summary>The most notes in one write: the appends of several nodes fit into one value.</summary>
+    public const int LargestAppend = 10_000;
+
+    /// <summary>So many notes fit into one value, which is the whole log below feature level 5.</summary>
+    public const int LargestValue = 50_000;
+
+    private const int NoteBytes = 20;
+    private const string Segmented = "application/x-retry-log";
+
+    /// <summary>The key of the head. It is within a range of system keys that exists, so it hides no legacy key.</summary>
+    public static readonly Key Key = SystemKey(".repeats");
+
+    private static readonly RetryLogPage None = new(new(0, ReplicaState.Initial.Epoch, UnixTime.None), null, 0, default);
+
+    private readonly ReadOnlyMemory<byte> _notes;
+
+    private RetryLogPage(LogVersion version, Value? value, long previous, ReadOnlyMemory<byte> notes) =>
+        (Version, Value, Previous, _notes) = (version, value, previous, notes);
+
+    public LogVersion Version { get; }
+
+    /// <summary>Null if the log was never written.</summary>
+    public Value? Value { get; }
+
+    /// <summary>The revision of the head that the segment before this page has copied; 0 if there is none.</summary>
+    public long Previous { get; }
+
+    /// <summary>False for the format of feature level 4: one value with all notes, sorted by name.</summary>
+    public bool IsSegmented => IsOfSegmentedLog(Value);
+
+    public int Count => _notes.Length / NoteBytes;
+
+    /// <summary>Holds while the head is still this page.</summary>
+    public Condition Unchanged => Version.Revision > 0 ? Condition.At(Version.Revision) : Condition.Absent;
+
+    /// <summary>A segment is named after the revision that it copies, so whoever writes it writes the same.</summary>
+    public static Key SegmentKey(long revision) => SystemKey($".retries/{revision:D20}");
+
+    public static bool IsOfSegmentedLog(Value? value) => value?.ContentType == Segmented;
+
+    /// <param name="revision">The revision at which the head had this value.</param>
+    public static RetryLogPage Of(Value? value, long revision)
+    {
+        if (value is null) return None;
+        var from = new ByteReader(value.Bytes.Span);
+        var version = new LogVersion(revision, from.Number(), new(from.Number()));
+        var previous = IsOfSegmentedLog(value) ? from.Number() : 0;
+        return new(version, value, previous, value.Bytes[^from.Remaining..]);
+    }
+
+    /// <summary>The bytes that add the notes to a head.</summary>
+    public static Value Appendix(IReadOnlyList<RetryNote> notes) => Encode(new(notes.Count * NoteBytes), notes, Segmented);
+
+    public IEnumerable<RetryNote> NotesFrom(int first) => Enumerable.Range(first, Count - first).Select(NoteAt);
+
+    /// <summary>The next head, with only the new notes. The notes of this page must be in its segment.</summary>
+    /// <param name="epoch">A clear epoch that a majority had entered before the clocks were read.</param>
+    /// <param name="latest">The time of the store is at most this (rule R46).</param>
+    public Value Successor(IReadOnlyList<RetryNote> notes, long epoch, long latest)
+    {
+        var to = Header(notes.Count, epoch, latest);
+        to.Number(Count > 0 ? Version.Revision : Previous);
+        return Encode(to, notes, Segmented);
+    }
+
+    /// <summary>The next value below feature level 5: without the expired notes, and with the new ones.</summary>
+    /// <inheritdoc cref="Successor"/>
+    public Value Rewritten(IReadOnlyList<RetryNote> notes, long epoch, long earliest, long latest)
+    {
+        var all = RetryNote.Current(NotesFrom(0), earliest, latest).Concat(notes).Take(LargestValue)
+            .OrderBy(note => note.Name).ToList();
+        return Encode(Header(all.Count, epoch, latest), all, OrleansKv.Value.Binary);
+    }
+
+    private static Key SystemKey(string name) =>
+        Key.TryCreateAny($"_/membership/{name}", out var key, out _) ? key : default;
+
+    private static Value Encode(ByteWriter to, IReadOnlyList<RetryNote> notes, string type)
+    {
+        foreach (var note in notes)
+        {
+            to.UInt64(note.Name);
+            to.UInt64((ulong)note.FirstSentAfter);
+            to.UInt32(note.NotedAtSecond);
+        }
+        return new(to.WrittenMemory, type);
+    }
+
+    /// <summary>A time of the last clear that lies ahead is from clocks that were wrong, and is lowered.</summary>
+    private ByteWriter Header(int notes, long epoch, long latest)
+    {
+        var to = new ByteWriter((notes + 2) * NoteBytes);
+        to.Number(Math.Max(epoch, Version.Epoch));
+        to.Number(epoch > Version.Epoch ? latest : Math.Min(Version.ClearedBy.Milliseconds, latest));
+        return to;
+    }
+
+    private RetryNote NoteAt(int index)
+    {
+        var bytes = _notes.Span.Slice(index * NoteBytes, NoteBytes);
+        return new(
+            BinaryPrimitives.ReadUInt64LittleEndian(bytes), BinaryPrimitives.ReadInt64LittleEndian(bytes[8..]),
+            BinaryPrimitives.ReadUInt32LittleEndian(bytes[16..]));
+    }
+}

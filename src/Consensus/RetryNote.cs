@@ -1,0 +1,29 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>The record of a client's retry in the retry log (rule R104).</summary>
+/// <param name="Name">A hash of its id and its fingerprint.</param>
+/// <param name="FirstSentAfter">Unix milliseconds after which its first attempt was sent (rule R60).</param>
+/// <param name="NotedAtSecond">Unix seconds, rounded up.</param>
+internal readonly record struct RetryNote(ulong Name, long FirstSentAfter, uint NotedAtSecond)
+{
+    /// <summary>Milliseconds for which a note is kept: the longest delay that a request may have.</summary>
+    public const long Window = 300_000;
+
+    /// <param name="latest">The time of the store is at most this (rule R46).</param>
+    public static RetryNote Of(Change retry, long latest) =>
+        new(NameOf(retry), retry.FirstSentAfter.Milliseconds, SecondOf(latest));
+
+    /// <summary>If two changes share a name, one of them is needlessly treated as a retry.</summary>
+    public static ulong NameOf(Change change) =>
+        (change.Id.High * 0x9e3779b97f4a7c15) ^ change.Id.Low ^ ((ulong)change.Fingerprint << 32);
+
+    /// <param name="earliest">The time of the store is at least this.</param>
+    public static bool HasExpired(uint notedAtSecond, long earliest) => (notedAtSecond * 1000L) + Window <= earliest;
+
+    /// <summary>The notes that have not expired. Times that lie ahead are from wrong clocks, and are lowered.</summary>
+    public static IEnumerable<RetryNote> Current(IEnumerable<RetryNote> notes, long earliest, long latest) =>
+        notes.Where(note => !HasExpired(note.NotedAtSecond, earliest))
+            .Select(note => note with { NotedAtSecond = Math.Min(note.NotedAtSecond, SecondOf(latest)) });
+
+    private static uint SecondOf(long milliseconds) => (uint)Math.Clamp((milliseconds / 1000) + 1, 0, uint.MaxValue);
+}

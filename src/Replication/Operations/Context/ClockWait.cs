@@ -1,0 +1,25 @@
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Waits until the time of the store is known.</summary>
+internal static class ClockWait
+{
+    /// <summary>In milliseconds.</summary>
+    private const int ClockPause = 10;
+    private const int MajorityTimeout = 80;
+
+    /// <summary>
+    /// The latest time of the store (rules R47 and R60). It is known once a majority has answered a ping, which is only
+    /// a moment after the first streams were opened, or after the clock of this node was set.
+    /// </summary>
+    /// <returns>Null if it is not known in time, or no majority is reachable.</returns>
+    public static async ValueTask<long?> WaitForClocksAsync(this ClusterContext cluster, Deadline deadline)
+    {
+        for (var waited = 0; ; waited += ClockPause)
+        {
+            if (cluster.StoreTime.Median is { IsKnown: true, Latest: var now }) return now;
+            if (cluster.Clock.Until(deadline) <= ClockPause) return null;
+            if (waited >= MajorityTimeout && cluster.Replicas.LacksMajority) return null;
+            await Task.Delay(TimeSpan.FromMilliseconds(ClockPause), cluster.Time);
+        }
+    }
+}

@@ -1,0 +1,109 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Reads the retry log into this node's copy, and adds what it lacks (rules R104, R106 and R124).</summary>
+internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need need)
+{
+    /// <summary>Reads of a busy head before this node proposes, which takes the term from the head's owner.</summary>
+    private const int PlainReads = 3;
+
+    /// <summary>A segment outlasts its newest note, whose time is rounded up to a second.</summary>
+    private static readonly TimeSpan SegmentLife = TimeSpan.FromMilliseconds(RetryNote.Window + 1000);
+
+    private readonly Deadline _deadline = cluster.Clock.Deadline;
+
+    /// <summary>The segment that the head followed when this update last wrote; null before its first write.</summary>
+    private long? _previous;
+
+    /// <returns>Null if no majority answered in time.</returns>
+    public async Task<RetryLog?> RunAsync()
+    {
+        while (await ReadAsync() is { } log)
+        {
+            // A full disk refuses these changes, so their notes would only use up its reserve.
+            var retries = need.Changes.Where(change => change.IsDelete || cluster.Refusals.NoRoom is null).ToArray();
+            if (log.Version.Epoch >= need.Epoch && !retries.Any(log.Lacks)) return log;
+            if (cluster.Clock.IsPast(_deadline)) break;
+            // From then on no retry is applied in an older epoch, so the next version has all of those (rule R106).
+            if (log.Version.Epoch < need.Epoch && !await Majority.InstallAsync(cluster, need.Epoch)) break;
+            if (await cluster.WaitForClocksAsync(_deadline) is not { } latest) break;
+            var notes = log.NotesFor(retries, cluster.RetryLog.Capacity, cluster.StoreTime.Median.Earliest, latest);
+            if (notes.Count == 0 && log.Version.Epoch >= need.Epoch) return log;
+            var result = await WriteAsync(log.Head, notes, latest);
+            if (result is not (WriteResult.Committed or WriteResult.ConditionFailed or WriteResult.TooLong
+                or WriteResult.Unknown)) break;
+        }
+        return null;
+    }
+
+    /// <summary>
+    /// Appends the notes, or begins a new head with them. If another node has just begun one, this node appends however
+    /// long that is, so that no node loses every turn.
+    /// </summary>
+    private async Task<WriteResult> WriteAsync(RetryLogPage head, List<RetryNote> notes, long latest)
+    {
+        if (!cluster.RetryLog.IsSegmented)
+            return await ReplaceAsync(head, head.Rewritten(notes, need.Epoch, cluster.StoreTime.Median.Earliest, latest));
+        var isLong = head.Count >= RetryLogPage.HeadNotes && head.Previous == (_previous ?? head.Previous);
+        var isCurrent = head.Version.Epoch >= need.Epoch && head.Version.ClearedBy.Milliseconds <= latest;
+        _previous = head.Previous;
+        if (head.IsSegmented && isCurrent && !isLong)
+            return await ChangeAsync(
+                RetryLogPage.Key,
+                new(cluster.Ids.Next(), RetryLogPage.Appendix(notes), Condition.Exists) { Kind = ChangeKind.Append });
+        if (head.Count > 0 && await KeepAsSegmentAsync(head) is not WriteResult.Committed and var failure) return failure;
+        return await ReplaceAsync(head, head.Successor(notes, need.Epoch, latest));
+    }
+
+    private Task<WriteResult> KeepAsSegmentAsync(RetryLogPage head) => ChangeAsync(
+        RetryLogPage.SegmentKey(head.Version.Revision),
+        Change.Set(cluster.Ids.Next(), head.Value!) with { TimeToLive = SegmentLife, IsBulk = true });
+
+    private Task<WriteResult> ReplaceAsync(RetryLogPage head, Value next) =>
+        ChangeAsync(RetryLogPage.Key, Change.Set(cluster.Ids.Next(), next, head.Unchanged));
+
+    private async Task<WriteResult> ChangeAsync(Key key, Change change)
+    {
+        if (need.Route is { } route) return await route(key, change, _deadline);
+        using var proposer = new KeyProposer(key, cluster);
+        return await new KeyOperations(cluster, proposer).ChangeAsync(key, change, _deadline);
+    }
+
+    /// <summary>
+    /// Reads the head, and the segments that this node has not seen, from the newest down to one that has expired. A
+    /// node that has missed many continues beyond its deadline, for the sake of the next changes.
+    /// </summary>
+    private async Task<RetryLog?> ReadAsync()
+    {
+        var (began, log) = (cluster.Clock.Now, cluster.RetryLog.Last);
+        if (await ChosenAsync(RetryLogPage.Key, _deadline) is not { } read) return null;
+        var pages = new Stack<RetryLogPage>([RetryLogPage.Of(read.Entry?.Value, read.Entry?.Revision ?? 0)]);
+        while (pages.Peek().Previous is var revision && revision > log.Version.Revision)
+        {
+            if (await SegmentAsync(RetryLogPage.SegmentKey(revision)) is not { } segment) return null;
+            if (segment.Entry?.Value is not { } value) break;
+            pages.Push(RetryLogPage.Of(value, revision));
+        }
+        var now = cluster.StoreTime.Median;
+        foreach (var page in pages) log = log.After(page, now.Earliest, now.Latest);
+        cluster.RetryLog.Keep(log, began);
+        return log;
+    }
+
+    /// <summary>A segment has only one possible value, so that of this node's replica needs no proof.</summary>
+    private async Task<ProvenEntry?> SegmentAsync(Key key) =>
+        await cluster.Replicas.Links[0].AskAsync(new Request.Read(key, ClearEpochs.OfSystemKeys, Ballot.None), cluster)
+            is Reply.ReadAnswer { Entry: { IsTombstone: false } own }
+            ? new(own)
+            : await ChosenAsync(key, cluster.Clock.Deadline);
+
+    private async Task<ProvenEntry?> ChosenAsync(Key key, Deadline deadline)
+    {
+        for (var reads = 1; reads < PlainReads && !cluster.Clock.IsPast(deadline); reads++)
+            if (await QuorumRead.RunAsync(cluster, key, deadline) is { } proven)
+                return proven;
+        using var proposer = new KeyProposer(key, cluster);
+        return await new KeyOperations(cluster, proposer).ChosenAsync(key, deadline);
+    }
+}
