@@ -33,7 +33,7 @@ internal sealed class StopRun(IConfiguration settings, string[] arguments, Serve
     /// <summary>The processor seconds that each silo has last reported.</summary>
     private readonly Dictionary<Process, double> _used = [];
 
-    /// <summary>Of all silos so far, and of Redis.</summary>
+    /// <summary>Processor time of all silos so far, and of Redis.</summary>
     private double ProcessorSeconds => _used.Values.Sum()
         + (isRedis ? Process.GetProcessById(servers.RedisProcess).TotalProcessorTime.TotalSeconds : 0);
 

@@ -30,7 +30,7 @@ internal sealed class HttpTransactions(TransactionKeys keys) : HttpConnection
     private static int Post(Span<byte> request, string json) => Post(request, "/_/txn", json);
 }
 
-/// <summary>The same through etcd's JSON gateway.</summary>
+/// <summary>Transactions through etcd's JSON gateway.</summary>
 internal sealed class EtcdGatewayTransactions(TransactionKeys keys) : HttpConnection
 {
     protected override int WritePut(Span<byte> request, long key, ReadOnlySpan<byte> value)

@@ -14,22 +14,29 @@ internal sealed record Options
     /// <summary>Only when it is asked for: it has no peer, and prints its own figures.</summary>
     public const string Lists = "lists";
 
-    /// <summary>Likewise: the Redis port, beside systems of its own choice.</summary>
+    /// <summary>Measures the Redis port, beside systems of its own choice. Runs only when it is named.</summary>
     public const string Resp = "resp";
 
-    /// <summary>Likewise: this store from its start.</summary>
+    /// <summary>Measures this store from its start. Runs only when it is named.</summary>
     public const string Cold = "cold";
 
-    /// <summary>Likewise: imports, exports, backups and restores of a tenth of the many keys, beside etcd.</summary>
+    /// <summary>
+    /// Measures imports, exports, backups and restores of a tenth of the many keys, beside etcd. Runs only when it is
+    /// named.
+    /// </summary>
     public const string Bulk = "bulk";
 
-    /// <summary>Likewise: backups, restores, a new node and counts in large stores.</summary>
+    /// <summary>
+    /// Measures backups, restores, a new node and counts in large stores. Runs only when it is named.
+    /// </summary>
     public const string Size = "size";
 
-    /// <summary>Likewise: transactions beside etcd's.</summary>
+    /// <summary>Measures transactions beside etcd's. Runs only when it is named.</summary>
     public const string Txn = "txn";
 
-    /// <summary>Likewise: the .NET client, with and without going to the owner, and with transfers.</summary>
+    /// <summary>
+    /// Measures the .NET client, with and without going to the owner, and with transfers. Runs only when it is named.
+    /// </summary>
     public const string DotNet = "dotnet";
 
     public IReadOnlyList<string> Parts { get; init; } = AllParts;
@@ -43,7 +50,7 @@ internal sealed record Options
 
     public int Rounds { get; init; } = 6;
 
-    /// <summary>Of each measurement.</summary>
+    /// <summary>The duration of each measurement.</summary>
     public int Seconds { get; init; } = 3;
 
     /// <summary>Longest warm-up of a system; it ends earlier when its rate no longer grows.</summary>

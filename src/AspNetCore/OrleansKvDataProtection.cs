@@ -18,7 +18,9 @@ public static class OrleansKvDataProtection
     /// Stores the key ring through the registered <see cref="IKeyValueClient"/>, so that all instances of an
     /// application read each other's cookies. The keys are not encrypted unless a ProtectKeysWith method is called too.
     /// </summary>
-    /// <param name="prefix">Of the keys in the store. Key files that are copied directly under it are read too.</param>
+    /// <param name="prefix">
+    /// The prefix of the keys in the store. Key files that are copied directly under it are read too.
+    /// </param>
     /// <param name="clientName">The name of a keyed client; null: the client without a name.</param>
     public static IDataProtectionBuilder PersistKeysToOrleansKv(
         this IDataProtectionBuilder builder, string prefix = "data-protection/", string? clientName = null)

@@ -45,7 +45,7 @@ public static class OrleansKvOutputCache
         /// <summary>Deletes in one batch.</summary>
         private const int Chunk = 250;
 
-        /// <summary>More than the longest deadline of a write.</summary>
+        /// <summary>How much longer a tag lives than its response: more than the longest deadline of a write.</summary>
         private static readonly TimeSpan TagsOutlive = TimeSpan.FromMinutes(2);
 
         public async ValueTask<byte[]?> GetAsync(string key, CancellationToken cancellationToken) =>

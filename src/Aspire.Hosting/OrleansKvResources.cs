@@ -16,7 +16,7 @@ public static class OrleansKvResources
     /// Adds a store of one node, which runs in the AppHost and listens on 127.0.0.1. When the application is published,
     /// it is a connection string of this name instead.
     /// </summary>
-    /// <param name="port">Of the HTTP API and the console. Null: a free one.</param>
+    /// <param name="port">The port of the HTTP API and the console. Null: a free one.</param>
     /// <param name="dataFolder">Relative to the folder of the AppHost. Null: the name, followed by "-data".</param>
     public static IResourceBuilder<IResourceWithConnectionString> AddOrleansKv(
         this IDistributedApplicationBuilder builder, [ResourceName] string name, int? port = null,

@@ -92,7 +92,9 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         }
     }
 
-    /// <summary>Of a node that knows no other clear: it must not be sent twice.</summary>
+    /// <summary>
+    /// Sends a clear without an epoch, for a node that knows no other kind. It must not be sent twice.
+    /// </summary>
     public Task<Attempt<WriteResult>> ClearAsync(TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(
             (store, stop) => store.ClearAsync(stop), Classify, maxWait, cancellation);

@@ -11,7 +11,9 @@ internal readonly record struct PreparedOperation(
     /// <summary>The condition of the caller; that of the change may also say that its key must exist.</summary>
     public Condition Given { get; private init; }
 
-    /// <param name="timeToLive">Of an operation that sets the expiry; the others take that of the options.</param>
+    /// <param name="timeToLive">
+    /// The time to live for an operation that sets the expiry; other operations take it from the options.
+    /// </param>
     /// <exception cref="ArgumentException">An argument cannot be sent; the message says which.</exception>
     public static PreparedOperation Of(
         OperationInfo operation, string key, WriteOptions? options, Value? value = null, long by = 0,
@@ -64,7 +66,9 @@ internal readonly record struct PreparedOperation(
     /// For a transport that passes the change itself: it gets its id, and a copy of the bytes, because it may be sent
     /// later, or again, when the caller has changed its array.
     /// </summary>
-    /// <param name="ids">Of the node in this process, if there is one: its ids are cheaper than new keys.</param>
+    /// <param name="ids">
+    /// The id allocator of the node in this process, if there is one: its ids are cheaper than new keys.
+    /// </param>
     public PreparedOperation Identified(OperationIdAllocator? ids = null)
     {
         if (Change is not { } change) return this;

@@ -61,7 +61,7 @@ internal sealed class PreparedTransaction
 
     public IEnumerable<Key> Keys => If.Select(test => test.Key).Concat(Then.Concat(Else).Select(step => step.Key));
 
-    /// <summary>The same in all attempts; null if it only reads.</summary>
+    /// <summary>The key that all attempts share; null if the transaction only reads.</summary>
     public string? IdempotencyKey { get; }
 
     public TimeSpan? Deadline => _given.Deadline;

@@ -85,7 +85,7 @@ public static class TransactionCalls
     /// Otherwise it calls the function again with the new values. Updates of one client that conflict take turns, so
     /// share the client.
     /// </summary>
-    /// <param name="keys">Those that the function may read. It may also write others.</param>
+    /// <param name="keys">The keys that the function may read. It may also write others.</param>
     /// <param name="update">
     /// May be called several times, so it must not have side effects. If it throws, nothing is written.
     /// </param>

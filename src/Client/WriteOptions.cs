@@ -3,10 +3,10 @@ namespace OrleansKv.Client;
 /// <summary>Options of a change.</summary>
 public sealed record WriteOptions
 {
-    /// <summary>Only if the key exists.</summary>
+    /// <summary>Applies a change only if the key exists.</summary>
     public static readonly WriteOptions IfExists = new() { Condition = Condition.Exists };
 
-    /// <summary>Only if the key does not exist.</summary>
+    /// <summary>Applies a change only if the key does not exist.</summary>
     public static readonly WriteOptions IfAbsent = new() { Condition = Condition.Absent };
 
     /// <summary>What must be true of the current value for the change to apply; the default is always true.</summary>

@@ -46,14 +46,16 @@ public interface INodeStore : IKeyValueStore
     /// One step of raising the revision floor. After the last one, a key that has had no value since the first begins
     /// above the floor. No value is changed, and every step may be repeated.
     /// </summary>
-    /// <param name="prefix">That of an application; empty: the ordinary keys.</param>
+    /// <param name="prefix">The prefix of an application; empty: the ordinary keys.</param>
     /// <param name="cursor">From the previous step; null for the first.</param>
     /// <returns>A page without keys; that of the last step has no cursor.</returns>
     ValueTask<ListResult> RaiseFloorAsync(
         long floor, string prefix, string? cursor, CancellationToken cancellationToken);
 
     /// <summary>A page of the store as it was at one instant (rules R79 to R85).</summary>
-    /// <param name="prefix">Of stored keys; empty: all ordinary keys, and then those of all applications.</param>
+    /// <param name="prefix">
+    /// A prefix of stored keys; empty: all ordinary keys, and then those of all applications.
+    /// </param>
     /// <param name="cursor">From the previous page; null: the instant is now.</param>
     ValueTask<SnapshotPage> ReadSnapshotAsync(
         string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken) =>

@@ -63,7 +63,7 @@ public enum Sharing
     /// <summary>It joins a group, and is tried until its deadline.</summary>
     Usual,
 
-    /// <summary>Its decision takes long, so it joins no group.</summary>
+    /// <summary>The transaction's decision takes long, so it joins no group.</summary>
     Alone,
 
     /// <summary>
@@ -77,15 +77,13 @@ public enum Sharing
 /// <param name="Revision">An update gives the key the next one.</param>
 public sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, KeyVersion Version)
 {
-    /// <summary>
-    /// Of a key without a value: what its last change has left for a repeat, until the key is erased.
-    /// </summary>
+    /// <summary>What the last change of a key without a value has left for a retry, until the key is erased.</summary>
     public Value? Receipt { get; init; }
 
     /// <summary>The <see cref="TransactionPlan.Requests"/> whose receipt may have been cleared or erased.</summary>
     public IReadOnlyList<OperationId> MayHaveLost { get; init; } = [];
 
-    /// <summary>As a get shows it; null if it has no value.</summary>
+    /// <summary>The key as a get shows it; null if it has no value.</summary>
     public ReadResult.Found? Found => Value is null
         ? null
         : new(Value, Revision, Expiry.IsNone ? null : DateTimeOffset.FromUnixTimeMilliseconds(Expiry.Milliseconds));
@@ -105,7 +103,7 @@ public sealed record TransactionDecision(IReadOnlyList<KeyUpdate> Updates, ReadO
     public static readonly TransactionDecision None = new([]);
 }
 
-/// <param name="Index">Of the key in the plan.</param>
+/// <param name="Index">The index of the key in the plan.</param>
 /// <param name="Value">Null: the key is deleted.</param>
 public readonly record struct KeyUpdate(int Index, Value? Value, UnixTime Expiry = default)
 {

@@ -21,7 +21,7 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
     private const byte ReturnedValue = 16;
     private const byte HasValue = 32;
 
-    /// <summary>Without a value.</summary>
+    /// <summary>The most bytes of one encoded change, without the value that it returned.</summary>
     private const int LongestChange = 56;
 
     private readonly ReadOnlyMemory<byte> _bytes;

@@ -44,7 +44,7 @@ public sealed record ClusterConfiguration(
     public bool HasMember(NodeId node, Guid disk) => DiskOf(node) == disk;
 
     /// <summary>The joint configuration that follows a stable one.</summary>
-    /// <param name="newDisks">Of the nodes that are added, or whose disks are replaced.</param>
+    /// <param name="newDisks">The disk ids of the nodes that are added, or whose disks are replaced.</param>
     public ClusterConfiguration Begin(NodeSet target, IReadOnlyDictionary<NodeId, Guid> newDisks) => this with
     {
         ConfigurationEpoch = ConfigurationEpoch + 1,

@@ -26,6 +26,8 @@ public abstract record Effect
     /// <summary>
     /// Operations wait for the lock of this attempt: reads its slot, and releases it if it is decided.
     /// </summary>
-    /// <param name="MustEnd">They have waited long enough: an attempt that is still open is aborted.</param>
+    /// <param name="MustEnd">
+    /// Whether the operations have waited long enough: an execution that is still open is then aborted.
+    /// </param>
     public sealed record Inquire(SlotExecution Execution, bool MustEnd) : Effect;
 }

@@ -15,9 +15,9 @@ public interface ITermSource
     /// <summary>The clear epoch of the replica of this process.</summary>
     long Epoch { get; }
 
-    /// <summary>That of the configuration of the replica of this process.</summary>
+    /// <summary>The quorum of the configuration that the replica of this process has.</summary>
     Quorum Quorum { get; }
 
-    /// <summary>The epoch of that configuration; 0 while there is none.</summary>
+    /// <summary>The epoch of the configuration of this process's replica; 0 while there is none.</summary>
     long ConfigurationEpoch => Quorum.ConfigurationEpoch;
 }

@@ -74,7 +74,7 @@ public sealed class Proposer(
         BackingOff,
     }
 
-    /// <summary>Those of this node's replica (rules R70 and R108); null: they are not kept.</summary>
+    /// <summary>The dropped ids of this node's replica (rules R70 and R108); null: they are not kept.</summary>
     public DroppedIds? DroppedIds { get; init; }
 
     public bool HasEffects => _effects.Count > 0;

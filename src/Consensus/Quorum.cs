@@ -4,10 +4,10 @@ namespace OrleansKv.Consensus;
 /// Whose answers decide a round: a majority of the voters, and while the voters are changed, a majority of the old and
 /// one of the new voters (rule R71). A round takes it once, so it counts in one configuration only (rule R45).
 /// </summary>
-/// <param name="New">The same as <paramref name="Old"/> in a stable configuration.</param>
+/// <param name="New">The new voters; equal to <paramref name="Old"/> in a stable configuration.</param>
 public sealed record Quorum(long ConfigurationEpoch, VoterSet Old, VoterSet New)
 {
-    /// <summary>That of a stable configuration.</summary>
+    /// <summary>The quorum of a stable configuration.</summary>
     public static Quorum Of(NodeSet voters, long configurationEpoch) =>
         new(configurationEpoch, new(voters), new(voters));
 

@@ -43,7 +43,9 @@ public static class Limits
     /// </summary>
     public const int WaitingOperations = 65_536;
 
-    /// <summary>Bytes of those operations: as many as a replica's queue holds.</summary>
+    /// <summary>
+    /// Bytes of the operations waiting at all proposers of a process: as many as a replica's queue holds.
+    /// </summary>
     public const long WaitingBytes = 128 * 1024 * 1024;
 
     /// <summary>Requests waiting for the writer of one replica; the next one is refused as not applied.</summary>
@@ -78,7 +80,10 @@ public static class Limits
     /// </summary>
     public const int FrameBytes = 4 * 1024 * 1024;
 
-    /// <summary>The same, if such a page ends with the longest record in place of the longest value.</summary>
+    /// <summary>
+    /// Longest frame on a peer stream, in bytes, if its last page ends with the longest record in place of the longest
+    /// value.
+    /// </summary>
     internal const int LongestFrame = FrameBytes - ValueBytes + RecordBytes;
 
     /// <summary>

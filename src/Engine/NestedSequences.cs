@@ -14,7 +14,7 @@ internal sealed class NestedSequences(
     private (string? Prefix, bool IsSequence) _last;
 
     /// <param name="offered">What the store has chosen for <see cref="ListMode.Next"/>.</param>
-    /// <returns>The same key; if it belongs to another sequence, the first key that does not.</returns>
+    /// <returns>The offered key; if it belongs to another sequence, the first key that does not.</returns>
     public async ValueTask<ListResult> SkipAsync(ListResult offered)
     {
         if (query.Prefix == "" || offered.Keys is not [var first] || await OtherOfAsync(first) is null

@@ -21,7 +21,9 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     /// <summary>Each takes two keys, beside the head.</summary>
     private const int MaxPushes = (Limits.TransactionKeys - 1) / 2;
 
-    /// <summary>Of values; the rest of the record's 1 MiB is enough for the longest keys.</summary>
+    /// <summary>
+    /// The most bytes of values in one transaction; the rest of the record's 1 MiB is enough for the longest keys.
+    /// </summary>
     private const int MaxBytes = Limits.ValueBytes / 2;
 
     /// <summary>

@@ -9,7 +9,7 @@ public sealed class SequenceWriter(StoreEngine engine)
     private static readonly WriteResult Starved =
         new WriteResult.NotApplied("The pushes before it have taken too long.");
 
-    /// <summary>By the stored prefix.</summary>
+    /// <summary>The waiting pushes, by the stored prefix.</summary>
     private readonly Lanes<Key, Push> _lanes = new(SequenceTransaction.HasRoom);
 
     /// <summary>The prefix as a key, if the caller can have a sequence with it.</summary>

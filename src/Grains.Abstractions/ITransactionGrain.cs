@@ -14,7 +14,7 @@ internal interface ITransactionGrain : IGrainWithIntegerKey
 
 /// <summary>A transaction in the form sent between processes.</summary>
 /// <param name="If">Only the conditions of their changes count.</param>
-/// <param name="Age">Of a repeat after a lost answer: the time since the first attempt was sent.</param>
+/// <param name="Age">For a retry after a lost answer, the time since the first attempt was sent.</param>
 [GenerateSerializer, Immutable, Alias("OrleansKv.Transaction")]
 internal sealed record TransactionCall(
     [property: Id(0)] TransactionStep[] If, [property: Id(1)] TransactionStep[] Then,

@@ -46,15 +46,16 @@ public sealed class KeyChange
     [Id(11)] public long Ttl { get; init; }
 
     /// <summary>
-    /// Of a repeat after a lost answer: milliseconds since the first attempt was sent. The store then does not apply it
-    /// a second time although the key has forgotten its id. 0: this is the first attempt, or it is not known.
+    /// For a retry after a lost answer, the milliseconds since the first attempt was sent. The store then does not
+    /// apply the change a second time although the key has forgotten its id. 0: this is the first attempt, or it is not
+    /// known.
     /// </summary>
     [Id(12)] public long Age { get; init; }
 
     /// <summary>The tag of the condition, if it has one. An older node refuses such a condition.</summary>
     [Id(13)] internal string? ConditionTag { get; init; }
 
-    /// <summary>The same change as a repeat.</summary>
+    /// <summary>A copy of this change, marked as a retry.</summary>
     /// <param name="age">The time since the first attempt was sent.</param>
     public KeyChange Repeated(TimeSpan age) => new()
     {

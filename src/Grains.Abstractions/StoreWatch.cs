@@ -29,7 +29,9 @@ public static class StoreWatch
             .Where(step => step.Event is not null).Select(step => step.Event!);
     }
 
-    /// <summary>The same for callers that name the last argument as the first release did.</summary>
+    /// <summary>
+    /// Watches the keys with a prefix, for callers that name the last argument as the first release did.
+    /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static IAsyncEnumerable<KeyEvent> WatchAsync(
         this IStoreGrain store, [Optional, DefaultParameterValue("")] string prefix, [Optional] string? token,

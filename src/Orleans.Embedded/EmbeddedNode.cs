@@ -108,7 +108,7 @@ internal sealed class EmbeddedNode(
             Options.Create(new ClusterOptions()), new(), RealTime.Clock);
     }
 
-    /// <param name="application">The same for all providers of a silo.</param>
+    /// <param name="application">The name of the application, which all providers of a silo share.</param>
     public IKeyValueClient ClientOf(string application)
     {
         lock (_gate)

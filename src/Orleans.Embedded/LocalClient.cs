@@ -155,7 +155,7 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         return ended is RetryResult<WriteResult>.Answered(var result, _) ? result : ended.Unanswered;
     }
 
-    /// <param name="age">Of a repeat after an unknown outcome.</param>
+    /// <param name="age">The age of a retry after an unknown outcome.</param>
     private async Task<Attempt<WriteResult>> AttemptAsync(
         Send send, Change change, TimeSpan? age, CancellationToken stop)
     {
@@ -169,7 +169,7 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         };
     }
 
-    /// <param name="age">Of a repeat after an unknown outcome.</param>
+    /// <param name="age">The age of a retry after an unknown outcome.</param>
     private async Task<Attempt<TransactionResult>> AttemptAsync(
         PreparedTransaction transaction, TimeSpan? age, CancellationToken stop)
     {

@@ -31,7 +31,8 @@ internal sealed class StoreEnd(
 
     /// <summary>Keeps <see cref="SiloStop.IsStoreGone"/> current until it is canceled.</summary>
     /// <param name="timeout">
-    /// Of the <see cref="StopDeadline"/>. Orleans ignores it while it waits for the store, whose disk may hang.
+    /// The token of the <see cref="StopDeadline"/>. Orleans ignores it while it waits for the store, whose disk may
+    /// hang.
     /// </param>
     public async Task WatchAsync(CancellationToken timeout, CancellationToken cancellation)
     {

@@ -10,7 +10,7 @@ namespace OrleansKv.Streaming;
 /// </summary>
 internal sealed class AgentCalls : IOutgoingGrainCallFilter, IDisposable
 {
-    /// <summary>From the beginning of the silo's stop.</summary>
+    /// <summary>The time that calls to unregister may take, from the beginning of the silo's stop.</summary>
     private static readonly TimeSpan UnregisterTime = TimeSpan.FromSeconds(1);
 
     private readonly ConditionalWeakTable<IGrainContext, QueueReader> _readers = [];

@@ -6,7 +6,7 @@ internal interface IQueues
 {
     Task<int> CountAsync(CancellationToken cancellation);
 
-    /// <param name="id">The same in all attempts, so that the entry is stored once.</param>
+    /// <param name="id">An id that all attempts share, so that the entry is stored once.</param>
     /// <returns>When it completes, the entry is on the disks of a majority.</returns>
     Task AppendAsync(int queue, byte[] entry, string id);
 }

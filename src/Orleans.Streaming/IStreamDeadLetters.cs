@@ -10,7 +10,7 @@ public interface IStreamDeadLetters
     IAsyncEnumerable<StreamDeadLetter> ListAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Appends the events of a letter to their stream, with new tokens, and then deletes the letter.</summary>
-    /// <param name="id">Of the letter.</param>
+    /// <param name="id">The id of the letter.</param>
     /// <param name="toAllSubscribers">By default only the subscription that failed gets them.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>False if there is no such letter.</returns>

@@ -26,7 +26,7 @@ internal sealed record Lag(string Stream, Guid? Subscription, long Sequence, int
     public static StreamId? StreamOf(string? name) =>
         name?.Split('/') is [var space, { Length: > 0 } key] ? StreamId.Create(Decode(space), Decode(key)) : null;
 
-    /// <summary>Without the texts that are only for people.</summary>
+    /// <summary>A copy without the texts that are only for people.</summary>
     public Lag Brief() =>
         this with { Subscriber = null, Failure = Failure is null ? null : Failure with { Error = null } };
 

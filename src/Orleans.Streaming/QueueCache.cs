@@ -43,7 +43,7 @@ internal sealed class QueueCache(Action onWanted, TimeProvider time, ILogger log
     /// <summary>The position after the last entry that was read.</summary>
     public long End { get; private set; }
 
-    /// <summary>In Unix milliseconds.</summary>
+    /// <summary>The current time in Unix milliseconds.</summary>
     public long Now => time.GetUtcNow().ToUnixTimeMilliseconds();
 
     public void Start(QueueCheckpoint checkpoint)
@@ -141,7 +141,9 @@ internal sealed class QueueCache(Action onWanted, TimeProvider time, ILogger log
         return false;
     }
 
-    /// <param name="token">Of a batch that the agent has just read. Those of subscribers go to their delivery.</param>
+    /// <param name="token">
+    /// The token of a batch that the agent has just read. The tokens of subscribers go to their delivery.
+    /// </param>
     public IQueueCacheCursor GetCacheCursor(StreamId streamId, StreamSequenceToken? token) =>
         Open(streamId, token is null ? Place.At(End) : new(token.SequenceNumber, token.EventIndex));
 

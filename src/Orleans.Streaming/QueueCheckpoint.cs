@@ -15,10 +15,10 @@ internal sealed record QueueCheckpoint(long Next, long Oldest, QueueCheckpoint.M
     /// <summary>Marks in one retention: an entry is kept for up to a sixteenth longer.</summary>
     private const int Steps = 16;
 
-    /// <summary>For the lagging subscribers, about 5,000 of them: a value has at most 1 MiB.</summary>
+    /// <summary>The most bytes for the lagging subscribers, about 5,000 of them: a value has at most 1 MiB.</summary>
     private const int MaxBytes = 1_000_000;
 
-    /// <summary>How many of them are stored with their names and errors.</summary>
+    /// <summary>How many lagging subscribers are stored with their names and errors.</summary>
     private const int Named = 100;
 
     private static readonly JsonSerializerOptions Json =
@@ -48,7 +48,7 @@ internal sealed record QueueCheckpoint(long Next, long Oldest, QueueCheckpoint.M
     /// <summary>Lists the subscribers that are furthest behind. Any others hold back the whole queue.</summary>
     /// <param name="end">The position after the last entry that was read.</param>
     /// <param name="recent">Subscribers from this position on are merely busy, and listed only if they are few.</param>
-    /// <returns>The same object if nothing has changed.</returns>
+    /// <returns>This object if nothing has changed.</returns>
     public QueueCheckpoint With(IEnumerable<Lag> lags, long end, long recent)
     {
         var (listed, bytes) = (new List<Lag>(), 0);
@@ -71,7 +71,7 @@ internal sealed record QueueCheckpoint(long Next, long Oldest, QueueCheckpoint.M
     /// <param name="needed">
     /// The first position that a subscriber still needs. It is below <see cref="Next"/> while one reads old events.
     /// </param>
-    /// <returns>The same object if nothing has changed.</returns>
+    /// <returns>This object if nothing has changed.</returns>
     public QueueCheckpoint Advance(long needed, DateTimeOffset now, TimeSpan retention)
     {
         var (time, kept) = (now.ToUnixTimeMilliseconds(), (long)retention.TotalMilliseconds);

@@ -24,7 +24,7 @@ internal sealed class QueueLetters(
     private int _counted = -1;
     private long _countedAt;
 
-    /// <summary>As of the last <see cref="TrimAsync"/>.</summary>
+    /// <summary>The number of letters as of the last <see cref="TrimAsync"/>.</summary>
     public int Count { get; private set; }
 
     private bool IsEmpty => Volatile.Read(ref _counted) == Volatile.Read(ref _added) && Count == 0;
@@ -72,7 +72,10 @@ internal sealed class QueueLetters(
         if (excess.Count > 0) log.LettersDropped(excess.Count, _prefix);
     }
 
-    /// <summary>The same at every attempt, in the order of the queue, and with the size for the bound.</summary>
+    /// <summary>
+    /// The key of a letter. It is the same at every attempt, sorts in the order of the queue, and includes the size for
+    /// the bound.
+    /// </summary>
     private string KeyOf(EventBatch batch, Guid subscription) => string.Create(
         CultureInfo.InvariantCulture,
         $"{_prefix}{batch.Sequence:D19}-{batch.Only:D6}-{subscription:N}-{batch.Stored.Bytes}");

@@ -75,7 +75,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
 
     public ILogger Log { get; }
 
-    /// <summary>As of the last tick. Any thread may read it.</summary>
+    /// <summary>The backlog as of the last tick. Any thread may read it.</summary>
     public Backlog Backlog { get; private set; } = new(0, 0, 0);
 
     public CancellationToken Stopping => _stopping.Token;

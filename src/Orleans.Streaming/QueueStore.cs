@@ -30,7 +30,7 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
     private readonly string _checkpointKey = queues.CheckpointOf(queue);
     private volatile QueueCheckpoint _checkpoint = QueueCheckpoint.Start;
 
-    /// <summary>Of the checkpoint; 0: it is not stored yet.</summary>
+    /// <summary>The revision of the checkpoint; 0: it is not stored yet.</summary>
     private long _revision;
 
     /// <summary>No entry is left below this position.</summary>
@@ -54,7 +54,7 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
             .Select(head => SequenceKeys.PositionIn(head.Value!) ?? 0);
 
     /// <param name="to">At most one above a position that the head has had, so that no entry is still to come.</param>
-    /// <param name="looksAhead">Also takes the entries after that, as far as they have no gap.</param>
+    /// <param name="looksAhead">Whether to read the entries after that too, as far as they have no gap.</param>
     public async Task<Page> ReadAsync(long from, long to, bool looksAhead, CancellationToken cancellation)
     {
         var end = looksAhead ? to + PageEntries : to;

@@ -25,7 +25,7 @@ internal sealed class QueueWriter(IQueues queues, int queue, Serializer serializ
     /// <summary>The bytes of all events so far. Guarded by the lock.</summary>
     private long _added;
 
-    /// <summary>Those of them that no longer wait.</summary>
+    /// <summary>The bytes of all events so far that no longer wait.</summary>
     private long _taken;
 
     public Task AppendAsync(StoredEvents events)
@@ -67,7 +67,10 @@ internal sealed class QueueWriter(IQueues queues, int queue, Serializer serializ
         }
     }
 
-    /// <summary>They would overtake the failed events, which their producers are about to send again.</summary>
+    /// <summary>
+    /// Fails the waiting events, which would otherwise overtake the failed ones that their producers are about to send
+    /// again.
+    /// </summary>
     private void FailWaiting(Exception failure)
     {
         foreach (var waiter in _lane.TakeWaiting(queue))

@@ -117,7 +117,7 @@ internal sealed class Segments(long maxBytes)
         /// <summary>Null once they were evicted.</summary>
         public Dictionary<StreamId, List<EventBatch>>? Batches { get; set; } = [];
 
-        /// <summary>Of the streams of the evicted batches, sorted.</summary>
+        /// <summary>The hashes of the streams of the evicted batches, sorted.</summary>
         public int[] Hashes { get; set; } = [];
 
         public long Bytes { get; set; }

@@ -11,7 +11,7 @@ internal sealed class StreamCursor(QueueCache cache, StreamId stream, Place star
     /// <summary>Taken from the cache, and not given to the agent yet.</summary>
     private readonly Queue<EventBatch> _ready = new();
 
-    /// <summary>After the batches that are ready.</summary>
+    /// <summary>The place after the batches that are ready.</summary>
     private Place _next = start;
 
     /// <summary>The stream has no events from there on, so that place may be far behind without harm.</summary>
@@ -141,7 +141,7 @@ internal sealed class StreamCursor(QueueCache cache, StreamId stream, Place star
 }
 
 /// <summary>The numbers of a token.</summary>
-/// <param name="Index">Of an event in its batch; 0: the whole batch.</param>
+/// <param name="Index">The index of an event in its batch; 0: the whole batch.</param>
 internal readonly record struct Place(long Sequence, int Index)
 {
     public long Position => Sequence / EventBatch.PerEntry;

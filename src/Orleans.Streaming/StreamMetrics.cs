@@ -40,7 +40,7 @@ internal sealed class StreamMetrics
     }
 }
 
-/// <param name="Age">Of the oldest undelivered event, in seconds.</param>
+/// <param name="Age">The age of the oldest undelivered event, in seconds.</param>
 internal sealed record Backlog(long Entries, double Age, int Failing)
 {
     /// <param name="unreadSince">Since when the entries from the end of the cache to the head have waited.</param>

@@ -5,7 +5,9 @@ namespace OrleansKv.Providers;
 /// <summary>The grains that may have lost their last states, until that has been reported.</summary>
 internal sealed class LostStates
 {
-    /// <summary>Of both tables together. They are emptied every few seconds, unless the store is down.</summary>
+    /// <summary>
+    /// The most entries in both tables together. They are emptied every few seconds, unless the store is down.
+    /// </summary>
     private const int MaxEntries = 2_000_000;
 
     /// <summary>How many of the grains a report names.</summary>
@@ -13,7 +15,7 @@ internal sealed class LostStates
 
     private readonly ConcurrentDictionary<GrainId, bool> _cutShort = new();
 
-    /// <summary>By the key of the state.</summary>
+    /// <summary>The grains whose states are unwritten, by the key of the state.</summary>
     private readonly ConcurrentDictionary<string, GrainId> _unwritten = new();
     private volatile string? _reason;
     private int _entries;
@@ -75,6 +77,6 @@ internal sealed class LostStates
     }
 
     /// <param name="Details">One or two sentences with the causes.</param>
-    /// <param name="Keys">Of the states whose writes failed.</param>
+    /// <param name="Keys">The keys of the states whose writes failed.</param>
     public sealed record Loss(int Grains, string Details, IReadOnlySet<GrainId> Late, string[] Keys);
 }

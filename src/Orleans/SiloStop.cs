@@ -54,7 +54,7 @@ internal sealed class SiloStop(Deactivations? deactivations = null, IHostApplica
         lifecycle.Subscribe(nameof(SiloStop), ServiceLifecycleStage.Active + 2, _ => Task.CompletedTask, BeginAsync);
     }
 
-    /// <param name="timeout">Of the <see cref="StopDeadline"/>.</param>
+    /// <param name="timeout">The token of the <see cref="StopDeadline"/>.</param>
     public Task BeginAsync(CancellationToken timeout)
     {
         _timeout = timeout;

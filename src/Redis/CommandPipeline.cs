@@ -11,7 +11,9 @@ internal sealed class ReplySlot(CommandPipeline pipeline) : TaskCompletionSource
 
     public bool IsResp3 { get; set; }
 
-    /// <summary>Of a notification: it must not follow the reply to UNSUBSCRIBE.</summary>
+    /// <summary>
+    /// Canceled when a notification is no longer wanted: it must not follow the reply to UNSUBSCRIBE.
+    /// </summary>
     public CancellationToken Unwanted { get; init; }
 
     /// <summary>The memory that was taken for the reply while its command ran.</summary>
@@ -23,7 +25,7 @@ internal sealed class ReplySlot(CommandPipeline pipeline) : TaskCompletionSource
     /// <summary>All earlier replies have been sent.</summary>
     public bool IsDue { get; set; }
 
-    /// <summary>Of a reply that found no room before it was due: completes when it is.</summary>
+    /// <summary>Completes when the reply is due. Set only for a reply that found no room before that.</summary>
     public TaskCompletionSource? BecameDue { get; set; }
 
     public bool TryReserve(long bytes) => pipeline.TryReserve(this, bytes);

@@ -15,7 +15,9 @@ internal sealed class LocalNode(
 {
     private static readonly PeerReply.Unreachable NoVote = new("The disk of this node has no vote.");
 
-    /// <summary>It would refuse late records, and each of them would need a repair.</summary>
+    /// <summary>
+    /// The reply of a replica that is catching up: it would refuse late records, and each would need a repair.
+    /// </summary>
     private static readonly PeerReply.Unreachable CatchingUp = new("The replica is catching up.");
 
     private static readonly PeerReply.Reconfigured UpgradeFirst =

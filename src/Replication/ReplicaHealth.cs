@@ -24,7 +24,7 @@ internal sealed class ReplicaHealth(
     public bool HasMajority =>
         voters.HasVote && cluster.Replicas.Quorum.IsMet(cluster.Replicas.Where(link => link.IsVoting));
 
-    /// <summary>For the answer to a ping.</summary>
+    /// <summary>This node's status, for the answer to a ping.</summary>
     public PeerStatus OwnStatus => new(
         voters.HasVote, disk.LastChange, disk.Keys ?? disk.Count, background.DiskBytes, cluster.StoreTime.OwnUnixNow,
         disk.State.Epoch, IsFull: disk.Room != DiskRoom.Ample, own.IsYielding)
@@ -33,7 +33,7 @@ internal sealed class ReplicaHealth(
         ActiveSilos = disk.Level >= FeatureLevel.SiloOwners ? local.Grains?.ActiveSilos ?? default : default,
     };
 
-    /// <summary>For GET /_/cluster.</summary>
+    /// <summary>The status that GET /_/cluster returns.</summary>
     public ClusterStatus Status =>
         background.Clocks.AddTo(WithDisk(Report(IsReady, own.IsStopping, commits.HangsFor)));
 

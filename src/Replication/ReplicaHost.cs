@@ -122,7 +122,7 @@ public sealed class ReplicaHost : IAsyncDisposable
         set => _health.IsStarting = value;
     }
 
-    /// <summary>For tests.</summary>
+    /// <summary>The driver of voter changes, exposed for tests.</summary>
     internal VoterChangeDriver Driver => _background.Driver;
 
     internal CatchUpService CatchUp { get; }

@@ -18,7 +18,7 @@ internal sealed class ConfigurationCheck(Machine machine, TextWriter output, Tex
 
     private readonly OptionTable _table = new(new LimitOptions());
 
-    /// <param name="arguments">Those of a node, and --json.</param>
+    /// <param name="arguments">The arguments of a node, and --json.</param>
     /// <returns>The exit code.</returns>
     public int Run(string[] arguments)
     {

@@ -64,7 +64,10 @@ internal sealed class LogTrimming : IDisposable
         }
     }
 
-    /// <summary>Otherwise the next line would leave a hole before it.</summary>
+    /// <summary>
+    /// Whether standard output is in append mode. If it is not, the next line after a trim would leave a hole before
+    /// it.
+    /// </summary>
     private static bool IsAppended()
     {
         const int append = 0x400; // O_APPEND

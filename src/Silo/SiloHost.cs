@@ -20,7 +20,7 @@ internal sealed class SiloHost(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>For what the end of the process does anyway.</summary>
+    /// <summary>How long to wait for a disposal that the end of the process makes unnecessary anyway.</summary>
     private static readonly TimeSpan EndTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>A stop writes to the membership table three times, and retries each for up to 30 s.</summary>

@@ -6,7 +6,7 @@ internal enum SiloState
     /// <summary>Never: the cluster file has no membership.</summary>
     None,
 
-    /// <summary>Not yet: the node serves without a silo.</summary>
+    /// <summary>The silo has not started yet: the node serves without it.</summary>
     Starting,
 
     Up,

@@ -56,7 +56,10 @@ public interface IAcceptorStore : IRows, IDisposable
     /// </summary>
     long? Keys => Count;
 
-    /// <summary>The same for the keys of applications, which <see cref="Keys"/> leaves out.</summary>
+    /// <summary>
+    /// The number of keys of applications that have a value, which <see cref="Keys"/> leaves out; null until they are
+    /// counted.
+    /// </summary>
     long? ApplicationKeys => null;
 
     /// <summary>Counts some more of the rows that were there at the start.</summary>
@@ -84,7 +87,9 @@ public interface IAcceptorStore : IRows, IDisposable
     /// </summary>
     Register? ReadToOverwrite(Key key, Ballot accepted, long epoch) => Read(key);
 
-    /// <summary>The same for an accept from catch-up: no client is using the key, so its row is not cached.</summary>
+    /// <summary>
+    /// <see cref="Read"/>, for an accept from catch-up: no client is using the key, so its row is not cached.
+    /// </summary>
     Register? ReadToCopy(Key key) => Read(key);
 
     /// <summary>
@@ -128,7 +133,7 @@ public interface IAcceptorStore : IRows, IDisposable
     /// </summary>
     IStoreSnapshot Snapshot();
 
-    /// <summary>The same keys as <see cref="Scan"/>, and whether each has a value in its clear epoch.</summary>
+    /// <summary>The keys that <see cref="Scan"/> returns, and whether each has a value in its clear epoch.</summary>
     IReadOnlyList<(Key Key, bool HasValue)> ScanValues(KeySpan span, bool descending, int limit) =>
         [.. Scan(span, descending, limit).Select(key => (key, Read(key).HasValueIn(ClearEpochs.Of(key, State.Epoch))))];
 
@@ -152,7 +157,7 @@ public interface IAcceptorStore : IRows, IDisposable
     void VisitOnce(string? after, Func<Key, Register, bool> next) =>
         Visit(KeySpan.AllAfter(after), descending: false, next);
 
-    /// <summary>The same without the entries, which is faster.</summary>
+    /// <summary>Visits rows as <see cref="VisitOnce"/> does, but without their entries, which is faster.</summary>
     void VisitHeads(string? after, Func<RowHead, bool> next) =>
         VisitOnce(after, (key, row) => next(new(key, row.Accepted, row.Entry?.Epoch ?? 0, row.Entry?.Bytes ?? 0)));
 

@@ -23,7 +23,7 @@ internal sealed class StoreFolder : IDisposable
 
     public string Path { get; }
 
-    /// <summary>Of the files of the database; 0 if its folder was deleted.</summary>
+    /// <summary>The size of the files of the database; 0 if its folder was deleted.</summary>
     public long DiskBytes
     {
         get
@@ -119,7 +119,7 @@ internal sealed class StoreFolder : IDisposable
     /// <summary>Hard links to the files of the store while it is scrubbed.</summary>
     public static string ScrubIn(string folder) => DatabaseIn(folder) + ".scrub";
 
-    /// <summary>Also what RocksDB leaves when it is killed while it makes the links.</summary>
+    /// <summary>Deletes the links of a scrub, and what RocksDB leaves when it is killed while it makes them.</summary>
     public static void DeleteScrub(string folder)
     {
         foreach (var links in new[] { ScrubIn(folder), ScrubIn(folder) + ".tmp" })

@@ -11,7 +11,7 @@ namespace OrleansKv.Storage;
 /// <param name="Change">The change number under which this replica stored it.</param>
 /// <param name="Epoch">The clear epoch of the entry.</param>
 /// <param name="HasValue">False for a tombstone.</param>
-/// <param name="Hash">Of the whole entry: value, revision, expiry and operation ids.</param>
+/// <param name="Hash">The hash of the whole entry: value, revision, expiry and operation ids.</param>
 /// <param name="Bytes">What was read. Not transmitted between nodes: always 0 there.</param>
 public readonly record struct StoredCopy(
     long Change, long Epoch, Ballot Accepted, bool HasValue, ulong Hash, long Bytes = 0)

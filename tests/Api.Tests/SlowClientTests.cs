@@ -7,7 +7,7 @@ namespace OrleansKv.Api.Tests;
 /// <summary>Clients that take their time, beside others that do not.</summary>
 public sealed class SlowClientTests : ApiTest
 {
-    /// <summary>Eight of them do not fit into the buffers of a connection.</summary>
+    /// <summary>The longest value. Eight of them do not fit into the buffers of a connection.</summary>
     private static readonly byte[] Longest = [.. Enumerable.Repeat((byte)0xff, Limits.ValueBytes)];
 
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(EngineLimits.ScarceSeconds);
@@ -26,7 +26,9 @@ public sealed class SlowClientTests : ApiTest
         (await PutAsync("/other", "1")).Is(201);
     }
 
-    /// <summary>Otherwise a few clients that read a little every 19 seconds could keep all others out.</summary>
+    /// <summary>
+    /// Without this limit, a few clients that read a little every 19 seconds could keep all others out.
+    /// </summary>
     /// <remarks>docs/http.md, Limits.</remarks>
     [Theory]
     [InlineData(40, 1)] // a second answer takes more than half of the memory

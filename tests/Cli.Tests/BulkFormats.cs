@@ -55,7 +55,7 @@ public class BulkFormats
             reason, Assert.Throws<FormatException>(() => BulkLine.Parse(Encoding.UTF8.GetBytes(line))).Message,
             StringComparison.Ordinal);
 
-    /// <summary>Otherwise an export would no longer show it as JSON.</summary>
+    /// <summary>If the layout were stored, an export would no longer show the value as JSON.</summary>
     [Theory]
     [InlineData("{\r\n\t\"a b\": [ 1.0, \"\\\" \\\\\", \" \" ]\n }", """{"a b":[1.0,"\" \\"," "]}""")]
     [InlineData("[ 1,  2 ]", "[ 1,  2 ]")]

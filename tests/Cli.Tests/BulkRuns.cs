@@ -187,7 +187,7 @@ public class BulkRuns
         Assert.Equal("192"u8.ToArray(), cluster.Store.Entries["k42"].Bytes);
     }
 
-    /// <summary>Otherwise "tail -f | kv import -" would store a line when the next ones arrive.</summary>
+    /// <summary>"tail -f | kv import -" must not hold a line back until the next ones arrive.</summary>
     [Fact]
     public async Task A_line_of_a_slow_input_is_stored_without_the_next()
     {

@@ -15,7 +15,7 @@ public sealed class RemoteNodes : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    /// <summary>Otherwise a second node A would run here, and 'down' would say that no node runs.</summary>
+    /// <summary>Starting one would run a second node A here, and 'down' would say that no node runs.</summary>
     [Theory]
     [InlineData("up", "--detach")]
     [InlineData("down")]

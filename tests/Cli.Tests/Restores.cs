@@ -192,7 +192,9 @@ public class Restores
             "\"keys\":2,\"restored\":1,\"existing\":0,\"expired\":1}\n", run.Out.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>Also what was sent when the first run was interrupted, and is not in the saved progress.</summary>
+    /// <summary>
+    /// Covers keys that were in flight when the first run was interrupted, and are not in the saved progress.
+    /// </summary>
     [Fact]
     public async Task An_interrupted_restore_resumes_and_creates_each_key_once()
     {

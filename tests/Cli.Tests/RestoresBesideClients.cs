@@ -173,7 +173,7 @@ public sealed class RestoresBesideClients : IAsyncLifetime
         Assert.Equal("saved\n", $"{(await _from.RunAsync("get", card)).Out}");
     }
 
-    /// <summary>These entries sort before their head.</summary>
+    /// <summary>The key of an entry in a sequence whose entries sort before its head.</summary>
     private static string At(long position) => SequenceKeys.KeyAt("Q/", position);
 
     private async Task SaveAsync(string[] scope)

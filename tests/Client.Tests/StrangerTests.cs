@@ -92,7 +92,7 @@ public sealed class StrangerTests
         }
     }
 
-    /// <summary>Their answers without a body have no sign, so the client asks something else.</summary>
+    /// <summary>An older node's answers without a body have no sign, so the client asks something else.</summary>
     [Fact]
     public async Task A_node_of_an_older_version_is_recognized()
     {

@@ -86,7 +86,9 @@ public sealed class WatchTests : IAsyncLifetime
         Assert.DoesNotContain("snapshot", Assert.Single(_b.Asked).Query);
     }
 
-    /// <summary>Otherwise a watch of keys that seldom change would begin anew after every lost connection.</summary>
+    /// <summary>
+    /// Without heartbeats, a watch of keys that seldom change would start over after every lost connection.
+    /// </summary>
     [Theory]
     [InlineData(": heartbeat\nid: t9\n\n", "t9")]
     [InlineData("event: put\nid: t9\ndata: {", "t0")]

@@ -38,7 +38,7 @@ public sealed class FullStoreTests(ITestOutputHelper output) : IDisposable
         output.WriteLine($"There was room after {took.TotalSeconds:0.0} s.");
     }
 
-    /// <summary>Such values are in the sorted levels, whose compactions need room themselves.</summary>
+    /// <summary>Small values are in the sorted levels, whose compactions need room themselves.</summary>
     [DiskFact]
     public async Task Deletes_make_room_after_small_values_in_random_order_have_filled_the_disk()
     {

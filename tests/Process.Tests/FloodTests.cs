@@ -14,16 +14,16 @@ public sealed class FloodTests(FloodTests.SmallCluster shared, ITestOutputHelper
     private const int Requests = 16;
     private const int Watchers = 2;
 
-    /// <summary>That one connection asks for: more than the buffers on the way take.</summary>
+    /// <summary>The number of answers that one connection asks for: more than the buffers on the way take.</summary>
     private const int Answers = 64;
 
-    /// <summary>Of one answer: the places are to be full before the bytes are.</summary>
+    /// <summary>The size of one answer: the places are to be full before the bytes are.</summary>
     private const int Large = 512 * 1024;
 
     private const long MiB = 1024 * 1024;
 
     /// <summary>
-    /// Of a node's heap: bodies and their copies (32 MiB), what 32 connections have in their buffers, and the
+    /// The limit of a node's heap: bodies and their copies (32 MiB), what 32 connections have in their buffers, and the
     /// same values on their way to two peers and the disk.
     /// </summary>
     private const long Heap = 320 * MiB;

@@ -15,7 +15,10 @@ public abstract class LockCommandTests(InstalledKv installed, BareCluster shared
     private const string Stubborn =
         """(trap '' TERM; exec sleep 600) & echo "$KV_LOCK_TOKEN $!"; wait""";
 
-    /// <summary>The same, but only when kv has passed on a signal: by then the guard knows the command.</summary>
+    /// <summary>
+    /// A script that prints its token and its child's id only when kv has passed on a signal: by then the guard knows
+    /// the command.
+    /// </summary>
     private const string Guarded =
         """trap '' TERM; sleep 600 & trap 'trap - TERM; echo "$KV_LOCK_TOKEN $!"' TERM; kill $PPID; wait; wait""";
 

@@ -10,7 +10,7 @@ public sealed class EditTests : RespTest
     private int _changes;
     private ulong _overtaken;
 
-    /// <summary>So that each command of a pipeline is carried out by itself.</summary>
+    /// <summary>Orders by key, so that each command of a pipeline is carried out by itself.</summary>
     public EditTests() => OrdersByKey = true;
 
     [Fact]

@@ -31,7 +31,7 @@ public abstract class RespTest : IAsyncLifetime
 
     protected LimitOptions Limits { get; } = new();
 
-    /// <summary>Of the nodes that start from now on.</summary>
+    /// <summary>Whether the nodes that start from now on keep the order only of commands on the same key.</summary>
     protected bool OrdersByKey { get; set; }
 
     /// <inheritdoc cref="OrdersByKey"/>

@@ -20,7 +20,7 @@ public sealed class SafetyTests(Xunit.Abstractions.ITestOutputHelper output)
             seed => new SeedRun(Plan.FromSeed(seed, "system-keys")),
             seed => SeedRun.Check(Plan.FromSeed(seed, "system-keys"))).Run(usually: 200, inLongRuns: 2000);
 
-    /// <summary>Otherwise only the negative controls would run them.</summary>
+    /// <summary>Without this test, only the negative controls would run these themes.</summary>
     [Theory]
     [InlineData("handovers"), InlineData("ring-clears")]
     public void Every_promise_is_kept_in_a_rare_theme(string theme) =>

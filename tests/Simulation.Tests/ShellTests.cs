@@ -22,7 +22,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
     [SoakFact, Trait("OnRequest", "soak")]
     public void Whole_hosts_keep_every_promise_for_the_chosen_duration() => _search.Soak();
 
-    /// <summary>Otherwise only the negative controls would run them.</summary>
+    /// <summary>Without this test, only the negative controls would run these themes.</summary>
     [Theory]
     [InlineData("lossy"), InlineData("impostors"), InlineData("deletes"), InlineData("missed"), InlineData("backward")]
     public void Whole_hosts_keep_every_promise_in_a_rare_theme(string theme) =>
@@ -70,7 +70,7 @@ public sealed class ShellTests(Xunit.Abstractions.ITestOutputHelper output)
             seed => new ShellRun(ShellPlan.FromSeed(seed, "floors")),
             seed => ShellRun.Check(ShellPlan.FromSeed(seed, "floors"))).Run(usually: 10, inLongRuns: 300);
 
-    /// <summary>Most of them need no prepare (rule R56).</summary>
+    /// <summary>Most new keys need no prepare (rule R56).</summary>
     [Fact]
     public void Whole_hosts_keep_every_promise_of_keys_that_are_created_and_erased_again_and_again()
     {

@@ -16,7 +16,7 @@ public sealed class RotTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    /// <summary>Of 100 cases each. KV_ROT_SEEDS: how many, as in '40', or which, as in '41-80'.</summary>
+    /// <summary>Seeds of 100 cases each. KV_ROT_SEEDS: how many, as in '40', or which, as in '41-80'.</summary>
     public static TheoryData<int> Seeds
     {
         get

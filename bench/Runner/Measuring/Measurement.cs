@@ -22,10 +22,12 @@ internal static class Figure
     /// <summary>Microseconds of processor time of the three servers for an operation.</summary>
     public const string Cpu = "cpu";
 
-    /// <summary>The same of the load generator, whose processor time the servers lack.</summary>
+    /// <summary>
+    /// Microseconds of processor time of the load generator for an operation. The servers lack that time.
+    /// </summary>
     public const string ClientCpu = "client-cpu";
 
-    /// <summary>Of all three servers, without any load: percent of a core.</summary>
+    /// <summary>Processor use of all three servers without any load, in percent of a core.</summary>
     public const string IdleCpu = "idle";
 
     /// <summary>Changes of the running thread for an operation, of all three servers.</summary>
@@ -46,13 +48,15 @@ internal static class Figure
     /// <summary>Seconds without a write of one key of the dead node: the worst key.</summary>
     public const string KeyGap = "key-gap";
 
-    /// <summary>The same before anything was killed: what the load itself leaves open.</summary>
+    /// <summary>
+    /// Seconds without a write of the worst key before anything was killed: the gap that the load itself leaves.
+    /// </summary>
     public const string QuietGap = "quiet-gap";
 
     /// <summary>Seconds from the start of a process until it is ready.</summary>
     public const string Start = "start";
 
-    /// <summary>The same after SIGKILL.</summary>
+    /// <summary>Seconds from the start of a process until it is ready, after a SIGKILL.</summary>
     public const string CrashStart = "crash-start";
 
     public static Dictionary<string, double> Of(LoadResult result) => new()

@@ -69,7 +69,9 @@ internal static class ClientPart
             client.SetBytesAsync(Protocol.KeyName(Random.Shared.NextInt64(options.Keys)), Bytes.Bytes);
     }
 
-    /// <summary>Otherwise the comparison would measure the same thing twice.</summary>
+    /// <summary>
+    /// Prints the share of puts that reach a key's owner, to show that the compared clients really differ.
+    /// </summary>
     private static async Task CheckOwnerAsync(StoreCluster store, Group owners)
     {
         var key = Enumerable.Range(0, 100).Select(i => $"owned/{i}").First(key => store.IsServedBy(key, 0));
@@ -155,7 +157,7 @@ internal static class ClientPart
             return new HttpKeyValueClient(options);
         })];
 
-        /// <summary>They share the clients.</summary>
+        /// <summary>The number of concurrent callers, which share the clients.</summary>
         public int Callers { get; init; } = count;
 
         public async Task<Measured> RunAsync(TimeSpan time, Func<IKeyValueClient, Task> call)

@@ -7,7 +7,8 @@ internal sealed record SlowSyncs(string ThroughLibc)
     public const int Microseconds = 2000;
 
     /// <summary>
-    /// That of a Go program, which calls the kernel itself. It costs a little more; .NET would lose half its rate.
+    /// The command prefix that slows the syncs of a Go program, which calls the kernel itself. It costs a little more
+    /// than the way through libc; .NET would lose half its rate.
     /// </summary>
     public static readonly string ThroughKernel = "strace -D -f -qq --seccomp-bpf -o /dev/null -e trace=fdatasync "
         + $"-e inject=fdatasync:delay_exit={Microseconds}";

@@ -6,7 +6,7 @@ namespace OrleansKv.Api.Batches;
 /// <summary>The results of a batch as JSON, in the order of the operations.</summary>
 internal static class BatchAnswer
 {
-    /// <param name="results">Of the items that are valid.</param>
+    /// <param name="results">The results of the items that are valid.</param>
     public static ValueTask SendAsync(HttpContext context, Parsed<BatchItem>[] items, OperationResult[] results)
     {
         context.Response.Headers.CacheControl = "no-cache";

@@ -8,7 +8,7 @@ namespace OrleansKv.Api.Batches;
 /// body as a whole must be valid JSON; each item is validated later.
 /// </summary>
 /// <param name="Noun">What the body is, for messages.</param>
-/// <param name="Names">Of the lists. At least one must be there.</param>
+/// <param name="Names">The names of the lists. At least one must be there.</param>
 /// <param name="Shape">An example, for messages.</param>
 internal sealed record BatchBody(string Noun, string[] Names, string Shape)
 {

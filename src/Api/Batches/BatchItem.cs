@@ -12,7 +12,7 @@ internal sealed record BatchItem(KeyOperation Operation, Condition Given = defau
     private static readonly Dictionary<string, string[]> Allowed =
         new(OperationTable.All.ToDictionary(row => row.Name, MembersOf)) { [Get] = ["op", "key"] };
 
-    /// <param name="age">That of the batch, which is that of each change with an idempotency key.</param>
+    /// <param name="age">The age of the batch, which applies to each change with an idempotency key.</param>
     public static Parsed<BatchItem> Parse(ReadOnlySpan<byte> json, StoreEngine engine, Caller caller, TimeSpan age)
     {
         var parsed = Members.Parse(json);

@@ -21,7 +21,7 @@ internal sealed class ConsoleEndpoint(StatusRelay relay)
 
     private static readonly Dictionary<string, PageFile> Files = PageFile.LoadAll();
 
-    /// <summary>Of the page and its files.</summary>
+    /// <summary>The paths of the page and its files.</summary>
     public static IEnumerable<string> Paths => [Page, Folder, .. Files.Keys.Select(name => Folder + name)];
 
     /// <summary>Any other path below the page.</summary>

@@ -33,7 +33,7 @@ internal static class Safeguards
 
     private static readonly string[] Revisions = ["rev", "revision", "startRevision"];
 
-    /// <summary>For a read or a delete of one key.</summary>
+    /// <summary>The problem with a read or a delete of one key whose query asks for a range, if any.</summary>
     public static Problem? OfOneKey(QueryText query) => Unsupported(
         query, Ranges,
         "this request is for one key; GET /_/keys?prefix=<prefix> lists the keys with a prefix, and "
@@ -86,7 +86,7 @@ internal static class Safeguards
         return null;
     }
 
-    /// <summary>In any case, and with hyphens or underscores.</summary>
+    /// <summary>Whether the given text is the name, ignoring case, hyphens and underscores.</summary>
     private static bool IsLike(ReadOnlySpan<char> given, string name)
     {
         var matched = 0;

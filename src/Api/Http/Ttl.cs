@@ -6,7 +6,7 @@ namespace OrleansKv.Api.Http;
 /// <summary>A time to live: seconds from the client, milliseconds in the store; 0 never expires.</summary>
 internal static class Ttl
 {
-    /// <summary>Of the query parameter: many write TTL.</summary>
+    /// <summary>How the name of the query parameter is compared: many users write TTL.</summary>
     public const StringComparison Spelling = StringComparison.OrdinalIgnoreCase;
 
     private const string Header = "Ttl";

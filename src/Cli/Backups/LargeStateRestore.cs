@@ -17,7 +17,7 @@ internal sealed class LargeStateRestore(StoreClient client, ServerChoice servers
         value.ContentType == StateHead.MediaType && StateHead.Of(value) is { Chunks: > 0 } head ? head : null;
 
     /// <summary>The chunks of these heads, one state at a time. A state that lacks one is left out.</summary>
-    /// <param name="entries">Of one application, in order, without its prefix.</param>
+    /// <param name="entries">The entries of one application, in order, without its prefix.</param>
     public static IEnumerable<(Guid Generation, List<Value> Chunks)> ChunksIn(
         IEnumerable<BackupItem.Entry> entries, IEnumerable<StateHead> heads)
     {

@@ -56,7 +56,9 @@ internal sealed class Restore(
     /// <summary>Each is complete before the next one begins.</summary>
     private enum Stage
     {
-        /// <summary>Of sequences: from then on, a push cannot take the position of a saved entry.</summary>
+        /// <summary>
+        /// The heads of sequences. Once they exist, a push cannot take the position of a saved entry.
+        /// </summary>
         Heads,
         Values,
 

@@ -7,8 +7,8 @@ namespace OrleansKv.Cli.Backups;
 /// <summary>What became of the first entries of a backup.</summary>
 /// <param name="Entries">All entries up to this one are settled, counted from 1.</param>
 /// <param name="Existing">Left alone, because another client had written the key by then.</param>
-/// <param name="ExistingInApplications">Those of the existing keys that belong to applications.</param>
-/// <param name="ExistingHeads">Those of the other existing keys that are heads of sequences.</param>
+/// <param name="ExistingInApplications">The existing keys that belong to applications.</param>
+/// <param name="ExistingHeads">The existing keys outside of applications that are heads of sequences.</param>
 internal readonly record struct RestoreCounts(
     long Entries, long Restored, long Existing, long Expired, long ExistingInApplications = 0, long ExistingHeads = 0)
 {

@@ -19,7 +19,7 @@ internal sealed class Throttle(double keysPerSecond, TimeProvider time)
 
     /// <summary>Waits until the next page may be read.</summary>
     /// <param name="keys">Keys that were read since the last call.</param>
-    /// <param name="bytes">Their values.</param>
+    /// <param name="bytes">The size of the values of these keys.</param>
     public Task WaitAsync(int keys, long bytes, CancellationToken cancellation)
     {
         var now = time.GetTimestamp();

@@ -12,7 +12,9 @@ internal abstract partial record BulkFormat
         + "value, .env and .properties files, 'etcdctl get \"\" --prefix -w json' and 'consul kv export'. "
         + "'kv set KEY @FILE' stores a whole file as one value.";
 
-    /// <summary>One of them at the top of a JSON object makes it an entry, a dump, or a near miss of either.</summary>
+    /// <summary>
+    /// Member names that, at the top of a JSON object, make it an entry, a dump, or a near miss of either.
+    /// </summary>
     private static readonly string[] EntryMembers = ["key", "Key", "keys", "kvs", "header", "value", "base64"];
 
     public abstract IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes);
@@ -20,7 +22,7 @@ internal abstract partial record BulkFormat
     /// <param name="head">The first bytes, without a byte order mark.</param>
     /// <param name="isWhole">The file has no more.</param>
     /// <param name="isFull">No more will be read to decide.</param>
-    /// <param name="name">Of the file: nothing else tells .properties from .env.</param>
+    /// <param name="name">The name of the file: nothing else tells .properties from .env.</param>
     /// <returns>Null if more is needed.</returns>
     /// <exception cref="CliException">It cannot be imported; the message says what it is, and what helps.</exception>
     public static BulkFormat? Of(ReadOnlySpan<byte> head, bool isWhole, bool isFull, string? name)

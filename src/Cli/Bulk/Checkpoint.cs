@@ -64,12 +64,12 @@ internal enum LineEnd
 {
     Imported,
 
-    /// <summary>Its key has this value already.</summary>
+    /// <summary>The entry's key has this value already.</summary>
     Present,
     Refused,
     Expired,
 
-    /// <summary>Its key exists, and was not to be replaced.</summary>
+    /// <summary>The entry's key exists, and was not to be replaced.</summary>
     Kept,
 
     /// <summary>A sequence has another entry at its position, which is kept.</summary>

@@ -147,7 +147,7 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
         };
     }
 
-    /// <param name="lines">Those of the value, which were read last.</param>
+    /// <param name="lines">The lines of the value, which were read last.</param>
     private FormatException Rejected(string why, List<string> lines)
     {
         var first = _lines.Number - lines.Count + 1;
@@ -210,7 +210,7 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
         }
     }
 
-    /// <summary>As in 'it'\''s' and 'it'"'"'s'.</summary>
+    /// <summary>Matches a shell's escaped apostrophes, as in 'it'\''s' and 'it'"'"'s'.</summary>
     [GeneratedRegex(@"\G'(?<one>\\'|""'"")+(?<reopens>')?")]
     private static partial Regex ShellApostrophes();
 

@@ -12,7 +12,7 @@ namespace OrleansKv.Cli.Bulk;
 internal sealed class Export(
     Terminal terminal, StoreClient client, ServerChoice servers, string file, bool json)
 {
-    /// <summary>Then standard output is the export itself.</summary>
+    /// <summary>Whether the export is written to standard output, which then must carry nothing else.</summary>
     private readonly bool _isOutput = Devices.IsStandardOutput(file);
     private long _entries;
     private long _bytes;

@@ -14,7 +14,7 @@ internal sealed class FailedLines(string? file, TextWriter error)
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     });
 
-    /// <summary>So many reasons are shown although they are in the file.</summary>
+    /// <summary>The number of reasons that are shown although they are also in the file.</summary>
     private const int Shown = 5;
 
     private readonly Lock _gate = new();

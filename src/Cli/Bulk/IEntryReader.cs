@@ -21,7 +21,7 @@ internal readonly record struct RawEntry(
     /// <summary>The key in a format other than JSON, if it could be read.</summary>
     public string? Key { get; init; }
 
-    /// <summary>The rest of an entry in a format other than JSON.</summary>
+    /// <summary>Everything but the key of an entry in a format other than JSON.</summary>
     public TextEntry? Text { get; init; }
 
     /// <summary>What the JSON entries around it show.</summary>

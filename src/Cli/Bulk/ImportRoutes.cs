@@ -16,7 +16,7 @@ internal sealed class ImportRoutes(ServerChoice servers, string? application)
         ? [.. servers.Servers.Select(server => NodeId.Parse(server.Name))]
         : [];
 
-    /// <summary>The same number for each server.</summary>
+    /// <summary>The number of workers, which is divided evenly among the servers.</summary>
     public int Workers { get; } = servers.Servers.Count * (int)Math.Ceiling(UsualWorkers / servers.Servers.Count);
 
     public int WorkerOf(string key)

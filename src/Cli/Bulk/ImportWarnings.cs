@@ -5,7 +5,10 @@ internal sealed class ImportWarnings(TextWriter error, bool showsAll)
 {
     public const string Occupied = "Not imported, because the sequence has another entry at this position";
 
-    /// <summary>Of one kind: more than a settings file has, but not every lease of a large dump.</summary>
+    /// <summary>
+    /// The most warnings of one kind that are shown: more than a settings file has, but not every lease of a large
+    /// dump.
+    /// </summary>
     private const int Shown = 100;
 
     private readonly Lock _gate = new();

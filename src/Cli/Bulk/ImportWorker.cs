@@ -11,12 +11,12 @@ namespace OrleansKv.Cli.Bulk;
 internal sealed class ImportWorker(
     StoreClient client, ServerChoice servers, LinePuts puts, long resumed, Action<ImportLine, LineEnd> ended)
 {
-    /// <summary>Only compared, to learn whether a head exists.</summary>
+    /// <summary>A value that is only compared, to learn whether a head exists.</summary>
     private static readonly Value AnyHead = new("0"u8.ToArray(), Value.Json);
 
     private readonly StoredValues _stored = new(client, servers);
 
-    /// <param name="lines">Of different keys.</param>
+    /// <param name="lines">Lines whose keys all differ.</param>
     /// <exception cref="CliException">No server answered, or their disks are full: no line is at fault.</exception>
     public async Task StoreAsync(IReadOnlyList<ImportLine> lines, CancellationToken cancellation)
     {

@@ -3,7 +3,7 @@ using OrleansKv.Cli.Http;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <param name="Number">Of its entry, from 1.</param>
+/// <param name="Number">The number of its entry, from 1.</param>
 /// <param name="Line">The line where it begins.</param>
 internal sealed record ImportLine(long Number, long Line, BulkEntry Entry)
 {

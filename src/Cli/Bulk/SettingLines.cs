@@ -10,7 +10,7 @@ internal sealed class SettingLines(Stream stream)
     private long _entryLine;
     private long _entryBytes;
 
-    /// <summary>Of the line that was returned last.</summary>
+    /// <summary>The number of the line that was returned last.</summary>
     public long Number => _lines.Number - _unread.Count;
 
     /// <returns>The first line of the next entry; null at the end.</returns>

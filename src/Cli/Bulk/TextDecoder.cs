@@ -22,7 +22,7 @@ internal sealed class TextDecoder(bool isUtf8, TextWriter notes)
     public static string WithoutMark(string raw) =>
         raw.StartsWith("\u00EF\u00BB\u00BF", StringComparison.Ordinal) ? raw[3..] : raw;
 
-    /// <summary>For a message; it decides nothing.</summary>
+    /// <summary>Decodes text for a message; the result decides nothing.</summary>
     public static string Show(string raw)
     {
         var bytes = Encoding.Latin1.GetBytes(raw);

@@ -10,7 +10,7 @@ namespace OrleansKv.Cli.Clusters;
 internal static class Credentials
 {
     /// <param name="certificates">The folder with the certificates of the home's cluster; null if it has none.</param>
-    /// <param name="nodes">Those in the cluster file: the certificate of a removed node has no rights.</param>
+    /// <param name="nodes">The nodes in the cluster file: the certificate of a removed node has no rights.</param>
     /// <exception cref="CliException">A file that the user named cannot be used.</exception>
     public static Access Find(
         Func<string, string?> environment, string? certificates, string? caFile, string? tokenFile,
@@ -21,7 +21,7 @@ internal static class Credentials
         return new(ca, token, token is null && certificates is not null ? OfNode(certificates, nodes ?? []) : null);
     }
 
-    /// <summary>For the servers of a context.</summary>
+    /// <summary>Finds the credentials for the servers of a context.</summary>
     /// <exception cref="CliException">A file that the user named cannot be used.</exception>
     public static Access FindFor(
         Func<string, string?> environment, Context context, string? caFile, string? tokenFile) => new(

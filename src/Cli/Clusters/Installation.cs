@@ -59,7 +59,7 @@ internal sealed class Installation(Func<string, string?> environment)
         return parent is null ? null : Path.Combine(parent, "orleanskv");
     }
 
-    /// <summary>Also false for a folder of this user on a read-only file system.</summary>
+    /// <summary>Whether this user can write to the folder. False on a read-only file system, whoever owns it.</summary>
     private static bool IsWritable(string folder)
     {
         const int write = 2, search = 1;

@@ -9,7 +9,7 @@ namespace OrleansKv.Cli.Clusters;
 /// </summary>
 internal static class MembershipFile
 {
-    /// <summary>Of System.Data.Common, as Orleans names the databases.</summary>
+    /// <summary>The invariant name of SQLite in System.Data.Common, by which Orleans names databases.</summary>
     private const string Sqlite = "System.Data.SQLite";
 
     private const string Name = "membership.db";

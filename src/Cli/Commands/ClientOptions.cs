@@ -57,7 +57,7 @@ internal sealed class ClientOptions
         CompletionSources = { _ => ContextCommands.Names(Environment.GetEnvironmentVariable) },
     };
 
-    /// <summary>For the commands about keys.</summary>
+    /// <summary>Creates the option that names an application, for the commands about keys.</summary>
     public static Option<string?> NewApplication()
     {
         var option = new Option<string?>(ApplicationName)

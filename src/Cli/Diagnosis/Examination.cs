@@ -14,7 +14,10 @@ internal sealed partial class Examination(
     /// <summary>Below this share of free space a disk is nearly full.</summary>
     private const double LittleSpace = 0.1;
 
-    /// <summary>Of a minute. A healthy disk has a slow commit now and then, which no client notices.</summary>
+    /// <summary>
+    /// The number of slow commits in a minute that is reported. A healthy disk has a slow commit now and then, which no
+    /// client notices.
+    /// </summary>
     private const int ManySlowCommits = 10;
 
     /// <summary>In seconds. After such a commit the other nodes own the keys of the node for a moment.</summary>

@@ -6,13 +6,15 @@ namespace OrleansKv.Cli.Diagnosis;
 /// <summary>Finds unread queues, stuck subscribers and dead letters in the keys of an application.</summary>
 internal sealed class StreamChecks(ExaminedKeys keys, TimeProvider time)
 {
-    /// <summary>Of one queue. If more are stuck, they probably have one cause.</summary>
+    /// <summary>
+    /// The most stuck subscriptions of one queue that are named. If more are stuck, they probably have one cause.
+    /// </summary>
     private const int Named = 10;
 
     /// <summary>In seconds. A delivery may fail once or twice when a silo restarts.</summary>
     private const int LongFailure = 5;
 
-    /// <summary>In seconds.</summary>
+    /// <summary>Seconds of lag after which a subscription counts as stuck.</summary>
     private const int LongWait = 60;
 
     private const string Advice =

@@ -12,7 +12,7 @@ internal readonly record struct LineView(string Row, int Column)
 {
     private const int MinRoom = 10;
 
-    /// <param name="width">Of the terminal, in cells.</param>
+    /// <param name="width">The width of the terminal, in cells.</param>
     public static LineView Of(string prompt, string text, int cursor, int width)
     {
         var left = Cells.Width(prompt);

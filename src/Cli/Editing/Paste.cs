@@ -18,7 +18,7 @@ internal sealed class Paste
     private readonly List<ConsoleKeyInfo> _held = [];
     private bool _afterReturn;
 
-    /// <summary>Between the brackets.</summary>
+    /// <summary>Whether a paste has begun and its closing bracket has not arrived yet.</summary>
     public bool IsOpen { get; private set; }
 
     /// <summary>Handles a key.</summary>

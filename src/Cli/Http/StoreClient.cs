@@ -104,7 +104,7 @@ internal sealed class StoreClient : IDisposable
             Revision = reply.Revision,
         };
 
-    /// <param name="type">Of the problem, without the prefix that all have.</param>
+    /// <param name="type">The type of the problem, without the prefix that all have.</param>
     public static int ExitCodeOf(int status, string? type) => OutcomeTable.FromHttp(status, type)?.Status switch
     {
         412 => ExitCode.ConditionFailed,

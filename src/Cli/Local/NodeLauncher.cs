@@ -47,7 +47,7 @@ internal sealed class NodeLauncher(string dll, Home home, string? restore = null
         Captured(["--recover-to", file, "--config", home.ConfigurationPath, "--data", folder]);
 
     /// <summary>The node program, to verify the options of a node without starting it.</summary>
-    /// <param name="arguments">Those of the node.</param>
+    /// <param name="arguments">The arguments of the node.</param>
     public ProcessStartInfo Check(IEnumerable<string> arguments) => Captured(["--check", .. arguments]);
 
     private void Prepare(ProcessStartInfo start)
@@ -59,8 +59,8 @@ internal sealed class NodeLauncher(string dll, Home home, string? restore = null
     }
 
     /// <summary>
-    /// Of the native memory allocator of Linux, which otherwise has up to eight for each core, with holes in each.
-    /// Two save about 30 MB at the same speed.
+    /// Limits the heaps of Linux's native memory allocator, which otherwise has up to eight for each core, with holes
+    /// in each. Two save about 30 MB at the same speed.
     /// </summary>
     private static void LimitHeaps(ProcessStartInfo start) => start.Environment.TryAdd("MALLOC_ARENA_MAX", "2");
 

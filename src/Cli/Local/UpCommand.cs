@@ -80,7 +80,10 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
         }
     }
 
-    /// <summary>Otherwise part of a cluster would keep running and hold its ports and data folders.</summary>
+    /// <summary>
+    /// Stops the nodes that this command started; otherwise part of a cluster would keep running and hold its ports and
+    /// data folders.
+    /// </summary>
     private async Task UndoAsync(LocalCluster cluster, IReadOnlyList<Started> started)
     {
         var own = started.Where(s => s.Fresh && cluster.Pid(s.Node) is not null).Select(s => s.Node).ToArray();

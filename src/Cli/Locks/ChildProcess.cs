@@ -88,7 +88,9 @@ internal sealed record ChildProcess(int Id, Task<int> Exit)
         static ulong Bit(int signal) => 1UL << (signal - 1);
     }
 
-    /// <summary>Also collects the other children: the guard, and as process 1 all orphans.</summary>
+    /// <summary>
+    /// Waits for a child process, and meanwhile reaps the other children: the guard, and as process 1 all orphans.
+    /// </summary>
     private static int WaitFor(int id)
     {
         const int AnyChild = -1, Interrupted = 4, SignalBits = 0x7F;

@@ -15,7 +15,7 @@ internal static class Inheritance
     private const string Marker = "KV_CALLER_";
 
     /// <summary>The soft limit of open files; null if it is unknown.</summary>
-    /// <param name="hardLimit">Of this process.</param>
+    /// <param name="hardLimit">The hard limit of this process.</param>
     public static nuint? OpenFiles(nuint hardLimit) =>
         Described("FILES") is { } described ? Number(described) : OpenFilesOfParent(hardLimit);
 

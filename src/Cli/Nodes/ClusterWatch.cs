@@ -14,7 +14,7 @@ internal sealed class ClusterWatch(TimeProvider time, Connection connection) : I
     private readonly NodeClient _nodes = new(time, connection.Client.Access);
     private IReadOnlyList<Server> _named = [];
 
-    /// <summary>Of the last poll, one for each node that answered.</summary>
+    /// <summary>The statuses from the last poll, one for each node that answered.</summary>
     public IReadOnlyList<ClusterStatus> Answers { get; private set; } = [];
 
     public ClusterStatus? Newest => StatusVoters.Newest(Answers);

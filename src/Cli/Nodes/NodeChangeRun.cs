@@ -19,7 +19,7 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
     /// <summary>Between two lines that differ only in their numbers.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
-    /// <summary>For a node that was started a moment ago.</summary>
+    /// <summary>How long to wait for a node that was started a moment ago.</summary>
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>The nodes read their cluster file every second.</summary>
@@ -147,7 +147,7 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
         return $"{EvenWarning(after)} {fewer}".TrimStart();
     }
 
-    /// <param name="epoch">Of the configuration before the request.</param>
+    /// <param name="epoch">The epoch of the configuration before the request.</param>
     /// <returns>A status after the change, or after its cancellation.</returns>
     private async Task<ClusterStatus> FollowAsync(NodeChange change, long epoch, CancellationToken cancellation)
     {
@@ -233,7 +233,7 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
             : $"The change was canceled. {voters}";
     }
 
-    /// <param name="nodes">They have no vote, and will get none.</param>
+    /// <param name="nodes">Nodes that have no vote, and will get none.</param>
     private async Task DismissAsync(string[] nodes)
     {
         string[] listed = [.. nodes.Where(node => _cluster.Answers.Any(s => s.Nodes.Any(seen => seen.Node == node)))];

@@ -30,7 +30,7 @@ internal sealed class OwnNodes(Terminal terminal, LocalCluster cluster, bool jso
     }
 
     /// <summary>Lists the nodes in the cluster file and starts them, as far as an earlier run has not.</summary>
-    /// <returns>Those that were started on an empty folder.</returns>
+    /// <returns>The nodes that were started on an empty folder.</returns>
     public async Task<IReadOnlyList<string>> StartAsync(
         IReadOnlyList<string> nodes, ClusterWatch seen, CancellationToken cancellation)
     {
@@ -64,7 +64,7 @@ internal sealed class OwnNodes(Terminal terminal, LocalCluster cluster, bool jso
     }
 
     /// <summary>Stops nodes that have no vote, and takes them out of the cluster file.</summary>
-    /// <param name="isUnused">Their folders were created by this command, for a change that did not begin.</param>
+    /// <param name="isUnused">Whether this command created the nodes' folders, for a change that did not begin.</param>
     public async Task StopAsync(IReadOnlyList<string> nodes, bool isUnused)
     {
         cluster.ReadFile();

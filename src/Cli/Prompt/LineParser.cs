@@ -9,7 +9,10 @@ namespace OrleansKv.Cli.Prompt;
 /// <param name="warn">Gets what a valid line probably does not mean.</param>
 internal sealed class LineParser(Func<string, Content> readFile, Action<string>? warn = null)
 {
-    /// <summary>Of the current line, which may be parsed twice: a pipe can be read only once.</summary>
+    /// <summary>
+    /// The contents of the files that the current line names. A line may be parsed twice, but a pipe can be read only
+    /// once.
+    /// </summary>
     private readonly Dictionary<string, Content> _files = [];
 
     /// <summary>A # after a command begins a comment only if it cannot be an argument, as it is in SET k #.</summary>

@@ -13,7 +13,7 @@ internal sealed class ScreenWriter(TextWriter screen) : TextWriter
 
     public override Encoding Encoding => screen.Encoding;
 
-    /// <summary>The same for UTF-8 that goes to a terminal as bytes.</summary>
+    /// <summary>Escapes control characters in UTF-8 that goes to a terminal as bytes.</summary>
     public static byte[] Escape(ReadOnlySpan<byte> text) =>
         Encoding.UTF8.GetBytes(Escape(Encoding.UTF8.GetString(text)));
 

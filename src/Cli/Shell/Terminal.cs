@@ -68,7 +68,7 @@ internal sealed record Terminal
         };
     }
 
-    /// <summary>The same, with a <see cref="ScreenWriter"/> for each output that is a terminal.</summary>
+    /// <summary>A copy with a <see cref="ScreenWriter"/> for each output that is a terminal.</summary>
     public Terminal WithSafeScreens() => this with
     {
         Out = OutputIsTerminal ? new ScreenWriter(Out) : Out,

@@ -52,7 +52,9 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
         ? new(Fitting().Bytes, Type)
         : throw CliException.Usage($"The media type is longer than {Limits.ContentTypeBytes} bytes.");
 
-    /// <summary>The same bytes under another type, if it is one. A file of JSON is made standard JSON.</summary>
+    /// <summary>
+    /// This content under another media type, which must be valid. A file of JSON is made standard JSON.
+    /// </summary>
     /// <exception cref="CliException">
     /// The type is not a media type, or it is JSON and the bytes are not.
     /// </exception>
@@ -78,7 +80,7 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
         }
     }
 
-    /// <returns>The same bytes, unless they are a file with comments or trailing commas.</returns>
+    /// <returns>The bytes unchanged, unless they are a file with comments or trailing commas.</returns>
     private ReadOnlyMemory<byte> ParseJson(ReadOnlyMemory<byte> bytes)
     {
         try

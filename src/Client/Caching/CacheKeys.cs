@@ -61,7 +61,9 @@ internal sealed class CacheKeys(string prefix)
         return Key.TryCreate(name, out _, out _) ? name : null;
     }
 
-    /// <summary>Of UTF-16, because UTF-8 has the same bytes for all unpaired surrogates.</summary>
+    /// <summary>
+    /// Shortens a key with a hash of its UTF-16, because UTF-8 has the same bytes for all unpaired surrogates.
+    /// </summary>
     private string Hashed(string key)
     {
         var end = HashedMark + Hash(MemoryMarshal.AsBytes((prefix + key).AsSpan()));

@@ -32,7 +32,10 @@ internal readonly record struct CacheLifetime(TimeSpan? Sliding, DateTimeOffset?
         }
     }
 
-    /// <summary>Of an absolute and a relative expiration the earlier one counts, as in the framework.</summary>
+    /// <summary>
+    /// The lifetime that the options ask for. If they have an absolute and a relative expiration, the earlier one
+    /// counts, as in the framework.
+    /// </summary>
     public static CacheLifetime Of(DistributedCacheEntryOptions options, DateTimeOffset now)
     {
         var end = options.AbsoluteExpiration;

@@ -195,7 +195,10 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         }
     }
 
-    /// <summary>Of the keys that name one setting, the deepest wins, and of those the last in ordinal order.</summary>
+    /// <summary>
+    /// Merges the keys into settings. If several keys name one setting, the deepest wins, and of those the last in
+    /// ordinal order.
+    /// </summary>
     private Dictionary<string, string?> Merge()
     {
         var settings = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);

@@ -12,7 +12,7 @@ internal sealed class DeadlineAlarm : IDisposable
     /// <summary>Less than the time that a new lease has left, so a new alarm need not wake the thread.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Also the lock of <see cref="_isWatched"/>.</summary>
+    /// <summary>The alarms that are armed. The set is also the lock of <see cref="_isWatched"/>.</summary>
     private static readonly HashSet<DeadlineAlarm> Armed = [];
     private static bool _isWatched;
 

@@ -9,7 +9,7 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
     /// <summary>The deadline of a request that is repeated anyway: a node that hangs costs no more.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
-    /// <summary>Between requests that failed.</summary>
+    /// <summary>The pause after a request that failed.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>After this time a release gives up, and the lock expires instead.</summary>

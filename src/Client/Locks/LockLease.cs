@@ -92,7 +92,7 @@ public sealed class LockLease : IAsyncDisposable
     /// Carries out a transaction only while this lease holds the lock. The store checks that at the instant of the
     /// commit, so no pause of this process lets it write after another holder has begun.
     /// </summary>
-    /// <param name="transaction">Of up to 127 keys. Its second list may only read.</param>
+    /// <param name="transaction">A transaction of up to 127 keys. Its second list may only read.</param>
     /// <exception cref="LockLostException">The lock was lost or released; nothing was written.</exception>
     /// <exception cref="KeyValueException">As for <see cref="TransactionCalls.TransactAsync"/>.</exception>
     public async Task<TransactionResult> TransactAsync(

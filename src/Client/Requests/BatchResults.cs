@@ -16,7 +16,7 @@ internal static class BatchResults
         return [.. operations.Zip(ResultsIn(document), (operation, result) => Of(operation, result, reply.Lost))];
     }
 
-    /// <param name="answer">Of a node: it has a result for each operation.</param>
+    /// <param name="answer">A node's answer, which has a result for each operation.</param>
     public static JsonDocument Parse(ReadOnlyMemory<byte> answer) => JsonDocument.Parse(answer, ValueJson.Deep);
 
     /// <summary>The results in an answer, in the order of the operations.</summary>

@@ -97,7 +97,10 @@ internal sealed class RepeatAge(TimeProvider time)
 {
     private long? _sent;
 
-    /// <summary>Of the first attempt whose outcome is unknown: that of a later one says nothing about it.</summary>
+    /// <summary>
+    /// When a node received the first attempt whose outcome is unknown. The time of a later attempt says nothing about
+    /// the first.
+    /// </summary>
     public string? Received { get; private set; }
 
     /// <param name="attempt">Gets the age; null while no answer was lost.</param>

@@ -3,7 +3,7 @@ namespace OrleansKv.Client;
 /// <summary>What a client knows about the nodes at one moment.</summary>
 /// <param name="Status">The last one of a node that was ready; null before the first.</param>
 /// <param name="Known">The voters that have answered this client at their own addresses.</param>
-/// <param name="Ready">Those of them that serve.</param>
+/// <param name="Ready">The known voters that serve.</param>
 /// <param name="Lost">The addresses of the nodes that the others do not reach.</param>
 internal sealed record KnownNodes(
     ClusterStatus? Status, IReadOnlyList<Server> Known, IReadOnlyDictionary<NodeId, Server> Ready,

@@ -52,7 +52,7 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
         _ => Repetition.InWindow,
     };
 
-    /// <summary>The same request for the keys of an application, unless it is about the cluster itself.</summary>
+    /// <summary>This request for the keys of an application, or unchanged if it is about the cluster itself.</summary>
     /// <param name="application">Null: none.</param>
     public KvRequest ForApplication(string? application) =>
         (Application ?? application) is { } name && !IsAboutCluster

@@ -296,7 +296,7 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
 
         public Server Server => server;
 
-        /// <summary>It has answered at its address.</summary>
+        /// <summary>Whether the node has answered at its address.</summary>
         public bool IsKnown { get; set; }
 
         /// <summary>It said so to this client, and no attempt has failed since.</summary>

@@ -72,7 +72,7 @@ public static class BackupCodec
             : throw new FormatException("a record has an impossible length");
 
     /// <param name="head">The first <see cref="HeadBytes"/> bytes of the record.</param>
-    /// <param name="content">The rest of it.</param>
+    /// <param name="content">The bytes of the record after its head.</param>
     /// <exception cref="FormatException">The record is damaged; the message says how it was noticed.</exception>
     public static BackupItem Read(ReadOnlySpan<byte> head, ReadOnlySpan<byte> content)
     {

@@ -33,7 +33,7 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
     private BackupTotals _totals;
     private bool _hasApplications;
 
-    /// <summary>So far; any thread.</summary>
+    /// <summary>The number of keys copied so far. Any thread may read it.</summary>
     public long Keys => _totals.Keys;
 
     /// <summary>Why the backup is not of one instant; null if it is.</summary>

@@ -28,7 +28,9 @@ public abstract record BackupItem
 
     /// <summary>The end of a page of a backup of one instant. It is never in a file.</summary>
     /// <param name="Cursor">Where to continue; null: this is the last page.</param>
-    /// <param name="HighestRevision">Of the floors, and of all rows of the page, also deleted ones (rule R85).</param>
+    /// <param name="HighestRevision">
+    /// The highest revision of the floors, and of all rows of the page, also deleted ones (rule R85).
+    /// </param>
     /// <param name="Disputed">Keys of the page on which the snapshots disagreed.</param>
     public sealed record SnapshotEnd(string? Cursor, long HighestRevision, long Disputed) : BackupItem;
 

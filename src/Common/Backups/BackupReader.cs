@@ -24,7 +24,7 @@ public sealed class BackupReader : IDisposable
 
     public BackupHeader Header { get; }
 
-    /// <summary>It cannot be read again after this run.</summary>
+    /// <summary>Whether the source is a pipe, which cannot be read again after this run.</summary>
     public bool IsPipe { get; private init; }
 
     /// <summary>The bytes of text around the backup, which are ignored.</summary>

@@ -9,7 +9,7 @@ namespace OrleansKv;
 /// </summary>
 public static class ShortNodes
 {
-    /// <returns>The same nodes in the long form; what is not in the short form is returned as it is.</returns>
+    /// <returns>The nodes in the long form; what is not in the short form is returned as it is.</returns>
     /// <exception cref="FormatException">An entry is not a host. The message follows the name of the file.</exception>
     public static JsonNode? InFull(JsonNode? nodes) => nodes switch
     {

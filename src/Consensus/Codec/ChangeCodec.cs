@@ -9,7 +9,7 @@ public static class ChangeCodec
     /// <summary>In the byte of the kind: the time of the first attempt follows.</summary>
     private const byte IsRetry = 0x80;
 
-    /// <summary>In the byte of the kind: a fence follows.</summary>
+    /// <summary>A flag in the byte of the kind: a fence follows.</summary>
     private const byte IsFenced = 0x40;
 
     /// <summary>In the byte of the kind, and only with a fence, whose feature level it shares.</summary>

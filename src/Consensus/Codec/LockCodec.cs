@@ -9,7 +9,7 @@ public static class LockCodec
     private const byte HasLogRevision = 2;
     private const byte HasBefore = 4;
 
-    /// <summary>In the byte of the slot, in a lock.</summary>
+    /// <summary>A flag in the slot byte of a lock: its span follows.</summary>
     private const byte HasSpan = 0x80;
 
     private enum Kind : byte

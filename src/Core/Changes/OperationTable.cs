@@ -90,7 +90,7 @@ internal sealed record OperationInfo(string Name, ChangeKind Kind, Takes Takes, 
     /// <summary>Its HTTP method; a POST names the operation in its query.</summary>
     public string Method { get; init; } = "POST";
 
-    /// <summary>Its name in the logs and metrics of a client.</summary>
+    /// <summary>The operation's name in the logs and metrics of a client.</summary>
     public string CallName { get; init; } = Name;
 
     /// <summary>Its help on the command line, if the command is made from this row.</summary>
@@ -156,7 +156,7 @@ internal enum Returns
     /// <summary>The revision and <see cref="WriteResult.Committed.Number"/>.</summary>
     Number,
 
-    /// <summary>The same, and the number is a time of expiry.</summary>
+    /// <summary>The revision and <see cref="WriteResult.Committed.Number"/>, which is a time of expiry.</summary>
     Expiry,
 
     /// <summary>The revision and <see cref="WriteResult.Committed.Value"/>.</summary>

@@ -7,7 +7,9 @@ namespace OrleansKv;
 /// <param name="Name">The whole key, or the whole prefix with its separator.</param>
 /// <param name="IsFolder">False for a key, which may end with a separator too.</param>
 /// <param name="Keys">1 for a key; for a folder, the keys at any depth. Null unless sizes were requested.</param>
-/// <param name="Bytes">Of the names and values of these keys, without compression. Null likewise.</param>
+/// <param name="Bytes">
+/// The size of the names and values of these keys, without compression. Null unless sizes were requested.
+/// </param>
 public sealed record FolderEntry(string Name, bool IsFolder, long? Keys = null, long? Bytes = null)
 {
     internal static FolderEntry OfKey(string key, Value? value) => value is null

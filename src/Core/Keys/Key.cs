@@ -42,7 +42,7 @@ public readonly record struct Key
         return false;
     }
 
-    /// <summary>Also creates legacy keys: for reads, deletes, and positions in a listing.</summary>
+    /// <summary>Creates an ordinary key or a legacy key: for reads, deletes, and positions in a listing.</summary>
     internal static bool TryCreateExisting(string? text, out Key key, out KeyError error)
     {
         if (!TryCreateAny(text, out key, out error) || !key.IsSystem) return error == KeyError.None;
@@ -64,7 +64,7 @@ public readonly record struct Key
         && (text == SystemPrefix + "tokens" || text.StartsWith(SystemPrefix + "membership/", StringComparison.Ordinal)
             || Applications.Contain(text));
 
-    /// <summary>Also creates system keys: for messages between nodes and for the disk.</summary>
+    /// <summary>Creates any key, including a system key: for messages between nodes and for the disk.</summary>
     internal static bool TryCreateAny(string? text, out Key key, out KeyError error)
     {
         key = default;
@@ -122,7 +122,7 @@ public enum KeyError
     /// <summary>The text is a key.</summary>
     None,
 
-    /// <summary>It is empty, or null.</summary>
+    /// <summary>The key is empty, or null.</summary>
     Empty,
 
     /// <summary>It is longer than <see cref="Limits.KeyBytes"/> bytes of UTF-8.</summary>

@@ -8,7 +8,7 @@ namespace OrleansKv;
 /// What the key of a state holds if the state is too large for a value: the compressed state, or where its chunks are.
 /// docs/large-states.md has the bytes.
 /// </summary>
-/// <param name="Length">Of the serialized state.</param>
+/// <param name="Length">The length of the serialized state.</param>
 /// <param name="Checksum">CRC-32C of the serialized state.</param>
 /// <param name="Generation">Names the chunks; empty if there are none.</param>
 /// <param name="Inline">The compressed state, if there are no chunks.</param>
@@ -45,7 +45,7 @@ internal sealed record StateHead(int Length, uint Checksum, Guid Generation, int
 
     public static bool IsPlaceholder(Value value) => value.Equals(Placeholder);
 
-    /// <param name="value">Of the <see cref="MediaType"/>.</param>
+    /// <param name="value">A value whose type is <see cref="MediaType"/>.</param>
     /// <returns>Null if its format is unknown.</returns>
     public static StateHead? Of(Value value)
     {

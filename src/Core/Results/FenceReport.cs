@@ -1,7 +1,7 @@
 namespace OrleansKv;
 
 /// <summary>The answer to a change that its fence has kept out: a chosen entry that does not have its id.</summary>
-/// <param name="Counter">Of the term under which the entry is chosen.</param>
+/// <param name="Counter">The ballot counter of the term under which the entry is chosen.</param>
 /// <param name="Epoch">The clear epoch of the entry.</param>
 /// <param name="Horizon">How far back the ids of the entry reach.</param>
 internal sealed record FenceReport(long Counter, long Epoch, IdHorizon Horizon)

@@ -127,7 +127,7 @@ public sealed record BusyKey(string Key, string? Application, double ReadsPerSec
 
 /// <summary>A change of the voters. Until it ends, every operation needs a majority of both sets.</summary>
 /// <param name="To">The names of the voters after it, in order.</param>
-/// <param name="Joining">Those of them whose disks are new: nodes that are added, and replaced disks.</param>
+/// <param name="Joining">The future voters whose disks are new: nodes that are added, and replaced disks.</param>
 /// <param name="Step">"filling": the new disks copy the keys; "handover": every key is checked on both sets.</param>
 /// <param name="Progress">How much of the step is done, 0 to 1; null if the node that answers does not know.</param>
 public sealed record ChangeStatus(
@@ -143,8 +143,8 @@ public sealed record DiskStatus(
     long FreeBytes, long TotalBytes, int SlowCommits, double LongestCommitSeconds, double? HangsForSeconds);
 
 /// <summary>How far a new disk is filled from the other nodes, before it gets its vote.</summary>
-/// <param name="Records">That the disk has already, including those of deleted keys.</param>
-/// <param name="Bytes">Of the values that were copied since the start of the process.</param>
+/// <param name="Records">The records that the disk has already, including those of deleted keys.</param>
+/// <param name="Bytes">The size of the values that were copied since the start of the process.</param>
 /// <param name="RecordsLeft">About as many are missing; null when unknown.</param>
 /// <param name="SecondsLeft">An estimate by the rate so far; null while there is none.</param>
 public sealed record FillStatus(long Records, long Bytes, long? RecordsLeft, double? SecondsLeft);

@@ -14,7 +14,7 @@ internal static class ValueJson
     /// <summary>The deepest JSON value: our reader needs one bit per level, but other parsers are recursive.</summary>
     public const int Depth = 1000;
 
-    /// <summary>For the deepest value and the levels around it.</summary>
+    /// <summary>Options that allow the deepest value and the levels around it.</summary>
     public static readonly JsonDocumentOptions Deep = new() { MaxDepth = Depth + 10 };
 
     private static readonly JsonReaderOptions Reading = new() { MaxDepth = Depth };
@@ -45,7 +45,7 @@ internal static class ValueJson
         if (withType) json.WriteString("contentType"u8, value.ContentType);
     }
 
-    /// <summary>The same for a value that is to be stored: what claims to be JSON must be JSON.</summary>
+    /// <summary>Writes a value that is to be stored: what claims to be JSON must be JSON.</summary>
     /// <exception cref="JsonException">It is not.</exception>
     public static void WriteToStore(Utf8JsonWriter json, Value value)
     {

@@ -24,8 +24,9 @@ public static class EngineLimits
     public const int MaxSendSeconds = 20;
 
     /// <summary>
-    /// The same for a client that holds what others need, because more than half of it is in use. It also has no longer
-    /// to send as much of a request. So slow clients never hold more than half.
+    /// Seconds that a client may take to accept <see cref="SentAtATime"/>, or to send as much of a request, while more
+    /// than half of the memory for requests, or of the places for listings, is in use. So slow clients never hold more
+    /// than half.
     /// </summary>
     public const int ScarceSeconds = 1;
 

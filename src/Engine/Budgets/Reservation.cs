@@ -10,7 +10,10 @@ public sealed class Reservation(Admission admission, WorkLimit.Place? place) : I
     /// <summary>A body and the value made of it, or a value and the answer made of it.</summary>
     public const int Copies = 2;
 
-    /// <summary>So far below zero that <see cref="_taken"/> stays negative, whatever is added later.</summary>
+    /// <summary>
+    /// Marks a reservation that has ended. It is so far below zero that <see cref="_taken"/> stays negative, whatever
+    /// is added later.
+    /// </summary>
     private const long Ended = long.MinValue;
 
     private long _taken;
@@ -42,7 +45,7 @@ public sealed class Reservation(Admission admission, WorkLimit.Place? place) : I
         return false;
     }
 
-    /// <summary>For bytes that cannot be refused.</summary>
+    /// <summary>Reserves bytes that cannot be refused.</summary>
     public void Take(long bytes)
     {
         admission.Take(Copies * bytes);

@@ -19,7 +19,7 @@ public static class CollectionJson
 
     private const string Base64 = "base64:";
 
-    /// <summary>JSON needs six bytes for each of them.</summary>
+    /// <summary>The control characters for which JSON needs six bytes each.</summary>
     private static readonly SearchValues<byte> Controls = SearchValues.Create(
         [.. Enumerable.Range(0, 32).Select(i => (byte)i).Except("\t\n\r"u8.ToArray())]);
 

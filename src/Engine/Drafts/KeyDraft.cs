@@ -66,7 +66,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     /// <inheritdoc cref="Hash"/>
     public ScoredMembers Scored => Collection(ValueKind.SortedSet, CollectionJson.ReadSortedSet);
 
-    /// <summary>Of a key that exists: its value as it would be stored.</summary>
+    /// <summary>The value as it would be stored. The key must exist.</summary>
     public (ReadOnlyMemory<byte> Bytes, string Type) Encoded =>
         _value is null ? CollectionJson.Write(_collection!) : (_value.Bytes, _value.ContentType);
 
@@ -153,7 +153,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         return Expiry.On(Change.Set(engine.Ids.Next(), new(bytes, type), unchanged));
     }
 
-    /// <summary>By the rule that a proposer has for the change.</summary>
+    /// <summary>Applies a change to the draft, by the rule that a proposer has for it.</summary>
     private WriteResult Compute(Change change, Value? current, Func<Value, Value> stored)
     {
         var update = ChangeRules.Apply(change, Entry.Unwritten(0, 0) with { Value = current });

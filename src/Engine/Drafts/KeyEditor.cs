@@ -21,7 +21,7 @@ public sealed class KeyEditor(StoreEngine engine)
     private static readonly WriteResult BesideUnknown =
         new WriteResult.NotApplied("The outcome of another command on the key is unknown.");
 
-    /// <summary>By the stored key.</summary>
+    /// <summary>The waiting edits, by the stored key.</summary>
     private readonly Lanes<Key, Edit> _lanes = new((edits, _) => edits.Count < EngineLimits.EditsTogether);
 
     /// <param name="apply">May be called several times, each time with a newer draft. It must not throw.</param>

@@ -11,7 +11,7 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
     private readonly long _arrived = engine.Time.GetTimestamp();
     private long _answerBytes;
 
-    /// <summary>After this time it starts no more operations.</summary>
+    /// <summary>The time after which the run starts no more operations.</summary>
     public TimeSpan Within { get; init; } = EngineLimits.BatchTime;
 
     private bool IsFull => Interlocked.Read(ref _answerBytes) >= _maxAnswerBytes;

@@ -6,7 +6,9 @@ public static class Folders
     /// <summary>After this time a page ends: clients show progress, and none of them times out.</summary>
     private static readonly TimeSpan PageTime = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Likewise for deletes on a slow cluster. The next step lists the rest again.</summary>
+    /// <summary>
+    /// The time after which a step starts no more deletes, on a slow cluster. The next step lists the rest again.
+    /// </summary>
     private static readonly TimeSpan DeleteTime = TimeSpan.FromSeconds(1);
 
     /// <inheritdoc cref="FolderWalk.ReadAsync" path="/summary"/>

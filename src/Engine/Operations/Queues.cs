@@ -10,7 +10,10 @@ public static class Queues
     /// <summary>Each round of a take was lost to another worker, so the queue moves on.</summary>
     private const int TakeRounds = 100;
 
-    /// <summary>Of keys that never have a value. Their tombstones keep what was taken, until they are erased.</summary>
+    /// <summary>
+    /// The prefix of the receipts of takes. These keys never have a value: their tombstones keep what was taken, until
+    /// they are erased.
+    /// </summary>
     private const string Receipts = "_takes/";
 
     /// <summary>Deletes the first key of a range that no other worker is after.</summary>
@@ -107,7 +110,7 @@ public static class Queues
         return listed is null ? null : new Taken(committed, listed);
     }
 
-    /// <summary>These bytes are stored (src/Consensus/Codec/FORMAT.md).</summary>
+    /// <summary>Encodes the receipt of a take. The bytes are stored (src/Consensus/Codec/FORMAT.md).</summary>
     private static ReadOnlyMemory<byte> ReceiptOf(ListedKey? taken)
     {
         var to = new ByteWriter(64 + (taken?.Entry.Value.Bytes.Length ?? 0));

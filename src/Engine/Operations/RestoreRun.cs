@@ -6,7 +6,7 @@ namespace OrleansKv.Engine;
 /// Creates the entries of one part of a backup whose keys do not exist, and counts what became of them. The same part
 /// can be sent again: what was created by then is recognized.
 /// </summary>
-/// <param name="idempotency">The same for all entries: ids are scoped to their keys.</param>
+/// <param name="idempotency">Shared by all entries: ids are scoped to their keys.</param>
 public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency idempotency)
 {
     private WriteResult? _failure;

@@ -60,7 +60,7 @@ public static class Transactions
         /// <summary>The memory that earlier decisions have reserved for the answer.</summary>
         private long _reserved;
 
-        /// <summary>Of the last decision.</summary>
+        /// <summary>The outcome of the last decision.</summary>
         public TransactionOutcome? Outcome { get; private set; }
 
         /// <summary>Not null if the answer of the last decision had no room.</summary>

@@ -46,7 +46,7 @@ public sealed record TokenTable(IReadOnlyList<AccessToken> Tokens)
         return Tokens.Count <= MaxTokens && json.Length <= Limits.ValueBytes ? new(json, Value.Json) : null;
     }
 
-    /// <param name="read">Of the system key; found or absent.</param>
+    /// <param name="read">A read of the system key: found or absent.</param>
     public static TokenTable Of(ReadResult read) => read is ReadResult.Found { Value.Bytes: var json }
         ? JsonSerializer.Deserialize(json.Span, TokenJson.Default.TokenTable)!
         : new([]);

@@ -17,7 +17,10 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
     /// <summary>A node whose unfinished file has not changed for so long is no longer waited for.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
 
-    /// <summary>Then its file is deleted. It is far longer, because the clock of a file server may be off.</summary>
+    /// <summary>
+    /// An unfinished file that has not changed for this long is deleted. It is far longer than <see cref="Silence"/>,
+    /// because the clock of a file server may be off.
+    /// </summary>
     private static readonly TimeSpan Abandoned = TimeSpan.FromHours(1);
 
     private readonly DirectoryInfo _folder = new(node.Backup.Folder!);

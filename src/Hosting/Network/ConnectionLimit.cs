@@ -55,7 +55,7 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
         }
     };
 
-    /// <summary>For every request.</summary>
+    /// <summary>The middleware that runs before every request.</summary>
     public RequestDelegate Before(RequestDelegate next) => async context =>
     {
         var use = context.Features.Get<Use>();

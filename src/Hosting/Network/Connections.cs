@@ -15,7 +15,7 @@ internal sealed class Connections(TimeProvider time)
     private int _open;
     private int _opened;
 
-    /// <summary>For the listener.</summary>
+    /// <summary>The listener's middleware, which counts connections.</summary>
     public ConnectionDelegate Count(ConnectionDelegate next) => async connection =>
     {
         Interlocked.Increment(ref _open);
@@ -30,7 +30,7 @@ internal sealed class Connections(TimeProvider time)
         }
     };
 
-    /// <summary>For every request.</summary>
+    /// <summary>The middleware that runs before every request.</summary>
     public RequestDelegate Before(RequestDelegate next) => context =>
     {
         if (_isDraining) context.Response.Headers.Connection = "close";

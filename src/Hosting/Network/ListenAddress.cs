@@ -116,7 +116,7 @@ public sealed record ListenAddress(string What, string Text)
         MayPass = true,
     };
 
-    /// <param name="why">Of a socket, or of Kestrel, which wraps it.</param>
+    /// <param name="why">The exception of a socket, or of Kestrel, which wraps it.</param>
     private static bool IsTaken(Exception? why) => why switch
     {
         null => false,

@@ -16,7 +16,7 @@ public static class NodeTls
     /// <summary>A client that is slower holds a socket for nothing.</summary>
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>For a connection to another node.</summary>
+    /// <summary>The TLS options for a connection to another node.</summary>
     /// <param name="node">The node whose certificate the other side must have, whatever its address is.</param>
     public static SslClientAuthenticationOptions ToPeer(NodeId node, ClusterCertificates certificates) => new()
     {

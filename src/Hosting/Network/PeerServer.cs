@@ -44,7 +44,7 @@ internal sealed class PeerServer : IPeerServer
     /// <summary>Present in the answer that opens a stream: this node promises share terms.</summary>
     public const string ShareTermsHeader = "OrleansKv-Share-Terms";
 
-    /// <summary>In bytes. A hello has a few hundred.</summary>
+    /// <summary>The most bytes of a hello, which usually has a few hundred.</summary>
     private const int LongestHello = 4096;
 
     /// <summary>In bytes, for each connection: what a peer may send before this node has read it.</summary>
@@ -68,7 +68,7 @@ internal sealed class PeerServer : IPeerServer
     /// </summary>
     private static readonly ActivitySource Untraced = new("OrleansKv.Peers");
 
-    /// <summary>As released: filters may name it.</summary>
+    /// <summary>The log category. It stays as it was released, because filters may name it.</summary>
     private const string LogCategory = "OrleansKv.Replication.Peers.PeerServer";
 
     private readonly ILocalNode _self;

@@ -19,7 +19,7 @@ public sealed partial record BackupOptions(
 {
     internal const int LongestSeconds = 7 * 24 * 3600;
 
-    /// <summary>Their headers are read before each backup.</summary>
+    /// <summary>The most backups that may be kept: their headers are read before each backup.</summary>
     internal const int MostKept = 10_000;
 
     /// <summary>With an absolute folder, which does not depend on where the node was started.</summary>

@@ -7,7 +7,7 @@ namespace OrleansKv.Hosting.Options;
 
 /// <summary>What a node finds on its machine when it starts.</summary>
 /// <param name="Name">The host name.</param>
-/// <param name="Variables">Those of the environment that begin with ORLEANSKV_.</param>
+/// <param name="Variables">The environment variables that begin with ORLEANSKV_.</param>
 public sealed record Machine(
     string Name, IReadOnlyCollection<IPAddress> Addresses, IReadOnlyDictionary<string, string> Variables)
 {

@@ -4,7 +4,7 @@ using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Hosting.Options;
 
-/// <summary>With what a node is started.</summary>
+/// <summary>The settings with which a node is started.</summary>
 /// <param name="Data">The data folder.</param>
 /// <param name="LogLimit">In MiB; null: the node does not limit its log.</param>
 public sealed record NodeArguments(ClusterSettings File, NodeId Node, string Data, int? LogLimit = null)

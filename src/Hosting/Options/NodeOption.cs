@@ -45,7 +45,7 @@ public sealed record NodeOption(string Name, OptionKind Kind, string Allowed, st
     /// <summary>The only texts that are allowed; empty: all.</summary>
     public IReadOnlyList<string> Words { get; init; } = [];
 
-    /// <summary>Of a number.</summary>
+    /// <summary>The allowed range, if the option is a number.</summary>
     public OptionRangeAttribute? Range { get; init; }
 
     /// <summary>The environment variable that the documentation names.</summary>

@@ -31,7 +31,7 @@ public sealed class Settings
     /// <summary>What is wrong with them, as far as it has been found.</summary>
     public OptionProblems Problems { get; }
 
-    /// <summary>Of the options that were given.</summary>
+    /// <summary>The names of the options that were given.</summary>
     public IEnumerable<string> Names => _given.Keys;
 
     /// <summary>Null if the option was not given, or not with a valid value.</summary>

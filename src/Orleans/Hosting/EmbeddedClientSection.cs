@@ -26,7 +26,7 @@ internal sealed class EmbeddedClientSection : IProviderBuilder<IClientBuilder>
     }).Select(entry => entry.Trim());
 
     /// <summary>How a process without a replica reaches the nodes.</summary>
-    /// <param name="addresses">Of the HTTP API, as "host:port".</param>
+    /// <param name="addresses">The addresses of the HTTP API, as "host:port".</param>
     public static OrleansKvHttpOptions ClientOf(IEnumerable<string> addresses, string? certificateFolder, string? token)
     {
         var options = new OrleansKvHttpOptions

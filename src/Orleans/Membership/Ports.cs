@@ -9,10 +9,10 @@ internal enum PortState
     /// <summary>It may be running, even if it hangs. Also after an error of this machine.</summary>
     Open,
 
-    /// <summary>Its machine answers that nothing listens there.</summary>
+    /// <summary>The machine of the process answers that nothing listens at the port.</summary>
     Refused,
 
-    /// <summary>Its machine is down, or the network is.</summary>
+    /// <summary>The machine of the process is down, or the network is.</summary>
     Unreachable,
 }
 

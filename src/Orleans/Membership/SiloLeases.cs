@@ -38,7 +38,7 @@ internal sealed class SiloLeases(
     /// <summary>If the store is not steady by then, the other silos are left to Orleans.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
 
-    /// <summary>Between two looks at the leases.</summary>
+    /// <summary>The pause between two checks of the leases.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     private readonly string _cluster = ProviderKeys.Cluster(self.ClusterId);
@@ -154,7 +154,7 @@ internal sealed class SiloLeases(
         store.ListAsync(ProviderKeys.Leases(_cluster), cancellation)
             .ToDictionaryAsync(lease => lease.Key, lease => lease.Revision, null, cancellation);
 
-    /// <returns>Those that no other silo had declared dead.</returns>
+    /// <returns>The silos that no other silo had declared dead.</returns>
     private async Task<List<SiloAddress>> DeclareDeadAsync(List<SiloAddress> silos, CancellationToken cancellation)
     {
         var declared = new List<SiloAddress>();

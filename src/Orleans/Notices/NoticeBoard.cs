@@ -3,7 +3,9 @@ using OrleansKv.Client;
 namespace OrleansKv.Providers.Notices;
 
 /// <summary>Stores the notices of one silo. They do not queue behind its last writes, and give up soon.</summary>
-/// <param name="store">That of the membership table if there is one, so the silo's lease is beside its notices.</param>
+/// <param name="store">
+/// The store of the membership table if there is one, so the silo's lease is beside its notices.
+/// </param>
 internal sealed class NoticeBoard(ProviderStore store, ILocalSiloDetails self)
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(2);

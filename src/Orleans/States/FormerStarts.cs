@@ -31,7 +31,7 @@ internal sealed class FormerStarts(IServiceProvider services)
     /// <returns>Why the storage has not started; null if it has.</returns>
     public Exception? FailureOf(string name) => _pending.GetValueOrDefault(name)?.Failure;
 
-    /// <returns>The same observer, unless it is a step of a former storage.</returns>
+    /// <returns>The given observer, unless it is a step of a former storage.</returns>
     public ILifecycleObserver Wrap(string observerName, int stage, ILifecycleObserver observer) =>
         _steps.TryGetValue((observerName, stage), out var name) ? new Tolerant(this, name, observer) : observer;
 

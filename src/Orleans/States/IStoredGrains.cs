@@ -13,7 +13,7 @@ public interface IStoredGrains
 {
     /// <summary>One page of the grains that have any state.</summary>
     /// <param name="type">As in the ids of the grains, such as "account" for the class AccountGrain.</param>
-    /// <param name="cursor">Of the page before; null for the first page.</param>
+    /// <param name="cursor">The cursor of the previous page; null for the first page.</param>
     /// <param name="limit">The most grains in the page, 1 to 1,000.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <exception cref="ArgumentException">The limit is out of range, or the cursor is of another list.</exception>
@@ -23,7 +23,7 @@ public interface IStoredGrains
     /// <summary>One page of the grains that have a state of this name, with it. Large states shorten a page.</summary>
     /// <param name="type">As in the ids of the grains, such as "account" for the class AccountGrain.</param>
     /// <param name="stateName">As in [PersistentState]; "state" for a Grain&lt;T&gt;.</param>
-    /// <param name="cursor">Of the page before; null for the first page.</param>
+    /// <param name="cursor">The cursor of the previous page; null for the first page.</param>
     /// <param name="limit">The most grains in the page, 1 to 1,000.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <exception cref="ArgumentException">The limit is out of range, or the cursor is of another list.</exception>

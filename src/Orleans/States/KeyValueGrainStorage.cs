@@ -13,7 +13,7 @@ internal sealed class KeyValueGrainStorage(
     ProviderStore store, IGrainStorageSerializer serializer, IActivatorProvider activators, TimeSpan? timeToLive)
     : IGrainStorage
 {
-    /// <summary>Of a serialized state. Every write sends all of it, and holds it in memory.</summary>
+    /// <summary>The most bytes of a serialized state. Every write sends all of it, and holds it in memory.</summary>
     public const int StateBytes = 64 * 1024 * 1024;
 
     public StoredStates States { get; } = new(store, timeToLive);

@@ -64,7 +64,7 @@ internal sealed class StoredGrains(ProviderStore store, KeyValueGrainStorage sto
             : throw new ArgumentException($"This is not a cursor of a list of the type {type}.", nameof(cursor));
     }
 
-    /// <param name="name">Of the state, as in its key; null: any state, which is not opened.</param>
+    /// <param name="name">The name of the state, as in its key; null: any state, which is not opened.</param>
     /// <param name="open">Returns whether the state still exists, the item, and the bytes that it took.</param>
     private async Task<StoredGrainPage<T>> PageAsync<T>(
         GrainType type, string? name, ListQuery query, Func<GrainId, KeyEntry, ValueTask<(bool, T, int)>> open,

@@ -37,7 +37,7 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
         await OpenAsync(key, await store.GetAsync(key, cancellation), cancellation);
 
     /// <param name="found">What the key held when it was read or listed.</param>
-    /// <returns>That state, or a later one if it has been replaced; null if there is none.</returns>
+    /// <returns>The state that was found, or a later one if it has been replaced; null if there is none.</returns>
     public async ValueTask<StoredState?> OpenAsync(string key, ReadResult.Found? found, CancellationToken cancellation)
     {
         while (found is not null && !StateHead.IsPlaceholder(found.Value))

@@ -15,7 +15,7 @@ internal enum KeyPlaces
     /// <summary>A source and a destination.</summary>
     Two,
 
-    /// <summary>They depend on the arguments: see <see cref="RedisCommand.FindKeys"/>.</summary>
+    /// <summary>The positions of the keys depend on the arguments: see <see cref="RedisCommand.FindKeys"/>.</summary>
     Movable,
 }
 
@@ -28,25 +28,29 @@ internal sealed record RedisCommand(string Name, int Arity, Role Role, KeyPlaces
     public const string SyntaxError = "ERR syntax error";
     public const string TooManyKeys = "ERR Number of keys can't be greater than number of args";
 
-    /// <summary>Of a command on keys: checks the arguments, and says what it does to the key of an index.</summary>
+    /// <summary>
+    /// The handler of a command on keys: checks the arguments, and says what it does to the key at an index.
+    /// </summary>
     public Func<RedisCall, int, KeyStep>? Step { get; private init; }
 
-    /// <summary>Makes one reply of those for each key. Null: the command works on its first key alone.</summary>
+    /// <summary>Combines the replies for each key into one. Null: the command works on its first key alone.</summary>
     public Func<List<RespReply>, RespReply>? Combine { get; private init; }
 
     /// <summary>
-    /// Of a command that needs the drafts of all its keys together, or none. Like the handler of a step, it may run
-    /// several times.
+    /// The handler of a command that needs the drafts of all its keys together, or none. Like the handler of a step, it
+    /// may run several times.
     /// </summary>
     public Func<RedisCall, KeyDraft[], RespReply>? OnDrafts { get; init; }
 
-    /// <summary>Of any other command: it concerns the connection, the nodes or all keys.</summary>
+    /// <summary>
+    /// The handler of a command that does not work on drafts: it concerns the connection, the nodes or all keys.
+    /// </summary>
     public Func<RedisCall, ValueTask<RespReply>>? Run { get; init; }
 
     /// <summary>Which of the arguments are keys.</summary>
     public Func<RedisCall, IEnumerable<int>>? FindKeys { get; private init; }
 
-    /// <summary>It can be part of a transaction or a script.</summary>
+    /// <summary>Whether the command can be part of a transaction or a script.</summary>
     public bool WorksOnDrafts => Step is not null || OnDrafts is not null;
 
     /// <summary>No script may call it.</summary>

@@ -11,7 +11,7 @@ internal enum ErrorKind : byte
     /// <summary>Nothing was changed, and the same command may succeed soon.</summary>
     TryAgain,
 
-    /// <summary>The same, for a script that needs its full limits.</summary>
+    /// <summary>Nothing was changed, and the script may succeed when it runs with its full limits.</summary>
     NeedsTime,
 
     /// <summary>The change may or may not have taken effect.</summary>

@@ -11,10 +11,12 @@ internal static class RedisLimits
     /// <summary>Commands of one connection that run side by side: enough to fill a commit.</summary>
     public const int Window = 128;
 
-    /// <summary>The same for a new connection; each small reply adds one.</summary>
+    /// <summary>Commands of a new connection that run side by side; each small reply adds one.</summary>
     public const int FirstWindow = 16;
 
-    /// <summary>The same after a large reply: the next ones are probably large, too.</summary>
+    /// <summary>
+    /// Commands of one connection that run side by side after a large reply: the next replies are probably large, too.
+    /// </summary>
     public const int LargeWindow = 4;
 
     /// <summary>Keys of one command that are read or changed side by side.</summary>
@@ -38,7 +40,10 @@ internal static class RedisLimits
     /// <summary>The memory that it took to compile them, together.</summary>
     public const int CachedScriptBytes = 64 * 1024 * 1024;
 
-    /// <summary>The same for one script: nested closures can take a thousand times the size of their text.</summary>
+    /// <summary>
+    /// The most memory that compiling one script may take: nested closures can take a thousand times the size of their
+    /// text.
+    /// </summary>
     public const int CompiledScriptBytes = CachedScriptBytes / 2;
 
     /// <summary>The longest script: compiling cannot be interrupted.</summary>

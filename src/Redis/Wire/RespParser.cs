@@ -19,7 +19,7 @@ internal sealed class RespException(string problem) : Exception($"ERR Protocol e
 /// copied once, when all of it has arrived: a length that is only claimed costs no memory.
 /// </summary>
 /// <param name="longestArgument">Bytes; a request with a longer one is skipped and refused.</param>
-/// <param name="longestRequest">Likewise, for all arguments together.</param>
+/// <param name="longestRequest">Bytes of all arguments together; a longer request is skipped and refused.</param>
 internal sealed class RespParser(int longestArgument, int longestRequest)
 {
     /// <summary>The bounds of Redis. Beyond them it closes the connection, and so does this parser.</summary>

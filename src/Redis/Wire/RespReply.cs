@@ -17,7 +17,7 @@ internal enum RespType : byte
     Array,
     Set,
 
-    /// <summary>Its items are names and values in turn.</summary>
+    /// <summary>A map, whose items are names and values in turn.</summary>
     Map,
     Push,
 

@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Background;
 /// <summary>Everything that a replica does without being asked: one loop each, from its start until it stops.</summary>
 internal sealed class BackgroundWork
 {
-    /// <summary>In milliseconds.</summary>
+    /// <summary>Milliseconds between two ticks.</summary>
     private const int TickInterval = 1000;
 
     private readonly Replica _replica;

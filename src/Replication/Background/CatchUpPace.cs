@@ -55,7 +55,7 @@ internal sealed class CatchUpPace(int? recordsPerSecond, TimeProvider time, Func
     /// <summary>Counts what was done.</summary>
     /// <param name="examined">Rows of which this node may have the record already.</param>
     /// <param name="fetched">Records that it did not have.</param>
-    /// <param name="bytes">Of their values.</param>
+    /// <param name="bytes">The size of the values of the fetched records.</param>
     /// <param name="factor">How many times the usual rate is allowed now.</param>
     /// <returns>Milliseconds to wait before the next records; 0: none.</returns>
     public int After(int examined, int fetched, long bytes, double factor)

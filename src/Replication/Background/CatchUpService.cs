@@ -118,7 +118,8 @@ internal sealed class CatchUpService(
     }
 
     /// <summary>
-    /// Such a peer is compared afterward, by digests. Meanwhile a majority of the old voters has all that is chosen.
+    /// Whether the peer's disk is joining. Such a peer is compared afterward, by digests. Meanwhile a majority of the
+    /// old voters has all that is chosen.
     /// </summary>
     private bool IsJoining(NodeId peer) => voters.Voting is { IsJoint: true } change && change.NewDisks.Contains(peer);
 

@@ -16,7 +16,7 @@ namespace OrleansKv.Replication.Background;
 internal sealed class LevelRaiser(
     PeerLinks links, Replica replica, ClusterContext cluster, Voters voters, ILogger log)
 {
-    /// <summary>In milliseconds.</summary>
+    /// <summary>Milliseconds between two checks of whether the level can be raised.</summary>
     private const int Pause = 1000;
 
     public async Task RunAsync(CancellationToken cancellation)

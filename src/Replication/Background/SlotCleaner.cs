@@ -11,7 +11,7 @@ namespace OrleansKv.Replication.Background;
 /// </summary>
 internal sealed class SlotCleaner(Replica replica, SlotPool slots, ClusterContext cluster)
 {
-    /// <summary>Between two looks, in milliseconds.</summary>
+    /// <summary>Milliseconds between two looks at the slots.</summary>
     private const int Pause = 5000;
 
     /// <summary>Looks after which the slot of another node is emptied.</summary>

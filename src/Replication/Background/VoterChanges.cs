@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Background;
 /// <summary>Begins and cancels changes of the voters for an operator. The voters end them by themselves.</summary>
 internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLinks links, Succession succession)
 {
-    /// <summary>In milliseconds.</summary>
+    /// <summary>Milliseconds before the next try.</summary>
     private const int RetryPause = 100;
 
     /// <param name="change">Null: cancels the change that is in progress.</param>

@@ -12,7 +12,7 @@ public sealed class PauseDetector(TimeProvider time)
     /// <summary>Two ticks that are further apart had a pause between them.</summary>
     private static readonly TimeSpan Usual = TimeSpan.FromSeconds(1.2);
 
-    /// <summary>After it, the sockets have been read.</summary>
+    /// <summary>The time after a pause by which the sockets have been read.</summary>
     private static readonly TimeSpan Aftermath = TimeSpan.FromSeconds(2);
 
     private long _ticked;

@@ -6,7 +6,7 @@ namespace OrleansKv.Replication.Cluster;
 /// <summary>What a voter has just found out about the other nodes.</summary>
 /// <param name="Listed">The nodes of its cluster file.</param>
 /// <param name="Voting">The voters that it reaches, itself among them.</param>
-/// <param name="Outdated">Those of them whose programs do not know feature level 3.</param>
+/// <param name="Outdated">The nodes whose programs do not know feature level 3.</param>
 /// <param name="Met">The hellos with which new disks and voters have answered.</param>
 internal sealed record Survey(
     NodeId Self, NodeSet Listed, NodeSet Voting, NodeSet Outdated, IReadOnlyDictionary<NodeId, Hello> Met);
@@ -50,7 +50,10 @@ internal static class Reconfiguration
             ? mine with { Voters = [mine.Find(self)!] }
             : mine;
 
-    /// <summary>The same change is harmless. If the new disk of a replacement is lost too, that is canceled.</summary>
+    /// <summary>
+    /// Answers a request that arrives during a change. Asking for the same change again is harmless. If the new disk of
+    /// a replacement is lost too, the replacement is canceled.
+    /// </summary>
     private static (VoterChangeResult, ClusterConfiguration?) PlanDuringChange(
         ClusterConfiguration mine, VoterChange change, Survey survey, VoterChangeResult begun)
     {

@@ -6,7 +6,9 @@ namespace OrleansKv.Replication.Cluster;
 /// <param name="Current">During a change, the voters from before it. Empty until a cluster is known.</param>
 /// <param name="Next">The voters after the change that is in progress; empty if none is.</param>
 /// <param name="Filling">The nodes whose disks are new and have not caught up, as far as this node knows.</param>
-/// <param name="Progress">Of the filling, then of the handover, 0 to 1; null if this node does not know.</param>
+/// <param name="Progress">
+/// The progress of the filling, then of the handover, 0 to 1; null if this node does not know.
+/// </param>
 /// <param name="Problem">What the change waits for, if it is not the filling or the handover.</param>
 public sealed record VoterStatus(
     Standing Standing, long ConfigurationEpoch, NodeSet Current, NodeSet Next, NodeSet Filling, double? Progress,
@@ -15,7 +17,7 @@ public sealed record VoterStatus(
 /// <summary>What a node is to its cluster.</summary>
 public enum Standing
 {
-    /// <summary>It knows of no cluster yet.</summary>
+    /// <summary>The node knows of no cluster yet.</summary>
     Forming,
     Voter,
 

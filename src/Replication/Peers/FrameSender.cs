@@ -33,7 +33,7 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
     private const int FirstBuffer = 64 * 1024;
     private const int Header = 8;
 
-    /// <summary>More than header, identity and stamp take.</summary>
+    /// <summary>More bytes than the header, identity and stamp of a frame take.</summary>
     private const int HeaderRoom = 64;
 
     private readonly Lock _gate = new();
@@ -48,7 +48,9 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
     private int _frameStart = -1;
     private int _largeBytes;
 
-    /// <summary>From the start of a frame; the same for all, because they have the same identity.</summary>
+    /// <summary>
+    /// The offset of the stamp in a frame; the same for all frames, because they have the same identity.
+    /// </summary>
     private int _stampAt;
     private bool _stopped;
 

@@ -17,7 +17,9 @@ public interface IReplicaLink : IVoterClock
     /// <summary>Whether the program of the node answers the requests for ranges of keys (rule R63).</summary>
     bool TakesRanges => true;
 
-    /// <summary>The same for pages with ballots (rule R88), and for snapshots.</summary>
+    /// <summary>
+    /// Whether the program of the node answers the requests for pages with ballots (rule R88), and for snapshots.
+    /// </summary>
     bool TakesPages => true;
 
     /// <summary>Whether it sends many entries in one answer, and takes part in a handover (rule R75).</summary>
@@ -32,7 +34,7 @@ public interface IReplicaLink : IVoterClock
     /// </summary>
     void Send(PeerRequest request, Action<PeerReply> reply);
 
-    /// <summary>The same for a request of the protocol.</summary>
+    /// <summary>Sends a request of the protocol, and passes the answer to the receiver.</summary>
     internal void Send(PeerRequest.Protocol request, IReplyReceiver receiver) =>
         Send(request, answer => receiver.Receive(Node, answer.ToReply()));
 }

@@ -14,7 +14,7 @@ internal sealed class PeerLinks(IReplicaLink own, Func<NodeId, string, PeerLink>
     private Action<PeerLink>? _started;
     private bool _isDisposed;
 
-    /// <summary>In the order of their names.</summary>
+    /// <summary>The links to all peers, in the order of their names.</summary>
     public ImmutableArray<PeerLink> All => _current.Peers;
 
     /// <summary>The link to the replica of this process, and then <see cref="All"/>.</summary>

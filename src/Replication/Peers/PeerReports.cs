@@ -24,7 +24,9 @@ internal sealed class PeerReports
         lock (_gate) (_announcements, _last, _onThisStream) = (_announcements + 1, status, status);
     }
 
-    /// <param name="announcements">Their number before the ping. They take another stream, and may overtake it.</param>
+    /// <param name="announcements">
+    /// The number of announcements before the ping. They take another stream, and may overtake it.
+    /// </param>
     public void Answer(PeerStatus status, int announcements)
     {
         lock (_gate)

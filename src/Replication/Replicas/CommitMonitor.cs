@@ -69,7 +69,7 @@ internal sealed class CommitMonitor(NodeId node, TimeProvider time, TimeSpan pat
         lock (_gate) (_count, _longest) = (_count + 1, took > _longest ? took : _longest);
     }
 
-    /// <summary>So many requests were answered after one commit.</summary>
+    /// <summary>Records how many requests were answered after one commit.</summary>
     public void Answered(int requests) => _metrics?.Answered(requests);
 
     /// <summary>Logs what was slow since the last call, and once that the disk hangs. Called once a second.</summary>
@@ -92,7 +92,7 @@ internal sealed class CommitMonitor(NodeId node, TimeProvider time, TimeSpan pat
         _isHangLogged = hangs is not null;
     }
 
-    /// <summary>Those of one second.</summary>
+    /// <summary>The slow commits of one second.</summary>
     private readonly record struct SlowCommits(long At, int Count, TimeSpan Longest);
 }
 

@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Replicas;
 /// </remarks>
 internal sealed class DeletedRuns
 {
-    /// <summary>In rows.</summary>
+    /// <summary>The most rows up to which runs are merged.</summary>
     public const int LongestRun = 256;
 
     /// <summary>Four million deleted keys: ten minutes at the highest rate. The oldest are evicted.</summary>
@@ -30,7 +30,9 @@ internal sealed class DeletedRuns
     /// <summary>The keys that get a value in the commit in progress.</summary>
     private readonly List<Key> _storing = [];
 
-    /// <summary>The same for all commits since a proof began; null: there is no proof that could be used.</summary>
+    /// <summary>
+    /// The keys that got a value in any commit since a proof began; null: there is no proof that could be used.
+    /// </summary>
     private List<Key>? _storedMeanwhile;
     private Key? _lastDeleted;
     private long _deleted;
@@ -95,7 +97,7 @@ internal sealed class DeletedRuns
 
     /// <summary>Adds a span, except for keys that have got a value since the proof began.</summary>
     /// <param name="rows">The rows in it that are in no run yet.</param>
-    /// <param name="unproven">Those of them that must not be skipped.</param>
+    /// <param name="unproven">The rows that must not be skipped.</param>
     public void EndProof(KeySpan span, IReadOnlyList<Key> rows, IEnumerable<Key> unproven)
     {
         lock (_gate)

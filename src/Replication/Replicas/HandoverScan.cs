@@ -31,7 +31,9 @@ internal static class HandoverScan
         return new(held);
     }
 
-    /// <summary>Of all rows, the floor, the share promises and the seal (rule R74).</summary>
+    /// <summary>
+    /// The highest ballot and revision among all rows, the floor, the share promises and the seal (rule R74).
+    /// </summary>
     public static PeerReply Highest(IAcceptorStore store)
     {
         if (store.HighestOfAll is not { } rows) return new PeerReply.Unreachable("The rows are still being counted.");

@@ -35,7 +35,7 @@ public sealed class Replica : IDisposable
     /// <summary>The content of the current commit, with its replies, which are sent after the commit.</summary>
     private readonly List<(ReplicaWork Work, Reply Reply)> _replies = [];
 
-    /// <summary>Those that begin after the current commit. For the thread of the writer.</summary>
+    /// <summary>The holds that begin after the current commit. Only the thread of the writer uses them.</summary>
     private readonly Queue<CommitHold> _holds = new();
     private long _commitsBegun;
     private int _failed;
@@ -209,7 +209,7 @@ public sealed class Replica : IDisposable
         return done.Task;
     }
 
-    /// <summary>The same for many accepts, which share a commit.</summary>
+    /// <summary>Stores many accepts from catch-up, which share a commit.</summary>
     /// <returns>False if one was refused.</returns>
     internal Task<bool> AcceptAllAsync(IReadOnlyList<Request.Accept> accepts, long configuration)
     {

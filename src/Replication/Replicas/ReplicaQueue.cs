@@ -13,7 +13,7 @@ internal readonly record struct ReplicaWork(
 {
     private const int Envelope = 256;
 
-    /// <summary>It is from catch-up: no proposer waits for it.</summary>
+    /// <summary>Whether the work is from catch-up: no proposer waits for it.</summary>
     public bool IsCopy { get; init; }
 
     public long Bytes => Envelope + ((Request as Request.Accept)?.Entry.Bytes ?? 0);
@@ -32,7 +32,7 @@ internal sealed class ReplicaQueue(IWriterThread writer)
 
     public bool IsClosed { get; private set; }
 
-    /// <summary>Without the work that the writer has taken.</summary>
+    /// <summary>The length of the queue, without the work that the writer has taken.</summary>
     public int Length
     {
         get

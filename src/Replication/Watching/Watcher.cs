@@ -17,8 +17,8 @@ internal sealed class Watcher
     private const int ReadAhead = 16;
 
     /// <summary>
-    /// The same while entries are small. Each read is a round trip, so this bounds the rate of events; large entries
-    /// would be evicted before they are delivered.
+    /// The most reads started ahead while entries are small. Each read is a round trip, so this bounds the rate of
+    /// events; large entries would be evicted before they are delivered.
     /// </summary>
     private const int MaxReadAhead = 64;
     private const int SmallEntry = 16 * 1024;
@@ -26,10 +26,13 @@ internal sealed class Watcher
     /// <summary>Keys in one page of a snapshot.</summary>
     private const int SnapshotPage = 100;
 
-    /// <summary>Of their entries. Each watcher holds a page of its own; large entries are read once for all.</summary>
+    /// <summary>
+    /// Bytes of entries in one page of a snapshot. Each watcher holds a page of its own; large entries are read once
+    /// for all.
+    /// </summary>
     private const int SnapshotBytes = 64 * 1024;
 
-    /// <summary>In milliseconds.</summary>
+    /// <summary>Milliseconds before the next try.</summary>
     private const int RetryPause = 100;
     private const int ReleasePause = 10;
 

@@ -15,7 +15,7 @@ internal static class DeadSilos
     /// <summary>For a connection. If a loaded machine notices a refusal too late, a start of 30 s fails.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
-    /// <summary>Between two looks at the heartbeats.</summary>
+    /// <summary>The pause between two checks of the heartbeats.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     /// <summary>A silo writes a heartbeat every 5 s (<see cref="SiloFactory.DetectFailures"/>).</summary>
@@ -87,7 +87,7 @@ internal static class DeadSilos
         }
     }
 
-    /// <returns>Those whose heartbeats have stopped, after at most <see cref="Silence"/>.</returns>
+    /// <returns>The silos whose heartbeats have stopped, after at most <see cref="Silence"/>.</returns>
     public static async Task<IReadOnlyList<MembershipEntry>> FindSilentAsync(
         IMembershipTable table, IReadOnlyList<MembershipEntry> silos, TimeProvider time,
         CancellationToken cancellation)

@@ -18,7 +18,7 @@ namespace OrleansKv.Silo.Membership;
 /// </remarks>
 internal sealed class StoreSilos : IStoreSilos
 {
-    /// <summary>Between two look-ups of the same names.</summary>
+    /// <summary>The pause between two lookups of the same names.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
 
     private readonly TimeProvider _time;

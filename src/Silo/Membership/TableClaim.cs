@@ -14,7 +14,7 @@ namespace OrleansKv.Silo.Membership;
 /// A store that was recovered has a new cluster id at the same addresses, and one whose addresses were changed has the
 /// old id at new ones. It takes the table over unless silos of the other one live: then it is a copy.
 /// </remarks>
-/// <param name="table">The same table as Orleans uses it.</param>
+/// <param name="table">The membership table, as Orleans uses it.</param>
 /// <param name="cluster">The id of the cluster whose store this is.</param>
 internal sealed class TableClaim(
     MembershipOptions membership, IMembershipTable table, Guid cluster, StoreSilos silos, TimeProvider time)

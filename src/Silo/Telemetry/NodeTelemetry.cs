@@ -80,7 +80,7 @@ internal sealed class NodeTelemetry : IMetricsText, IDisposable
         .AddAttributes([new("orleanskv.node.name", disk.Node.ToString())])
         .AddEnvironmentVariableDetector();
 
-    /// <param name="services">Of the API, which answers with the metrics.</param>
+    /// <param name="services">The services of the API, which answers with the metrics.</param>
     /// <returns>Null if it is turned off.</returns>
     public static NodeTelemetry? Start(IServiceCollection services, StoreIdentity disk, string version)
     {

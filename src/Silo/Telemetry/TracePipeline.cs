@@ -33,7 +33,9 @@ internal static class TracePipeline
 /// </summary>
 internal sealed class HttpSpans : IStartupFilter
 {
-    /// <summary>Those of the conventions. Any other word that clients send would be one more name of spans.</summary>
+    /// <summary>
+    /// The HTTP methods of the conventions. Any other word that clients send would be one more name of spans.
+    /// </summary>
     private static readonly FrozenSet<string> Methods = FrozenSet.Create(
         "CONNECT", "DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUT", "QUERY", "TRACE");
 

@@ -178,7 +178,9 @@ internal sealed class LiveKeys(bool isComplete)
         foreach (var row in commit.After) Filter(row, +1);
     }
 
-    /// <summary>It is no sweep, which needs the totals.</summary>
+    /// <summary>
+    /// Adds a commit while the rows are still being counted. The commit is no sweep, which needs the totals.
+    /// </summary>
     private void AddWhileCounting(PreparedCommit commit)
     {
         _totals.Enter(commit.State.State);
@@ -201,7 +203,7 @@ internal sealed class LiveKeys(bool isComplete)
         if (slot < byte.MaxValue) slot = (byte)(slot + sign); // one that has overflowed stays set
     }
 
-    /// <summary>The same in every process.</summary>
+    /// <summary>The counter that a key hashes to, which is the same in every process.</summary>
     private ref byte Slot(Key key) =>
         ref _valueless[Crc32C.Of(MemoryMarshal.AsBytes(key.Text.AsSpan())) & (_valueless.Length - 1)];
 }

@@ -35,7 +35,7 @@ internal sealed class RowCache(long capacity, int fingerprints)
     private readonly Lock _lock = new();
     private volatile BallotFingerprints _ballots = new(Math.Min(fingerprints, MinBallots));
 
-    /// <summary>Of ballots, since their table was last fitted. Not exact: threads may overwrite it.</summary>
+    /// <summary>The misses of ballots since their table was last fitted. Not exact: threads may overwrite it.</summary>
     private long _misses;
     private long _bytes;
 

@@ -6,9 +6,9 @@ namespace OrleansKv.Storage;
 
 /// <summary>Sums and maxima over all rows of a store. The maxima do not fall when a row is removed.</summary>
 /// <param name="Epoch">The clear epoch.</param>
-/// <param name="HighestRevision">Of the floor, and of the rows that a backup has.</param>
+/// <param name="HighestRevision">The highest revision of the floor, and of the rows that a backup has.</param>
 /// <param name="Count">Keys that have a value, without system keys.</param>
-/// <param name="OfApplications">The same for the keys of applications.</param>
+/// <param name="OfApplications">Keys of applications that have a value.</param>
 /// <param name="Cleared">Rows that have a value of an older clear epoch.</param>
 /// <param name="Highest">Without system keys.</param>
 internal record struct KeyTotals(

@@ -20,14 +20,14 @@ internal static class MetaRow
     public const string Level = "level";
 
     /// <summary>
-    /// Of the envelope of the level. Programs that know no levels refuse it with a message that names the reason,
-    /// before they write anything.
+    /// The version of the envelope of the level. Programs that know no levels refuse it with a message that names the
+    /// reason, before they write anything.
     /// </summary>
     public const byte LevelVersion = 2;
 
     /// <summary>
-    /// Of the envelope of <see cref="Last"/> with totals. Older programs read that row before the level, and would
-    /// take its additional bytes for damage.
+    /// The version of the envelope of <see cref="Last"/> with totals. Older programs read that row before the level,
+    /// and would take its additional bytes for damage.
     /// </summary>
     public const byte TotalsVersion = FeatureLevel.StoredTotals;
 

@@ -6,7 +6,7 @@ namespace OrleansKv.Storage;
 /// How the files and connections that a process may have open are divided. A node that reaches the limit of its system
 /// cannot write its store or meet other nodes, so no client may use all of them.
 /// </summary>
-/// <param name="Limit">Of the system, 'ulimit -n'; null: there is none, or it is not known.</param>
+/// <param name="Limit">The limit of the system, 'ulimit -n'; null: there is none, or it is not known.</param>
 public sealed record OpenFiles(int? Limit)
 {
     private const string LinuxFile = "/proc/self/limits";
@@ -20,7 +20,7 @@ public sealed record OpenFiles(int? Limit)
     /// <summary>With fewer, a node cannot do its work; the limit is then too low for anything else.</summary>
     private const int MinShare = 16;
 
-    /// <summary>Of this process; .NET has raised it to the hard limit.</summary>
+    /// <summary>The limit of this process; .NET has raised it to the hard limit.</summary>
     public static OpenFiles Current { get; } = new(Read());
 
     /// <summary>Connections of clients over HTTP.</summary>

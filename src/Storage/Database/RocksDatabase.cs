@@ -11,7 +11,7 @@ namespace OrleansKv.Storage;
 /// <exception cref="StoreException">Thrown by every method: the database is damaged or cannot be read.</exception>
 internal sealed class RocksDatabase : IDisposable
 {
-    /// <summary>Of the registers, the changes and the meta rows.</summary>
+    /// <summary>The names of the column families of the registers, the changes and the meta rows.</summary>
     private static readonly string[] FamilyNames = ["default", "changes", "meta"];
 
     private const byte ForceOptimized = 3;
@@ -121,7 +121,7 @@ internal sealed class RocksDatabase : IDisposable
     /// <summary>Without the large records that are superseded, as far as compactions have met them.</summary>
     public long LiveBytes => RegisterBytes - Number("rocksdb.live-blob-file-garbage-size");
 
-    /// <summary>Of the registers that are only in the log and in memory.</summary>
+    /// <summary>The size of the registers that are only in the log and in memory.</summary>
     public long MemoryBytes => Number("rocksdb.cur-size-all-mem-tables");
 
     /// <summary>Whether most bytes of the registers are in the levels, in the order of their keys.</summary>
@@ -146,7 +146,7 @@ internal sealed class RocksDatabase : IDisposable
     }
 
     /// <summary>Compactions that would take more than the free space do not begin.</summary>
-    /// <returns>The same, with what compactions need; unchanged if the database is closed.</returns>
+    /// <returns>The given disk use, with what compactions need; unchanged if the database is closed.</returns>
     public DiskUse LimitCompactions(DiskUse disk)
     {
         Interlocked.Increment(ref _uses);
@@ -164,7 +164,7 @@ internal sealed class RocksDatabase : IDisposable
     /// Rewrites all keys without superseded ones, and copies the live records of the oldest files of large records,
     /// which are then deleted.
     /// </summary>
-    /// <param name="share">Of those files, 0 to 1.</param>
+    /// <param name="share">The share of the files of large records to copy, 0 to 1.</param>
     /// <param name="spare">Bytes of the disk that may be used until it ends: fewer files are copied if need be.</param>
     /// <param name="withChanges">The changes are rewritten too.</param>
     /// <returns>
@@ -333,7 +333,9 @@ internal sealed class RocksDatabase : IDisposable
         /// <summary>A snapshot of all rows.</summary>
         public RocksIterator Rows() => new(rocksdb_create_iterator_cf(owner._database, WithValues, Handle));
 
-        /// <summary>The same, for a pass over many rows: what it reads does not displace blocks in memory.</summary>
+        /// <summary>
+        /// A snapshot of all rows, for a pass over many: what it reads does not displace blocks in memory.
+        /// </summary>
         public RocksIterator RowsOnce() => new(rocksdb_create_iterator_cf(owner._database, Once, Handle));
 
         /// <summary>A snapshot of the keys of a span; large records are not read, and look empty.</summary>

@@ -30,7 +30,7 @@ internal sealed class RocksOptions : IDisposable
 
     public nint Database { get; }
 
-    /// <summary>Of the registers, the changes and the meta rows.</summary>
+    /// <summary>The options of the column families of the registers, the changes and the meta rows.</summary>
     public ReadOnlySpan<nint> Families => _families;
 
     public void Dispose()

@@ -142,7 +142,7 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
 
 /// <summary>A commit before it is written.</summary>
 /// <param name="Before">The rows of its keys before it; null: absent.</param>
-/// <param name="After">The same rows after it, in the order of their change numbers; erased ones too.</param>
+/// <param name="After">The rows of its keys after it, in the order of their change numbers; erased ones too.</param>
 /// <param name="State">The state of the store after it.</param>
 /// <param name="Survivors">The rows that a sweep leaves; null: it is no sweep.</param>
 internal sealed record PreparedCommit(

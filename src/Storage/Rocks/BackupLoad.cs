@@ -9,7 +9,7 @@ namespace OrleansKv.Storage;
 /// </summary>
 public static class BackupLoad
 {
-    /// <summary>Of one write. Its rows become garbage while they are young.</summary>
+    /// <summary>The size of one write. Its rows become garbage while they are young.</summary>
     private const int BatchBytes = 256 * 1024;
 
     /// <summary>Below the ballot of every proposer, because boots are counted from 1.</summary>

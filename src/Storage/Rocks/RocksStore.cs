@@ -355,7 +355,7 @@ public sealed class RocksStore : IAcceptorStore
     private DiskUse Measure() =>
         _database.LimitCompactions(_folder.MeasureUse(withStore: _options.QuotaBytes is not null));
 
-    /// <summary>For the one thread that commits.</summary>
+    /// <summary>Reads a row for the one thread that commits.</summary>
     private StoredRow? RowForWriter(Key key) =>
         _cache.TryGet(key, out var row) || _standIns.TryGetValue(key, out row) ? row : Find(key);
 

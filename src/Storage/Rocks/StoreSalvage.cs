@@ -55,7 +55,7 @@ public sealed class StoreSalvage : IDisposable
     /// <summary>The registers that could not be read or, once all entries were read, not be found.</summary>
     public long Unreadable => _failed;
 
-    /// <summary>The names of the first of them, as far as they are known.</summary>
+    /// <summary>The names of the first unreadable keys, as far as they are known.</summary>
     public IReadOnlyList<string> UnreadableKeys => _unreadable;
 
     /// <exception cref="StoreException">A process uses the folder, or it has no store that can be read.</exception>

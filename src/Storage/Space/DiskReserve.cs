@@ -69,7 +69,10 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
     /// <param name="left">An earlier <see cref="Left"/>.</param>
     public bool HasShrunkSince(long left) => Room != DiskRoom.Ample && Left < left - (Volatile.Read(ref _reserve) / 16);
 
-    /// <summary>The same a little sooner, before values are refused.</summary>
+    /// <summary>
+    /// Whether the disk is losing its last room. It is true a little sooner than <see cref="HasShrunkSince"/>, before
+    /// values are refused.
+    /// </summary>
     public bool IsRunningOutSince(long left)
     {
         var (now, reserve) = (Left, Volatile.Read(ref _reserve));

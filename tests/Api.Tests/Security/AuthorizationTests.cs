@@ -115,7 +115,7 @@ public sealed class AuthorizationTests : SecuredTest
     public async Task What_no_rule_names_needs_an_admin(string request, int status) =>
         Assert.Equal(status, (await SendAsync("writer", request.Split(' ')[0], request.Split(' ')[1])).Status);
 
-    /// <summary>The same decoded name decides and is dispatched.</summary>
+    /// <summary>Authorization and routing use the same decoded name.</summary>
     [Theory]
     [InlineData("/app/x", true)]
     [InlineData("/app%2Fx", true)]

@@ -111,7 +111,9 @@ internal sealed record GenericCall(
         List<(JsonElement, string)> given, JsonElement parameter) =>
         ValuesOf(parameter).Select(v => given.Append((parameter, v)).ToList());
 
-    /// <summary>The same thing may be said in a header and in the query, once.</summary>
+    /// <summary>
+    /// Whether two parameters say the same thing, which a call may do once: in a header or in the query.
+    /// </summary>
     private static bool IsSame(JsonElement one, JsonElement other) =>
         NameOf(one).Equals(NameOf(other), StringComparison.OrdinalIgnoreCase);
 

@@ -82,7 +82,7 @@ internal sealed class Participant : IKeyValueClient
             ? throw new NotSupportedException()
             : RangeCalls.FilterAsync(this, query, values, cancellationToken);
 
-    /// <summary>Of the key that equals the prefix.</summary>
+    /// <summary>Watches only the key that equals the prefix.</summary>
     public async IAsyncEnumerable<StoreEvent> WatchAsync(
         string prefix = "", WatchOptions? options = null,
         [EnumeratorCancellation] CancellationToken cancellationToken = default)

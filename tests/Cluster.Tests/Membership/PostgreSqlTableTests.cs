@@ -3,7 +3,9 @@ using OrleansKv.Hosting.Options;
 
 namespace OrleansKv.Cluster.Tests.Membership;
 
-/// <summary>The same, skipped where there is no server: hence each by its name.</summary>
+/// <summary>
+/// The table tests on PostgreSQL. Each is listed by name, so that it is skipped where there is no server.
+/// </summary>
 [Collection(PostgreSqlCollection.Name)]
 [Tier(2)]
 public sealed class PostgreSqlTableTests(PostgreSql server) : AdoNetTableTests

@@ -135,7 +135,9 @@ public sealed class SqliteClaimTests : TableClaimTests, IDisposable
         new MembershipOptions(MembershipSchema.Sqlite, $"Data Source={_folder["membership.db"]}"));
 }
 
-/// <summary>The same, skipped where there is no server: hence each by its name.</summary>
+/// <summary>
+/// The claim tests on PostgreSQL. Each is listed by name, so that it is skipped where there is no server.
+/// </summary>
 [Collection(PostgreSqlCollection.Name)]
 [Tier(2)]
 public sealed class PostgreSqlClaimTests(PostgreSql server) : TableClaimTests

@@ -76,7 +76,9 @@ public sealed class SqliteWatchTests : TableWatchTests, IDisposable
     }
 }
 
-/// <summary>That an outage loses no table is shown by <see cref="Processes.PostgreSqlOutageTests"/>.</summary>
+/// <summary>
+/// The watch tests on PostgreSQL. <see cref="Processes.PostgreSqlOutageTests"/> shows that an outage loses no table.
+/// </summary>
 [Collection(PostgreSqlCollection.Name)]
 [Tier(2)]
 public sealed class PostgreSqlWatchTests(PostgreSql server) : TableWatchTests

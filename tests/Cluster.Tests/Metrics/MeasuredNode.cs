@@ -52,7 +52,7 @@ internal sealed class MeasuredNode : IAsyncDisposable
         _telemetry.Dispose();
     }
 
-    /// <summary>Also what a node has only with TLS, or after a day.</summary>
+    /// <summary>A view that also reports what a node has only with TLS, or after a day.</summary>
     private sealed class CompleteView(IClusterView node) : IClusterView
     {
         private static readonly DateTimeOffset Day = DateTimeOffset.UtcNow;

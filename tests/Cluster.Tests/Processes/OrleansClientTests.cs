@@ -54,7 +54,7 @@ public sealed class OrleansClientTests(SharedProcesses processes)
     }
 }
 
-/// <summary>The same client knows the gateways instead of the membership table.</summary>
+/// <summary>Tests of an Orleans client that knows the gateways instead of the membership table.</summary>
 [Collection(QuorumProcessCollection.Name)]
 [Tier(2)]
 public sealed class GatewayOrleansClientTests(QuorumProcesses processes)

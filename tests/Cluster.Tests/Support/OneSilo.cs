@@ -13,7 +13,7 @@ internal sealed class OneSilo(string name, IPEndPoint address) : IMembershipTabl
     /// <summary>Whether there is a new heartbeat at each read.</summary>
     public bool Beats { get; init; }
 
-    /// <summary>So many updates fail, because another silo has changed the table since it was read.</summary>
+    /// <summary>The number of updates that fail because another silo has changed the table since it was read.</summary>
     public int Races { get; set; }
 
     public SiloStatus Status { get; private set; } = SiloStatus.Active;

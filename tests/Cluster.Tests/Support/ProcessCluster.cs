@@ -98,7 +98,7 @@ public class SharedProcesses : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster!.DisposeAsync();
 }
 
-/// <summary>The same; its membership is in the store itself.</summary>
+/// <summary>Shared node processes whose membership is in the store itself.</summary>
 public sealed class QuorumProcesses : SharedProcesses
 {
     private protected override MembershipOptions Membership => MembershipOptions.Quorum;

@@ -47,7 +47,7 @@ public sealed class SiloCluster : IAsyncLifetime
 
     public IClusterClient Client => _silos!.Client;
 
-    /// <summary>Of all silos.</summary>
+    /// <summary>The log of all silos.</summary>
     public NodeLog Log { get; } = new();
 
     private NodeId[] Ids => [.. Nodes.Select(n => n.Id)];

@@ -6,7 +6,7 @@ using static OrleansKv.Client.BatchOperation;
 namespace OrleansKv.Engine.Tests.Doors;
 
 /// <summary>
-/// The same cases through every door of one node. Each sets up the key in the replica, and looks there afterward.
+/// Runs each case through every door of one node. A case sets up the key in the replica, and looks there afterward.
 /// </summary>
 /// <remarks>docs/changes.md; the exceptions are those of its section "Where the interfaces differ".</remarks>
 public sealed class DoorTests(DoorNode node) : IClassFixture<DoorNode>

@@ -3,7 +3,7 @@ using static OrleansKv.Client.BatchOperation;
 
 namespace OrleansKv.Engine.Tests.Doors;
 
-/// <summary>The same transactions through every door of one node that has them in this form.</summary>
+/// <summary>Runs each transaction through every door of one node that has transactions in this form.</summary>
 /// <remarks>docs/transactions.md.</remarks>
 public sealed class TransactionDoorTests(DoorNode node) : IClassFixture<DoorNode>
 {

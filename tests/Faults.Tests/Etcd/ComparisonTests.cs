@@ -8,8 +8,8 @@ using Xunit.Abstractions;
 namespace OrleansKv.Faults.Etcd;
 
 /// <summary>
-/// The same faults under the same load, on the same hosts, for both stores in turn: any node of this store, the
-/// leader of etcd.
+/// Gives both stores in turn the same faults under the same load, on the same hosts: at any node of this store, and at
+/// the leader of etcd.
 /// </summary>
 public sealed class ComparisonTests(ITestOutputHelper output)
 {

@@ -210,7 +210,7 @@ public sealed class LargeStateTests(StoreCluster cluster) : ProviderTest(cluster
         Assert.Single(await KeysAsync("~generations/"));
     }
 
-    /// <summary>They pass the value to the serializer as it is.</summary>
+    /// <summary>Older providers pass the value to the serializer as it is.</summary>
     [Fact]
     public void Providers_of_older_releases_fail_on_a_head_and_do_not_read_it_as_a_state()
     {

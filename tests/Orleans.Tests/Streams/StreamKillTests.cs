@@ -15,7 +15,7 @@ public sealed class StreamKillTests(ITestOutputHelper output) : IAsyncLifetime
     private readonly int _ports = FreePorts.NextRange(20);
     private readonly Dictionary<int, NodeProcess> _silos = [];
 
-    /// <summary>Also those that were killed, for their output.</summary>
+    /// <summary>All silos, including those that were killed, for their output.</summary>
     private readonly List<NodeProcess> _all = [];
 
     private string[] _options = [];

@@ -57,7 +57,8 @@ public class SharedCluster : IAsyncLifetime
 }
 
 /// <summary>
-/// The same without silos. Such nodes start in a third of the time: for what disks and replicas do, whoever proposes.
+/// A shared cluster without silos. Such nodes start in a third of the time: for what disks and replicas do, whoever
+/// proposes.
 /// </summary>
 public sealed class BareCluster : SharedCluster
 {

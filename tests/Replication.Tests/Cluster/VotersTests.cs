@@ -236,7 +236,9 @@ public sealed class VotersTests : IDisposable
         Assert.True(node.IsRefused(B));
     }
 
-    /// <summary>Such a hello may be a late one of a process that has ended, which proves nothing.</summary>
+    /// <summary>
+    /// A hello of an older start may be a late one of a process that has ended, which proves nothing.
+    /// </summary>
     [Fact]
     public async Task The_hello_of_an_older_start_that_a_peer_did_not_answer_with_changes_nothing()
     {

@@ -104,7 +104,7 @@ internal sealed class HostCluster : IAsyncDisposable
         Disks[name] = Disks[name].Restart(); // a store that has ended is still the disk of the next life
     }
 
-    /// <summary>These nodes serve, and reach each other.</summary>
+    /// <summary>Waits until the named nodes serve, and reach each other.</summary>
     public Task ReadyAsync(params string[] names) => Poll.UntilAsync(
         $"{string.Join(',', names)} are ready", () => names.All(name => this[name].IsReady
             && this[name].Status.Nodes.Where(n => names.Contains(n.Node)).All(n => n.State is "self" or "up")),

@@ -102,7 +102,7 @@ public sealed class KeyOperationsTests : IDisposable
             results.Select(r => ((WriteResult.Committed)r).Number).Order());
     }
 
-    /// <summary>Of one batch: the increment first, then a put that replaces what it met.</summary>
+    /// <summary>One batch has the increment first, and then a put that replaces what it met.</summary>
     [Fact]
     public async Task An_increment_at_an_overdue_revision_that_was_replaced_gets_the_new_revision()
     {

@@ -6,7 +6,7 @@ namespace OrleansKv.Replication.Operations;
 
 public sealed class ProposerCacheTests : IDisposable
 {
-    /// <summary>Ten of them are newcomers.</summary>
+    /// <summary>The capacity of the cache. Ten of its places are for newcomers.</summary>
     private const int Capacity = 160;
 
     private readonly Bench _bench = new(parked: new(capacity: 2));

@@ -26,8 +26,8 @@ internal sealed class ChosenKey(ChosenLog log, Key key)
     public bool IsChosen(OperationId id, long revision) => Revisions(id).Contains(revision);
 
     /// <summary>
-    /// Of two accepts in one commit, a disk shows only the later. So an entry also counts if a chosen one was made from
-    /// it: then that contains its change.
+    /// Whether this value was chosen at this revision. A disk shows only the later of two accepts in one commit, so an
+    /// entry also counts if a chosen one was made from it: then that contains its change.
     /// </summary>
     public bool IsChosen(long revision, Value value) =>
         (_revisions.TryGetValue(revision, out var entry) && value.Equals(entry.Value))

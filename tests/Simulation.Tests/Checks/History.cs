@@ -77,8 +77,8 @@ internal sealed class History(SimulatedWorld world)
         .Any(a => a.Key == key && a.Change is { } change && world.Revisions(key, change).Count > 1);
 
     /// <summary>
-    /// The same by what clients were told and nothing else: a change without an answer may have taken effect
-    /// once, at any later time, or never, and its revision is unknown.
+    /// The history of a key by what clients were told and nothing else: a change without an answer may have taken
+    /// effect once, at any later time, or never, and its revision is unknown.
     /// </summary>
     public IEnumerable<Operation> Told(Key key)
     {

@@ -62,7 +62,7 @@ internal abstract class SimulatedWorld
 
     public OperationId NewId() => new(1UL << 63, ++_ids);
 
-    /// <summary>Of a value that no client writes.</summary>
+    /// <summary>A put of a value that no client writes.</summary>
     public Change NewPut() => Change.Set(NewId(), Attempt.ValueOf(100_000 + (int)Stamp()));
 
     /// <summary>Makes trouble at random times, until the world is calm.</summary>

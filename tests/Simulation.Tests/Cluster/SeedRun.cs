@@ -111,7 +111,7 @@ internal sealed class SeedRun : ISimulation
         throw new Violation(_world.Keys.First(k => !Agree(k)), "the replicas differ at the end");
     }
 
-    /// <summary>Those that may vote and are up.</summary>
+    /// <summary>The nodes that may vote and are up.</summary>
     private IEnumerable<SimulatedNode> Serving => _world.Voters.Where(n => n.Life is not null);
 
     private bool Agree(Key key) => _world.Voters.Select(n => n.Disk.Read(key)).Distinct().Count() == 1;

@@ -48,7 +48,7 @@ internal sealed class World : SimulatedWorld
     /// <summary>All nodes but one that never starts.</summary>
     public IEnumerable<SimulatedNode> Living => Plan.OneIsDead ? Nodes.Take(Nodes.Count - 1) : Nodes;
 
-    /// <summary>Of those, the ones whose disk counts.</summary>
+    /// <summary>The living nodes whose disks count.</summary>
     public IEnumerable<SimulatedNode> Voters => Living.Where(n => n.MayVote);
 
     /// <summary>Where the key's grain is.</summary>

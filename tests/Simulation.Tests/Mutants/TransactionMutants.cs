@@ -20,7 +20,7 @@ internal static class TransactionMutants
     private static readonly Edit CommitsAlways = new(
         typeof(ForeignExecutions), "Decision", "Condition.At(attempt.Revision)", "Condition.Always");
 
-    /// <summary>That the random runs and their checker notice damage, too.</summary>
+    /// <summary>Mutants that show that the random runs and their checker notice damage, too.</summary>
     public static IEnumerable<Mutant> BySeeds =>
     [
         new("among random transactions, a get ignores a lock", 100, IgnoresLock) { Theme = "transactions" },

@@ -276,7 +276,7 @@ internal static class RetryScenarios
         ends.ForEach(end => end());
     }
 
-    /// <summary>Also after it has shared the key for a while.</summary>
+    /// <summary>A key's only writer stays local, even after it has shared the key for a while.</summary>
     private static void ASoleWriterStaysLocal(TransactionScript s)
     {
         var owner = s.World.OwnerOf(Counter);

@@ -144,7 +144,7 @@ internal sealed class ShareNode : ITermSource
             Repair(key);
     }
 
-    /// <summary>If there is none that is valid; rarely anyway.</summary>
+    /// <summary>Prepares a share term if there is no valid one, and now and then even if there is.</summary>
     public void PrepareShare()
     {
         if (Share?.IsValid(this) == true && !_walk.Dice.Chance(0.1)) return;

@@ -44,7 +44,7 @@ internal static class GroupScenarios
         Decide = (states, _) => new(new TransactionDecision([.. states.Select((_, i) => new KeyUpdate(i, Longest))])),
     };
 
-    /// <summary>They arrive at A while another transaction holds X.</summary>
+    /// <summary>Runs transactions that arrive at A while another transaction holds X.</summary>
     /// <returns>Their results; null for an exception.</returns>
     private static WriteResult?[] Together(this TransactionScript s, params TransactionPlan[] plans)
     {

@@ -15,7 +15,7 @@ internal sealed class ShellBackups(ShellWorld world)
     /// <summary>Backups that were completed and checked.</summary>
     public int Complete { get; private set; }
 
-    /// <summary>Those of them whose snapshots disagreed.</summary>
+    /// <summary>Completed backups whose snapshots disagreed.</summary>
     public int Disputed { get; private set; }
 
     public void Start() => world.Repeat(world.Plan.BackupEvery, () => Ask(new(world.Stamp()), null));

@@ -66,7 +66,7 @@ internal sealed class ShellClient(ShellWorld world, int number)
         });
     }
 
-    /// <summary>The same id once more, beside the first attempt or after it.</summary>
+    /// <summary>Sends a change again under the same id, beside the first attempt or after it.</summary>
     private void Again(Key key, Change change)
     {
         world.Witness.Retried(change);

@@ -22,7 +22,7 @@ internal sealed record ShellPlan(int Seed)
     public long Patience { get; init; } = 900;
     public ReplicationTiming Timing { get; init; } = new();
 
-    /// <summary>Otherwise the nodes are of a version that does not understand them.</summary>
+    /// <summary>False: the nodes are of a version that does not understand share terms.</summary>
     public bool HasShareTerms { get; init; } = true;
 
     /// <summary>The cluster records times, and every repeat says how old it is: none is applied twice.</summary>
@@ -93,7 +93,7 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>Once, a disk is replaced by an older version of itself, or a copy of it is started as well.</summary>
     public bool GoesBackward { get; init; }
 
-    /// <summary>Otherwise the nodes are embedded ones.</summary>
+    /// <summary>False: the nodes are embedded ones, which have no grains.</summary>
     public bool HasGrains { get; init; } = true;
 
     /// <summary>The share of changes that go to the key's activation; of those, to a second one.</summary>

@@ -114,7 +114,7 @@ internal sealed class ShellRun : ISimulation
 
     private bool IsIdle => _world.Plan.Changes > 0 ? _world.Changer.IsIdle : _world.Operator.IsIdle;
 
-    /// <summary>Also a node that was about to end when the trouble did.</summary>
+    /// <summary>Keeps the nodes running, including one that was about to end when the trouble did.</summary>
     private void KeepUp()
     {
         foreach (var node in _world.Nodes) Settle(node, isChosen: true);

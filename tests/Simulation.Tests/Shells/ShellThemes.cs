@@ -291,7 +291,9 @@ internal static class ShellThemes
     /// </summary>
     internal static ShellPlan Owners(ShellPlan plan) => plan.Seed % 2 == 1 ? FailingOwners(plan) : FastOwners(plan);
 
-    /// <summary>So little else goes wrong that the key drops the id of a change while its sender waits.</summary>
+    /// <summary>
+    /// Owners fail, and so little else goes wrong that the key drops the id of a change while its sender waits.
+    /// </summary>
     private static ShellPlan FastOwners(ShellPlan plan) => FailingOwners(plan) with
     {
         SyncTime = 1,

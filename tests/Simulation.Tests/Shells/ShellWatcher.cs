@@ -97,7 +97,7 @@ internal sealed class ShellWatcher(ShellWorld world)
         });
     }
 
-    /// <summary>The same client, as if it had lost its connection now.</summary>
+    /// <summary>A copy of this client, as if it had lost its connection now.</summary>
     private ShellWatcher Twin() => new(world) { _keys = _keys.Copy(), _token = _token };
 }
 

@@ -27,7 +27,10 @@ internal sealed class SimulatedMachine(ShellWorld world, ShellNode node, Process
     public IPeerServer Server(ILocalNode self, ILoggerFactory logs) =>
         new SimulatedServer(world, node, process, self, logs);
 
-    /// <summary>Of two accepts of a key in one commit, the disk shows only the later: the answers show both.</summary>
+    /// <summary>
+    /// A link that reports its answers. They show both of two accepts of a key in one commit, of which the disk shows
+    /// only the later.
+    /// </summary>
     private sealed class WatchedLink(IReplicaLink link, Action<PeerRequest.Protocol, Reply> answered)
         : IReplicaLink
     {

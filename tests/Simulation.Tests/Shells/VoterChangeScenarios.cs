@@ -342,7 +342,7 @@ internal static class VoterChangeScenarios
         stage.Expect('C', key, 1);
     }
 
-    /// <summary>Of two voters, the one that is left replaces the disk of the other, also after a restart.</summary>
+    /// <summary>One of two voters is left, and replaces the disk of the other, also after a restart.</summary>
     private static void OneOfTwo(Stage stage)
     {
         var key = stage.World.Keys[0];

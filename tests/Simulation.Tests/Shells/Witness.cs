@@ -126,7 +126,10 @@ internal sealed class Witness(ShellWorld world)
             throw new Violation(null, $"two configurations with the epoch {next.ConfigurationEpoch}");
     }
 
-    /// <summary>Those keys have quorums of their own, and are judged by the configurations that follow.</summary>
+    /// <summary>
+    /// Whether the key is a successor key. These have quorums of their own, and are judged by the configurations that
+    /// follow.
+    /// </summary>
     private static bool IsSuccessor(Key key) => key.Text.Contains("/.next/", StringComparison.Ordinal);
 
     /// <summary>A row was synced.</summary>

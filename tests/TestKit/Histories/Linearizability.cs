@@ -7,7 +7,7 @@ namespace OrleansKv.TestKit.Histories;
 /// </summary>
 public sealed class Linearizability
 {
-    /// <summary>As many as the bits of the set of those done.</summary>
+    /// <summary>The most operations: as many as the set of completed ones has bits.</summary>
     public const int MostOperations = OperationSet.Bits;
 
     /// <summary>
@@ -39,7 +39,9 @@ public sealed class Linearizability
     public static bool Holds(IEnumerable<Operation> operations) =>
         TryHolds(operations, MostStates) ?? throw new UndecidedException(operations.Count());
 
-    /// <summary>The same, for histories whose orders may be too many.</summary>
+    /// <summary>
+    /// Whether a history is linearizable; null if it has too many orders to decide within the budget.
+    /// </summary>
     /// <param name="budget">States to search at most.</param>
     /// <returns>Null: it gave up.</returns>
     public static bool? TryHolds(IEnumerable<Operation> operations, int budget)
@@ -50,8 +52,8 @@ public sealed class Linearizability
     }
 
     /// <summary>
-    /// Of a history that does not hold, the first answer that no order explains: what came later does not
-    /// matter. A shorter history that cannot be decided is passed over.
+    /// The first answer that no order explains, in a history that does not hold: what came later does not matter. A
+    /// shorter history that cannot be decided is passed over.
     /// </summary>
     public static Operation FirstUnexplained(IReadOnlyCollection<Operation> operations)
     {

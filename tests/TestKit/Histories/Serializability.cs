@@ -13,7 +13,9 @@ public sealed class Serializability
     private readonly Dictionary<object, long> _codes = [];
     private readonly Random _random = new(1);
 
-    /// <summary>Of the requests that are done and of the state: the exclusive or of a random code for each.</summary>
+    /// <summary>
+    /// The hash of the requests that are done and of the state: the exclusive or of a random code for each.
+    /// </summary>
     private long _hash;
 
     /// <summary>The required requests before this index are done.</summary>

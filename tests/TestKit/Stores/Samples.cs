@@ -38,7 +38,7 @@ public static class Samples
     public static void Put(this IAcceptorStore store, Key key, Register? register) =>
         store.Put((key, register));
 
-    /// <summary>The same value under all of these keys; null erases them.</summary>
+    /// <summary>Puts one value under all of these keys; null erases them.</summary>
     public static void PutAll(this IAcceptorStore store, IEnumerable<Key> keys, long revision, string? text)
     {
         Register? register = text is null ? null : Accepted(revision, text);

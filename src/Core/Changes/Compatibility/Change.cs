@@ -31,7 +31,7 @@ public sealed partial record Change
     /// <summary>The time by which it had been sent, in Unix milliseconds. The store sets it.</summary>
     public long SentBy { get => LastSentBy.Milliseconds; init => LastSentBy = new(value); }
 
-    /// <summary>The same change with an absolute expiry.</summary>
+    /// <summary>A copy of this change with an absolute expiry.</summary>
     /// <param name="unixMilliseconds">The time from which the time to live counts.</param>
     public Change WithExpiryFrom(long unixMilliseconds) => ExpiringFrom(new(unixMilliseconds));
 

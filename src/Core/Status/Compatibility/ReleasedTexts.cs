@@ -25,7 +25,7 @@ internal static partial class ReleasedTexts
         : problem.StartsWith($"the new disk of {node} ", StringComparison.Ordinal) ? ProblemCodes.Filling
         : null;
 
-    /// <param name="detail">Of a "not-ready" answer.</param>
+    /// <param name="detail">The detail of a "not-ready" answer.</param>
     /// <returns>No code unless the node is opening its store.</returns>
     public static (string? Code, int Percent) OpeningIn(string detail) =>
         Opening().Match(detail) is { Success: true, Groups: var found }

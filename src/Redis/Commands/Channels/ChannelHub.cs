@@ -82,7 +82,7 @@ internal sealed class ChannelHub
         return await DeliverAsync(channel, message) + (await others).Values.Sum(answer => Number(answer[0]));
     }
 
-    /// <summary>To the subscribers of this node only.</summary>
+    /// <summary>Delivers a message to the subscribers of this node only.</summary>
     /// <param name="isForEveryone">Whatever the prefixes of their tokens.</param>
     public Task<int> DeliverAsync(Topic channel, byte[] message, bool isForEveryone = false)
     {

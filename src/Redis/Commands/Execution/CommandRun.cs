@@ -21,7 +21,7 @@ internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
     private DraftScope? _scope;
 
     /// <summary>
-    /// Of the last attempt. They end before the first command that cannot be carried out now, which is
+    /// The replies of the last attempt. They end before the first command that cannot be carried out now, which is
     /// <see cref="Postponed"/>.
     /// </summary>
     public List<RespReply> Replies { get; } = [];

@@ -15,7 +15,7 @@ internal sealed class OrderedCommands(
     /// <summary>A transaction takes two round trips, so it pays from this many commands on.</summary>
     private const int ShortestRun = 3;
 
-    /// <summary>So many reads in a row make a run of their own, which needs no locks.</summary>
+    /// <summary>The number of reads in a row that make a run of their own, which needs no locks.</summary>
     private const int ManyReads = 8;
 
     /// <summary>The commands that go one by one after a run has lost; it doubles while runs keep losing.</summary>

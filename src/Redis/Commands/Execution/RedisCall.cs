@@ -27,7 +27,7 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
 
     public int Count => arguments.Length;
 
-    /// <summary>Of its arguments; for an EXEC, of its commands.</summary>
+    /// <summary>The size of the call's arguments; for an EXEC, of its commands.</summary>
     public long Bytes => Queued?.Bytes ?? arguments.Sum(argument => (long)argument.Length);
 
     /// <summary>Set by <see cref="Check"/>.</summary>
@@ -39,7 +39,7 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     /// <summary>Whether it may change keys.</summary>
     public bool Writes { get; private set; } = command.Role > Role.Read;
 
-    /// <summary>Of an EXEC.</summary>
+    /// <summary>The queued commands, if this call is an EXEC.</summary>
     public QueuedCommands? Queued { get; private set; }
 
     /// <summary>While it works on drafts together with other commands or keys.</summary>

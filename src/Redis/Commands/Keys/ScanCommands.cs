@@ -12,7 +12,7 @@ internal static class ScanCommands
     /// <summary>A collection of up to so many members comes in one page, like a small one of Redis.</summary>
     private const int SmallCollection = 1000;
 
-    /// <summary>Of a larger one: each page reads the whole collection.</summary>
+    /// <summary>The fewest members in a page of a large collection: each page reads the whole collection.</summary>
     private const int SmallestPage = 100;
 
     /// <summary>In the names of the tags of ASP.NET's output cache. Other clients may rely on a single page.</summary>

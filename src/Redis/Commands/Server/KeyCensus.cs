@@ -1,6 +1,6 @@
 namespace OrleansKv.Redis.Commands;
 
-/// <param name="AverageTtl">Of the keys that expire, in milliseconds.</param>
+/// <param name="AverageTtl">The average time to live of the keys that expire, in milliseconds.</param>
 internal readonly record struct DatabaseSize(long Keys, long Expiring, long AverageTtl);
 
 /// <summary>
@@ -25,7 +25,7 @@ internal sealed class KeyCensus(StoreEngine engine, IClusterView view, RedisHost
     private long _began;
     private TimeSpan _took;
 
-    /// <summary>By database; null until one has been counted.</summary>
+    /// <summary>The latest size of each database; null until that one has been counted.</summary>
     public DatabaseSize?[] Latest { get; private set; } = new DatabaseSize?[Databases.Count];
 
     public async Task RefreshAsync()

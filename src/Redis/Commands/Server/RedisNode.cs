@@ -18,7 +18,7 @@ public sealed record RedisHosting(Func<long> Now, Func<ConnectionContext, Action
     /// <summary>Where clients reach this port; null: a Sentinel cannot name this node.</summary>
     public DnsEndPoint? Address { get; init; }
 
-    /// <summary>Of a new connection: only its commands on the same key keep their order.</summary>
+    /// <summary>Whether a new connection keeps the order only of commands on the same key.</summary>
     public bool OrdersByKey { get; init; }
 
     /// <summary>What is too large for one transaction is refused, and not carried out in several steps.</summary>

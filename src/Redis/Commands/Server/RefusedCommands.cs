@@ -22,7 +22,7 @@ public sealed class RefusedCommands(ILoggerFactory logs)
     private readonly ConcurrentDictionary<string, long> _splits = new(StringComparer.Ordinal);
     private readonly ILogger _log = logs.CreateLogger("OrleansKv.Redis");
 
-    /// <summary>By name, since the start of the process.</summary>
+    /// <summary>The number of refused commands by name, since the start of the process.</summary>
     public IReadOnlyDictionary<string, long> Counts
     {
         get

@@ -12,12 +12,14 @@ internal sealed class SplitTransaction(RedisCall exec)
     private readonly List<RedisCall> _calls = exec.Queued!.Calls;
     private readonly List<RespReply> _replies = [];
 
-    /// <summary>Of the first command that was not carried out, or may not have been. No later one starts.</summary>
+    /// <summary>
+    /// The error of the first command that was not carried out, or may not have been. No later one starts.
+    /// </summary>
     private CommandException? _failure;
 
     private bool _mayHaveChanged;
 
-    /// <summary>For large replies of the commands that run now.</summary>
+    /// <summary>The bytes reserved for large replies of the commands that run now.</summary>
     private long _reserved;
 
     private OrderedCommands Ordered => field ??= new(call => call.RunAsync(), End);

@@ -4,7 +4,7 @@ namespace OrleansKv.Redis.Commands;
 
 /// <summary>What an EXEC carries out.</summary>
 /// <param name="Watched">As they were when WATCH read them, and the timestamp before that.</param>
-/// <param name="Bytes">Of the requests.</param>
+/// <param name="Bytes">The size of the requests.</param>
 internal sealed record QueuedCommands(
     List<RedisCall> Calls, Dictionary<Key, (KeyVersion Version, long Since)> Watched, long Bytes)
 {

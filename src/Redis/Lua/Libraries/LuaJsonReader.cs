@@ -18,7 +18,7 @@ internal sealed class LuaJsonReader(LuaCall call, string json)
 
     private int _at;
 
-    /// <summary>Of the current token, or of the fault in it.</summary>
+    /// <summary>The position of the current token, or of the fault in it.</summary>
     private int _start;
 
     /// <summary>Its name in an error, and its value unless it is a symbol or a fault.</summary>

@@ -7,7 +7,7 @@ internal sealed class LuaCensus
 {
     private const int ValueBytes = 16;
 
-    /// <summary>Of a table or a function without its contents.</summary>
+    /// <summary>The size of a table or a function without its contents.</summary>
     private const int ObjectBytes = 96;
 
     private const int StringBytes = 24;

@@ -29,7 +29,7 @@ internal sealed class LuaMachine(LuaTable globals, ScriptBudget budget)
     /// <summary>Set before anything that may fail or call. It is zero within a library function.</summary>
     public int Line { get; set; }
 
-    /// <summary>Of the innermost function that is written in Lua.</summary>
+    /// <summary>The frame of the innermost function that is written in Lua.</summary>
     public ref LuaFrame Frame => ref _frame;
 
     public LuaValue this[int index]
@@ -152,7 +152,7 @@ internal sealed class LuaMachine(LuaTable globals, ScriptBudget budget)
         return 0;
     }
 
-    /// <summary>After an error that nothing has caught.</summary>
+    /// <summary>The line of an error that nothing has caught.</summary>
     public int LineOfError() => Line > 0 ? Line : _calls.FindLast(call => call.Line > 0).Line;
 
     public LuaTable? MetatableOf(LuaValue value) => value.String is null ? value.Table?.Metatable : StringMetatable;

@@ -6,7 +6,7 @@ internal static class LuaOperators
     /// <summary>Stands for the unary minus among the symbols of arithmetic.</summary>
     public const char Negate = '~';
 
-    /// <summary>Of tables that refer to each other by __index or __newindex.</summary>
+    /// <summary>The longest chain of tables that refer to each other by __index or __newindex.</summary>
     private const int LongestChain = 100;
 
     public static double Compute(char symbol, double left, double right) => symbol switch

@@ -85,7 +85,7 @@ internal sealed class LuaTable : LuaObject
         else Array.Copy(_array, vacated - 1, _array, vacated, at - vacated);
     }
 
-    /// <summary>From index 1 to the first nil.</summary>
+    /// <summary>The values from index 1 to the first nil.</summary>
     public IEnumerable<LuaValue> Items()
     {
         for (var i = 1; this[i] is { IsNil: false } item; i++) yield return item;

@@ -73,7 +73,7 @@ internal readonly struct LuaValue
         ? !IsNumber || Number == other.Number
         : String is { } text && text == other.String;
 
-    /// <summary>The same value, with the hash that Redis gives it if it is a string.</summary>
+    /// <summary>This value, with the hash that Redis gives it if it is a string.</summary>
     public LuaValue Hashed()
     {
         if (Number != 0 || String is not { } text) return this;

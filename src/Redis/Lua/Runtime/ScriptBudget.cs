@@ -30,7 +30,10 @@ internal sealed class ScriptBudget(ScriptLimits limits, TimeProvider time)
     /// <summary>What the last census found.</summary>
     private long _reachable;
 
-    /// <summary>Of the running script. Null between scripts, and for a quick one: then garbage counts.</summary>
+    /// <summary>
+    /// Adds the roots of the running script to a census. Null between scripts, and for a quick one: then garbage
+    /// counts.
+    /// </summary>
     private Action<LuaCensus>? _roots;
 
     private long Bytes => GC.GetAllocatedBytesForCurrentThread() - _excused;

@@ -4,7 +4,7 @@ namespace OrleansKv.Redis.Lua;
 
 /// <summary>A compiled function. It does not change after parsing, so all runs share it.</summary>
 /// <param name="Slots">The most locals that it has at a time.</param>
-/// <param name="Arg">Of a function with "...": the local 'arg'.</param>
+/// <param name="Arg">The local 'arg' of a function with "...".</param>
 /// <param name="FillsArg">The body never uses "...", so 'arg' is a table of the extra arguments, and not nil.</param>
 internal sealed record LuaCode(LuaLocal[] Parameters, LuaStatement Body, int Slots, LuaLocal? Arg, bool FillsArg);
 

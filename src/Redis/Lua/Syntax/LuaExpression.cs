@@ -198,7 +198,7 @@ internal abstract class LuaExpression
         }
     }
 
-    /// <param name="method">Of a call with a colon; the target is then its first argument.</param>
+    /// <param name="method">The method name of a call with a colon; the target is then its first argument.</param>
     internal sealed class Call(LuaExpression target, string? method, LuaExpression[] arguments, int line) : Multiple
     {
         public LuaName? Callee { get; } = method is null ? target.Name : new("method", method);

@@ -30,7 +30,7 @@ internal sealed class LuaLexer(string source)
 
     public LuaToken Following => _following ??= Read();
 
-    /// <summary>Of the token that was consumed last.</summary>
+    /// <summary>The line of the token that was consumed last.</summary>
     public int LastLine { get; private set; }
 
     /// <summary>In bytes, by the lexer and its parser: an upper bound for the size of the syntax tree.</summary>

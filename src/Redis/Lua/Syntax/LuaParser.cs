@@ -10,7 +10,7 @@ namespace OrleansKv.Redis.Lua;
 /// </summary>
 internal sealed class LuaParser
 {
-    /// <summary>Of nested blocks and expressions, as in Lua.</summary>
+    /// <summary>The deepest nesting of blocks and expressions, as in Lua.</summary>
     private const int Deepest = 200;
 
     private const int UnaryPrecedence = 7;

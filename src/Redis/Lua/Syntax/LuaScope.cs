@@ -5,7 +5,7 @@ namespace OrleansKv.Redis.Lua;
 /// <summary>What the parser knows about the function that it is reading.</summary>
 internal sealed class LuaScope(LuaScope? outer, LuaLexer tokens)
 {
-    /// <summary>As in Lua.</summary>
+    /// <summary>The most local variables, as in Lua.</summary>
     private const int MostLocals = 200;
 
     private readonly List<LuaLocal> _locals = [];

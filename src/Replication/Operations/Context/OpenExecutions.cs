@@ -47,12 +47,12 @@ internal enum ExecutionEnd
     /// <summary>It could not get its locks, or was aborted by another operation or a clear.</summary>
     Aborted,
 
-    /// <summary>It gave way to an older transaction.</summary>
+    /// <summary>The execution gave way to an older transaction.</summary>
     Conflict,
 
     Committed,
 
-    /// <summary>It had nothing to write.</summary>
+    /// <summary>The execution had nothing to write.</summary>
     Unchanged,
 
     Unknown,

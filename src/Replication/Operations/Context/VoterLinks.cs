@@ -23,7 +23,7 @@ internal sealed class VoterLinks
     /// <inheritdoc cref="ReplicaSet.Links"/>
     public ImmutableArray<IReplicaLink> Links { get; }
 
-    /// <summary>Those that give the time: until a change has ended, the clocks of the old voters (rule R46).</summary>
+    /// <summary>The clocks that give the time: until a change has ended, those of the old voters (rule R46).</summary>
     public ImmutableArray<IVoterClock> Clocks { get; }
 
     public bool IsFor(Quorum quorum, ImmutableArray<IReplicaLink> listed) =>

@@ -12,7 +12,7 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
     /// <summary>Concurrent reads for one page while its values are small.</summary>
     private const int Parallel = 32;
 
-    /// <summary>The same at first, and after large values: each may have 1 MiB.</summary>
+    /// <summary>Concurrent reads for one page at first, and after large values: each may have 1 MiB.</summary>
     private const int ParallelLarge = 4;
 
     /// <summary>Bytes of values after which the next reads are fewer.</summary>
@@ -114,7 +114,7 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         /// <summary>No more keys than the page needs, unless earlier reads found nothing.</summary>
         public int Wanted => IsCount ? int.MaxValue : query.Limit - _found.Count + _absent;
 
-        /// <param name="results">Of those candidates that were read by themselves.</param>
+        /// <param name="results">The results of the candidates that were read one by one.</param>
         /// <returns>The last key, if the page is full.</returns>
         public string? Add(ReadOnlySpan<Candidate> candidates, ReadResult[] results)
         {

@@ -16,7 +16,9 @@ internal sealed class NextKeys(
     /// <summary>In milliseconds: after it, a key whose worker has not deleted it is handed out again.</summary>
     private const int Lease = 1000;
 
-    /// <summary>Of scans for one group of callers, and of keys for one caller that turn out to be gone.</summary>
+    /// <summary>
+    /// The most scans for one group of callers, and the most keys for one caller that turn out to be gone.
+    /// </summary>
     private const int MaxTries = 4;
 
     /// <summary>Rows that a scan asks for beyond those it needs: they are being deleted by other workers.</summary>
@@ -126,6 +128,6 @@ internal sealed class NextKeys(
         }
     }
 
-    /// <param name="Revision">Of the value that this node's replica held; 0: none.</param>
+    /// <param name="Revision">The revision of the value that this node's replica held; 0: none.</param>
     private readonly record struct Offer(long Revision, long Until);
 }

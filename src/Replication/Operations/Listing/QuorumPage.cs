@@ -9,14 +9,14 @@ namespace OrleansKv.Replication.Operations;
 /// </summary>
 internal static class QuorumPage
 {
-    /// <summary>So many keys are read by themselves in less time than another page takes.</summary>
+    /// <summary>The number of keys that can be read one by one in less time than another page takes.</summary>
     internal const int FewKeys = 32;
 
     /// <summary>What even a busy peer reads. It is late only after that time.</summary>
     private const int RowsPerMillisecond = 10;
 
     /// <param name="values">Each replica stops after so many rows with a value.</param>
-    /// <param name="bytes">Or once its page has this size.</param>
+    /// <param name="bytes">Each replica also stops once its page has this size.</param>
     /// <returns>Null if no majority in one clear epoch has answered, or knows such pages: ask for keys alone.</returns>
     public static async Task<CandidatePage?> TryReadAsync(
         ClusterContext cluster, KeySelection keys, int values, int bytes)
@@ -78,7 +78,7 @@ internal static class QuorumPage
         };
     }
 
-    /// <param name="nodes">Those of the rows.</param>
+    /// <param name="nodes">The nodes that the rows came from.</param>
     /// <returns>Null if the key is proven absent.</returns>
     private static Candidate? Judge(PageMerge merge, NodeId[] nodes, Quorum quorum, ClusterContext cluster)
     {

@@ -40,15 +40,18 @@ internal sealed class QuorumScan(ClusterContext cluster)
         return new(found, keys.Beyond(covered));
     }
 
-    /// <summary>The same, without the keys that one more round proves absent.</summary>
-    /// <param name="bytes">Of entries that may come with their keys (rule R88); 0: none is needed.</param>
+    /// <summary>The next page of candidates, without the keys that one more round proves absent.</summary>
+    /// <param name="bytes">The size of entries that may come with their keys (rule R88); 0: none is needed.</param>
     public async Task<CandidatePage?> NextPresentAsync(KeySelection keys, int values, int bytes)
     {
         var page = bytes == 0 || keys.Span.IsEmpty ? null : await QuorumPage.TryReadAsync(cluster, keys, values, bytes);
         return await WithoutAbsentAsync(page ?? await NextAsync(keys, values));
     }
 
-    /// <summary>The same for a count, of many more keys: those that a majority has a value for are not named.</summary>
+    /// <summary>
+    /// The next page for a count, which covers many more keys than that of a listing: keys for which a majority has a
+    /// value are not named.
+    /// </summary>
     /// <returns>Null if the replicas differ there.</returns>
     public async Task<CandidatePage?> TryCountAsync(KeySelection keys, int values) =>
         keys.Descending ? null : await WithoutAbsentAsync(await QuorumPage.TryCountAsync(cluster, keys, values));

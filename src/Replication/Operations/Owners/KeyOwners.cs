@@ -94,6 +94,6 @@ internal interface IAvailability
     /// <summary>The node is stopping, or its disk hangs.</summary>
     bool IsYielding { get; }
 
-    /// <summary>Its disk is new, and has not caught up yet.</summary>
+    /// <summary>Whether the node's disk is new, and has not caught up yet.</summary>
     bool IsFilling { get; }
 }

@@ -23,7 +23,7 @@ internal static class ForeignExecutions
     /// <summary>
     /// Releases the lock if its attempt is decided. An open one of a suspected node is aborted first.
     /// </summary>
-    /// <param name="mustEnd">So is any other open one.</param>
+    /// <param name="mustEnd">Whether to abort an open execution even if its node is not suspected.</param>
     /// <returns>Whether the lock is gone.</returns>
     public static async Task<bool> EndLockAsync(
         ClusterContext cluster, IProposer proposer, Key key, SlotExecution execution, bool mustEnd)

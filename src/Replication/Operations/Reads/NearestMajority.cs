@@ -17,7 +17,7 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
     private readonly TaskCompletionSource<bool> _majority = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _all = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>It is also the lock of the fields below it.</summary>
+    /// <summary>The answers so far. The list is also the lock of the fields below it.</summary>
     private readonly List<(NodeId From, T Answer)> _answers = [];
     private NodeSet _asked = NodeSet.Of(cluster.Self);
     private NodeSet _answered = NodeSet.Of(cluster.Self);

@@ -21,7 +21,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     private readonly Deadline _roundEnd;
     private readonly TaskCompletionSource<ProvenEntry?> _done;
 
-    /// <summary>It is also the lock of the fields below it.</summary>
+    /// <summary>The tally of the answers. It is also the lock of the fields below it.</summary>
     private readonly ReadTally _tally;
 
     /// <summary>The node whose grain is to answer; null in a plain read, or after the hedge.</summary>

@@ -20,7 +20,7 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
     /// <summary>Entries fetched in parallel; each may have 1 MiB.</summary>
     private const int Parallel = 16;
 
-    /// <summary>In milliseconds.</summary>
+    /// <summary>Milliseconds before the next try.</summary>
     private const int RetryPause = 100;
 
     /// <returns>Null if no majority could tell within the time of an operation.</returns>

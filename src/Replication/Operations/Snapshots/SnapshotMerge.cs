@@ -15,12 +15,12 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     /// <summary>In milliseconds: a new configuration closes all streams for a moment.</summary>
     private const int RetryPause = 50;
 
-    /// <summary>This node comes first if it is one of them.</summary>
+    /// <summary>The nodes that hold a snapshot. This node comes first if it is one of them.</summary>
     private readonly NodeId[] _nodes = [.. holders.ToArray().OrderBy(node => node != cluster.Self)];
 
     private readonly Deadline _deadline = cluster.Clock.Deadline;
 
-    /// <summary>Those that locks have named. The page ends when they are large.</summary>
+    /// <summary>The slots that locks have named. The page ends when they are large.</summary>
     private readonly Dictionary<Key, SlotState> _slots = [];
     private long _slotBytes;
 

@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Operations;
 /// </summary>
 internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
 {
-    /// <summary>In milliseconds.</summary>
+    /// <summary>Milliseconds before the next try.</summary>
     private const int RetryPause = 100;
 
     /// <summary>In milliseconds: a page that took longer has waited, and not worked.</summary>

@@ -19,7 +19,7 @@ internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup gro
     /// <summary>The record is at most this long.</summary>
     private int _bytes;
 
-    /// <summary>Their decisions count once the record is committed.</summary>
+    /// <summary>The members that were decided. Their decisions count once the record is committed.</summary>
     public List<GroupMember> Decided { get; } = new(group.Members.Count);
 
     public Dictionary<Key, LockedWrite> Writes { get; } = [];

@@ -108,7 +108,9 @@ internal sealed class GroupExecution(
         _ => null,
     };
 
-    /// <summary>Also without writes: only the slot proves that all locks were held together (rule R91).</summary>
+    /// <summary>
+    /// Commits the slot, even without writes: only the slot proves that all locks were held together (rule R91).
+    /// </summary>
     private async Task<WriteResult?> CommitAsync(Dictionary<Key, LockedWrite> writes, Value record, Deadline deadline)
     {
         var end = deadline.NotBefore(cluster.Clock.RoundEnd);
@@ -149,7 +151,7 @@ internal sealed class GroupExecution(
         return released.Result is WriteResult.Committed;
     }
 
-    /// <param name="Result">Of the transaction; null: another attempt follows.</param>
+    /// <param name="Result">The result of the transaction; null: another execution follows.</param>
     /// <param name="Key">The key that could not be locked, if that is the cause.</param>
     private sealed record Setback(WriteResult? Result, ExecutionEnd End, Key? Key = null);
 }

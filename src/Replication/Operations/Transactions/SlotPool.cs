@@ -42,7 +42,7 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
         return null;
     }
 
-    /// <param name="revision">Of the slot, if all keys of its record are released; otherwise 0.</param>
+    /// <param name="revision">The revision of the slot, if all keys of its record are released; otherwise 0.</param>
     public void GiveBack(SlotLease lease, long revision)
     {
         lock (_free) _free.Insert(revision == 0 ? 0 : _free.Count, lease.Execution with { Revision = revision });

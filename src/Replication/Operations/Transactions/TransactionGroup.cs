@@ -68,9 +68,11 @@ internal sealed class GroupMember(TransactionPlan plan, Change stamp, Deadline d
 
     public Deadline Deadline => deadline;
 
-    /// <summary>That of its commit. A lone caller gets this once the keys are free for its next call.</summary>
+    /// <summary>
+    /// The outcome of the member's commit. A lone caller gets it once the keys are free for its next call.
+    /// </summary>
     public WriteResult? Outcome { get; set; }
 
-    /// <summary>It shares no attempt with others.</summary>
+    /// <summary>Whether the member shares no execution with others.</summary>
     public bool IsAlone { get; set; }
 }

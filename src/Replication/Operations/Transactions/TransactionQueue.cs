@@ -88,7 +88,9 @@ internal sealed class TransactionQueue(
         lock (_gate) return committed > 1 && _waiting.Count < Limits.BatchChanges;
     }
 
-    /// <param name="unfinished">Of the group that has ended; null: a deadline has passed.</param>
+    /// <param name="unfinished">
+    /// The unfinished members of the group that has ended; null: a deadline has passed.
+    /// </param>
     /// <param name="freed">The keys of that group.</param>
     private void Reschedule(List<GroupMember>? unfinished, Key[] freed)
     {

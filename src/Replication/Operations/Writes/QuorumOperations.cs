@@ -117,7 +117,7 @@ public sealed class QuorumOperations
     internal Task<ProvenEntry?> TryReadEntryAsync(Key key) =>
         QuorumRead.RunAsync(_cluster, key, _cluster.Clock.Deadline);
 
-    /// <summary>The same through a proposer, which proposes the identity if nothing else is proof.</summary>
+    /// <summary>Reads an entry through a proposer, which proposes the identity if nothing else is proof.</summary>
     /// <returns>Null if no majority answered in time.</returns>
     internal async Task<ProvenEntry?> ReadEntryByProposingAsync(Key key)
     {
@@ -136,8 +136,8 @@ public sealed class QuorumOperations
     }
 
     /// <summary>
-    /// The same, without adopting anything from replicas whose copies are known to be wrong (rule R55). They still
-    /// store what is proposed.
+    /// Proposes the entry of a key again, without adopting anything from replicas whose copies are known to be wrong
+    /// (rule R55). They still store what is proposed.
     /// </summary>
     internal async Task<bool> RepairAsync(Key key, IReadOnlyList<NodeId> disputed)
     {

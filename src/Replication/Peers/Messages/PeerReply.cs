@@ -10,7 +10,7 @@ public abstract record PeerReply
     {
     }
 
-    /// <summary>As the answer to a request of the protocol.</summary>
+    /// <summary>This reply as the answer to a request of the protocol.</summary>
     public Reply ToReply() => this switch
     {
         Protocol m => m.Reply,
@@ -62,14 +62,16 @@ public abstract record PeerReply
 
     /// <param name="Epoch">The clear epoch of the replica or snapshot; rows of older ones have no ballot.</param>
     /// <param name="End">The bound that the scan has reached; null: the end of the span.</param>
-    /// <param name="HighestRevision">Of the floor and of these rows, in whatever epoch (rule R85).</param>
+    /// <param name="HighestRevision">
+    /// The highest revision of the floor and of these rows, in whatever epoch (rule R85).
+    /// </param>
     internal sealed record Page(long Epoch, IReadOnlyList<PageRow> Keys, string? End, long HighestRevision) : PeerReply
     {
         /// <summary>The replica has served clients since the previous page of this snapshot.</summary>
         public bool IsBusy { get; init; }
     }
 
-    /// <param name="Hash">Of the keys that have a value.</param>
+    /// <param name="Hash">The hash of the keys that have a value.</param>
     /// <param name="Others">The rows without a value or with a lock, and how far the scan has come.</param>
     internal sealed record Count(int Values, UInt128 Hash, Rows Others) : PeerReply
     {
@@ -116,7 +118,7 @@ public abstract record PeerReply
     /// <param name="Last">The last key that the page covers; null: it covers all that follow.</param>
     public sealed record HandedOver(IReadOnlyList<(Key Key, Ballot Accepted)> Held, string? Last) : PeerReply;
 
-    /// <param name="LastChange">Of the replica, before the rows were read.</param>
+    /// <param name="LastChange">The last change number of the replica, before the rows were read.</param>
     /// <param name="IsSorted">See <see cref="IAcceptorStore.IsMostlySorted"/>.</param>
     /// <param name="Level">The feature level of its disk.</param>
     internal sealed record Heads(HeadDigest Of, long LastChange, bool IsSorted, int Level) : PeerReply;
@@ -149,7 +151,7 @@ public abstract record PeerReply
 }
 
 /// <summary>Replicas with equal digests have accepted the same entries in a range of keys.</summary>
-/// <param name="Rows">Those that have an entry.</param>
+/// <param name="Rows">The number of rows that have an entry.</param>
 /// <param name="Last">The last key that it covers; null: it covers all that follow.</param>
 internal readonly record struct HeadDigest(UInt128 Hash, int Rows, string? Last);
 
@@ -158,7 +160,7 @@ public readonly record struct ScannedKey(Key Key, bool HasValue);
 
 /// <summary>A row of a page. The default stands for a key that the page does not name.</summary>
 /// <param name="Accepted">None if the replica has no entry in the clear epoch of the key.</param>
-/// <param name="HasValue">Or a lock, which may stand for one.</param>
+/// <param name="HasValue">Whether the row has a value, or a lock, which may stand for one.</param>
 /// <param name="Entry">Null if it has no value, or entries were not requested.</param>
 internal readonly record struct PageRow(Key Key, Ballot Accepted, bool HasValue, Entry? Entry = null);
 
