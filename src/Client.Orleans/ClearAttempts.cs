@@ -34,7 +34,7 @@ internal sealed class ClearAttempts(GrainAttempts store, TimeProvider time)
             : new Attempt<WriteResult>.Busy("no time was left", null);
     }
 
-    /// <summary>At a node of an older version, whose clear must not be repeated: an unknown outcome is final.</summary>
+    /// <summary>At a node of an older version, whose clear must not be retried: an unknown outcome is final.</summary>
     private async Task<Attempt<WriteResult>> OnceAsync(TimeSpan maxWait, CancellationToken cancellation)
     {
         var end = await store.ClearAsync(maxWait, cancellation).ConfigureAwait(false);

@@ -28,7 +28,7 @@ public static class FolderCalls
     /// <param name="progress">Gets the number of keys deleted so far.</param>
     /// <returns>The number of deleted keys, without those whose answer was lost.</returns>
     /// <exception cref="ArgumentException">The range is not valid.</exception>
-    /// <exception cref="KeyValueException">A step failed. Earlier ones have taken effect: repeat the call.</exception>
+    /// <exception cref="KeyValueException">A step failed. Earlier ones have taken effect: retry the call.</exception>
     public static Task<long> DeleteRangeAsync(
         this IKeyValueClient client, KeyRange range, IProgress<long>? progress = null,
         CancellationToken cancellationToken = default)

@@ -75,7 +75,7 @@ internal sealed class PreparedTransaction
     public static bool LeavesOpen(bool hasWritten, bool succeeded, bool comparesOnlyRevisions) =>
         !hasWritten && (succeeded || !comparesOnlyRevisions);
 
-    /// <summary>The result of one operation. A get has none in the answer to a repeat.</summary>
+    /// <summary>The result of one operation. A get has none in the answer to a retry.</summary>
     public static BatchResult ResultOf(ReadResult? read = null, WriteResult? written = null) => written is null
         ? new BatchResult.Read(read ?? new ReadResult.Unavailable(NotKept))
         : new BatchResult.Written(written);

@@ -32,7 +32,7 @@ public interface INodeStore : IKeyValueStore
     /// </summary>
     Task<WriteResult> BeginClearAsync(CancellationToken cancellationToken);
 
-    /// <summary>A clear that may be repeated at any node: it deletes what was written until the epoch ended.</summary>
+    /// <summary>A clear that may be retried at any node: it deletes what was written until the epoch ended.</summary>
     ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken);
 
     /// <summary>
@@ -44,7 +44,7 @@ public interface INodeStore : IKeyValueStore
 
     /// <summary>
     /// One step of raising the revision floor. After the last one, a key that has had no value since the first begins
-    /// above the floor. No value is changed, and every step may be repeated.
+    /// above the floor. No value is changed, and every step may be retried.
     /// </summary>
     /// <param name="prefix">The prefix of an application; empty: the ordinary keys.</param>
     /// <param name="cursor">From the previous step; null for the first.</param>

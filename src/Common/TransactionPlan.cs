@@ -16,13 +16,13 @@ public sealed record TransactionPlan(
         + "Nothing was changed.");
 
     /// <summary>
-    /// Has the id of the transaction, and of a client's request also its fingerprint and the age of a repeat. Nothing
+    /// Has the id of the transaction, and of a client's request also its fingerprint and the age of a retry. Nothing
     /// else in it counts.
     /// </summary>
     public Change Identity { get; init; } = new(default, null, default);
 
     /// <summary>
-    /// The identities of requests that share the transaction, and whose repeats the decision recognizes by itself, from
+    /// The identities of requests that share the transaction, and whose retries the decision recognizes by itself, from
     /// <see cref="KeyState.Receipt"/> and <see cref="KeyState.MayHaveLost"/>.
     /// </summary>
     public IReadOnlyList<Change> Requests { get; init; } = [];
@@ -97,7 +97,7 @@ public sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, KeyV
 public readonly record struct KeyVersion(long Epoch, long Revision);
 
 /// <param name="Updates">At most one for each key.</param>
-/// <param name="Receipt">What a repeat of the request gets, if it has a fingerprint and there are updates.</param>
+/// <param name="Receipt">What a retry of the request gets, if it has a fingerprint and there are updates.</param>
 public sealed record TransactionDecision(IReadOnlyList<KeyUpdate> Updates, ReadOnlyMemory<byte> Receipt = default)
 {
     public static readonly TransactionDecision None = new([]);

@@ -20,11 +20,11 @@ public abstract record Effect
     /// <summary>Answers a read that has asked for the entry chosen last (rule R123).</summary>
     public sealed record Offer(ChosenQuery Query, ChosenEntry? Chosen) : Effect;
 
-    /// <summary>An older transaction waits for the lock of this attempt: asks its node to abort it.</summary>
+    /// <summary>An older transaction waits for the lock of this execution: asks its node to abort it.</summary>
     public sealed record Wound(SlotExecution Execution) : Effect;
 
     /// <summary>
-    /// Operations wait for the lock of this attempt: reads its slot, and releases it if it is decided.
+    /// Operations wait for the lock of this execution: reads its slot, and releases it if it is decided.
     /// </summary>
     /// <param name="MustEnd">
     /// Whether the operations have waited long enough: an execution that is still open is then aborted.

@@ -31,7 +31,7 @@ public sealed record Entry(
     public long SinceTime { get; init; }
 
     /// <summary>
-    /// A revision of the repeat log by which every repeat that was applied to this entry had been noted (rule R105).
+    /// A revision of the retry log by which every retry that was applied to this entry had been noted (rule R105).
     /// 0: there was none.
     /// </summary>
     public long LogRevision { get; init; }

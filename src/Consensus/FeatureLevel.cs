@@ -10,7 +10,7 @@ public static class FeatureLevel
     public const int First = 1;
 
     /// <summary>
-    /// Entries keep the times of their last changes, and a repeat says when it was first sent (rule R60).
+    /// Entries keep the times of their last changes, and a retry says when it was first sent (rule R60).
     /// </summary>
     public const int Times = 2;
 
@@ -26,7 +26,7 @@ public static class FeatureLevel
     /// </summary>
     public const int LegacyKeys = 2;
 
-    /// <summary>Attempts carry fences, and replicas are asked for dropped ids (rules R68 to R70).</summary>
+    /// <summary>Dispatches carry fences, and replicas are asked for dropped ids (rules R68 to R70).</summary>
     public const int Fences = 3;
 
     /// <summary>A store can be loaded from a backup before its cluster is formed (rule R86).</summary>
@@ -47,7 +47,7 @@ public static class FeatureLevel
     /// <summary>Joint configurations, seals and handovers (rules R71 to R78); catch-up fetches many entries.</summary>
     public const int Handovers = 3;
 
-    /// <summary>The repeat log, and its revisions in entries (rules R104 to R107).</summary>
+    /// <summary>The retry log, and its revisions in entries (rules R104 to R107).</summary>
     public const int RetryLog = 4;
 
     /// <summary>The time of the last backup is a system key.</summary>

@@ -4,7 +4,7 @@ namespace OrleansKv.Consensus;
 
 /// <summary>The lock of a transaction on an entry (docs/internals/protocol.md, Transactions).</summary>
 /// <param name="ArrivedAt">
-/// Unix milliseconds at which its request arrived, the same for all its attempts. It only decides who goes first.
+/// Unix milliseconds at which its request arrived, the same for all its executions. It only decides who goes first.
 /// </param>
 public sealed record KeyLock(SlotExecution Execution, long ArrivedAt)
 {
@@ -17,10 +17,12 @@ public sealed record KeyLock(SlotExecution Execution, long ArrivedAt)
     public bool IsOlderThan(KeyLock other) => Rank.CompareTo(other.Rank) < 0;
 }
 
-/// <summary>One attempt at a transaction: a slot of its node, at the revision at which the attempt is open.</summary>
+/// <summary>
+/// One execution of a transaction: a slot of its node, at the revision at which the execution is open.
+/// </summary>
 public readonly record struct SlotExecution(NodeId Node, int Slot, long Revision)
 {
-    /// <summary>The slots of one node, and so the attempts that it has open at a time.</summary>
+    /// <summary>The slots of one node, and so the executions that it has open at a time.</summary>
     public const int Slots = 64;
 
     /// <summary>Within a range of system keys that exists, so that it hides no legacy key.</summary>

@@ -17,8 +17,8 @@ public abstract record LockStep
         public UnixTime ProposedAt { get; init; }
     }
 
-    /// <summary>Rule R93. Only for an attempt that is decided, or that its own node will never commit.</summary>
-    /// <param name="Write">What the attempt has committed for this key; null: nothing.</param>
+    /// <summary>Rule R93. Only for an execution that is decided, or that its own node will never commit.</summary>
+    /// <param name="Write">What the execution has committed for this key; null: nothing.</param>
     public sealed record Release(SlotExecution Execution, LockedWrite? Write) : LockStep;
 }
 
@@ -27,7 +27,7 @@ public abstract record LockStep
 /// <param name="Change">As the entry keeps it, with the revision that the key gets (rule R102).</param>
 public sealed record LockedWrite(Value? Value, long ExpiresAt, AppliedChange Change)
 {
-    /// <summary>For <see cref="Entry.LogRevision"/>; 0: the transaction was no repeat.</summary>
+    /// <summary>For <see cref="Entry.LogRevision"/>; 0: the transaction was no retry.</summary>
     public long LogRevision { get; init; }
 
     /// <summary>The changes of earlier members of its group, at the revisions before its own (rule R113).</summary>

@@ -53,6 +53,6 @@ public sealed record ProposerTiming(long RoundTimeout, long MinBackOff, long Max
     /// <summary>The shortest pause before the slot of a lock is read, while operations wait for it.</summary>
     public long LockPoll { get; init; } = 30;
 
-    /// <summary>How long operations wait for an open attempt before they abort it.</summary>
+    /// <summary>How long operations wait for an open execution before they abort it.</summary>
     public long LockPatience { get; init; } = 1000;
 }

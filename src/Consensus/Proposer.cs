@@ -56,7 +56,7 @@ public sealed class Proposer(
 
     /// <summary>The entry chosen last under the held term.</summary>
     private Entry? _chosen;
-    /// <summary>Until then a repeat may need the dropped ids, sooner than a slow replica keeps them (R108).</summary>
+    /// <summary>Until then a retry may need the dropped ids, sooner than a slow replica keeps them (R108).</summary>
     private long _keepsIdsUntil;
 
     /// <summary>The reads that wait for the accept in flight; null until one has.</summary>
@@ -411,7 +411,7 @@ public sealed class Proposer(
             batch.Add(proposal);
     }
 
-    /// <summary>An attempt that is over no longer waits for its lock.</summary>
+    /// <summary>An execution that is over no longer waits for its lock.</summary>
     private void Withdraw(SlotExecution execution) => EndTakers(
         (_, wanted) => wanted.Execution == execution, taker => taker.Abandon("Its transaction has ended."));
 

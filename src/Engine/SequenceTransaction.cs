@@ -8,7 +8,7 @@ namespace OrleansKv.Engine;
 /// </summary>
 /// <remarks>
 /// The head of a busy sequence would forget an id within milliseconds. So each id has a key of its own, whose tombstone
-/// keeps the position for a repeat: no listing or backup shows it, and it is erased like any other.
+/// keeps the position for a retry: no listing or backup shows it, and it is erased like any other.
 /// </remarks>
 /// <param name="pushes">Each has passed the checks for its own caller.</param>
 internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<Push> pushes)
@@ -54,7 +54,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     /// <summary>The last decision wrote nothing, because the head is missing or a key above it exists.</summary>
     private bool _isHeadBehind;
 
-    /// <summary>A repeat waits for the next transaction, which finds the receipt.</summary>
+    /// <summary>A retry waits for the next transaction, which finds the receipt.</summary>
     public static bool HasRoom(List<Push> group, Push next) => group.Count < MaxPushes
         && group.Append(next).Sum(push => push.Put.Value!.Bytes.Length) <= MaxBytes
         && !(next.HasId && group.Exists(push => push.Put.Id == next.Put.Id));

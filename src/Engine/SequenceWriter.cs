@@ -19,7 +19,7 @@ public sealed class SequenceWriter(StoreEngine engine)
         : Key.From(prefix);
 
     /// <param name="prefix">From <see cref="KeyOf"/>.</param>
-    /// <param name="put">The value and its expiry. If it has an id, a repeat gets the position of the first.</param>
+    /// <param name="put">The value and its expiry. If it has an id, a retry gets the position of the first.</param>
     /// <returns>If committed, its number is the position.</returns>
     public Task<Result<WriteResult>> PushAsync(Caller caller, Key prefix, Change put)
     {
@@ -59,7 +59,7 @@ internal sealed class Push(Caller caller, Change put, TimeProvider time)
 
     public bool HasId => put.Id != default;
 
-    /// <summary>The put, with the age that a repeat has by now.</summary>
+    /// <summary>The put, with the age that a retry has by now.</summary>
     public Change Aged => put.After(Waited);
 
     public TimeSpan Waited => time.GetElapsedTime(_since);

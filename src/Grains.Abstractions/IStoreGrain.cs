@@ -53,7 +53,7 @@ public interface IStoreGrain : IGrainWithIntegerKey
     Task<KeyWrite> BeginClearAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Deletes everything that was written up to the end of this epoch, atomically. Repeated, also at another node, it
+    /// Deletes everything that was written up to the end of this epoch, atomically. Retried, also at another node, it
     /// deletes nothing that was written after it had taken effect.
     /// </summary>
     /// <param name="epoch">From <see cref="BeginClearAsync"/>, called for this clear.</param>

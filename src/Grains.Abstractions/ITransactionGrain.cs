@@ -37,6 +37,6 @@ internal sealed record TransactionReply(
     [property: Id(0)] KeyWrite Outcome, [property: Id(1)] bool Succeeded, [property: Id(2)] StepResult[] Results,
     [property: Id(3)] int? RefusedAt);
 
-/// <summary>One of the two; neither for a get in the reply to a repeat.</summary>
+/// <summary>One of the two; neither for a get in the reply to a retry.</summary>
 [GenerateSerializer, Immutable, Alias("OrleansKv.StepResult")]
 internal sealed record StepResult([property: Id(0)] KeyRead? Read, [property: Id(1)] KeyWrite? Written);

@@ -54,7 +54,7 @@ public sealed class KeyWrite
     [Id(4)] public long? Number { get; init; }
 
     /// <summary>
-    /// With an unknown outcome: the store no longer has the id of the change, so it must not be repeated.
+    /// With an unknown outcome: the store no longer has the id of the change, so it must not be retried.
     /// </summary>
     [Id(5)] public bool IsForgotten { get; init; }
 

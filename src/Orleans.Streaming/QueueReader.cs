@@ -188,7 +188,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
             Backlog = Backlog.Of(lags, Cache, head, _readUntil);
             if (!Cache.HasStarted) continue;
             Cache.Trim(Store.Checkpoint.Oldest);
-            // Or the agent would drop them after its StreamInactivityPeriod, and never repeat a failed lookup.
+            // Or the agent would drop them after its StreamInactivityPeriod, and never retry a failed lookup.
             foreach (var stream in Cache.Subscriptions.StreamsBehind) Cache.Wake(stream);
             // A large checkpoint is written less often.
             if (_saving.IsCompleted && tick % (1 + (Store.Checkpoint.Lagging?.Length ?? 0) / 1000) == 0)

@@ -55,7 +55,7 @@ internal sealed class StoredQueues(string name, ProviderStore store, OrleansKvSt
             var result = await store.Stop.PersistAsync(
                 _ => store.Client.TryPushAsync(prefix, new(entry, Value.Binary), once), IsOpen, CancellationToken.None)
                 .ConfigureAwait(false);
-            // A repeat that fails says nothing about the attempt whose answer was lost.
+            // A retry that fails says nothing about the attempt whose answer was lost.
             (result is WriteResult.Committed ? result : unknown ?? result).OrThrow(prefix);
         }
         catch (KeyValueException e)

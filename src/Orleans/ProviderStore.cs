@@ -80,7 +80,7 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
         Task<ReadResult> ReadAsync() => _client.Value.TryGetAsync(key, null, cancellation);
     }
 
-    /// <summary>Sets a key, or deletes it if the value is null. The client repeats it under one id.</summary>
+    /// <summary>Sets a key, or deletes it if the value is null. The client retries it under one id.</summary>
     /// <returns>Committed, ConditionFailed or Unknown.</returns>
     /// <exception cref="OrleansException">The change was definitely not applied.</exception>
     public async Task<WriteResult> TryChangeAsync(
@@ -92,7 +92,7 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
             var result = await (_holdsState
                 ? Stop.PersistAsync(AttemptAsync, IsOpen, cancellation)
                 : AttemptAsync(isLast: false)).ConfigureAwait(false);
-            // A repeat that fails says nothing about the attempt whose answer was lost.
+            // A retry that fails says nothing about the attempt whose answer was lost.
             if (result is not WriteResult.Committed && unknown is not null) return unknown;
             return result is WriteResult.ConditionFailed or WriteResult.Unknown ? result : result.OrThrow(key);
         }
@@ -103,7 +103,7 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
 
         Task<WriteResult> AttemptAsync(bool isLast)
         {
-            // The store recognizes a repeat by it, and does not mistake the first attempt for another writer's.
+            // The store recognizes a retry by it, and does not mistake the first attempt for another writer's.
             if (isLast && options?.IdempotencyKey is null)
                 options = (options ?? new()) with { IdempotencyKey = NewId() };
             return value is null

@@ -4,8 +4,8 @@ namespace OrleansKv.Providers;
 
 /// <summary>
 /// The stop of a silo, as its providers see it. A grain that is deactivated then has no caller who could retry, and its
-/// state exists nowhere else: so its reads and writes are repeated until the host's timeout, and failures are counted.
-/// Those of a grain that a running silo deactivates are repeated too, for as long as Orleans waits for it.
+/// state exists nowhere else: so its reads and writes are retried until the host's timeout, and failures are counted.
+/// Those of a grain that a running silo deactivates are retried too, for as long as Orleans waits for it.
 /// </summary>
 internal sealed class SiloStop(Deactivations? deactivations = null, IHostApplicationLifetime? life = null)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable

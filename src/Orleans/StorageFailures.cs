@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace OrleansKv.Providers;
 
 /// <summary>
-/// Logs the failed reads and writes of a grain storage, and slows down a grain that repeats one. Orleans' event
+/// Logs the failed reads and writes of a grain storage, and slows down a grain that retries one. Orleans' event
 /// sourcing swallows the exception and retries without a pause, so a state that is too large would occupy a processor
 /// for good, unnoticed.
 /// </summary>

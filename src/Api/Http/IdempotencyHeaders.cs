@@ -35,7 +35,7 @@ internal static class IdempotencyHeaders
         : Malformed();
 
     /// <summary>
-    /// How long ago the first attempt of a repeat was sent. With it, a repeat is not applied a second time although the
+    /// How long ago the first attempt of a retry was sent. With it, a retry is not applied a second time although the
     /// key has forgotten its id (rule R60 of docs/internals/protocol.md).
     /// </summary>
     /// <returns>Zero without the header.</returns>

@@ -74,7 +74,7 @@ internal static class Problems
     public static Problem NoSuchKey(Key key) => new(
         StatusCodes.Status404NotFound, "no-such-key", "There is no such key", $"'{key}' has no value.");
 
-    /// <summary>In place of what a get has read, in the answer to a repeat of a transaction.</summary>
+    /// <summary>In place of what a get has read, in the answer to a retry of a transaction.</summary>
     public static Problem NotKept() => new(
         StatusCodes.Status410Gone, "not-kept", "The result of the get was not kept",
         "An earlier attempt has committed the transaction, and only the results of its changes were kept.");

@@ -32,7 +32,7 @@ internal sealed class WriteEndpoint(StoreEngine engine)
         var parsed = await ChangeRequest.ReadAsync(request, key, operation, engine);
         if (parsed.Problem is { } problem) return problem;
         var (change, given) = parsed.Value;
-        // The first attempt of a request that its client may repeat.
+        // The first attempt of a request that its client may retry.
         var received = change is { Fingerprint: not 0, RepeatAge.Ticks: 0 }
             ? engine.Time.GetUtcNow().ToUnixTimeMilliseconds()
             : 0;

@@ -150,7 +150,7 @@ internal static class CliRetries
         }
 
         /// <summary>
-        /// For bulk loads: long enough for a killed node to be restarted. Repeating the same put is harmless.
+        /// For bulk loads: long enough for a killed node to be restarted. Retrying the same put is harmless.
         /// </summary>
         public static RetryPolicy Patient(double? seconds) =>
             new()

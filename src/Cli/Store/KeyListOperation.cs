@@ -36,7 +36,7 @@ internal sealed class KeyListOperation(CommandContext context, bool pages)
         else context.Out.WriteLine(count);
     }
 
-    /// <summary>In two steps: the entry is known before it is deleted, and the delete can be repeated.</summary>
+    /// <summary>In two steps: the entry is known before it is deleted, and the delete can be retried.</summary>
     public async Task TakeAsync(StoreCommand.Take command, ServerChoice servers, CancellationToken cancellation)
     {
         var query = ListQuery.Of(command.Range, 1) with { Mode = ListMode.Next };

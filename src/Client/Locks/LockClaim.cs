@@ -6,7 +6,7 @@ namespace OrleansKv.Client;
 /// </summary>
 internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions options)
 {
-    /// <summary>The deadline of a request that is repeated anyway: a node that hangs costs no more.</summary>
+    /// <summary>The deadline of a request that is retried anyway: a node that hangs costs no more.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     /// <summary>The pause after a request that failed.</summary>
@@ -43,7 +43,7 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
 
     /// <summary>Not cancelable: the caller must learn whether there is something to release.</summary>
     /// <returns>True if the lock is held, with at least half of its validity left.</returns>
-    /// <exception cref="KeyValueException">The store did not answer in time; the call may be repeated.</exception>
+    /// <exception cref="KeyValueException">The store did not answer in time; the call may be retried.</exception>
     public async Task<bool> TryAcquireAsync()
     {
         if (!await TryCreateAsync().ConfigureAwait(false)) return false;
@@ -109,7 +109,7 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
         }
     }
 
-    /// <summary>Whether repeating the request may help.</summary>
+    /// <summary>Whether retrying the request may help.</summary>
     public static bool IsOutage(KeyValueException e) =>
         e is StoreUnavailableException or ChangeNotAppliedException or OutcomeUnknownException;
 

@@ -29,7 +29,7 @@ internal sealed class HttpFolders(Func<KvRequest, CancellationToken, Task<RetryR
         var keys = And("prefix", range.Prefix) + And("from", range.From) + And("to", range.To);
         KvRequest request = new(HttpMethod.Post, $"/_/delete?cursor={cursor}{keys}")
         {
-            // A step whose answer is lost may still arrive, and delete keys that are written after a repeat succeeded.
+            // A step whose answer is lost may still arrive, and delete keys that are written after a retry succeeded.
             RepeatedAs = Repetition.Never,
         };
         if (await TrySendAsync(request, cancellation).ConfigureAwait(false) is not { } ended)

@@ -32,7 +32,7 @@ internal abstract record Attempt<TReply>
     /// <param name="RetryAfter">How long to wait before the next round; null: as usual.</param>
     public sealed record Lost(string Reason, TimeSpan? RetryAfter = null) : Attempt<TReply>
     {
-        /// <summary>When the node received it, for the repeats; null if it did not say.</summary>
+        /// <summary>When the node received it, for the retries; null if it did not say.</summary>
         public string? Received { get; init; }
 
         /// <summary>
@@ -73,7 +73,7 @@ internal readonly record struct Operation(string Name, Repetition Repetition, Ti
         condition.Kind == ConditionKind.Revision ? Repetition.AtRevision : Repetition.InWindow;
 }
 
-/// <summary>What repeating an operation can do after its answer was lost (docs/internals/protocol.md).</summary>
+/// <summary>What retrying an operation can do after its answer was lost (docs/internals/protocol.md).</summary>
 internal enum Repetition
 {
     /// <summary>Harmless: the operation changes nothing.</summary>
@@ -90,7 +90,7 @@ internal enum Repetition
 }
 
 /// <summary>
-/// How old a change is when it is repeated after a lost answer. The store then knows whether the key may have forgotten
+/// How old a change is when it is retried after a lost answer. The store then knows whether the key may have forgotten
 /// the first attempt, and does not apply it twice.
 /// </summary>
 internal sealed class RepeatAge(TimeProvider time)

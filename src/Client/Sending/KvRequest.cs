@@ -40,10 +40,10 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
     /// <summary>How many operations a batch has: its answer has a result for each.</summary>
     public int Operations { get; init; }
 
-    /// <summary>What repeating it does, for a change or a batch: that depends on the conditions.</summary>
+    /// <summary>What retrying it does, for a change or a batch: that depends on the conditions.</summary>
     public Repetition? RepeatedAs { get; init; }
 
-    /// <summary>What repeating it does after a lost answer.</summary>
+    /// <summary>What retrying it does after a lost answer.</summary>
     public Repetition Repetition => RepeatedAs switch
     {
         { } said => said,

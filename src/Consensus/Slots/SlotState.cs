@@ -2,8 +2,8 @@ using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Consensus.Slots;
 
-/// <summary>The chosen entry of a slot, and what it says about the attempts of that slot (rule R91).</summary>
-/// <param name="Record">The writes of the attempt at the revision before; empty if it has committed none.</param>
+/// <summary>The chosen entry of a slot, and what it says about the executions of that slot (rule R91).</summary>
+/// <param name="Record">The writes of the execution at the revision before; empty if it has committed none.</param>
 public sealed record SlotState(long Revision, IReadOnlyDictionary<Key, LockedWrite> Record)
 {
     /// <summary>The value of a slot without a record.</summary>
@@ -14,13 +14,13 @@ public sealed record SlotState(long Revision, IReadOnlyDictionary<Key, LockedWri
 
     public bool IsOpen(SlotExecution execution) => Revision <= execution.Revision;
 
-    /// <summary>The step that ends the lock of an attempt that is no longer open.</summary>
+    /// <summary>The step that ends the lock of an execution that is no longer open.</summary>
     public LockStep.Release ReleaseOf(SlotExecution execution, Key key) =>
         new(execution, Revision == execution.Revision + 1 ? Record.GetValueOrDefault(key) : null);
 
     /// <summary>
-    /// A locked entry as it is once its lock is released: with the write, if the attempt has committed one at this
-    /// base. Nothing is stored. An attempt that is open counts as aborted.
+    /// A locked entry as it is once its lock is released: with the write, if the execution has committed one at this
+    /// base. Nothing is stored. An execution that is open counts as aborted.
     /// </summary>
     public Entry Resolve(Key key, Entry locked) =>
         Batch.Apply(locked, [new Proposal(null, 0) { Step = ReleaseOf(locked.Lock!.Execution, key) }]).Entry;

@@ -28,13 +28,13 @@ public sealed class InsufficientStorageException(string reason)
     : KeyValueException($"The change was not applied: {reason}");
 
 /// <summary>
-/// The change may have taken effect, or may still. Read the key, or repeat the change with the same
+/// The change may have taken effect, or may still. Read the key, or retry the change with the same
 /// idempotency key, before you treat it as failed.
 /// </summary>
 public sealed class OutcomeUnknownException(string reason)
     : KeyValueException($"The change may have taken effect, or may still: {reason}")
 {
-    /// <summary>A repeat would not be recognized and could apply the change twice: read the key instead.</summary>
+    /// <summary>A retry would not be recognized and could apply the change twice: read the key instead.</summary>
     public bool IsForgotten { get; init; }
 }
 

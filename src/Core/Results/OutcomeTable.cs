@@ -79,7 +79,7 @@ internal static class OutcomeTable
         Metric: "unknown");
 
     /// <summary>
-    /// Not a 504: clients and proxies repeat those, and this change must not be repeated. In the messages of grains
+    /// Not a 504: clients and proxies retry those, and this change must not be retried. In the messages of grains
     /// it shares its number with the row above, and has a flag.
     /// </summary>
     private static readonly OutcomeInfo OfForgotten = new(

@@ -49,7 +49,7 @@ public abstract record WriteResult
     /// <summary>Definitely not applied, and will not be applied later. Safe to retry.</summary>
     public sealed record NotApplied(string Reason) : WriteResult
     {
-        /// <summary>Not null: the fence of the attempt kept it out, and another one may follow (rule R68).</summary>
+        /// <summary>Not null: the fence of the dispatch kept it out, and another one may follow (rule R68).</summary>
         internal FenceReport? Fenced { get; init; }
 
         internal Cause Cause { get; init; }
@@ -65,8 +65,8 @@ public abstract record WriteResult
     public sealed record Unknown(string Reason) : WriteResult
     {
         /// <summary>
-        /// The key no longer has the id of the change, so a repeat would not be recognized and could apply it twice.
-        /// Read the key to find out; do not repeat the change.
+        /// The key no longer has the id of the change, so a retry would not be recognized and could apply it twice.
+        /// Read the key to find out; do not retry the change.
         /// </summary>
         public bool IsForgotten { get; init; }
 
@@ -86,10 +86,10 @@ internal enum Cause
     /// <summary>The key is locked: the change stays in the queue of its proposer (rule R95).</summary>
     Locked,
 
-    /// <summary>The change must be looked up in a newer repeat log (rule R105).</summary>
+    /// <summary>The change must be looked up in a newer retry log (rule R105).</summary>
     RetryLogIsBehind,
 
-    /// <summary>The change is a repeat that cannot be noted (rule R104).</summary>
+    /// <summary>The change is a retry that cannot be noted (rule R104).</summary>
     RetryLogIsFull,
 
     /// <summary>The change of a guest must go to the owner of the key (rule R110).</summary>

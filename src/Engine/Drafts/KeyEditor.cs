@@ -3,7 +3,7 @@ namespace OrleansKv.Engine;
 /// <summary>
 /// Carries out edits that depend on the current value of one key. Those that wait at this node share one draft, so a
 /// collection is parsed once for all of them. The draft is stored by one compare-and-set; if that loses,
-/// by a transaction, whose lock is fair. Only an attempt that was definitely not applied is repeated.
+/// by a transaction, whose lock is fair. Only an attempt that was definitely not applied is retried.
 /// </summary>
 /// <remarks>Nothing is canceled when a client leaves: every call of the store ends by its own deadline.</remarks>
 public sealed class KeyEditor(StoreEngine engine)

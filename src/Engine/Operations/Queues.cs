@@ -17,7 +17,7 @@ public static class Queues
     private const string Receipts = "_takes/";
 
     /// <summary>Deletes the first key of a range that no other worker is after.</summary>
-    /// <param name="idempotency">With it, a repeat for the same range returns the same entry, or none again.</param>
+    /// <param name="idempotency">With it, a retry for the same range returns the same entry, or none again.</param>
     /// <param name="bytesOf">The memory that a value takes in the door's answer.</param>
     /// <returns>Null if the range is empty.</returns>
     public static async ValueTask<Result<Taken?>> TakeAsync(
@@ -32,7 +32,7 @@ public static class Queues
             Grant = Grant.Everything(caller.Grant.Holder),
             Rules = caller.Rules with { HasNodeLimits = false },
         };
-        // A repeat must not be offered an entry: the next takes would pass over it.
+        // A retry must not be offered an entry: the next takes would pass over it.
         if (idempotency is { } id && await MayBeRepeatAsync(engine, taker, range, id, cancellation)
             && await DeleteOnceAsync(engine, taker, range, null, id, onlyIfRepeat: true, cancellation) is var earlier
             && earlier.Value?.Outcome is not WriteResult.ConditionFailed)
@@ -65,7 +65,7 @@ public static class Queues
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(scope)), 0, 16);
     }
 
-    /// <summary>An unknown outcome is settled by a repeat with the same id, if that is recognized or applied.</summary>
+    /// <summary>An unknown outcome is settled by a retry with the same id, if that is recognized or applied.</summary>
     private static async ValueTask<Result<Taken?>> DeleteAsync(
         StoreEngine engine, Caller caller, ListedKey listed, CancellationToken cancellation)
     {
@@ -81,7 +81,7 @@ public static class Queues
 
     /// <summary>
     /// One transaction deletes the entry and leaves a receipt at a key that every attempt locks. An empty range gets a
-    /// receipt too: otherwise a delayed first attempt could take an entry after its repeat was answered without one.
+    /// receipt too: otherwise a delayed first attempt could take an entry after its retry was answered without one.
     /// </summary>
     /// <param name="onlyIfRepeat">If no earlier attempt has committed, it fails as if the entry were gone.</param>
     private static async ValueTask<Result<Taken?>> DeleteOnceAsync(

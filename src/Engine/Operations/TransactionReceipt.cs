@@ -3,7 +3,7 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// What the written keys keep for a repeat of a transaction (rule R102): the branch, and the result of each change.
+/// What the written keys keep for a retry of a transaction (rule R102): the branch, and the result of each change.
 /// These bytes are stored (src/Consensus/Codec/FORMAT.md).
 /// </summary>
 internal static class TransactionReceipt

@@ -20,7 +20,7 @@ internal sealed class SiloMembershipTable(
     private readonly SiloStop _stop = store.Stop;
     private volatile MembershipTableData? _last;
 
-    /// <summary>Why the stop could not be recorded, until Orleans has repeated that change of status.</summary>
+    /// <summary>Why the stop could not be recorded, until Orleans has retried that change of status.</summary>
     private volatile string? _failure;
 
     /// <remarks>

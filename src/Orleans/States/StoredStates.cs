@@ -96,7 +96,7 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
 
     /// <summary>
     /// Ends every write that builds on this revision, by a change that keeps the state. Its id depends on nothing but
-    /// the revision, so a repeat tells whether the next revision came about in this way.
+    /// the revision, so a retry tells whether the next revision came about in this way.
     /// </summary>
     /// <returns>Committed if the next revision is the fence.</returns>
     public static Task<WriteResult> FenceAsync(

@@ -2,7 +2,7 @@ namespace OrleansKv.Replication.Clocks;
 
 /// <summary>
 /// Notices that this process did not run for a while: it was stopped by a signal, or its container was paused. The
-/// changes that waited in its sockets may be as old, and their senders may have repeated them elsewhere (rule R17).
+/// changes that waited in its sockets may be as old, and their senders may have retried them elsewhere (rule R17).
 /// </summary>
 public sealed class PauseDetector(TimeProvider time)
 {

@@ -5,7 +5,7 @@ using OrleansKv.Consensus.Slots;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <summary>The attempts at transactions that this node has open, and how the earlier ones ended.</summary>
+/// <summary>The executions of transactions that this node has open, and how the earlier ones ended.</summary>
 internal sealed class OpenExecutions
 {
     private readonly ConcurrentDictionary<SlotExecution, Action> _wounds = new();
@@ -15,10 +15,10 @@ internal sealed class OpenExecutions
     /// <summary>Operations that have waited for a lock at a proposer of this node.</summary>
     public long Waits => Volatile.Read(ref _waits);
 
-    /// <summary>The operations that wait for a read of the slot of an attempt, of any node.</summary>
+    /// <summary>The operations that wait for a read of the slot of an execution, of any node.</summary>
     public Lanes<SlotExecution, SlotReader> Readers { get; } = new();
 
-    /// <param name="wound">Has the attempt give way, unless it holds all its locks already.</param>
+    /// <param name="wound">Has the execution give way, unless it holds all its locks already.</param>
     public void Begin(SlotExecution execution, Action wound) => _wounds[execution] = wound;
 
     public void End(SlotExecution execution, ExecutionEnd end)
@@ -41,7 +41,7 @@ internal sealed class OpenExecutions
 internal sealed class SlotReader()
     : TaskCompletionSource<SlotState?>(TaskCreationOptions.RunContinuationsAsynchronously), IWaiter;
 
-/// <summary>How an attempt at a transaction ended.</summary>
+/// <summary>How an execution of a transaction ended.</summary>
 internal enum ExecutionEnd
 {
     /// <summary>It could not get its locks, or was aborted by another operation or a clear.</summary>

@@ -3,9 +3,9 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// Sees a client's change through, although the node that proposes it fails (rules R68 to R70). Each attempt carries a
+/// Sees a client's change through, although the node that proposes it fails (rules R68 to R70). Each dispatch carries a
 /// fence. If its outcome is unknown, this node closes the fence, finds out whether the change was applied, and only if
-/// it was not makes another attempt.
+/// it was not makes another dispatch.
 /// </summary>
 internal sealed class ChangeDispatches(
     ClusterContext cluster, KeyOwners owners, Forwarding forwarding, QuorumOperations quorum)
@@ -22,7 +22,7 @@ internal sealed class ChangeDispatches(
     /// <summary>Not exact, and need not be: any counter makes a safe fence.</summary>
     private long _counter;
 
-    /// <param name="deadline">No attempt begins after it; one more round may be spent on the outcome.</param>
+    /// <param name="deadline">No dispatch begins after it; one more round may be spent on the outcome.</param>
     public async Task<WriteResult> RunAsync(Key key, Change change, Deadline deadline)
     {
         var (epoch, failed) = (ClearEpochs.Of(key, cluster.Terms.Epoch), default(NodeSet));
@@ -51,14 +51,14 @@ internal sealed class ChangeDispatches(
         };
 
     /// <summary>
-    /// If a client's repeat is forgotten, that may concern an attempt at another node (rule R60), or one that was
+    /// If a client's retry is forgotten, that may concern an attempt at another node (rule R60), or one that was
     /// applied and has lost the value that it returned (rule R66).
     /// </summary>
     private static bool CanSettle(Change change, WriteResult.Unknown unknown) => !unknown.IsForgotten
         || (change is { Fence: not null, IsRetry: false }
             && (change.Fingerprint == 0 || change.Operation.Returns != Returns.Value));
 
-    /// <summary>Ends an attempt whose outcome is unknown, and finds out what became of it (rule R69).</summary>
+    /// <summary>Ends a dispatch whose outcome is unknown, and finds out what became of it (rule R69).</summary>
     /// <returns>
     /// Its outcome, with a report if it was not applied and never will be; and the nodes that have failed by then.
     /// </returns>
@@ -67,7 +67,7 @@ internal sealed class ChangeDispatches(
         if (doubt.Change.Fence is not { } fence)
             return (await quorum.TryFindAsync(doubt.Key, doubt.Change) ?? (WriteResult)doubt.Unknown, failed);
         if (doubt.Unknown.IsForgotten && await IsRepeatedAsync(doubt.Change, deadline)) return (doubt.Unknown, failed);
-        // A proposer that says "forgotten" has ended the attempt itself: any term will do.
+        // A proposer that says "forgotten" has ended the dispatch itself: any term will do.
         var closing = fence with { IsClosing = true, Counter = doubt.Unknown.IsForgotten ? 0 : fence.Counter };
         var lookup = Change.Delete(doubt.Change.Id, revision: 0) with
         {
@@ -90,7 +90,7 @@ internal sealed class ChangeDispatches(
         return (doubt.Unknown, failed);
     }
 
-    /// <summary>The attempt can no longer be applied, and is not among the ids of the entry. Was it before?</summary>
+    /// <summary>The dispatch can no longer be applied, and is not among the ids of the entry. Was it before?</summary>
     private async Task<WriteResult> JudgeAsync(Doubt doubt, Fence fence, FenceReport report, Deadline deadline)
     {
         // A clear takes all ids of a key with it, and so does the erasing of a tombstone that is this old.
@@ -101,11 +101,11 @@ internal sealed class ChangeDispatches(
         return result ?? (horizon.Covers(fence.Mark) ? report.ToResult() : OutcomeTable.Forgotten);
     }
 
-    /// <summary>Whether the owner has judged the change as a repeat, which this node could not know (R105).</summary>
+    /// <summary>Whether the owner has judged the change as a retry, which this node could not know (R105).</summary>
     private async Task<bool> IsRepeatedAsync(Change change, Deadline deadline) => cluster.RetryLog.IsInUse
         && await cluster.ReadRetryLogAsync(deadline) is { } log && !log.FirstSentAfter(change).IsNone;
 
-    /// <summary>An attempt whose outcome is unknown.</summary>
+    /// <summary>A dispatch whose outcome is unknown.</summary>
     /// <param name="SentAt">On <see cref="OperationClock.Now"/>.</param>
     private sealed record Doubt(Key Key, Change Change, long SentAt, WriteResult.Unknown Unknown);
 }

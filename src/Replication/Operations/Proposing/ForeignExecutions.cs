@@ -11,8 +11,8 @@ internal static class ForeignExecutions
     private static readonly int[] Pauses = [2, 8];
 
     /// <summary>
-    /// Asks the attempt's own node to abort it: that node holds the term of the slot, and releases all its keys. If the
-    /// request is lost, the waiter aborts the attempt by its age.
+    /// Asks the execution's own node to abort it: that node holds the term of the slot, and releases all its keys. If
+    /// the request is lost, the waiter aborts the execution by its age.
     /// </summary>
     public static void Wound(ClusterContext cluster, SlotExecution execution)
     {
@@ -21,7 +21,7 @@ internal static class ForeignExecutions
     }
 
     /// <summary>
-    /// Releases the lock if its attempt is decided. An open one of a suspected node is aborted first.
+    /// Releases the lock if its execution is decided. An open one of a suspected node is aborted first.
     /// </summary>
     /// <param name="mustEnd">Whether to abort an open execution even if its node is not suspected.</param>
     /// <returns>Whether the lock is gone.</returns>
@@ -51,13 +51,13 @@ internal static class ForeignExecutions
         return slot.Resolve(key, locked) is var after && after.Revision != locked.Revision ? new(after) : await again();
     }
 
-    /// <summary>The compare-and-set that commits an attempt, or with an empty record aborts it (rule R91).</summary>
+    /// <summary>The compare-and-set that commits an execution, or with an empty record aborts it (rule R91).</summary>
     public static Change Decision(ClusterContext cluster, SlotExecution execution, Value record) =>
         Change.Set(cluster.Ids.Next(), record, Condition.At(execution.Revision));
 
     /// <summary>
-    /// The operations that meet the locks of one attempt share the next read of its slot: it may have a thousand keys,
-    /// and a record of megabytes. A read that is already under way could be too old (rule R97).
+    /// The operations that meet the locks of one execution share the next read of its slot: it may have a thousand
+    /// keys, and a record of megabytes. A read that is already under way could be too old (rule R97).
     /// </summary>
     private static async Task<SlotState?> ShareReadAsync(ClusterContext cluster, SlotExecution execution, Deadline deadline)
     {

@@ -25,7 +25,7 @@ public sealed class KeyProposer : IProposer, IDisposable
     private long _timerAt = long.MaxValue;
     private bool _isExecuting;
 
-    /// <summary>The attempt whose slot is being read, and whether to abort it; null: none. Under the lock.</summary>
+    /// <summary>The execution whose slot is being read, and whether to abort it; null: none. Under the lock.</summary>
     private Effect.Inquire? _inquiry;
 
     /// <summary>The operation whose trace the rounds belong to; null without a sampled one.</summary>

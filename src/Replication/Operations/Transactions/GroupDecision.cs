@@ -26,7 +26,7 @@ internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup gro
 
     public Value Record => _record ?? LockCodec.WriteRecord(Writes)!;
 
-    /// <summary>Milliseconds for all decisions: others abort an attempt that holds its locks for too long.</summary>
+    /// <summary>Milliseconds for all decisions: others abort an execution that holds its locks for too long.</summary>
     private long Budget => cluster.Timing.Suspicion / 10;
 
     /// <param name="extended">The plan of the only member with its further keys; null: there are none.</param>
@@ -65,7 +65,7 @@ internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup gro
         var (earlier, stamp) =
             await EarlierCommits.FindAsync(cluster, plan, member.Stamp, chosen, states, member.Deadline);
         if (earlier is not null) return earlier;
-        // The clocks are measured again after a pause: another attempt waits for that.
+        // The clocks are measured again after a pause: another execution waits for that.
         if (cluster.StoreTime.Median is not { IsKnown: true, Latest: var now }) return null;
 
         var writes = TransactionRules.Writes(plan, stamp, entries, await plan.Decide(states, new(now)), _level);

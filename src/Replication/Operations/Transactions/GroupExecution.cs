@@ -3,7 +3,7 @@ using OrleansKv.Consensus.Slots;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <summary>One attempt at a group of transactions: lock, decide, commit, release (rules R89 to R94).</summary>
+/// <summary>One execution of a group of transactions: lock, decide, commit, release (rules R89 to R94).</summary>
 internal sealed class GroupExecution(
     ClusterContext cluster, Forwarding owners, SlotPool slots, SlotLease slot, TransactionGroup group)
 {
@@ -24,7 +24,9 @@ internal sealed class GroupExecution(
 
     private TransactionPlan First => group.Members[0].Plan;
 
-    /// <summary>The members that have no result afterward were not applied, and another attempt may succeed.</summary>
+    /// <summary>
+    /// The members that have no result afterward were not applied, and another execution may succeed.
+    /// </summary>
     public async Task RunAsync(Deadline deadline)
     {
         cluster.Transactions.Begin(slot.Execution, () => _locked.TrySetResult(new(null, ExecutionEnd.Conflict)));
@@ -127,7 +129,7 @@ internal sealed class GroupExecution(
         return TransactionRules.Done;
     }
 
-    /// <summary>This node never commits the attempt, so its keys need not wait for the abort.</summary>
+    /// <summary>This node never commits the execution, so its keys need not wait for the abort.</summary>
     private async Task AbortAsync()
     {
         _ = ReleaseAllAsync(NoWrites);

@@ -22,7 +22,7 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
     private readonly List<SlotExecution> _free =
         [.. Enumerable.Range(0, SlotExecution.Slots).Reverse().Select(slot => new SlotExecution(cluster.Self, slot, 0))];
 
-    /// <summary>The attempts that have a slot or wait for one.</summary>
+    /// <summary>The executions that have a slot or wait for one.</summary>
     public int Users => _turns.Count;
 
     /// <returns>Null if no slot could be opened in time; otherwise it must be given back.</returns>
@@ -49,7 +49,7 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
         lease.Turn.Dispose();
     }
 
-    /// <summary>Ends an attempt of this node: commits it, or with an empty record aborts it.</summary>
+    /// <summary>Ends an execution of this node: commits it, or with an empty record aborts it.</summary>
     /// <returns>
     /// The revision of the slot afterwards, 0 if it is not known; and whether this decision is the one that was chosen,
     /// null if that is not known.
@@ -124,5 +124,5 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
     private static bool HasRecord(Entry slot) => slot.Value is { Bytes.Length: > 0 };
 }
 
-/// <summary>A slot that one attempt has to itself.</summary>
+/// <summary>A slot that one execution has to itself.</summary>
 internal sealed record SlotLease(SlotExecution Execution, IDisposable Turn);

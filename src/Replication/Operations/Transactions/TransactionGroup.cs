@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <summary>Transactions that share one attempt, in the order of their arrival, and their keys (rule R112).</summary>
+/// <summary>Transactions that share one execution, in the order of their arrival, and their keys (rule R112).</summary>
 internal sealed class TransactionGroup
 {
     /// <summary>For each key, how many members may write it.</summary>
@@ -31,7 +31,7 @@ internal sealed class TransactionGroup
         if (next.IsAlone || Members[0].IsAlone || Members.Count == Limits.TransactionKeys) return false;
         // Their clear epochs differ, so the locks would never be of one (rule R90).
         if (plan.Keys[0].IsSystem != Keys[0].IsSystem) return false;
-        // A repeat waits for the next group, and finds the receipt in a chosen entry.
+        // A retry waits for the next group, and finds the receipt in a chosen entry.
         if (Members.Exists(member => member.Stamp.Id == next.Stamp.Id)) return false;
         // Every id must be in a chosen entry before it is dropped (rules R13 and R70).
         if (plan.MayWrite.Any(i => _writers.GetValueOrDefault(plan.Keys[i]) == Limits.BatchChanges)) return false;
@@ -55,7 +55,7 @@ internal sealed class TransactionGroup
 }
 
 /// <summary>
-/// A transaction that needs locks. Until it has a result, it returns to the queue after each attempt. The result is
+/// A transaction that needs locks. Until it has a result, it returns to the queue after each execution. The result is
 /// null if it has turned out to be outdated: then it should not keep the keys from others.
 /// </summary>
 internal sealed class GroupMember(TransactionPlan plan, Change stamp, Deadline deadline)

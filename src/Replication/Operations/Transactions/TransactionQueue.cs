@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Operations;
 /// meanwhile share the next one. A transaction that meets no other starts immediately, and none overtakes an earlier
 /// one that waits for the same key.
 /// </summary>
-/// <param name="execution">Makes one attempt for a group, and gives some or all of its members their results.</param>
+/// <param name="execution">Runs one execution for a group, and gives some or all of its members their results.</param>
 /// <param name="outOfTime">The result of a transaction whose deadline has passed, or that is tried only once.</param>
 internal sealed class TransactionQueue(
     ClusterContext cluster, Func<TransactionGroup, Task> execution, Func<WriteResult> outOfTime)
@@ -53,7 +53,7 @@ internal sealed class TransactionQueue(
 
     private async Task RunAsync(TransactionGroup group)
     {
-        Key[] keys = [.. group.Keys]; // the attempt may add more
+        Key[] keys = [.. group.Keys]; // the execution may add more
         try
         {
             var running = execution(group);

@@ -73,7 +73,7 @@ public static class TransactionRules
     }
 
     /// <summary>
-    /// The record of the transaction. If the receipt does not fit into it, a repeat ends as forgotten.
+    /// The record of the transaction. If the receipt does not fit into it, a retry ends as forgotten.
     /// </summary>
     public static Dictionary<Key, LockedWrite> Writes(
         TransactionPlan plan, Change stamp, Entry[] entries, TransactionDecision decision, int level)

@@ -6,7 +6,7 @@ namespace OrleansKv.Replication.Operations;
 /// <summary>
 /// Deletes everything: reads the highest clear epoch at a majority and installs the next at a majority.
 /// A repetition within one request installs the same number; otherwise it would delete what was written after the
-/// clear took effect. Repeated in several requests, it does so too, if each of them names the epoch to clear.
+/// clear took effect. Retried in several requests, it does so too, if each of them names the epoch to clear.
 /// </summary>
 /// <remarks>
 /// With a revision floor, the first round raises the floors of the replicas and gets their epochs from the same

@@ -171,7 +171,7 @@ public abstract record PeerRequest
     /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
     public abstract record ForOwner(Key Key, long Deadline) : PeerRequest(FeatureLevel.First, Counts.Anywhere);
 
-    /// <summary>Asks the node of an attempt to give way to an older transaction (rule R95).</summary>
+    /// <summary>Asks the node of an execution to give way to an older transaction (rule R95).</summary>
     public sealed record Wound(SlotExecution Execution) : PeerRequest(FeatureLevel.Transactions, Counts.Anywhere);
 
     /// <summary>See <see cref="IPeerMessages"/>.</summary>
