@@ -88,7 +88,7 @@ public static class Limits
 
     /// <summary>
     /// Bytes of replies that wait on all streams of the peers together; further replies are dropped, and their requests
-    /// repeated. A peer that catches up asks for 16 values at a time.
+    /// retried. A peer that catches up asks for 16 values at a time.
     /// </summary>
     public const long PeerReplyBytes = 64 * 1024 * 1024;
 
