@@ -11,7 +11,8 @@ public sealed class OrleansKvOptions
     public RetryPolicy Retry { get; set; } = new();
 
     /// <summary>
-    /// For typed calls without a JsonTypeInfo. Default: the web defaults, as over HTTP; converters can be added.
+    /// The options for typed calls without a JsonTypeInfo. Default: the web defaults, as over HTTP; converters can be
+    /// added.
     /// </summary>
     public JsonSerializerOptions Json { get; set; } = new(JsonSerializerOptions.Web);
 }

@@ -53,7 +53,10 @@ internal sealed class PreparedTransaction
 
     public (Key Key, Condition Condition)[] If { get; }
 
-    /// <summary>With copies of the values. A delete has the condition that its caller gave, if any.</summary>
+    /// <summary>
+    /// The operations of the first branch, with copies of the values. A delete has the condition that its caller gave,
+    /// if any.
+    /// </summary>
     public PreparedOperation[] Then { get; }
 
     /// <inheritdoc cref="Then"/>

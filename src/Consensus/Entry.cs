@@ -25,7 +25,7 @@ public sealed record Entry(
     AppliedChanges Applied)
 {
     /// <summary>
-    /// In Unix milliseconds. Every change that was sent after this time has its id in <see cref="Applied"/> (rule R60).
+    /// A time in Unix milliseconds: every change that was sent after it has its id in <see cref="Applied"/> (rule R60).
     /// 0: no id was dropped since the cluster records times.
     /// </summary>
     public long SinceTime { get; init; }

@@ -27,7 +27,7 @@ public abstract record LockStep
 /// <param name="Change">As the entry keeps it, with the revision that the key gets (rule R102).</param>
 public sealed record LockedWrite(Value? Value, long ExpiresAt, AppliedChange Change)
 {
-    /// <summary>For <see cref="Entry.LogRevision"/>; 0: the transaction was no retry.</summary>
+    /// <summary>The value for <see cref="Entry.LogRevision"/>; 0: the transaction was no retry.</summary>
     public long LogRevision { get; init; }
 
     /// <summary>The changes of earlier members of its group, at the revisions before its own (rule R113).</summary>

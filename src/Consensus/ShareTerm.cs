@@ -15,7 +15,7 @@ public sealed class ShareTerm(Ballot term, NodeSet voters, long epoch, long conf
     /// </summary>
     private const int MaxClaimed = 100_000;
 
-    /// <summary>More would need a higher seq than the other nodes accept.</summary>
+    /// <summary>The most keys under one share term. More would need a higher seq than the other nodes accept.</summary>
     private const long MaxKeys = 1L << 30;
 
     private readonly NodeId[] _voters = voters.ToArray();

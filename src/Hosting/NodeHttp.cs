@@ -55,7 +55,7 @@ internal sealed class NodeHttp : IAsyncDisposable
         LimitedListeners.UseInKestrel(Builder.Services, _open);
     }
 
-    /// <summary>For what a host adds before <see cref="Build"/>.</summary>
+    /// <summary>The builder, to which a host may add before <see cref="Build"/>.</summary>
     public WebApplicationBuilder Builder { get; } = WebApplication.CreateEmptyBuilder(new());
 
     /// <summary>Valid after <see cref="Build"/>.</summary>

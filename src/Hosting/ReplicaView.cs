@@ -10,7 +10,7 @@ namespace OrleansKv.Hosting;
 /// <summary>A node as the API shows and controls it. It is ready when its replica can serve.</summary>
 internal class ReplicaView(ReplicaHost host, StoreEngine engine, NodeBackups backups) : IClusterView, IClusterControl
 {
-    /// <summary>Shorter than clients wait for an answer.</summary>
+    /// <summary>The timeout of a request to change the voters: shorter than clients wait for an answer.</summary>
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(3);
 
     private readonly long _start = engine.Time.GetTimestamp();

@@ -19,8 +19,8 @@ internal sealed class EmbeddedLifecycle(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// For the request that other silos deactivate their grains. This silo then begins with its own; the leases of
-    /// the others tell its replica when they are done.
+    /// The timeout of the request that other silos deactivate their grains. This silo then begins with its own; the
+    /// leases of the others tell its replica when they are done.
     /// </summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMilliseconds(500);
 

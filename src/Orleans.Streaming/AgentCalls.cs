@@ -15,7 +15,9 @@ internal sealed class AgentCalls : IOutgoingGrainCallFilter, IDisposable
 
     private readonly ConditionalWeakTable<IGrainContext, QueueReader> _readers = [];
 
-    /// <summary>More calls would still be running when the grains write their last states.</summary>
+    /// <summary>
+    /// Limits concurrent calls to unregister. More would still be running when the grains write their last states.
+    /// </summary>
     private readonly SemaphoreSlim _unregistering = new(64);
     private readonly Countdown _late = new();
 

@@ -26,7 +26,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
     /// </summary>
     private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(5);
 
-    /// <summary>After a failure. If the reader threw, Orleans would pause for 10 s or more.</summary>
+    /// <summary>The pause after a failure. If the reader threw, Orleans would pause for 10 s or more.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
 
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(10);

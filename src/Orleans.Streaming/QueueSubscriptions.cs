@@ -97,7 +97,7 @@ internal sealed class QueueSubscriptions(ILogger log)
 
         public Dictionary<Guid, StreamCursor> Attached { get; } = [];
 
-        /// <summary>By subscription; the empty id stands for all others.</summary>
+        /// <summary>The parked lags, by subscription; the empty id stands for all others.</summary>
         public Dictionary<Guid, Lag> Parked { get; } = [];
 
         /// <summary>How many subscribers the current lookup has found.</summary>

@@ -7,7 +7,9 @@ namespace OrleansKv.Streaming;
 /// <summary>The queues as an Orleans client reaches them that has no access to the store: through a silo.</summary>
 internal sealed class RelayedQueues(string name, IGrainFactory grains) : IQueues
 {
-    /// <summary>Enough for the client to find another gateway when its own has failed.</summary>
+    /// <summary>
+    /// The most attempts of a call: enough for the client to find another gateway when its own has failed.
+    /// </summary>
     private const int Attempts = 5;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);

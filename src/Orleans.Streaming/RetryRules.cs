@@ -11,7 +11,7 @@ internal sealed class RetryRules(string provider, IServiceProvider services)
     private readonly IMessageDeliveryBackoffProvider? _backoff = services
         .GetKeyedServices<IMessageDeliveryBackoffProvider>(provider).LastOrDefault(each => each is not NoAgentRetries);
 
-    /// <summary>Between calls of OnErrorAsync and of the failure handler.</summary>
+    /// <summary>The time between calls of OnErrorAsync and of the failure handler.</summary>
     public TimeSpan Report { get; } =
         services.GetOptionsByName<StreamPullingAgentOptions>(provider).MaxEventDeliveryTime is { Ticks: > 0 } time
             ? time

@@ -13,7 +13,9 @@ internal sealed class Deactivations(
     IServiceProvider services, IOptions<GrainCollectionOptions> options, StopDeadline deadline)
     : IActivationWorkingSetObserver
 {
-    /// <summary>In the request context of a silo that has grains deactivated because the store ends with it.</summary>
+    /// <summary>
+    /// A key in the request context of a silo that has grains deactivated because the store ends with it.
+    /// </summary>
     public const string StoreEnds = "OrleansKv.StoreEnds";
 
     /// <summary>The timer with which Orleans abandons a deactivation has a coarser clock, and may fire early.</summary>

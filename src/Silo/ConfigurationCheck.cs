@@ -124,7 +124,7 @@ internal sealed record ReportedOption(string Name, string Value, string Source);
 /// <summary>Values that are allowed and that an operator may regret.</summary>
 internal static class OptionWarnings
 {
-    /// <summary>In ms; programs retry a request for half a minute.</summary>
+    /// <summary>Milliseconds below which a grace period is short: programs retry a request for half a minute.</summary>
     private const int ShortGrace = 60_000;
 
     /// <returns>One line for each, which says what may happen.</returns>

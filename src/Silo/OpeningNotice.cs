@@ -21,7 +21,9 @@ internal sealed class OpeningNotice(NodeOptions options, ILogger log, Cancellati
 {
     private const int LogStep = 10;
 
-    /// <summary>Enough for health checks and for clients that are on their way to another node.</summary>
+    /// <summary>
+    /// The most connections: enough for health checks and for clients that are on their way to another node.
+    /// </summary>
     private const int Connections = 200;
 
     private readonly SystemdStatus _systemd = new(new SystemdNotifier(), options.Node, log);

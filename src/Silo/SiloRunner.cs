@@ -31,7 +31,7 @@ internal sealed class SiloRunner(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(2);
 
-    /// <summary>After a refusal that lasts until someone changes the configuration or the table.</summary>
+    /// <summary>The pause after a refusal that lasts until someone changes the configuration or the table.</summary>
     private static readonly TimeSpan RefusedPause = TimeSpan.FromSeconds(20);
 
     /// <summary>How long a change of nodes waits for the first silo of a new node, for Orleans clients.</summary>

@@ -6,7 +6,7 @@ namespace OrleansKv.Cli.Bulk;
 /// <summary>Recognizes files that neither 'import' nor 'restore' reads, and says what to do with them.</summary>
 internal static partial class ForeignFiles
 {
-    /// <summary>Enough for every signature.</summary>
+    /// <summary>The bytes that are examined: enough for every signature.</summary>
     private const int HeadBytes = 1024;
 
     private const string Pipe = "'redis-cli -p PORT --pipe < FILE' sends them to the Redis port of a node";

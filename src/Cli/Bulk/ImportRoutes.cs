@@ -11,7 +11,7 @@ internal sealed class ImportRoutes(ServerChoice servers, string? application)
 
     private readonly string _prefix = application is null ? "" : Applications.PrefixOf(application);
 
-    /// <summary>In the order of the servers; empty if one is known only by its address.</summary>
+    /// <summary>The node ids, in the order of the servers; empty if a server is known only by its address.</summary>
     private readonly NodeId[] _nodes = servers.Servers.All(server => NodeId.TryParse(server.Name, out _))
         ? [.. servers.Servers.Select(server => NodeId.Parse(server.Name))]
         : [];

@@ -10,10 +10,10 @@ internal static class HomeNodes
 
     private const string Loopback = "127.0.0.1";
 
-    /// <summary>Between the HTTP port of a node and its highest one.</summary>
+    /// <summary>The distance between the HTTP port of a node and its highest one.</summary>
     private const int PortSpan = 300;
 
-    /// <summary>Between the first HTTP port and the first Redis port.</summary>
+    /// <summary>The distance between the first HTTP port and the first Redis port.</summary>
     private const int RedisOffset = 63;
 
     /// <summary>Nodes on this machine, at consecutive ports.</summary>

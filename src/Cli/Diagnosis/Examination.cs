@@ -20,10 +20,13 @@ internal sealed partial class Examination(
     /// </summary>
     private const int ManySlowCommits = 10;
 
-    /// <summary>In seconds. After such a commit the other nodes own the keys of the node for a moment.</summary>
+    /// <summary>
+    /// Seconds from which a commit is very slow. After such a commit the other nodes own the keys of the node for a
+    /// moment.
+    /// </summary>
     private const double VerySlow = 1;
 
-    /// <summary>In seconds. A node needs some of them to join the others.</summary>
+    /// <summary>Seconds of uptime below which a node is new. A node needs some of them to join the others.</summary>
     private const double NewNode = 60;
 
     private static readonly TimeSpan CertificateWarning = TimeSpan.FromDays(30);

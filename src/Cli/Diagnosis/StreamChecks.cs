@@ -11,7 +11,10 @@ internal sealed class StreamChecks(ExaminedKeys keys, TimeProvider time)
     /// </summary>
     private const int Named = 10;
 
-    /// <summary>In seconds. A delivery may fail once or twice when a silo restarts.</summary>
+    /// <summary>
+    /// Seconds of failures after which a subscription counts as stuck. A delivery may fail once or twice when a silo
+    /// restarts.
+    /// </summary>
     private const int LongFailure = 5;
 
     /// <summary>Seconds of lag after which a subscription counts as stuck.</summary>

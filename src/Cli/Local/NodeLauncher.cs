@@ -88,7 +88,7 @@ internal sealed class NodeLauncher(string dll, Home home, string? restore = null
 /// <summary>A node's log file.</summary>
 internal static class NodeLog
 {
-    /// <summary>In MiB. A running node keeps its log below this size, on systems where it can.</summary>
+    /// <summary>The size in MiB below which a running node keeps its log, on systems where it can.</summary>
     public const int Limit = 10;
 
     /// <summary>The log of an earlier run may be above the limit.</summary>

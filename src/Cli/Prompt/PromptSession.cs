@@ -253,7 +253,10 @@ internal sealed class PromptSession(
 /// </summary>
 internal sealed class KeyPrefixes(TimeProvider time, Access access) : IDisposable
 {
-    /// <summary>More than fit on a screen; beyond that the user has to type a longer prefix anyway.</summary>
+    /// <summary>
+    /// The most keys that are looked up for completion: more than fit on a screen. Beyond that the user has to type a
+    /// longer prefix anyway.
+    /// </summary>
     private const int MaxKeys = 100;
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);

@@ -12,7 +12,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
     /// <summary>Changes that never pause are published after this many times <see cref="Quiet"/>.</summary>
     private const int MaxPostponements = 8;
 
-    /// <summary>Before a watch that was refused is opened again.</summary>
+    /// <summary>The pause before a watch that was refused is opened again.</summary>
     private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(5);
 
     private readonly IKeyValueClient _client;

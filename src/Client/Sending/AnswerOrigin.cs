@@ -173,7 +173,7 @@ internal static class AnswerOrigin
 /// <summary>What answered at the address of a node without being one, for messages.</summary>
 internal static partial class ForeignAnswer
 {
-    /// <summary>Enough to recognize a page or a program by.</summary>
+    /// <summary>The most characters that are quoted: enough to recognize a page or a program.</summary>
     private const int MaxLength = 80;
 
     /// <summary>Titles are at the beginning of a page.</summary>

@@ -25,7 +25,7 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
-    /// <summary>Between two probes of an address that this client cannot reach.</summary>
+    /// <summary>The longest pause between two probes of an address that this client cannot reach.</summary>
     private static readonly TimeSpan MaxProbePause = TimeSpan.FromMinutes(1);
 
     private static readonly KvRequest Question = new(HttpMethod.Get, "/_/cluster");

@@ -16,7 +16,9 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
 
     private readonly Lock _gate = new();
 
-    /// <summary>Without a request in progress; the one that has been idle longest comes first.</summary>
+    /// <summary>
+    /// The connections without a request in progress; the one that has been idle longest comes first.
+    /// </summary>
     private readonly LinkedList<Use> _idle = new();
     private int _open;
 

@@ -20,7 +20,7 @@ internal sealed class LossReports(
 
     private const string CheckLog = "The log of the silo has the failures: docs/orleans-apps.md, Last states.";
 
-    /// <summary>Between two reports of a silo that keeps running.</summary>
+    /// <summary>The pause between two reports of a silo that keeps running.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(10);
 
     /// <summary>Null if the store was not told that the stop has begun.</summary>

@@ -12,7 +12,7 @@ internal sealed class SiloWarnings(NoticeBoard board, ILogger<SiloWarnings> logg
     /// <summary>Survives a lost renewal.</summary>
     private static readonly TimeSpan Life = 3 * Renewal;
 
-    /// <summary>By subject; a silo has a few subjects for each of its providers.</summary>
+    /// <summary>The current warnings, by subject; a silo has a few subjects for each of its providers.</summary>
     private readonly ConcurrentDictionary<string, Warning> _current = new();
 
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(

@@ -13,7 +13,9 @@ internal sealed class ChunkSweep(ProviderStore store, ILogger<ChunkSweep> logger
     /// <summary>What each generation adds to the pause, so that a silo reads at most 20 states a second.</summary>
     private static readonly TimeSpan PauseForEach = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Longer than a live writer's renewal interval plus the deadline of a chunk.</summary>
+    /// <summary>
+    /// The shortest pause of a sweep: longer than a live writer's renewal interval plus the deadline of a chunk.
+    /// </summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(20);
 
     /// <summary>The revisions of the records whose writes were undecided in the last pass.</summary>

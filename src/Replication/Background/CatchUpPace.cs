@@ -24,7 +24,9 @@ internal sealed class CatchUpPace(int? recordsPerSecond, TimeProvider time, Func
     private const double BusyRate = 2000;
     private const double RestShare = 0.25;
 
-    /// <summary>In milliseconds. A step that took longer has waited for something, and not worked.</summary>
+    /// <summary>
+    /// The most milliseconds that a step counts for. A step that took longer has waited for something, and not worked.
+    /// </summary>
     private const int LongestStep = 250;
 
     private readonly Lock _gate = new();

@@ -18,7 +18,9 @@ internal sealed class RunFinder(Replica replica, ClusterContext cluster)
     private const int BusyRounds = 50;
     private const int IdlePause = 500;
 
-    /// <summary>In milliseconds. The wait is bounded, because keys may keep expiring forever.</summary>
+    /// <summary>
+    /// The longest wait for expiries to end, in milliseconds. It is bounded, because keys may keep expiring forever.
+    /// </summary>
     private const int MaxDeferral = 3000;
 
     private readonly QuorumScan _scan = new(cluster);

@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Background;
 /// <param name="rate">Bytes per second.</param>
 internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long rate, ILogger log, Action<Exception> fail)
 {
-    /// <summary>From the beginning of one pass to that of the next.</summary>
+    /// <summary>The time from the beginning of one pass to that of the next.</summary>
     internal static readonly TimeSpan Interval = TimeSpan.FromDays(1);
 
     /// <summary>After a start, so that the work of a start is over.</summary>

@@ -16,7 +16,7 @@ internal sealed class Verifier(
     ClusterContext cluster, Replica replica, QuorumOperations store, long rate, Func<bool> isScrubbing, ILogger log,
     CancellationToken stop)
 {
-    /// <summary>From the beginning of one comparison to that of the next.</summary>
+    /// <summary>The time from the beginning of one comparison to that of the next.</summary>
     internal static readonly TimeSpan Interval = TimeSpan.FromDays(1);
 
     /// <summary>After a start, so that the first scrub has begun before.</summary>

@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Clocks;
 /// <summary>Finds clocks that are off, for the log and the status (rule R49).</summary>
 internal sealed class ClockCheck(NodeId self, StoreTime time, ILogger log)
 {
-    /// <summary>In milliseconds. NTP keeps clocks within a few of them.</summary>
+    /// <summary>Milliseconds by which clocks may differ. NTP keeps them within a few.</summary>
     internal const long Tolerance = 1000;
 
     private bool _isLogged;

@@ -11,8 +11,8 @@ namespace OrleansKv.Replication.Clocks;
 internal sealed class PeerClock(TimeProvider time)
 {
     /// <summary>
-    /// In milliseconds. If the two clocks of this machine move apart by more, one was set or stood still, as in a
-    /// machine that slept: what was measured before is void until the next ping.
+    /// The most milliseconds by which the two clocks of this machine may move apart. Beyond that, one was set or stood
+    /// still, as in a machine that slept: what was measured before is void until the next ping.
     /// </summary>
     private const long MaxShift = 250;
 

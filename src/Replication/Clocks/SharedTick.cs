@@ -9,7 +9,7 @@ public static class SharedTick
     /// <summary>In milliseconds; a tick of the loops is one of these, too.</summary>
     public const int Short = 100;
 
-    /// <summary>In milliseconds. Shorter pauses are not aligned.</summary>
+    /// <summary>Milliseconds between two shared ticks. Shorter pauses are not aligned.</summary>
     private const int Interval = 500;
 
     /// <summary>A timer may fire a few milliseconds early; that must not cost a second wake-up.</summary>

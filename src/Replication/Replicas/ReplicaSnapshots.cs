@@ -9,7 +9,9 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
     /// <summary>Each keeps files on the disk; none keeps anything else in memory.</summary>
     internal const int MaxKept = 16;
 
-    /// <summary>In seconds. Longer than a client waits for a page before it asks another node.</summary>
+    /// <summary>
+    /// Seconds that an unused snapshot is kept: longer than a client waits for a page before it asks another node.
+    /// </summary>
     internal const int MaxIdle = 30;
 
     private readonly Lock _gate = new();

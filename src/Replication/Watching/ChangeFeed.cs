@@ -18,8 +18,9 @@ internal sealed class ChangeFeed(
     private const int Capacity = 16_384;
 
     /// <summary>
-    /// In milliseconds. The feed reads each commit immediately until it has done <see cref="WindowWork"/> in a window,
-    /// and then pauses for one. So a quiet node adds no delay, and a busy one reads a hot key only so often.
+    /// The length of a window, in milliseconds. The feed reads each commit immediately until it has done
+    /// <see cref="WindowWork"/> in a window, and then pauses for one. So a quiet node adds no delay, and a busy one
+    /// reads a hot key only so often.
     /// </summary>
     private const int Window = 15;
 

@@ -15,7 +15,7 @@ internal sealed record WatchToken(
 {
     private const byte Version = 1;
 
-    /// <summary>More than a token with the longest key needs; a longer text is not a token.</summary>
+    /// <summary>The longest text that can be a token: more than a token with the longest key needs.</summary>
     private const int LongestText = 3 * Limits.KeyBytes;
 
     public string Encode()

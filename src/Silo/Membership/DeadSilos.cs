@@ -12,7 +12,9 @@ namespace OrleansKv.Silo.Membership;
 /// </summary>
 internal static class DeadSilos
 {
-    /// <summary>For a connection. If a loaded machine notices a refusal too late, a start of 30 s fails.</summary>
+    /// <summary>
+    /// The longest wait for a connection. If a loaded machine notices a refusal too late, a start of 30 s fails.
+    /// </summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     /// <summary>The pause between two checks of the heartbeats.</summary>

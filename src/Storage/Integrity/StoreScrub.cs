@@ -62,7 +62,7 @@ public sealed class StoreScrub : IDisposable
     /// <summary>The rows that were read.</summary>
     public long Rows => _registers.Rows;
 
-    /// <summary>How many of these are deleted keys.</summary>
+    /// <summary>How many of the rows that were read are deleted keys.</summary>
     public long Tombstones { get; private set; }
 
     /// <summary>How much of the pass is done, 0 to 1.</summary>

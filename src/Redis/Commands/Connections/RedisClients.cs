@@ -17,7 +17,7 @@ internal sealed class RedisClients(IClusterView view, StoreEngine engine) : Back
     /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>With whether the client believes that this node is a replica.</summary>
+    /// <summary>The open sessions, each with whether its client believes that this node is a replica.</summary>
     private readonly ConcurrentDictionary<RedisSession, bool> _open = new();
 
     private readonly TimeProvider _time = engine.Time;

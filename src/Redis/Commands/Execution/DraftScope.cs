@@ -9,7 +9,7 @@ internal sealed class DraftScope(Dictionary<Key, KeyDraft> drafts, ScriptLimits 
 
     public List<(Topic Channel, byte[] Message)> Publications { get; } = [];
 
-    /// <summary>As the keys are stored; empty unless they were read for a transaction.</summary>
+    /// <summary>The versions of the keys as they are stored; empty unless they were read for a transaction.</summary>
     public IEnumerable<(Key Key, KeyVersion Version)> Versions { get; set; } = [];
 
     public KeyDraft this[Key key] => drafts[key];

@@ -15,7 +15,9 @@ internal static class ScanCommands
     /// <summary>The fewest members in a page of a large collection: each page reads the whole collection.</summary>
     private const int SmallestPage = 100;
 
-    /// <summary>In the names of the tags of ASP.NET's output cache. Other clients may rely on a single page.</summary>
+    /// <summary>
+    /// Text that occurs in the names of the tags of ASP.NET's output cache. Other clients may rely on a single page.
+    /// </summary>
     private const string OutputCacheTag = "__MSOCT";
 
     public static readonly RedisCommand[] All =

@@ -10,7 +10,9 @@ namespace OrleansKv.Replication.Operations;
 /// </summary>
 internal sealed class CutChain(ClusterContext cluster, Replica replica)
 {
-    /// <summary>In milliseconds. A cut between two holds succeeds only if nothing is written meanwhile.</summary>
+    /// <summary>
+    /// The fewest milliseconds between two holds. A cut between them succeeds only if nothing is written meanwhile.
+    /// </summary>
     private const int HoldInterval = 1000;
 
     /// <summary>On <see cref="OperationClock.Now"/>. For the thread of the writer.</summary>
