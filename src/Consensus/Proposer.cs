@@ -75,7 +75,7 @@ public sealed class Proposer(
         BackingOff,
     }
 
-    /// <summary>Those of this node's replica (rules R70 and R108); null: they are not kept.</summary>
+    /// <summary>The dropped ids of this node's replica (rules R70 and R108); null: they are not kept.</summary>
     public DroppedIds? DroppedIds { get; init; }
 
     public bool HasEffects => _effects.Count > 0;
@@ -413,7 +413,7 @@ public sealed class Proposer(
             batch.Add(proposal);
     }
 
-    /// <summary>An attempt that is over no longer waits for its lock.</summary>
+    /// <summary>An execution that is over no longer waits for its lock.</summary>
     private void Withdraw(SlotExecution execution) => EndTakers(
         (_, wanted) => wanted.Execution == execution, taker => taker.Abandon("Its transaction has ended."));
 

@@ -14,7 +14,7 @@ internal interface ITransactionGrain : IGrainWithIntegerKey
 
 /// <summary>A transaction in the form sent between processes.</summary>
 /// <param name="If">Only the conditions of their changes count.</param>
-/// <param name="Age">Of a repeat after a lost answer: the time since the first attempt was sent.</param>
+/// <param name="Age">For a retry after a lost answer, the time since the first attempt was sent.</param>
 [GenerateSerializer, Immutable, Alias("OrleansKv.Transaction")]
 internal sealed record TransactionCall(
     [property: Id(0)] TransactionStep[] If, [property: Id(1)] TransactionStep[] Then,
@@ -37,6 +37,6 @@ internal sealed record TransactionReply(
     [property: Id(0)] KeyWrite Outcome, [property: Id(1)] bool Succeeded, [property: Id(2)] StepResult[] Results,
     [property: Id(3)] int? RefusedAt);
 
-/// <summary>One of the two; neither for a get in the reply to a repeat.</summary>
+/// <summary>One of the two; neither for a get in the reply to a retry.</summary>
 [GenerateSerializer, Immutable, Alias("OrleansKv.StepResult")]
 internal sealed record StepResult([property: Id(0)] KeyRead? Read, [property: Id(1)] KeyWrite? Written);

@@ -3,7 +3,7 @@ using OrleansKv.Consensus.Slots;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <summary>One attempt at a group of transactions: lock, decide, commit, release (rules R89 to R94).</summary>
+/// <summary>One execution of a group of transactions: lock, decide, commit, release (rules R89 to R94).</summary>
 internal sealed class GroupExecution(
     ClusterContext cluster, Forwarding owners, SlotPool slots, SlotLease slot, TransactionGroup group)
 {
@@ -24,7 +24,9 @@ internal sealed class GroupExecution(
 
     private TransactionPlan First => group.Members[0].Plan;
 
-    /// <summary>The members that have no result afterward were not applied, and another attempt may succeed.</summary>
+    /// <summary>
+    /// The members that have no result afterward were not applied, and another execution may succeed.
+    /// </summary>
     public async Task RunAsync(Deadline deadline)
     {
         cluster.Transactions.Begin(slot.Execution, () => _locked.TrySetResult(new(null, ExecutionEnd.Conflict)));
@@ -108,7 +110,9 @@ internal sealed class GroupExecution(
         _ => null,
     };
 
-    /// <summary>Also without writes: only the slot proves that all locks were held together (rule R91).</summary>
+    /// <summary>
+    /// Commits the slot, even without writes: only the slot proves that all locks were held together (rule R91).
+    /// </summary>
     private async Task<WriteResult?> CommitAsync(Dictionary<Key, LockedWrite> writes, Value record, Deadline deadline)
     {
         var end = deadline.NotBefore(cluster.Clock.RoundEnd);
@@ -125,7 +129,7 @@ internal sealed class GroupExecution(
         return TransactionRules.Done;
     }
 
-    /// <summary>This node never commits the attempt, so its keys need not wait for the abort.</summary>
+    /// <summary>This node never commits the execution, so its keys need not wait for the abort.</summary>
     private async Task AbortAsync()
     {
         _ = ReleaseAllAsync(NoWrites);
@@ -149,7 +153,7 @@ internal sealed class GroupExecution(
         return released.Result is WriteResult.Committed;
     }
 
-    /// <param name="Result">Of the transaction; null: another attempt follows.</param>
+    /// <param name="Result">The result of the transaction; null: another execution follows.</param>
     /// <param name="Key">The key that could not be locked, if that is the cause.</param>
     private sealed record Setback(WriteResult? Result, ExecutionEnd End, Key? Key = null);
 }
