@@ -160,7 +160,7 @@ public sealed class Batch
         return update.Refusal is { } refusal ? (refusal, null) : Write(change, update);
     }
 
-    /// <summary>The result of an earlier attempt whose id this batch or an earlier one has dropped (rule R125).</summary>
+    /// <summary>The result of an earlier attempt whose id was dropped, even by this batch (rule R125).</summary>
     private WriteResult? Dropped(Change change)
     {
         if (!change.Id.IsFromClient) return null;

@@ -21,10 +21,11 @@ internal sealed class RetryLogPage
     private const int NoteBytes = 20;
     private const string Segmented = "application/x-retry-log";
 
-    /// <summary>The key of the head. It is within a range of system keys that exists, so it hides no legacy key.</summary>
+    /// <summary>The key of the head: in an existing range of system keys, so that it hides no legacy key.</summary>
     public static readonly Key Key = SystemKey(".repeats");
 
-    private static readonly RetryLogPage None = new(new(0, ReplicaState.Initial.Epoch, UnixTime.None), null, 0, default);
+    private static readonly RetryLogPage None =
+        new(new(0, ReplicaState.Initial.Epoch, UnixTime.None), null, 0, default);
 
     private readonly ReadOnlyMemory<byte> _notes;
 
@@ -63,7 +64,8 @@ internal sealed class RetryLogPage
     }
 
     /// <summary>The bytes that add the notes to a head.</summary>
-    public static Value Appendix(IReadOnlyList<RetryNote> notes) => Encode(new(notes.Count * NoteBytes), notes, Segmented);
+    public static Value Appendix(IReadOnlyList<RetryNote> notes) =>
+        Encode(new(notes.Count * NoteBytes), notes, Segmented);
 
     public IEnumerable<RetryNote> NotesFrom(int first) => Enumerable.Range(first, Count - first).Select(NoteAt);
 

@@ -3,7 +3,7 @@ using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>docs/internals/protocol.md, Repeats; the bytes are in src/Consensus/Codec/FORMAT.md.</remarks>
+/// <remarks>docs/internals/protocol.md, Retries; the bytes are in src/Consensus/Codec/FORMAT.md.</remarks>
 public sealed class RetryLogTests
 {
     private const long Now = 1_000_000;
@@ -64,7 +64,8 @@ public sealed class RetryLogTests
     {
         var log = RetryLog.Empty;
         foreach (var time in new[] { 5, 3, 4 })
-            log = log.After(Appended(log.Head, [RetryNote.Of(Retry(1) with { FirstSentAfter = new(time) }, Now)]), 0, Now);
+            log = log.After(Appended(log.Head, [RetryNote.Of(Retry(1) with { FirstSentAfter = new(time) }, Now)]), 0,
+                Now);
         Assert.Equal(3, log.FirstSentAfter(Retry(1)).Milliseconds);
     }
 
@@ -86,8 +87,10 @@ public sealed class RetryLogTests
         var log = RetryLog.Empty;
         for (var first = 1; first <= RetryLog.BulkCapacity; first += RetryLogPage.LargestAppend)
         {
-            var notes = Enumerable.Range(first, RetryLogPage.LargestAppend).Select(n => new RetryNote((ulong)n, n, 1001));
-            log = log.After(RetryLogPage.Of(log.Head.Successor([.. notes], 1, Now), log.Version.Revision + 1), Now, Now);
+            var notes = Enumerable.Range(first, RetryLogPage.LargestAppend)
+                .Select(n => new RetryNote((ulong)n, n, 1001));
+            log =
+                log.After(RetryLogPage.Of(log.Head.Successor([.. notes], 1, Now), log.Version.Revision + 1), Now, Now);
         }
         var single = Retry(int.MaxValue);
         var room = log.NotesFor([Retry(int.MaxValue - 1) with { IsBulk = true }, single], RetryLog.Capacity, Now, Now);

@@ -14,7 +14,8 @@ internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
             Description = "All keys that begin with this, one by one: not atomically.",
             HelpName = "prefix",
         };
-        var command = new Command("del", "Delete a key, a prefix or a range.") { key, prefix, words.From, words.To, words.Yes };
+        const string does = "Delete a key, a prefix or a range.";
+        var command = new Command("del", does) { key, prefix, words.From, words.To, words.Yes };
         foreach (var (_, option) in words.Conditions) command.Add(option);
         return words.Make(command, async (parsed, cancellation) =>
         {
@@ -83,7 +84,8 @@ internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
         limit.RequireRange(1, int.MaxValue, "keys");
         var count = new Option<bool>("--count") { Description = "Show only the number of keys." };
         return words.Make(
-            new("keys", "List keys in order.") { prefix, limit, words.From, words.To, words.Reverse, count }, (parsed, _) =>
+            new("keys", "List keys in order.") { prefix, limit, words.From, words.To, words.Reverse, count },
+            (parsed, _) =>
             {
                 var (range, most) = (RangeOf(parsed, prefix), parsed.GetValue(limit));
                 if (!parsed.GetValue(count)) return Task.FromResult<StoreCommand>(new StoreCommand.Keys(range, most));
@@ -96,8 +98,9 @@ internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
     public Command Take()
     {
         var prefix = new Argument<string>("prefix") { Description = "What the keys of the queue begin with." };
+        const string does = "Delete the first key with a prefix, and show it.";
         return words.Make(
-            new("take", "Delete the first key with a prefix, and show it.") { prefix, words.From, words.To, words.Reverse },
+            new("take", does) { prefix, words.From, words.To, words.Reverse },
             (parsed, _) =>
             {
                 // An unset shell variable would otherwise widen the range unnoticed.
@@ -121,11 +124,12 @@ internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
         Descending = parsed.GetValue(words.Reverse),
     };
 
-    public Command Clear() => words.Make(new("clear", "Delete every key, atomically.") { words.Yes }, async (parsed, stop) =>
-    {
-        await words.ConfirmDeleteAsync(parsed, "every key", stop);
-        return new StoreCommand.Clear();
-    });
+    public Command Clear() => words.Make(
+        new("clear", "Delete every key, atomically.") { words.Yes }, async (parsed, stop) =>
+        {
+            await words.ConfirmDeleteAsync(parsed, "every key", stop);
+            return new StoreCommand.Clear();
+        });
 
     public Command Watch()
     {

@@ -68,12 +68,14 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
     {
         var prefix = new Argument<string>("prefix") { Description = "What the keys of the sequence begin with." };
         const string does = "Store a value under the next numbered key with a prefix, and show that key.";
-        return words.Make(new("push", does) { prefix, words.Value, words.Ttl, words.Type }, async (parsed, cancellation) =>
+        var command = new Command("push", does) { prefix, words.Value, words.Ttl, words.Type };
+        return words.Make(command, async (parsed, cancellation) =>
         {
             var content = await Content.FromArgumentAsync(
                 parsed.GetRequiredValue(words.Value), parsed.GetValue(words.Type), terminal, cancellation);
             return new StoreCommand.Push(StoreCommand.Write.Of(
-                OperationTable.Put, parsed.GetRequiredValue(prefix), content: content, ttl: parsed.GetValue(words.Ttl)));
+                OperationTable.Put, parsed.GetRequiredValue(prefix), content: content,
+                    ttl: parsed.GetValue(words.Ttl)));
         });
     }
 

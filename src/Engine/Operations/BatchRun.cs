@@ -17,7 +17,8 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
     private bool IsFull => Interlocked.Read(ref _answerBytes) >= _maxAnswerBytes;
 
     /// <remarks>Only writes are bulk: what other operations return is bounded by how many run at a time.</remarks>
-    public async Task<OperationResult[]> RunAsync(IReadOnlyList<KeyOperation> operations, CancellationToken cancellation)
+    public async Task<OperationResult[]> RunAsync(IReadOnlyList<KeyOperation> operations,
+        CancellationToken cancellation)
     {
         var isLarge = operations.Count > BatchSchedule.Concurrent;
         var isBulk = isLarge && operations.All(operation => operation.Change is { Kind: ChangeKind.Write });

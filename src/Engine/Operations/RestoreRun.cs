@@ -21,7 +21,8 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         foreach (var entry in entries)
             if (engine.RefusalOf(unlimited, entry.Key, mustExist: true) is { } refusal)
                 return refusal;
-        if (idempotency.Age != TimeSpan.Zero) await engine.Store.NoteRetriesAsync(entries.Select(Creation), cancellation);
+        if (idempotency.Age != TimeSpan.Zero)
+            await engine.Store.NoteRetriesAsync(entries.Select(Creation), cancellation);
         var fates = await engine.Admission.InBulkAsync(concurrent => BatchSchedule.RunAsync(
             entries, entry => entry.Key, EngineLimits.BatchTime, engine.Time,
             (entry, _, stop) => RestoreAsync(entry, stop),

@@ -63,7 +63,8 @@ public sealed class StoreSalvage : IDisposable
     {
         RocksNative.Load();
         folder = Path.GetFullPath(folder);
-        if (!Directory.Exists(StoreFolder.DatabaseIn(folder))) throw StoreErrors.NoStore(folder, LegacyStore.IsPresent(folder));
+        if (!Directory.Exists(StoreFolder.DatabaseIn(folder)))
+            throw StoreErrors.NoStore(folder, LegacyStore.IsPresent(folder));
         var held = StoreFolder.LockForReading(folder);
         try
         {

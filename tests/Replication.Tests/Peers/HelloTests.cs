@@ -42,7 +42,7 @@ public sealed class HelloTests
             Assert.Throws<CodecException>(() => Hello.Decode(bytes.AsSpan(0, length)));
     }
 
-    /// <summary>docs/operations.md, Upgrading: nodes of two formats refuse each other and say why.</summary>
+    /// <summary>docs/upgrading.md: nodes of two formats refuse each other and say why.</summary>
     [Theory]
     [InlineData(-1)]
     [InlineData(1)]

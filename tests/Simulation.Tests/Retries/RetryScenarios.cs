@@ -205,12 +205,13 @@ internal static class RetryScenarios
         Expect("done done refused done", string.Join(' ', ends.ToList().Select(end => end().Split(' ')[0])), "pushes");
     }
 
-    /// <summary>Gives every node a full copy, which is older than any head: writing it would take too long.</summary>
+    /// <summary>Gives every node a full copy of the log: writing it would take too long.</summary>
     private static void FillLog(this TransactionScript s)
     {
-        var now = s.World.EarliestClock;
+        var (now, full) = (s.World.EarliestClock, RetryLog.Empty);
         var many = Enumerable.Range(1, RetryLog.Capacity).Select(n => new RetryNote((ulong)n, n, (uint)(now / 1000)));
-        var full = RetryLog.Empty.After(RetryLogPage.Of(RetryLog.Empty.Head.Successor([.. many], 1, now), 1), now, now);
+        foreach (var notes in many.Chunk(RetryLogPage.LargestValue))
+            full = full.After(RetryLogPage.Of(full.Head.Successor(notes, 1, now), full.Version.Revision + 1), now, now);
         foreach (var node in s.World.Nodes) node.Host!.Cluster.RetryLog.Keep(full, 0);
     }
 
@@ -253,7 +254,8 @@ internal static class RetryScenarios
     {
         var retry = new Idempotency("old").Identify(Counter, Change.Increment(default, 1));
         var now = s.World.EarliestClock;
-        var old = RetryLog.Empty.Head.Rewritten([RetryNote.Of(retry with { FirstSentAfter = new(2) }, now)], 1, now, now);
+        var old =
+            RetryLog.Empty.Head.Rewritten([RetryNote.Of(retry with { FirstSentAfter = new(2) }, now)], 1, now, now);
         s.Do(s.A, host => host.Operations.Quorum.ChangeAsync(
             RetryLogPage.Key, Change.Set(s.World.NewId(), old), host.Cluster.Clock.Deadline));
         s.Succeed(s.B, Increment("new"), age: 10);
@@ -261,7 +263,7 @@ internal static class RetryScenarios
         Expect((true, 2L), (log.Head.IsSegmented, log.FirstSentAfter(retry).Milliseconds), "the old note");
     }
 
-    /// <summary>A retry that has no age, or took much longer than it says, after the entry has dropped its id.</summary>
+    /// <summary>A retry has no age, or took much longer than it says, and the entry has dropped its id.</summary>
     private static void AKeptIdIsFoundWhateverItsAge(TransactionScript s)
     {
         foreach (var age in new[] { 0, 10 })

@@ -90,8 +90,8 @@ internal static class GroupScenarios
         s.Release(holder, s.X, write);
         Expect(Attempt.ValueOf(2), waiting().Value, "what the next group finds");
 
-        Func<Entry> Lock(SlotExecution attempt) => s.Begin(s.B, async host => (await host.Operations.Forwarding.StepAsync(
-            s.X, new LockStep.Take(new(attempt, s.World.EarliestClock) { Span = Limits.BatchChanges }),
+        Func<Entry> Lock(SlotExecution one) => s.Begin(s.B, async host => (await host.Operations.Forwarding.StepAsync(
+            s.X, new LockStep.Take(new(one, s.World.EarliestClock) { Span = Limits.BatchChanges }),
             host.Cluster.Clock.Deadline)).Entry!);
     }
 

@@ -27,12 +27,14 @@ internal static class RareScenarios
         Expect(deletion, s.B.Disk.Content.ErasedUpTo, "the change up to which deletions are erased");
     }
 
-    /// <summary>Its age is three seconds too low, and the key has dropped its id (rule R60).</summary>
+    /// <summary>Its age is three seconds too low, and no replica has its id any more (rule R60).</summary>
     private static void ARetryIsSlow(TransactionScript s)
     {
         var first = Change.Increment(s.World.NewId(), 1);
         Send(first);
         for (var i = 0; i < 20; i++) Send(Change.Increment(s.World.NewId(), 1));
+        foreach (var node in s.World.Nodes) node.Crash();
+        s.Start([.. s.World.Nodes]);
         s.Pass(3000);
         Send(first with { RepeatAge = TimeSpan.FromMilliseconds(100) });
         Expect("21", s.Get(s.X), "the sum");

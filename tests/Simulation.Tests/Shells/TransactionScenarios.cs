@@ -139,7 +139,8 @@ internal static class TransactionScenarios
         var next =
             s.Do(s.C, host => host.Operations.Transactions.Slots.TakeAsync(host.Cluster.Clock.Deadline).AsTask())!;
         s.Do(s.C, host =>
-            host.Operations.Transactions.Slots.DecideAsync(next.Execution, SlotState.Empty, host.Cluster.Clock.Deadline));
+            host.Operations.Transactions.Slots.DecideAsync(next.Execution, SlotState.Empty,
+                host.Cluster.Clock.Deadline));
         var read = s.Do(s.C, host => host.Store.GetAsync(key, Consistency.Linearizable, default).AsTask());
         Expect(true, read is ReadResult.Found, "the acknowledged write is there");
     }

@@ -172,7 +172,8 @@ internal sealed class TransactionScript
     public bool Commit(SlotExecution attempt, Key key, LockedWrite write) => Commit(attempt, new() { [key] = write });
 
     /// <summary>Locks the key and commits a write, without releasing it.</summary>
-    public (SlotExecution Execution, Entry Locked, LockedWrite Write) Committed(Key key, int? value, int slot = HandSlot)
+    public (SlotExecution Execution, Entry Locked, LockedWrite Write) Committed(Key key, int? value,
+        int slot = HandSlot)
     {
         var attempt = Open(slot);
         var locked = Lock(attempt, key);

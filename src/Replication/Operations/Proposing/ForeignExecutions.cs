@@ -59,7 +59,8 @@ internal static class ForeignExecutions
     /// The operations that meet the locks of one execution share the next read of its slot: it may have a thousand
     /// keys, and a record of megabytes. A read that is already under way could be too old (rule R97).
     /// </summary>
-    private static async Task<SlotState?> ShareReadAsync(ClusterContext cluster, SlotExecution execution, Deadline deadline)
+    private static async Task<SlotState?> ShareReadAsync(ClusterContext cluster, SlotExecution execution,
+        Deadline deadline)
     {
         var (readers, reader) = (cluster.Transactions.Readers, new SlotReader());
         using var limit = cluster.Clock.At(deadline, () => reader.TrySetResult(null));

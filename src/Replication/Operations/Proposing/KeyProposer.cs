@@ -232,7 +232,8 @@ public sealed class KeyProposer : IProposer, IDisposable
         }
         try
         {
-            await ForeignExecutions.EndLockAsync(_cluster, this, _key, inquiry.Execution, inquiry.MustEnd).OffScheduler();
+            await ForeignExecutions.EndLockAsync(_cluster, this, _key, inquiry.Execution, inquiry.MustEnd)
+                .OffScheduler();
         }
         finally
         {

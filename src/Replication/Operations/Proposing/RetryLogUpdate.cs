@@ -44,7 +44,8 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
     private async Task<WriteResult> WriteAsync(RetryLogPage head, List<RetryNote> notes, long latest)
     {
         if (!cluster.RetryLog.IsSegmented)
-            return await ReplaceAsync(head, head.Rewritten(notes, need.Epoch, cluster.StoreTime.Median.Earliest, latest));
+            return await ReplaceAsync(head,
+                head.Rewritten(notes, need.Epoch, cluster.StoreTime.Median.Earliest, latest));
         var isLong = head.Count >= RetryLogPage.HeadNotes && head.Previous == (_previous ?? head.Previous);
         var isCurrent = head.Version.Epoch >= need.Epoch && head.Version.ClearedBy.Milliseconds <= latest;
         _previous = head.Previous;
@@ -52,7 +53,8 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
             return await ChangeAsync(
                 RetryLogPage.Key,
                 new(cluster.Ids.Next(), RetryLogPage.Appendix(notes), Condition.Exists) { Kind = ChangeKind.Append });
-        if (head.Count > 0 && await KeepAsSegmentAsync(head) is not WriteResult.Committed and var failure) return failure;
+        if (head.Count > 0 && await KeepAsSegmentAsync(head) is not WriteResult.Committed and var failure)
+            return failure;
         return await ReplaceAsync(head, head.Successor(notes, need.Epoch, latest));
     }
 

@@ -4,8 +4,8 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// Runs the transactions that this node receives (docs/internals/protocol.md, Transactions), and executes each one again
-/// until it is not aborted.
+/// Runs the transactions that this node receives (docs/internals/protocol.md, Transactions), and executes each one
+/// again until it is not aborted.
 /// </summary>
 internal sealed class Coordinator(
     ClusterContext cluster, Replica replica, Forwarding owners, QuorumOperations quorum, ChangeDispatches dispatches)

@@ -133,7 +133,8 @@ internal sealed class GroupExecution(
     private async Task AbortAsync()
     {
         _ = ReleaseAllAsync(NoWrites);
-        slots.GiveBack(slot, (await slots.DecideAsync(slot.Execution, SlotState.Empty, cluster.Clock.Deadline)).Revision);
+        slots.GiveBack(slot, (await slots.DecideAsync(slot.Execution, SlotState.Empty, cluster.Clock.Deadline))
+            .Revision);
     }
 
     /// <summary>The record must stay in the slot until its keys are released (rule R94).</summary>

@@ -20,7 +20,9 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
     /// known.
     /// </summary>
     private readonly List<SlotExecution> _free =
-        [.. Enumerable.Range(0, SlotExecution.Slots).Reverse().Select(slot => new SlotExecution(cluster.Self, slot, 0))];
+    [
+        .. Enumerable.Range(0, SlotExecution.Slots).Reverse().Select(slot => new SlotExecution(cluster.Self, slot, 0)),
+    ];
 
     /// <summary>The executions that have a slot or wait for one.</summary>
     public int Users => _turns.Count;
@@ -54,7 +56,8 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
     /// The revision of the slot afterwards, 0 if it is not known; and whether this decision is the one that was chosen,
     /// null if that is not known.
     /// </returns>
-    public async Task<(long Revision, bool? HasWon)> DecideAsync(SlotExecution execution, Value record, Deadline deadline)
+    public async Task<(long Revision, bool? HasWon)> DecideAsync(SlotExecution execution, Value record,
+        Deadline deadline)
     {
         var first = await ProposeAsync(execution, record, deadline);
         if (first.Result is WriteResult.Committed) return (execution.Revision + 1, true);

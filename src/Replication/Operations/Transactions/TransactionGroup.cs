@@ -20,7 +20,8 @@ internal sealed class TransactionGroup
     public int IndexOf(Key key) => _writers.IndexOf(key);
 
     /// <summary>The lock of a key. The group is as old as its oldest member.</summary>
-    public KeyLock LockOf(int index, SlotExecution execution) => new(execution, Members[0].Stamp.LastSentBy.Milliseconds)
+    public KeyLock LockOf(int index, SlotExecution execution) =>
+        new(execution, Members[0].Stamp.LastSentBy.Milliseconds)
     {
         Span = Math.Max(1, _writers.GetAt(index).Value),
     };
