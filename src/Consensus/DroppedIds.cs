@@ -63,13 +63,13 @@ public sealed class DroppedIds
             var start = to.Length;
             to.Text(key.Text);
             chosen.Applied.WriteUpTo(to, last, LongestChange, ids);
-            var trailer = new Trailer(chosen.Since, chosen.SinceTime, last, start);
+            var trailer = new Trailer(chosen.Since, chosen.SinceTime, last, start, (int)chosen.Epoch);
             to.Raw(MemoryMarshal.AsBytes(new ReadOnlySpan<Trailer>(in trailer)));
         }
     }
 
     /// <summary>
-    /// Looks among all kept ids for one that a client chose, whatever its age (rule R125). Unlike
+    /// Looks among the kept ids of the present clear epoch for one that a client chose (rule R125). Unlike
     /// <see cref="Recall"/>, it proves nothing if it finds nothing.
     /// </summary>
     /// <param name="chosen">The entry of the key, which lacks the id.</param>
@@ -80,9 +80,13 @@ public sealed class DroppedIds
         lock (_blocks)
             for (var block = _blocks.Count - 1; block >= 0; block--)
                 if (_blocks[block].Ids.MayHave(change.Id)
-                    && FindIn(_blocks[block].Records.Written, key, change) is { } found)
-                    return found.Result ?? (WriteResult)OutcomeTable.Forgotten;
+                    && FindIn(_blocks[block].Records.Written, key, chosen.Epoch, change) is { } found)
+                    return IsReused(found) ? null : found.Result ?? (WriteResult)OutcomeTable.Forgotten;
         return null;
+
+        // A quiet store keeps its ids for days, and a program may use the same ones again in its next run.
+        bool IsReused(AppliedChange found) =>
+            !change.IsRetry && change.LastSentBy.Milliseconds - found.SentBy > RetryNote.Window;
     }
 
     /// <summary>Looks for a change below a horizon, downward, until a revision is missing.</summary>
@@ -138,11 +142,12 @@ public sealed class DroppedIds
         return record;
     }
 
-    private static AppliedChange? FindIn(ReadOnlySpan<byte> records, Key of, Change change)
+    private static AppliedChange? FindIn(ReadOnlySpan<byte> records, Key of, long epoch, Change change)
     {
         var (key, id) = Encoded(of, change.Id);
         for (var first = records.IndexOf(id.Written); first >= 0 && first < records.Length;)
-            if (TakeLast(ref records, out _) is var record && record.StartsWith(key.Written)
+            if (TakeLast(ref records, out var trailer) is var record && trailer.Epoch == (int)epoch
+                && record.StartsWith(key.Written)
                 && AppliedChanges.Find(record[key.Length..], change.Id) is { } found && change.IsRequestOf(found))
                 return found;
         return null;
@@ -169,8 +174,9 @@ public sealed class DroppedIds
     /// <summary>The record has all changes above <paramref name="Since"/>, up to <paramref name="Last"/>.</summary>
     /// <param name="SinceTime">The latest time of the changes before them.</param>
     /// <param name="Start">Where the record begins in its block.</param>
+    /// <param name="Epoch">The low bits of the clear epoch.</param>
     [StructLayout(LayoutKind.Sequential, Pack = 4)]
-    private readonly record struct Trailer(long Since, long SinceTime, long Last, int Start);
+    private readonly record struct Trailer(long Since, long SinceTime, long Last, int Start, int Epoch);
 }
 
 /// <summary>Asks whether a change is among the dropped ids of its key.</summary>

@@ -71,25 +71,33 @@ internal sealed class RetryLog
         // Between two segments the head only grows at its end.
         var known = page.IsSegmented && Head.IsSegmented && page.Previous == Head.Previous ? Head.Count : 0;
         List<Run> runs = page.IsSegmented ? [.. _runs.Where(run => !run.HasExpired(earliest))] : [];
-        if (Run.Of(RetryNote.Current(page.NotesFrom(known), earliest, latest)) is { } added) runs.Add(added);
+        var added = RetryNote.Current(page.NotesFrom(known), earliest, latest);
+        runs.AddRange(added.GroupBy(note => note.NotedAtSecond / RunSeconds).OrderBy(age => age.Key).Select(Run.Of));
         for (; runs is [.., var older, var newer] && older.MayJoin(newer); runs.RemoveAt(runs.Count - 1))
             runs[^2] = older.Join(newer);
         return new(page, [.. runs]);
     }
 
-    /// <summary>Frees the memory of the notes that have expired.</summary>
-    public RetryLog Trimmed(long earliest) => Array.Exists(_runs, run => run.HasExpired(earliest))
-        ? new(Head, Array.FindAll(_runs, run => !run.HasExpired(earliest)))
-        : this;
+    /// <summary>Frees the memory of the notes that have expired, and lowers the times of wrong clocks.</summary>
+    public RetryLog Trimmed(long earliest, long latest)
+    {
+        var now = RetryNote.SecondOf(latest);
+        if (!Array.Exists(_runs, run => run.HasExpired(earliest) || run.NewestSecond > now)) return this;
+        var kept = _runs.Where(run => !run.HasExpired(earliest)).Select(run => run with
+        {
+            OldestSecond = Math.Min(run.OldestSecond, now),
+            NewestSecond = Math.Min(run.NewestSecond, now),
+        });
+        return new(Head, [.. kept]);
+    }
 
     /// <param name="Names">Sorted, and each only once.</param>
     /// <param name="Times">The <see cref="RetryNote.FirstSentAfter"/> of each name.</param>
     private sealed record Run(ulong[] Names, long[] Times, uint OldestSecond, uint NewestSecond)
     {
-        public static Run? Of(IEnumerable<RetryNote> notes)
+        public static Run Of(IEnumerable<RetryNote> notes)
         {
             var all = notes.OrderBy(note => note.Name).ThenBy(note => note.FirstSentAfter).ToList();
-            if (all.Count == 0) return null;
             var earliest = all.DistinctBy(note => note.Name).ToList();
             return new(
                 [.. earliest.Select(note => note.Name)], [.. earliest.Select(note => note.FirstSentAfter)],

@@ -25,5 +25,5 @@ internal readonly record struct RetryNote(ulong Name, long FirstSentAfter, uint 
         notes.Where(note => !HasExpired(note.NotedAtSecond, earliest))
             .Select(note => note with { NotedAtSecond = Math.Min(note.NotedAtSecond, SecondOf(latest)) });
 
-    private static uint SecondOf(long milliseconds) => (uint)Math.Clamp((milliseconds / 1000) + 1, 0, uint.MaxValue);
+    public static uint SecondOf(long milliseconds) => (uint)Math.Clamp((milliseconds / 1000) + 1, 0, uint.MaxValue);
 }

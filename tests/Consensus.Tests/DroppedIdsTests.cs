@@ -44,6 +44,18 @@ public sealed class DroppedIdsTests
     }
 
     [Fact]
+    public void An_id_may_be_used_again_after_a_clear_and_without_an_age_after_five_minutes()
+    {
+        Write(changes: 100, millisecondsEach: 0);
+        var (change, entry) = (Change.Increment(IdOf(0, 1), 1) with { LastSentBy = new(300_009) }, _entries[0]);
+        var later = change with { LastSentBy = new(300_010) };
+        Assert.NotNull(_dropped.Find(Keys[0], change, entry));
+        Assert.Null(_dropped.Find(Keys[0], change, entry with { Epoch = 2 }));
+        Assert.Null(_dropped.Find(Keys[0], later, entry));
+        Assert.NotNull(_dropped.Find(Keys[0], later with { FirstSentAfter = new(299_000) }, entry));
+    }
+
+    [Fact]
     public void The_filter_of_a_block_has_all_of_its_ids_and_few_others()
     {
         var ids = Enumerable.Range(0, 53_000).Select(n => IdempotencyKeys.ToOperationId(Keys[0], $"{n}")).ToArray();

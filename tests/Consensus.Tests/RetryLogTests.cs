@@ -78,7 +78,7 @@ public sealed class RetryLogTests
         Assert.True(Add(full, Now + 300_000, [Retry(101)], isSegmented, capacity: 100).Lacks(Retry(101)));
         var later = Add(full, Now + 301_000, [Retry(101)], isSegmented, capacity: 100);
         Assert.Equal((false, true), (later.Lacks(Retry(101)), later.Lacks(Retry(1))));
-        Assert.True(full.Trimmed(Now + 301_000).Lacks(Retry(1)));
+        Assert.True(full.Trimmed(Now + 301_000, Now + 301_000).Lacks(Retry(1)));
     }
 
     [Fact]
@@ -95,6 +95,20 @@ public sealed class RetryLogTests
         var single = Retry(int.MaxValue);
         var room = log.NotesFor([Retry(int.MaxValue - 1) with { IsBulk = true }, single], RetryLog.Capacity, Now, Now);
         Assert.Equal((1_200_000, RetryNote.Of(single, Now)), (log.CountAt(Now), Assert.Single(room)));
+    }
+
+    [Fact]
+    public void Notes_that_were_made_while_the_clocks_were_ahead_expire_five_minutes_after_their_correction()
+    {
+        var log = Add(RetryLog.Empty, 9 * Now, [Retry(1)], isSegmented: true).Trimmed(Now, Now);
+        Assert.Equal((1, 0), (log.CountAt(Now + 300_000), log.CountAt(Now + 301_000)));
+    }
+
+    [Fact]
+    public void Below_level_5_the_oldest_notes_make_room_first()
+    {
+        var first = Add(RetryLog.Empty, Now, [Retry(1)], isSegmented: false);
+        Assert.Equal(1, Add(first, Now + 200_000, [Retry(2)], isSegmented: false).CountAt(Now + 301_000));
     }
 
     [Fact]

@@ -85,12 +85,16 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             await UseAsync(Today, home, cluster.Nodes.Select(node => node.Http));
             await released.KvAsync(home, $"backup {home}/old.backup");
             using var clients = new SteadyClients(cluster.Nodes);
+            // Releases before 0.5 may have forgotten the outcome of a retry on a busy key.
+            var retrying = commit == ReleasedProgram.Level4 ? new RetryingClients(cluster.Nodes) : null;
             var rolling = Today.KvAsync(home, "restart --rolling");
             await TransactThroughAsync(
                 cluster, rolling, areNew: commit is ReleasedProgram.Level1 or ReleasedProgram.Level2);
             output.WriteLine(await rolling);
             await RaisedAsync(cluster);
+            await clients.ContinueAsync(operations: 500);
             await clients.StopAsync();
+            if (retrying is not null) output.WriteLine($"{await retrying.StopAndVerifyAsync()} retried increments");
             output.WriteLine($"{clients.Count} operations, {clients.Failures.Count} errors");
             Assert.Empty(clients.Failures);
             Assert.Contains($"feature level {FeatureLevel.Latest}", await Today.KvAsync(home, "status"));

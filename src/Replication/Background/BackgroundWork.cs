@@ -41,7 +41,7 @@ internal sealed class BackgroundWork
         _sharePreparer = new(cluster, links, CatchUp);
         Driver = new(cluster, voters, links, replica, operations, CatchUp, log);
         _levels = new(links, replica, cluster, voters, log);
-        _retries = new(cluster, log);
+        _retries = new(cluster, replica, log);
         _slots = operations.Transactions.Slots;
         _expirer = new(replica, operations.Quorum, cluster, log);
         if (replica.Store is RocksStore rocks && options.ScrubBytes is > 0 and var rate)

@@ -1,19 +1,26 @@
 using Microsoft.Extensions.Logging;
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Background;
 
-/// <summary>Records clears in the retry log, frees its expired notes, and warns when it fills up.</summary>
-internal sealed class RetryLogUpkeep(ClusterContext cluster, ILogger log)
+/// <summary>Records clears in the retry log, maintains this node's copy, and warns when the log fills.</summary>
+internal sealed class RetryLogUpkeep(ClusterContext cluster, Replica replica, ILogger log)
 {
     private readonly LogThrottle _warnings = new(cluster.Time);
+
+    /// <summary>They are read ahead of need, so that the next change does not wait for thousands of them.</summary>
+    private bool LacksSegments => replica.TryReadRow(RetryLogPage.Key, out var row) && row?.Entry is { } head
+        && RetryLogPage.Of(head.Value, head.Revision).Previous > cluster.RetryLog.Last.Version.Revision;
 
     /// <summary>Called once a second: the sooner a clear is recorded, the fewer retries it leaves in doubt.</summary>
     public void Tick()
     {
         var copy = cluster.RetryLog;
-        if (copy.LacksClear && cluster.Node.HasVote) _ = cluster.ReadRetryLogAsync(cluster.Clock.Deadline);
+        if ((copy.LacksClear || LacksSegments) && cluster.Node.HasVote)
+            _ = cluster.ReadRetryLogAsync(cluster.Clock.Deadline);
         copy.ForgetExpired();
         if (copy.Problem is { } problem && _warnings.IsDue(ProblemCodes.ManyRetries))
             Log.ManyRetries(log, cluster.Self, problem, copy.Refused);

@@ -78,16 +78,12 @@ public sealed class NodeClient(
 
     /// <param name="id">With the same id it is applied once, however often it is sent.</param>
     /// <param name="age">Seconds since it was first sent; null: it does not say.</param>
-    public Task<Answer> IncrementAsync(string key, Guid id, double? age = null)
-    {
-        var request = new HttpRequestMessage(HttpMethod.Post, $"/{key}?op=increment")
-        {
-            Headers = { { "Idempotency-Key", $"{id:N}" } },
-        };
-        if (age is { } seconds)
-            request.Headers.Add("Idempotency-Age", seconds.ToString(CultureInfo.InvariantCulture));
-        return SendAsync(request);
-    }
+    public Task<Answer> IncrementAsync(string key, Guid id, double? age = null) =>
+        SendAsync(new(HttpMethod.Post, $"/{key}?op=increment") { Headers = { { "Idempotency-Key", $"{id:N}" } } }, age);
+
+    /// <param name="age">Seconds since it was first sent; null: it does not say.</param>
+    public Task<Answer> BatchAsync(string json, double? age = null) => SendAsync(
+        new(HttpMethod.Post, "/_/batch") { Content = new StringContent(json, null, "application/json") }, age);
 
     /// <summary>Starts to replace the disk of a node.</summary>
     public Task<Answer> ReplaceAsync(string node) => ChangeNodesAsync($"replace={node}");
@@ -123,8 +119,10 @@ public sealed class NodeClient(
         return request;
     }
 
-    private async Task<Answer> SendAsync(HttpRequestMessage request)
+    private async Task<Answer> SendAsync(HttpRequestMessage request, double? age = null)
     {
+        if (age is { } seconds)
+            request.Headers.Add("Idempotency-Age", seconds.ToString("0.###", CultureInfo.InvariantCulture));
         try
         {
             using (request)

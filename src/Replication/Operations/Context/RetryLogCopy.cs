@@ -59,8 +59,8 @@ internal sealed class RetryLogCopy(
 
     /// <summary>The result of a retry that cannot be noted.</summary>
     public WriteResult Full => new WriteResult.NotApplied(
-        $"Clients have retried {Count:N0} changes within five minutes. This retry was not applied, but its first "
-        + "attempt may still be: retry later.")
+        (Problem is null ? "The disks were full." : $"Clients have retried {Count:N0} changes within five minutes.")
+        + " This retry was not applied, but its first attempt may still be: retry later.")
     { Cause = Cause.RetryLogIsFull };
 
     /// <summary>Counts the result of a request if it is <see cref="Full"/>, and returns it.</summary>
@@ -81,8 +81,8 @@ internal sealed class RetryLogCopy(
 
     public void ForgetExpired()
     {
-        var earliest = storeTime.Median.Earliest;
-        lock (_gate) _copy = _copy with { Log = Last.Trimmed(earliest) };
+        var now = storeTime.Median;
+        lock (_gate) _copy = _copy with { Log = Last.Trimmed(now.Earliest, now.Latest) };
     }
 
     /// <summary>

@@ -26,8 +26,8 @@ internal sealed class ChangeDispatches(
     /// <param name="deadline">No dispatch begins after it; one more round may be spent on the outcome.</param>
     public async Task<WriteResult> RunAsync(Key key, Change change, Deadline deadline)
     {
-        if (change.IsRetry && cluster.RetryLog.IsInUse && !key.IsVital && await NoteAsync([change], deadline) is null)
-            return cluster.Refusals.Unanswered;
+        // If this fails, as it may at a node without a vote, the proposer of the key tries too.
+        if (change.IsRetry && cluster.RetryLog.IsInUse && !key.IsVital) await NoteAsync([change], deadline);
         var (epoch, failed) = (ClearEpochs.Of(key, cluster.Terms.Epoch), default(NodeSet));
         while (true)
         {

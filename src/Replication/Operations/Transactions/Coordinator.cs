@@ -48,7 +48,10 @@ internal sealed class Coordinator(
     private async ValueTask<WriteResult?> NoteAsync(Change[] requests, Deadline deadline)
     {
         if (!cluster.RetryLog.IsInUse) return null;
-        if (requests.Any(request => request.IsRetry) && cluster.Refusals.NoRoom is { } noRoom) return noRoom;
+        // The copy is made current before the keys are locked, so that others do not wait for that.
+        if (!requests.Any(request => request.IsRetry))
+            return await cluster.GetRetryLogAsync([], [], deadline) is null ? cluster.Refusals.Unanswered : null;
+        if (cluster.Refusals.NoRoom is { } noRoom) return noRoom;
         if (await dispatches.NoteAsync(requests, deadline) is not { } log) return cluster.Refusals.Unanswered;
         return requests.Any(log.Lacks) ? cluster.Refusals.NoRoom ?? cluster.RetryLog.Full : null;
     }
