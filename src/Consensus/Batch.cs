@@ -129,7 +129,7 @@ public sealed class Batch
         return (Unaltered, Entry with { Lock = take.Lock, Revision = Entry.Revision + (Entry.IsUnwritten ? 1 : 0) });
     }
 
-    /// <summary>A lock can arrive late, or twice: then the key is no longer at the base (rule R93).</summary>
+    /// <summary>Ends a lock, and applies its write if the key is still at the base (rule R93).</summary>
     private (WriteResult Result, Entry? After) Release(LockStep.Release release)
     {
         if (Entry.Lock?.Execution != release.Execution) return (Unaltered, null);

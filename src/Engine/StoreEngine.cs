@@ -18,7 +18,7 @@ public sealed class StoreEngine(
 {
     private static readonly Refusal Overloaded = new Refusal.Overloaded();
 
-    /// <summary>A node can lower the limits of the format, and not raise them.</summary>
+    /// <summary>The limits of this node, which may lower those of the format but not raise them.</summary>
     public LimitOptions Options { get; } =
         options.Problem() is { } problem ? throw new ArgumentException(problem, nameof(options)) : options;
 
@@ -36,7 +36,7 @@ public sealed class StoreEngine(
     public KeySampler Sampler { get; } = new(time, Random.Shared);
 #pragma warning restore RS0030
 
-    /// <summary>One for all doors, so that their pushes onto a sequence share its transactions.</summary>
+    /// <summary>The writer of sequences. All doors use it, so that their pushes share transactions.</summary>
     public SequenceWriter Sequences => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
 
     /// <summary>For the operations of this project that name stored keys themselves.</summary>
@@ -241,7 +241,7 @@ public sealed class StoreEngine(
         return stored;
     }
 
-    /// <summary>Keys that a program has numbered by itself are not worth a second listing.</summary>
+    /// <summary>Whether the prefix has a head. Keys that a program numbers itself need no second listing.</summary>
     private async ValueTask<bool> IsSequenceAsync(Caller caller, string prefix, CancellationToken cancellation) =>
         KeyOf(caller with { Rules = DoorRules.Default }, SequenceKeys.HeadOf(prefix), mustExist: false) is
         { Refusal: null, Value: var head }

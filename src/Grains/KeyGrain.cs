@@ -52,7 +52,7 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
         if (_home is not null) host.Proposers.Cache.Detach(_home, this);
     }
 
-    /// <summary>An activation whose key belongs to another node ends after this call.</summary>
+    /// <summary>Begins an operation. If the key belongs to another node, the activation then ends.</summary>
     public void Propose(Local<ProposerCall> proposal)
     {
         if (proposal.Value is { } call) Home.Propose(call);

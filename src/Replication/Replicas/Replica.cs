@@ -87,7 +87,7 @@ public sealed class Replica : IDisposable
     /// <summary>Changes while requests of the protocol arrive. It is not exact: threads may overwrite it.</summary>
     internal int Requests { get; private set; }
 
-    /// <summary>It grows before anything of a commit is visible.</summary>
+    /// <summary>The number of commits, which grows before anything of a commit is visible.</summary>
     internal long CommitsBegun => Interlocked.Read(ref _commitsBegun);
 
     /// <summary>Requests that wait for the next commit.</summary>

@@ -83,7 +83,7 @@ public sealed class RocksStore : IAcceptorStore
 
     public bool IsMostlySorted => _database.IsMostlySorted;
 
-    /// <summary>Measured now.</summary>
+    /// <summary>The free space and the size of the disk, measured at each call.</summary>
     public DiskUse Use => _folder.MeasureUse(withStore: false);
 
     /// <summary>Called with the time that writing and syncing a commit took; null: it is not measured.</summary>

@@ -20,7 +20,7 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
     private volatile bool _isMeasured;
     private long _writtenSince;
 
-    /// <summary>Measured at most a tenth of a second, or a sixteenth of the reserve in commits, ago.</summary>
+    /// <summary>The room on the disk, at most 0.1 s old, or a sixteenth of the reserve in written bytes.</summary>
     /// <remarks>
     /// It does not throw, because requests and pings ask for it. If the folder is gone, the next commit measures again,
     /// and its failure stops the node.

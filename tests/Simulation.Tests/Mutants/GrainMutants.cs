@@ -50,17 +50,13 @@ internal static class GrainMutants
         Owner("a grain answers with the value that it saw earlier", "AGrainComparesItsValueWithItsReplica",
             TrustsItsValue),
         Owner("a grain never offers its term", "AGetOfAKeyThatIsBeingWrittenTakesOneRound",
-            new Edit(typeof(Proposer), "Offer", "_epoch == query.Epoch", "_epoch < 0")),
-        Owner("a get takes the result of a read that began before it", "GetsOfABusyKeyShareReadsAndSeeEveryWrite",
-            new(typeof(KeyReads), "GetAsync", "read = await (shared ?? AskAsync(key, deadline)).OffScheduler();",
-                "read = await (shared is null ? _last = AskAsync(key, deadline) : _last!).OffScheduler();"),
-            new(typeof(KeyReads), "_shared", "_shared;", "_shared; private Task<ProvenEntry?>? _last;")),
+            new(typeof(Proposer), "Offer", "_epoch == query.Epoch", "_epoch < 0")),
         Owner("the membership names no owner", "AVerdictAloneMovesAKey",
-            new Edit(typeof(KeyOwners), "Eligible", "(voters & silos)", "voters")),
+            new(typeof(KeyOwners), "Eligible", "(voters & silos)", "voters")),
         Owner("a node without its silo keeps its keys", "ANodeWithoutItsSiloFollowsItsPeers",
-            new Edit(typeof(KeyOwners), "ActiveSilos", "return silos;", "return default;")),
+            new(typeof(KeyOwners), "ActiveSilos", "return silos;", "return default;")),
         Owner("only a node with a silo can own keys", "WithoutAnySiloAllVotersOwnKeys",
-            new Edit(typeof(KeyOwners), "Eligible", "withSilos : voters", "withSilos : default")),
+            new(typeof(KeyOwners), "Eligible", "withSilos : voters", "withSilos : default")),
         Seeded("among random gets, a grain does not wait for its accept", [DoesNotWait, .. OffersTheOneBefore]),
         Seeded("among random gets, a grain's answer needs no promises", IgnoresPromises),
         Seeded("among random gets, a grain answers with the value that it saw earlier", TrustsItsValue),
@@ -69,8 +65,8 @@ internal static class GrainMutants
     private static Mutant Read(string name, string scenario, params Edit[] edits) =>
         new(name, 1, edits) { Check = typeof(GrainReadScenarios).FullName!, Theme = scenario };
 
-    private static Mutant Owner(string name, string scenario, params Edit[] edits) =>
-        new(name, 1, edits) { Check = typeof(OwnerScenarios).FullName!, Theme = scenario };
+    private static Mutant Owner(string name, string scenario, Edit edit) =>
+        new(name, 1, edit) { Check = typeof(OwnerScenarios).FullName!, Theme = scenario };
 
     private static Mutant Seeded(string name, params Edit[] edits) =>
         new(name, 300, edits) { Check = typeof(ShellRun).FullName!, Theme = "grains" };

@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Shells;
@@ -11,7 +10,7 @@ internal static class OwnerScenarios
     {
         AVerdictAloneMovesAKey, ANodeWithoutItsSiloFollowsItsPeers, WithoutAnySiloAllVotersOwnKeys,
         AnUnreachableOwnerIsSkipped, TheThirdReadIsAnsweredByTheGrain, AGrainComparesItsValueWithItsReplica,
-        AGetOfAKeyThatIsBeingWrittenTakesOneRound, GetsOfABusyKeyShareReadsAndSeeEveryWrite,
+        AGetOfAKeyThatIsBeingWrittenTakesOneRound,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -117,31 +116,6 @@ internal static class OwnerScenarios
             Expect((rounds + 10, byGrain + 10), (Rounds(s), GrainGets(s.A)), "the rounds of ten gets, and their path");
             puts.ForEach(put => put());
         }
-    }
-
-    /// <summary>Reads are under way at A from before a put until after the later gets arrive (rule R126).</summary>
-    private static void GetsOfABusyKeyShareReadsAndSeeEveryWrite(TransactionScript s)
-    {
-        var (key, rounds) = (KeyOf(s, s.B), Rounds(s));
-        s.Put(key, 0);
-        for (var turn = 0; turn < 20; turn++)
-        {
-            var early = Gets(SharedGets.OwnReads);
-            s.Pass(1);
-            s.A.Process!.Pause(40);
-            var put = (WriteResult.Committed)s.Do(
-                s.B, host => host.Store.ChangeAsync(key, s.World.NewPut(), default).AsTask());
-            foreach (var end in Gets(50))
-                Expect(put.Revision, (end() as ReadResult.Found)?.Revision, "a get after the put");
-            early.ForEach(end => end());
-        }
-        Expect(true, Rounds(s) - rounds < 20 * 25, "the gets share reads");
-
-        List<Func<ReadResult>> Gets(int count) =>
-        [
-            .. Enumerable.Range(0, count).Select(_ =>
-                s.Begin(s.A, host => host.Store.GetAsync(key, Consistency.Linearizable, default).AsTask())),
-        ];
     }
 
     private static long GrainGets(ShellNode node) => node.Host!.Cluster.Rounds.ReadGets().First().Value;

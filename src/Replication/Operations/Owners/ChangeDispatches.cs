@@ -19,7 +19,7 @@ internal sealed class ChangeDispatches(
     /// <summary>Milliseconds before a failed closing is tried again.</summary>
     private const int Pause = 10;
 
-    /// <summary>Not exact, and need not be: any counter makes a safe fence.</summary>
+    /// <summary>The highest reported ballot counter. It need not be exact: any one makes a safe fence.</summary>
     private long _counter;
     private ChangeRoute? _route;
 
@@ -101,7 +101,7 @@ internal sealed class ChangeDispatches(
         return (doubt.Unknown, failed);
     }
 
-    /// <summary>The dispatch can no longer be applied, and is not among the ids of the entry. Was it before?</summary>
+    /// <summary>Finds out whether a closed dispatch, whose id the entry lacks, was applied earlier.</summary>
     private async Task<WriteResult> JudgeAsync(Doubt doubt, Fence fence, FenceReport report, Deadline deadline)
     {
         // A clear takes all ids of a key with it, and so does the erasing of a tombstone that is this old.

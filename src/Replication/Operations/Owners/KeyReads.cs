@@ -13,25 +13,11 @@ internal sealed class KeyReads(
 {
     private static readonly ReadResult Hidden = new ReadResult.Unavailable(KeyProposer.NoLegacyKeys.Reason);
 
-    private SharedGets? _shared;
-
-    private SharedGets Shared =>
-        _shared ?? Interlocked.CompareExchange(ref _shared, new(AskAgainAsync), null) ?? _shared;
-
     /// <summary>A client's get.</summary>
     public async Task<ReadResult> GetAsync(Key key, Deadline deadline)
     {
         if (FeatureLevel.Hides(cluster.Node.Level, key)) return Hidden;
-        var shared = Shared.Join(key);
-        ProvenEntry? read;
-        try
-        {
-            read = await (shared ?? AskAsync(key, deadline)).OffScheduler();
-        }
-        finally
-        {
-            if (shared is null) Shared.Leave(key);
-        }
+        var read = await AskAsync(key, deadline).OffScheduler();
         cluster.Rounds.CountGet(read is { IsByGrain: true });
         return await here.ResultAsync(key, read, deadline) ?? await forwarding.ReadAsync(key, deadline);
     }
@@ -53,8 +39,6 @@ internal sealed class KeyReads(
         else
             cluster.Replicas.Links[0].Send(request.WithoutGrain(), reply);
     }
-
-    private Task<ProvenEntry?> AskAgainAsync(Key key) => AskAsync(key, cluster.Clock.Deadline);
 
     private Task<ProvenEntry?> AskAsync(Key key, Deadline deadline)
     {

@@ -60,7 +60,7 @@ public sealed class KeyHome
         new Answer(this, read).Observe(withPromise: false);
     }
 
-    /// <summary>A count that is lost in a race does no harm.</summary>
+    /// <summary>Counts a use, for the cache. A count that is lost in a race does no harm.</summary>
     internal void MarkUsed()
     {
         if (_uses <= 1) _uses++;

@@ -125,7 +125,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             ? await EarlierAttempts.FindAsync(cluster, key, change, EarlierAttempts.EntryOf(read), deadline)
             : cluster.Refusals.Unanswered;
 
-    /// <summary>Whether its id is recorded with a time.</summary>
+    /// <summary>Whether the id of the change is recorded with a time.</summary>
     private bool IsTimed(Change change) => change.Fence is not null || cluster.Node.Level >= FeatureLevel.Times;
 
     /// <summary>Notes that the change has been sent by now (rule R60).</summary>

@@ -113,7 +113,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         return needsRoom && !_key.IsVital ? _cluster.Refusals.NoRoom : null;
     }
 
-    /// <summary>Nothing has been sent yet.</summary>
+    /// <summary>Waits for a majority first: a call that was never sent fails with a known outcome.</summary>
     private async Task EnqueueOnceReachedAsync(ProposerCall call)
     {
         if (await _cluster.Replicas.AwaitMajorityAsync(new(call.Deadline)).OffScheduler()) Enqueue(call);
@@ -138,8 +138,8 @@ public sealed class KeyProposer : IProposer, IDisposable
     }
 
     /// <summary>
-    /// Once disposed, it has no timer left to end an operation by its deadline, unless others still wait: perhaps for
-    /// this release.
+    /// Passes a call to the proposer. A disposed one has no timer for deadlines, so it takes only a release, and only
+    /// while other operations still wait.
     /// </summary>
     private void Enqueue(ProposerCall call, (Register? Row, ShareClaim? Claim) found, long now)
     {

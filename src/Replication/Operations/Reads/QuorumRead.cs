@@ -77,7 +77,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         if (!Count(from, reply, null, isOfGrain: false)) Settle();
     }
 
-    /// <summary>The peer's answer is not known yet, so the term is fetched meanwhile.</summary>
+    /// <summary>Counts the own grain's answer and asks the peers. The term is fetched while they answer.</summary>
     bool IGrainRead.NeedsTerm(Reply.ReadAnswer seen)
     {
         if (Count(_cluster.Self, seen, null, isOfGrain: true)) return false;
