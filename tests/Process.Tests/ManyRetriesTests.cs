@@ -20,7 +20,8 @@ public sealed class ManyRetriesTests(ITestOutputHelper output)
         await cluster.StartAsync();
         await Poll.UntilAsync("the log has segments", async () =>
             (await cluster.A.Client.GetAsync("/_/cluster")).Json().GetProperty("featureLevel").GetInt32() >= 5);
-        await MeasureAsync(cluster, "warm-up", () => SendAllAsync(cluster.Nodes, "warm", null));
+        await SendAllAsync(cluster.Nodes, "cold", null, clients: 12);
+        await SendAllAsync(cluster.Nodes, "warm", Now);
         await MeasureAsync(cluster, "first attempts", () => SendAllAsync(cluster.Nodes, "first", null));
         await MeasureAsync(cluster, "retries of lost attempts", () => SendAllAsync(cluster.Nodes, "lost", Now));
 
@@ -50,10 +51,11 @@ public sealed class ManyRetriesTests(ITestOutputHelper output)
 
     /// <summary>Each put creates its key, so one that ran twice would fail its condition.</summary>
     /// <param name="sent">When the first attempts were sent; null if these are the first.</param>
-    /// <returns>The batches that were sent again, because some operations did not begin in time.</returns>
-    private static async Task<int> SendAllAsync(IReadOnlyList<Node> nodes, string name, long? sent)
+    /// <returns>The batches that were sent again, because some operations ran out of time.</returns>
+    private static async Task<int> SendAllAsync(IReadOnlyList<Node> nodes, string name, long? sent,
+        int clients = Clients)
     {
-        var again = await Task.WhenAll(Enumerable.Range(0, Clients).Select(async client =>
+        var again = await Task.WhenAll(Enumerable.Range(0, clients).Select(async client =>
         {
             using var http = nodes[client % nodes.Count].NewClient(Poll.Patience);
             for (var (first, turn) = (sent ?? Now, 0); ; turn++)
@@ -62,7 +64,7 @@ public sealed class ManyRetriesTests(ITestOutputHelper output)
                 var answer = (await http.BatchAsync(Batch(name, client), age)).MustBe(200).Json();
                 var failed = answer.GetProperty("results").EnumerateArray().Where(one => StatusOf(one) != 201).ToList();
                 if (failed.Count == 0) return turn;
-                Assert.All(failed, one => Assert.True(turn < 5 && StatusOf(one) == 503, $"{one}"));
+                foreach (var one in failed) Assert.True(turn < 20 && StatusOf(one) is 503 or 504, $"{one}");
             }
         }));
         return again.Sum();

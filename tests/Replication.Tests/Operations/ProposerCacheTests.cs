@@ -90,9 +90,9 @@ public sealed class ProposerCacheTests : IDisposable
     [Fact]
     public void Only_a_repeated_read_asks_for_a_grain_and_that_grain_outlasts_newcomers()
     {
-        Assert.DoesNotContain(true, Enumerable.Range(0, 10_000).Select(i => _cache.IsUsedAgain(Key.From($"k{i}"))));
+        Assert.DoesNotContain(true, Enumerable.Range(0, 10_000).Select(i => _cache.IsReadAgain(Key.From($"k{i}"))));
         var (key, grain) = (Key.From("read"), new Activation());
-        Assert.Equal((false, true), (_cache.IsUsedAgain(key), _cache.IsUsedAgain(key)));
+        Assert.Equal((false, true), (_cache.IsReadAgain(key), _cache.IsReadAgain(key)));
         _cache.Attach(key, grain);
         for (var i = 0; i < 100; i++) _cache.Attach(Key.From($"new{i}"), new Activation());
         Assert.False(grain.IsEvicted);
