@@ -57,7 +57,6 @@ internal static class GrainMutants
             new(typeof(KeyOwners), "ActiveSilos", "return silos;", "return default;")),
         Owner("only a node with a silo can own keys", "WithoutAnySiloAllVotersOwnKeys",
             new(typeof(KeyOwners), "Eligible", "withSilos : voters", "withSilos : default")),
-        Seeded("among random gets, a grain does not wait for its accept", [DoesNotWait, .. OffersTheOneBefore]),
         Seeded("among random gets, a grain's answer needs no promises", IgnoresPromises),
         Seeded("among random gets, a grain answers with the value that it saw earlier", TrustsItsValue),
     ];

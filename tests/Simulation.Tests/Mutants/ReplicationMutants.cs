@@ -80,7 +80,7 @@ internal static class ReplicationMutants
         new("a reader's clock expires a value by itself", 200, new Edit(
             typeof(KeyOperations), "ResultOrExpireAsync", "return await ExpireAsync(key, entry, deadline) switch",
             "return (await Task.FromResult<WriteResult>(new WriteResult.Committed(0, false))) switch")),
-        new("a clear, retryed, installs one epoch more", 500,
+        new("a clear, repeated, installs one epoch more", 500,
             new Edit(
                 typeof(Clearing), "RunAsync", "var installed = await RetryAsync(",
                 """

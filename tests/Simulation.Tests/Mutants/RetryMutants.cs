@@ -8,6 +8,9 @@ namespace OrleansKv.Simulation.Mutants;
 /// <summary>Wrong readings of retries, owners and full disks (rules R102 and R104 to R111).</summary>
 internal static class RetryMutants
 {
+    /// <summary>Rule R125 would hide most of the damage of a wrong rule about the age of a retry.</summary>
+    public static Edit WithoutKeptIds => new(typeof(Batch), "Dropped", "!change.Id.IsFromClient", "Counter >= 0");
+
     public static IEnumerable<Mutant> All =>
     [
         new("there is no retry log", 20, new Edit(
@@ -34,17 +37,20 @@ internal static class RetryMutants
         Wrong("the dropped ids are not asked for a client's retry", "ARetryOnABusyKeyHasAnOutcome",
             new(typeof(EarlierAttempts), "FindAsync", "change.Log is null", "change.IsRetry")),
         Wrong("the changes during a recall are overlooked", "ARetryOnABusyKeyHasAnOutcome",
-            new(typeof(Batch), "IsRuledOut", "if (Entry.Since >", "if (Counter > 0) return true; if (Entry.Since >")),
+            new(typeof(Batch), "IsRuledOut", "if (Entry.Since >", "if (Counter > 0) return true; if (Entry.Since >"),
+            WithoutKeptIds),
         Wrong("a node reads only the head of the log", "ANodeReadsTheSegmentsThatItMissed",
             new(typeof(RetryLogUpdate), "ReadAsync", "revision > log.Version.Revision", "revision < 0")),
         Wrong("a head is replaced without a segment", "ANodeReadsTheSegmentsThatItMissed",
             new(typeof(RetryLogUpdate), "WriteAsync", "head.Count > 0 &&", "head.Count < 0 &&")),
         Wrong("a head is replaced although it has grown", "ManyRetriesShareSmallWrites",
-            new(typeof(RetryLogUpdate), "ReplaceAsync", "head.Unchanged", "Condition.Always")),
+            new(typeof(RetryLogUpdate), "ReplaceAsync", "head.Unchanged", "Condition.Always"),
+            new Edit(typeof(RetryLogPage), "NotesFrom", "Count - first", "Math.Max(0, Count - first)")),
         Wrong("a head grows without end", "ManyRetriesShareSmallWrites",
             new(typeof(RetryLogUpdate), "WriteAsync", "&& !isLong", "")),
         Wrong("the first notes of a new head are taken for known", "ManyRetriesShareSmallWrites",
-            new(typeof(RetryLog), "After", "page.Previous == Head.Previous", "Head.Count <= page.Count")),
+            new(typeof(RetryLog), "After", "&& page.Previous == Head.Previous ? Head.Count",
+                "? Math.Min(Head.Count, page.Count)")),
         Wrong("notes are appended to the value of level 4", "TheNotesOfLevel4AreKept",
             new(typeof(RetryLogUpdate), "WriteAsync", "head.IsSegmented &&", "")),
         Wrong("a retry without a note fails its group", "AFullLogRefusesRetries",
@@ -76,6 +82,6 @@ internal static class RetryMutants
             new(typeof(Replication.Replicas.Replica), "NeedsRoom", "|| isBegun", "")),
     ];
 
-    private static Mutant Wrong(string name, string scenario, Edit edit) =>
-        new(name, 1, edit) { Check = typeof(RetryScenarios).FullName!, Theme = scenario };
+    private static Mutant Wrong(string name, string scenario, Edit edit, params Edit[] more) =>
+        new(name, 1, [edit, .. more]) { Check = typeof(RetryScenarios).FullName!, Theme = scenario };
 }

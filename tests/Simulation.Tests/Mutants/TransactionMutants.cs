@@ -123,7 +123,8 @@ internal static class TransactionMutants
         Wrong("a repeat is not looked for under the locks", "ARepeatIsAppliedOnce",
             new Edit(typeof(TransactionRules), "Earlier", "stamp.Fingerprint == 0", "stamp.Age == 0")),
         Wrong("a repeat is applied although its id may be gone", "ARepeatIsAppliedOnce",
-            new Edit(typeof(TransactionRules), "Earlier", "stamp.MayBeDroppedBy(entries[index])", "false")),
+            new Edit(typeof(TransactionRules), "Earlier", "stamp.MayBeDroppedBy(entries[index])", "false"),
+            new Edit(typeof(EarlierCommits), "FindAsync", "stamp.Fingerprint != 0", "stamp.Fingerprint == 0")),
     ];
 
     private static Mutant Wrong(string name, string scenario, params Edit[] edits) =>

@@ -276,19 +276,22 @@ internal static class RetryScenarios
         }
     }
 
-    /// <summary>A request is sent again while others push its id out.</summary>
+    /// <summary>A request is sent again behind the changes that push its id out.</summary>
     private static void AnIdIsFoundAsSoonAsItIsDropped(TransactionScript s)
     {
         var owner = s.World.OwnerOf(Counter);
-        var end = Load(owner, 48, host =>
-            host.Store.ChangeAsync(Counter, Change.Increment(s.World.NewId(), 1), default).AsTask());
-        for (var lag = 0; lag < 40; lag++)
+        for (var others = 10; others < 40; others++)
         {
-            var first = s.Succeed(owner, Increment($"{lag}"));
-            s.Pass(lag % 4);
-            Expect(first, s.Send(owner, Increment($"{lag}")), "the request without an age");
+            var call = Increment($"{others}");
+            var first = s.Succeed(owner, call);
+            var again = s.Do(owner, host =>
+            {
+                for (var i = 0; i < others; i++)
+                    _ = host.Store.ChangeAsync(Counter, Change.Increment(s.World.NewId(), 1), default).AsTask();
+                return call.SendAsync(host, age: 0);
+            });
+            Expect(first, again, $"the request behind {others} others");
         }
-        end();
     }
 
     /// <summary>The retry is 4 s on the network, and then waits for 3.6 s in a node that is paused.</summary>
@@ -301,8 +304,8 @@ internal static class RetryScenarios
         var age = s.World.Now - sent;
         s.Pass(4000);
         s.B.Process!.Pause(3600);
-        var answer = s.Send(s.B, Increment("i"), age);
-        Expect(true, answer is Forgotten or Refused, $"the retry ends as {answer}");
+        s.Pass(3600 + Suspicion); // until it has its peers again, it refuses every change
+        Expect(Forgotten, s.Send(s.B, Increment("i"), age), "the retry");
     }
 
     private static void LoseDroppedIds(this TransactionScript s)
