@@ -19,6 +19,9 @@ public interface INodeStore : IKeyValueStore
     /// <summary>How long a deleted key is kept at least, with the ids of its last changes: timing.grace.</summary>
     TimeSpan Grace => TimeSpan.MaxValue;
 
+    /// <summary>Null if this store keeps no histories.</summary>
+    IHistoryStore? Histories => null;
+
     /// <summary>Strictly serializable.</summary>
     /// <param name="deadline">As for a change.</param>
     /// <returns>

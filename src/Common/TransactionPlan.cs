@@ -111,4 +111,7 @@ public readonly record struct KeyUpdate(int Index, Value? Value, UnixTime Expiry
 {
     /// <summary>Kept by this key alone, in place of the receipt of the decision.</summary>
     public Value? Receipt { get; init; }
+
+    /// <summary>A getdel or a take has removed the value, so the key drops its history (rule R135).</summary>
+    public bool IsTaken { get; init; }
 }

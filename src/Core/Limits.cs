@@ -15,6 +15,15 @@ public static class Limits
     /// <summary>Longest time to live: 100 years, so that the sum with any clock is a valid date.</summary>
     public static readonly TimeSpan TimeToLive = TimeSpan.FromDays(36_500);
 
+    /// <summary>Earlier revisions that a key may keep: every change of the key rewrites them all.</summary>
+    public const int HistoryRevisions = 1000;
+
+    /// <summary>History policies in a cluster: every change is compared with their prefixes.</summary>
+    public const int HistoryPolicies = 256;
+
+    /// <summary>How long a deleted key keeps its history if its policy names no age: it is erased in the end.</summary>
+    public static readonly TimeSpan DeletedHistoryAge = TimeSpan.FromDays(30);
+
     /// <summary>Operation ids an entry keeps: the window in which a retry is recognized.</summary>
     public const int AppliedChanges = 16;
 

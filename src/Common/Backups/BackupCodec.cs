@@ -12,9 +12,11 @@ public static class BackupCodec
     /// <summary>Length and checksum.</summary>
     public const int HeadBytes = 8;
 
-    /// <summary>Kind, revision, expiry, two lengths, and the longest key, media type and value.</summary>
+    /// <summary>
+    /// Kind, revision, expiry, two lengths, the longest key, media type and value, and what a history may add to that.
+    /// </summary>
     public const int LongestRecord =
-        1 + 8 + 8 + 2 + 2 + Limits.KeyBytes + Limits.ContentTypeBytes + Limits.ValueBytes;
+        1 + 8 + 8 + 2 + 2 + Limits.KeyBytes + Limits.ContentTypeBytes + Limits.ValueBytes + 4096;
 
     private const int ShortestEntry = 1 + 8 + 8 + 2 + 1 + 2;
 
@@ -29,6 +31,9 @@ public static class BackupCodec
         End = 3,
         Floor = 4,
         SnapshotEnd = 5,
+        EntryWithHistory = 6,
+        DeletedWithHistory = 7,
+        Policies = 8,
     }
 
     public static void Write(IBufferWriter<byte> to, BackupItem item)
@@ -37,6 +42,9 @@ public static class BackupCodec
         {
             case BackupItem.Entry entry:
                 Write(to, entry);
+                break;
+            case BackupItem.Policies policies:
+                Write(to, [(byte)Kind.Policies, .. policies.Table.ToBytes()]);
                 break;
             case BackupItem.More more:
                 Write(to, [(byte)Kind.More, .. Strict.GetBytes(more.Cursor)]);
@@ -82,7 +90,9 @@ public static class BackupCodec
         {
             return (Kind)content[0] switch
             {
-                Kind.Entry when content.Length >= ShortestEntry => ReadEntry(content),
+                Kind.Entry or Kind.EntryWithHistory or Kind.DeletedWithHistory when content.Length >= ShortestEntry =>
+                    ReadEntry(content),
+                Kind.Policies => new BackupItem.Policies(PolicyTable.Read(content[1..])),
                 Kind.More => new BackupItem.More(Strict.GetString(content[1..])),
                 Kind.End when content.Length == 25 => new BackupItem.End(
                     new(NumberAt(content, 1), NumberAt(content, 9)), NumberAt(content, 17)),
@@ -150,9 +160,13 @@ public static class BackupCodec
             (Strict.GetByteCount(entry.Key.Text), Strict.GetByteCount(entry.Value.ContentType));
         var value = entry.Value.Bytes.Span;
         var length = 1 + 8 + 8 + 2 + keyBytes + 2 + typeBytes + value.Length;
+        var history = entry.History.Span;
+        if (!history.IsEmpty) length += history.Length + sizeof(int);
         var record = to.GetSpan(HeadBytes + length)[..(HeadBytes + length)];
         var content = record[HeadBytes..];
-        content[0] = (byte)Kind.Entry;
+        content[0] = (byte)(history.IsEmpty ? Kind.Entry
+            : entry.IsDeleted ? Kind.DeletedWithHistory
+            : Kind.EntryWithHistory);
         BinaryPrimitives.WriteInt64LittleEndian(content[1..], entry.Revision);
         BinaryPrimitives.WriteInt64LittleEndian(content[9..], entry.ExpiresAt);
         BinaryPrimitives.WriteUInt16LittleEndian(content[17..], (ushort)keyBytes);
@@ -161,6 +175,11 @@ public static class BackupCodec
         BinaryPrimitives.WriteUInt16LittleEndian(rest, (ushort)typeBytes);
         Strict.GetBytes(entry.Value.ContentType, rest[2..]);
         value.CopyTo(rest[(2 + typeBytes)..]);
+        if (!history.IsEmpty)
+        {
+            history.CopyTo(rest[(2 + typeBytes + value.Length)..]);
+            BinaryPrimitives.WriteInt32LittleEndian(content[^sizeof(int)..], history.Length);
+        }
         WriteHead(record, content);
         to.Advance(record.Length);
     }
@@ -185,12 +204,28 @@ public static class BackupCodec
         var rest = content[17..];
         var key = Take(ref rest, Limits.KeyBytes);
         var type = Take(ref rest, Limits.ContentTypeBytes);
+        var history = (Kind)content[0] == Kind.Entry ? default : TakeHistory(ref rest);
         var isKey = Applications.IsStoredKey(key)
             ? Key.TryCreateAny(key, out var valid, out _)
             : Key.TryCreateExisting(key, out valid, out _);
         if (!isKey || rest.Length > Limits.ValueBytes || revision == 0 || expiresAt > LastTime)
             throw new FormatException("a record holds something that is not an entry");
-        return new(valid, new(rest.ToArray(), type), revision, expiresAt);
+        return new(valid, new(rest.ToArray(), type), revision, expiresAt)
+        {
+            History = history,
+            IsDeleted = (Kind)content[0] == Kind.DeletedWithHistory,
+        };
+    }
+
+    /// <summary>A history follows the value, and its length ends the record.</summary>
+    private static ReadOnlyMemory<byte> TakeHistory(ref ReadOnlySpan<byte> rest)
+    {
+        var end = rest.Length - sizeof(int);
+        var length = end < 0 ? 0 : BinaryPrimitives.ReadInt32LittleEndian(rest[end..]);
+        if (length < 1 || length > end) throw new FormatException("a history in a record has an impossible length");
+        var history = rest[(end - length)..end].ToArray();
+        rest = rest[..(end - length)];
+        return history;
     }
 
     private static string Take(ref ReadOnlySpan<byte> rest, int longest)

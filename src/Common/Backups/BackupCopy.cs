@@ -17,6 +17,10 @@ public interface IBackupSource
     /// <summary>The applications that have keys.</summary>
     Task<IReadOnlyList<string>> ApplicationsAsync(CancellationToken cancellation);
 
+    /// <summary>The history policies of the ordinary keys and of all applications, as far as they may be read.</summary>
+    Task<IReadOnlyList<HistoryPolicy>> PoliciesAsync(CancellationToken cancellation) =>
+        Task.FromResult<IReadOnlyList<HistoryPolicy>>([]);
+
     /// <returns>A number that no revision issued so far exceeds; null if it cannot be determined.</returns>
     Task<long?> HighestRevisionAsync(CancellationToken cancellation);
 }
@@ -32,6 +36,7 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
     private readonly DateTimeOffset _started = time.GetUtcNow();
     private BackupTotals _totals;
     private bool _hasApplications;
+    private bool _hasHistories;
 
     /// <summary>So far; any thread.</summary>
     public long Keys => _totals.Keys;
@@ -48,11 +53,15 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
     /// <returns>The header, for <see cref="BackupWriter.Complete"/>.</returns>
     public async Task<BackupHeader> RunAsync(Guid clusterId, CancellationToken cancellation)
     {
+        var policies = PolicyTable.Of((await source.PoliciesAsync(cancellation))
+            .Where(policy => application is null || policy.Application == application));
+        await BeginAsync(policies, cancellation);
         for (var cuts = 0; cuts < MaxCuts; cuts++)
         {
             if ((NoSnapshot = await TryCopySnapshotAsync(cancellation)) is null) break;
             writer.Restart();
             (_totals, Disputed) = (default, 0);
+            await BeginAsync(policies, cancellation);
         }
         if (NoSnapshot is not null) await CopyKeyByKeyAsync(cancellation);
         // A snapshot of the whole store has shown every row. Otherwise the floor is asked for last, so it also covers
@@ -60,11 +69,25 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
         var floor = NoSnapshot is null && application is null ? 0 : await source.HighestRevisionAsync(cancellation);
         CoversDeleted = floor is not null;
         RaiseFloor(floor ?? 0);
-        var version = _hasApplications ? BackupHeader.WithApplications : 1;
-        return new(clusterId, _started, time.GetUtcNow(), _totals, default)
-        {
-            Version = NoSnapshot is null ? BackupHeader.OfOneInstant : version,
-        };
+        return new(clusterId, _started, time.GetUtcNow(), _totals, default) { Version = Version };
+    }
+
+    /// <summary>The oldest format that has all of it, so that older programs read what they can.</summary>
+    private int Version => (NoSnapshot is null, _hasHistories) switch
+    {
+        (true, true) => BackupHeader.OfOneInstantWithHistories,
+        (true, false) => BackupHeader.OfOneInstant,
+        (false, true) => BackupHeader.WithHistories,
+        (false, false) => _hasApplications ? BackupHeader.WithApplications : 1,
+    };
+
+    private async Task BeginAsync(PolicyTable policies, CancellationToken cancellation)
+    {
+        _hasHistories = policies.Policies.Count > 0;
+        if (!_hasHistories) return;
+        _records.ResetWrittenCount();
+        BackupCodec.Write(_records, new BackupItem.Policies(policies));
+        await writer.WriteAsync(_records.WrittenMemory, cancellation);
     }
 
     /// <returns>Why it failed; null if it is complete.</returns>
@@ -107,6 +130,7 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
             BackupCodec.Write(
                 _records, owner is null ? entry : entry with { Key = Applications.Stored(owner, entry.Key) });
             _totals = _totals.With(entry);
+            _hasHistories |= !entry.History.IsEmpty;
         }
         return writer.WriteAsync(_records.WrittenMemory, cancellation);
     }

@@ -16,6 +16,13 @@ public sealed record BackupHeader(
     /// <summary>The format of a backup of one instant. It may have keys of applications.</summary>
     public const int OfOneInstant = 3;
 
+    /// <summary>The format of a file with histories or their policies that was read key by key.</summary>
+    public const int WithHistories = 4;
+
+    /// <summary>The format of a backup of one instant with histories or their policies.</summary>
+    public const int OfOneInstantWithHistories = 5;
+
+    private const int Latest = OfOneInstantWithHistories;
     private const int Checksum = Bytes - sizeof(uint);
 
     /// <summary>The line end is damaged by a transfer as text, which is the usual accident.</summary>
@@ -23,7 +30,9 @@ public sealed record BackupHeader(
 
     public int Version { get; init; } = 1;
 
-    public bool IsSnapshot => Version == OfOneInstant;
+    public bool IsSnapshot => Version is OfOneInstant or OfOneInstantWithHistories;
+
+    public bool HasHistories => Version >= WithHistories;
 
     public byte[] ToBytes()
     {
@@ -46,8 +55,8 @@ public sealed record BackupHeader(
         if (bytes.Length < Magic.Length || !bytes.StartsWith(Magic)) throw new FormatException("it is not a backup");
         if (bytes.Length < Bytes) throw new FormatException("it is cut off");
         var version = BinaryPrimitives.ReadInt32LittleEndian(bytes[8..]);
-        if (version is < 1 or > OfOneInstant)
-            throw new FormatException($"it has format {version}, and this program knows format {OfOneInstant}");
+        if (version is < 1 or > Latest)
+            throw new FormatException($"it has format {version}, and this program knows format {Latest}");
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[Checksum..]) != Crc32C.Of(bytes[..Checksum]))
             throw new FormatException("the checksum of its header is wrong");
         return new(

@@ -15,9 +15,29 @@ public abstract record BackupItem
             listed.Key, listed.Entry.Value, listed.Entry.Revision,
             listed.Entry.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
 
+        /// <summary>The encoded history of the key, which only a node reads; empty: it has none.</summary>
+        public ReadOnlyMemory<byte> History { get; init; }
+
+        /// <summary>The key is deleted, and is saved for its history alone. The value is empty.</summary>
+        public bool IsDeleted { get; init; }
+
+        /// <param name="value">Null: the key is deleted.</param>
+        public static Entry Of(Key key, Value? value, long revision, long expiresAt, ReadOnlyMemory<byte> history) =>
+            new(key, value ?? new(default, ""), revision, expiresAt) { History = history, IsDeleted = value is null };
+
+        public static Entry Of(ListedHistory listed)
+        {
+            var current = listed.History.Revisions[0];
+            var expiresAt = current.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0;
+            return Of(listed.Key, current.Value, current.Revision, expiresAt, listed.History.Encoded);
+        }
+
         /// <summary>It describes the silos that ran at the time, so no restore brings it back.</summary>
         public bool IsTransient => Applications.IsTransient(Key);
     }
+
+    /// <summary>The history policies. If a file has them, they are its first record.</summary>
+    public sealed record Policies(PolicyTable Table) : BackupItem;
 
     /// <summary>The end of a page after which more keys follow.</summary>
     /// <param name="Cursor">Where to continue.</param>
@@ -42,5 +62,5 @@ public abstract record BackupItem
 public readonly record struct BackupTotals(long Keys, long HighestRevision)
 {
     public BackupTotals With(BackupItem.Entry entry) =>
-        new(Keys + 1, Math.Max(HighestRevision, entry.Revision));
+        new(Keys + (entry.IsDeleted ? 0 : 1), Math.Max(HighestRevision, entry.Revision));
 }

@@ -71,12 +71,12 @@ public sealed class BackupReader : IDisposable
     /// <exception cref="BadBackupException">The file is not a backup, although its digest is right.</exception>
     public IEnumerable<BackupItem.Entry> Entries()
     {
-        _file.Position = _body;
-        using var body = new BufferedStream(
-            new BrotliStream(_file, CompressionMode.Decompress, leaveOpen: true), Piece);
+        using var body = OpenBody();
         var record = new byte[BackupCodec.HeadBytes + BackupCodec.LongestRecord];
         var totals = new BackupTotals();
-        while (Next(body, record) is BackupItem.Entry entry)
+        var item = Next(body, record, isFirst: true);
+        if (item is BackupItem.Policies) item = Next(body, record);
+        for (; item is BackupItem.Entry entry; item = Next(body, record))
         {
             totals = totals.With(entry);
             yield return entry;
@@ -86,7 +86,23 @@ public sealed class BackupReader : IDisposable
             throw new BadBackupException(Name, "it does not hold what its header says");
     }
 
+    /// <summary>The history policies of the file. Not while its entries are being read.</summary>
+    /// <inheritdoc cref="Entries" path="/exception"/>
+    public PolicyTable Policies()
+    {
+        if (!Header.HasHistories) return PolicyTable.Empty;
+        using var body = OpenBody();
+        var first = Next(body, new byte[BackupCodec.HeadBytes + BackupCodec.LongestRecord], isFirst: true);
+        return (first as BackupItem.Policies)?.Table ?? PolicyTable.Empty;
+    }
+
     public void Dispose() => _file.Dispose();
+
+    private BufferedStream OpenBody()
+    {
+        _file.Position = _body;
+        return new(new BrotliStream(_file, CompressionMode.Decompress, leaveOpen: true), Piece);
+    }
 
     /// <summary>Moves to the first byte after any messages.</summary>
     /// <returns>What is there, and how many bytes were skipped.</returns>
@@ -123,8 +139,8 @@ public sealed class BackupReader : IDisposable
         }
     }
 
-    /// <returns>An entry or the end.</returns>
-    private BackupItem Next(Stream body, byte[] record)
+    /// <returns>An entry or the end; as the first record also the policies.</returns>
+    private BackupItem Next(Stream body, byte[] record, bool isFirst = false)
     {
         try
         {
@@ -135,6 +151,7 @@ public sealed class BackupReader : IDisposable
             var item = BackupCodec.Read(head, content);
             return item switch
             {
+                BackupItem.Policies when isFirst => item,
                 not (BackupItem.Entry or BackupItem.End) =>
                     throw new FormatException("a page ends in the middle of it"),
                 BackupItem.End end when end.Totals != Header.Totals || body.ReadByte() != -1 =>

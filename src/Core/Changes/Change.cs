@@ -87,6 +87,15 @@ public sealed partial record Change
     /// </summary>
     internal long LiftsTo { get; init; }
 
+    /// <summary>The policy of its key, which the node that proposes it sets (rule R131); null: not looked up.</summary>
+    internal HistoryRule? Policy { get; init; }
+
+    /// <summary>If not none, it drops the history of its key, for this reason (rule R135).</summary>
+    internal HistoryCut DropsHistory { get; init; }
+
+    /// <summary>The encoded history that a backup has for the key (rule R138); empty: none.</summary>
+    internal ReadOnlyMemory<byte> SavedHistory { get; init; }
+
     /// <summary>A <see cref="FirstSentAfter"/> that says no more than that it was long ago.</summary>
     internal static UnixTime SentLongAgo => new(1);
 

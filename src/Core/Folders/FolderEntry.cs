@@ -7,9 +7,22 @@ namespace OrleansKv;
 /// <param name="Name">The whole key, or the whole prefix with its separator.</param>
 /// <param name="IsFolder">False for a key, which may end with a separator too.</param>
 /// <param name="Keys">1 for a key; for a folder, the keys at any depth. Null unless sizes were requested.</param>
-/// <param name="Bytes">Of the names and values of these keys, without compression. Null likewise.</param>
+/// <param name="Bytes">The size of their names, values and histories, without compression. Null likewise.</param>
 public sealed record FolderEntry(string Name, bool IsFolder, long? Keys = null, long? Bytes = null)
 {
+    /// <summary>The part of the bytes that histories take, including those of deleted keys.</summary>
+    public long HistoryBytes { get; init; }
+
+    /// <summary>A deleted key counts with its bytes alone.</summary>
+    internal static FolderEntry OfKey(string key, KeyHistory history)
+    {
+        var (name, value) = (Encoding.UTF8.GetByteCount(key), history.Revisions[0].Value);
+        return new(key, false, value is null ? 0 : 1, name + (value?.Bytes.Length ?? 0) + history.Bytes)
+        {
+            HistoryBytes = history.Bytes + (value is null ? name : 0),
+        };
+    }
+
     internal static FolderEntry OfKey(string key, Value? value) => value is null
         ? new(key, false)
         : new(key, false, 1, Encoding.UTF8.GetByteCount(key) + value.Bytes.Length);
@@ -17,7 +30,10 @@ public sealed record FolderEntry(string Name, bool IsFolder, long? Keys = null, 
     internal static FolderEntry Read(JsonElement json) => new(
         json.GetProperty("name"u8).GetString()!, json.GetProperty("folder"u8).GetBoolean(),
         json.TryGetProperty("keys"u8, out var keys) ? keys.GetInt64() : null,
-        json.TryGetProperty("bytes"u8, out var bytes) ? bytes.GetInt64() : null);
+        json.TryGetProperty("bytes"u8, out var bytes) ? bytes.GetInt64() : null)
+    {
+        HistoryBytes = json.TryGetProperty("historyBytes"u8, out var history) ? history.GetInt64() : 0,
+    };
 
     internal void WriteMembers(Utf8JsonWriter json)
     {
@@ -25,7 +41,13 @@ public sealed record FolderEntry(string Name, bool IsFolder, long? Keys = null, 
         json.WriteBoolean("folder"u8, IsFolder);
         if (Keys is { } keys) json.WriteNumber("keys"u8, keys);
         if (Bytes is { } bytes) json.WriteNumber("bytes"u8, bytes);
+        if (HistoryBytes > 0) json.WriteNumber("historyBytes"u8, HistoryBytes);
     }
 
-    internal FolderEntry Plus(FolderEntry more) => this with { Keys = Keys + more.Keys, Bytes = Bytes + more.Bytes };
+    internal FolderEntry Plus(FolderEntry more) => this with
+    {
+        Keys = Keys + more.Keys,
+        Bytes = Bytes + more.Bytes,
+        HistoryBytes = HistoryBytes + more.HistoryBytes,
+    };
 }

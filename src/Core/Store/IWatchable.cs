@@ -15,7 +15,13 @@ public interface IWatchable
 /// Silence after which Idle is sent, in milliseconds; null: as the node is configured.
 /// </param>
 public sealed record WatchQuery(
-    string Prefix, string? Token = null, bool Snapshot = false, int? Heartbeat = null);
+    string Prefix, string? Token = null, bool Snapshot = false, int? Heartbeat = null)
+{
+    /// <summary>
+    /// Every kept revision of a key is delivered, in order, and <see cref="WatchKind.Gap"/> reports the others.
+    /// </summary>
+    public bool History { get; init; }
+}
 
 /// <summary>Whether a watch was started.</summary>
 public abstract record WatchOpening

@@ -2,14 +2,21 @@ namespace OrleansKv;
 
 /// <summary>One event of a watch.</summary>
 /// <param name="Kind">What happened.</param>
-/// <param name="Key">Set for put, delete and expire.</param>
+/// <param name="Key">Set for put, delete, expire and gap.</param>
 /// <param name="Revision">The revision of the key, or the clear epoch of a clear; otherwise 0.</param>
 /// <param name="Value">Set for a put.</param>
 /// <param name="Token">Resumes the watch after this event.</param>
-/// <param name="Reason">Why a resync was needed; otherwise null.</param>
+/// <param name="Reason">Why a resync was needed, or a gap arose; otherwise null.</param>
 public sealed record WatchEvent(
     WatchKind Kind, string Token, Key? Key = null, long Revision = 0, Value? Value = null,
-    DateTimeOffset? ExpiresAt = null, string? Reason = null);
+    DateTimeOffset? ExpiresAt = null, string? Reason = null)
+{
+    /// <summary>In a watch of histories: the revision of the key before this one; 0: none is known.</summary>
+    public long Previous { get; init; }
+
+    /// <summary>In a watch of histories: when the change was made; null: not recorded.</summary>
+    public DateTimeOffset? Time { get; init; }
+}
 
 /// <summary>What an event of a watch says. The numbers are part of the wire format.</summary>
 public enum WatchKind
@@ -39,4 +46,10 @@ public enum WatchKind
 
     /// <summary>Nothing has changed for a while; only the token is new.</summary>
     Idle = 7,
+
+    /// <summary>
+    /// Only in a watch of histories: revisions of the key up to this one are not kept, and were not delivered. After a
+    /// resume it may name a revision that you have received: then nothing is missing.
+    /// </summary>
+    Gap = 8,
 }

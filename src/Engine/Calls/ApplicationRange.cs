@@ -25,6 +25,10 @@ internal readonly struct ApplicationRange(string name)
         Cursor = page.Cursor?[_prefix.Length..],
     };
 
+    public HistoryPage Plain(HistoryPage page) => new(
+        [.. page.Keys.Select(listed => listed with { Key = Applications.Plain(listed.Key) })],
+        page.Cursor?[_prefix.Length..]);
+
     public WatchQuery Stored(WatchQuery query) => query with { Prefix = Bound(query.Prefix) };
 
     public ListQuery Stored(ListQuery query) => query with

@@ -39,6 +39,10 @@ public sealed class AuditLog(ILogger log, TimeProvider time)
         static string Part(string name, string? key) => key is null or "" ? "" : $" {name}={Uri.EscapeDataString(key)}";
     }
 
+    /// <summary>Names a key or a prefix of the caller for a line of the log.</summary>
+    internal static string Describe(Caller caller, string name, string keys) =>
+        $" {name}={Uri.EscapeDataString(keys)}" + (caller.Application is { } owner ? $" application={owner}" : "");
+
     private bool IsNewRun()
     {
         var (now, last) = (time.GetTimestamp(), Interlocked.Read(ref _runRecorded));

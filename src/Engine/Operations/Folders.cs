@@ -58,6 +58,7 @@ public static class Folders
         protected override async Task<(FolderEntry[] Keys, string? Next)> ListAsync(
             ListQuery query, bool sizes, CancellationToken cancellation)
         {
+            if (sizes && engine.Store.Histories is not null) return await MeasureAsync(query, cancellation);
             var listed = await engine.ListAsync(caller, query, cancellation);
             if (listed is not { Refusal: null, Value: (var keys, var next, null) })
                 throw new NoPageException(listed.Refusal ?? new Refusal.Unavailable(listed.Value.Error!));
@@ -69,6 +70,15 @@ public static class Folders
             var results = await new BatchRun(engine, caller, _ => 0) { Within = DeleteTime }.RunAsync(
                 [.. keys.Select(key => new KeyOperation(Key.Existing(key), Change.Delete(default)))], cancellation);
             return [.. results.Select(one => one.Written ?? new WriteResult.NotApplied(one.Refusal!.Message))];
+        }
+
+        private async Task<(FolderEntry[] Keys, string? Next)> MeasureAsync(
+            ListQuery query, CancellationToken cancellation)
+        {
+            var listed = await engine.ListHistoriesAsync(caller, query, cancellation);
+            if (listed.Refusal is { } refusal) throw new NoPageException(refusal);
+            var (keys, next) = listed.Value;
+            return ([.. keys.Select(key => FolderEntry.OfKey(key.Key.Text, key.History))], next);
         }
     }
 }

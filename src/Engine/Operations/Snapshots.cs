@@ -11,8 +11,9 @@ public static class Snapshots
     /// stored names.
     /// </summary>
     /// <param name="cursor">From the previous page; null: the instant is now.</param>
+    /// <param name="withHistories">Only for a client that asks for them: an older one cannot read their records.</param>
     public static async ValueTask<Result<SnapshotPage.Read>> ReadSnapshotAsync(
-        this StoreEngine engine, Caller caller, string prefix, string? cursor, int limit,
+        this StoreEngine engine, Caller caller, string prefix, string? cursor, int limit, bool withHistories,
         CancellationToken cancellation)
     {
         if (StoreEngine.RefusalOfPrefix(caller, prefix) is { } refusal) return refusal;
@@ -26,8 +27,13 @@ public static class Snapshots
         if (result is SnapshotPage.Failed failed) return new Refusal.NoSnapshot(failed.Reason);
         if (result is SnapshotPage.Unavailable lost) return new Refusal.Unavailable(lost.Reason);
         var page = (SnapshotPage.Read)result;
+        if (!withHistories && page.Entries.Any(entry => !entry.History.IsEmpty))
+            page = page with
+            {
+                Entries = [.. page.Entries.Where(e => !e.IsDeleted).Select(e => e with { History = default })],
+            };
         // It is never refused: after the last page the snapshots are gone.
-        caller.Reservation?.Take(page.Entries.Sum(entry => (long)entry.Value.Bytes.Length));
+        caller.Reservation?.Take(page.Entries.Sum(entry => (long)entry.Value.Bytes.Length + entry.History.Length));
         return caller.Application is null
             ? page
             : page with { Entries = [.. page.Entries.Select(e => e with { Key = Applications.Plain(e.Key) })] };
@@ -52,7 +58,8 @@ public static class Snapshots
     {
         public async Task<SnapshotPage> ReadSnapshotAsync(string? cursor, CancellationToken cancellation)
         {
-            var page = await engine.ReadSnapshotAsync(caller, "", cursor, Limits.PageKeys, cancellation);
+            var page = await engine.ReadSnapshotAsync(
+                caller, "", cursor, Limits.PageKeys, withHistories: true, cancellation);
             return page.Refusal is Refusal.NoSnapshot none ? new SnapshotPage.Failed(none.Message) : Checked(page);
         }
 
@@ -62,19 +69,33 @@ public static class Snapshots
             var (owner, query) = (caller with { Application = application }, new ListQuery("", null, Limits.PageKeys));
             do
             {
-                var page = Checked(await engine.ListAsync(owner, query, cancellation));
-                if (page.Error is { } error) throw Failure(error);
-                yield return page.Keys.Select(BackupItem.Entry.Of);
-                query = query with { After = page.Cursor };
+                var (entries, cursor) = await PageAsync(owner, query, cancellation);
+                yield return entries;
+                query = query with { After = cursor };
             }
             while (query.After is not null);
         }
+
+        public async Task<IReadOnlyList<HistoryPolicy>> PoliciesAsync(CancellationToken cancellation) =>
+            Checked(await engine.ListPoliciesAsync(caller, cancellation));
 
         public async Task<IReadOnlyList<string>> ApplicationsAsync(CancellationToken cancellation) =>
             Checked(await engine.ApplicationsAsync(caller, cancellation));
 
         public async Task<long?> HighestRevisionAsync(CancellationToken cancellation) =>
             await engine.HighestRevisionAsync(caller, cancellation) is { Refusal: null } floor ? floor.Value : null;
+
+        private async Task<(IEnumerable<BackupItem.Entry> Entries, string? Cursor)> PageAsync(
+            Caller owner, ListQuery query, CancellationToken cancellation)
+        {
+            if (engine.Store.Histories is not null)
+            {
+                var (histories, cursor) = Checked(await engine.ListHistoriesAsync(owner, query, cancellation));
+                return (histories.Select(BackupItem.Entry.Of), cursor);
+            }
+            var page = Checked(await engine.ListAsync(owner, query, cancellation));
+            return page.Error is { } error ? throw Failure(error) : (page.Keys.Select(BackupItem.Entry.Of), page.Cursor);
+        }
 
         private static T Checked<T>(Result<T> result) =>
             result.Refusal is { } refusal ? throw Failure(refusal.Message) : result.Value;

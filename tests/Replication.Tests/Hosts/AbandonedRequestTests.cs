@@ -88,7 +88,7 @@ public sealed class AbandonedRequestTests : IAsyncLifetime
             (caller, stop) => _engine.ListValuesAsync(caller, new("", null, 9), BytesOf, stop).AsTask(),
             (caller, stop) => _engine
                 .TakeAsync(caller, new("q/", null, 1), new($"{Guid.NewGuid()}"), BytesOf, stop).AsTask(),
-            (caller, stop) => _engine.ReadSnapshotAsync(caller, "large", null, 9, stop).AsTask(),
+            (caller, stop) => _engine.ReadSnapshotAsync(caller, "large", null, 9, false, stop).AsTask(),
             (caller, stop) => _engine.HighestRevisionAsync(caller, stop).AsTask(),
             (caller, stop) => _engine.RaiseFloorAsync(caller, 1, null, stop).AsTask(),
             async (caller, stop) => await Assert.IsType<WatchOpening.Opened>(

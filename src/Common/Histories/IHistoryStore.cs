@@ -1,0 +1,23 @@
+namespace OrleansKv;
+
+/// <summary>The histories of keys and their policies, as one node serves them. Keys have their stored names.</summary>
+/// <remarks>A result of null means that no majority answered in time.</remarks>
+public interface IHistoryStore
+{
+    /// <summary>Linearizable, like a get.</summary>
+    Task<KeyHistory?> ReadAsync(Key key, CancellationToken cancellationToken);
+
+    /// <summary>The keys that have a value or a history, in ascending order, each read linearizably.</summary>
+    Task<HistoryPage?> ListAsync(ListQuery query, CancellationToken cancellationToken);
+
+    /// <summary>Removes all revisions before the current one.</summary>
+    /// <returns>Whether the key had any.</returns>
+    Task<bool?> PurgeAsync(Key key, CancellationToken cancellationToken);
+
+    Task<PolicyTable?> ReadPoliciesAsync(CancellationToken cancellationToken);
+
+    /// <summary>Changes the policies, and waits until they cover every change that begins afterward.</summary>
+    /// <param name="edit">May be called again with newer policies. Returns null if there would be too many.</param>
+    /// <returns>Committed, also if nothing had to be changed; TooLong, NotApplied or Unknown.</returns>
+    Task<WriteResult> EditPoliciesAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken);
+}

@@ -1,0 +1,111 @@
+using System.Text;
+
+namespace OrleansKv;
+
+/// <summary>All history policies of a cluster, as one system key and a backup hold them.</summary>
+public sealed class PolicyTable
+{
+    /// <summary>It lies in a range of system keys that exists, so that it hides no legacy key.</summary>
+    public static readonly Key Key = Key.TryCreateAny("_/membership/.history", out var key, out _) ? key : default;
+
+    public static readonly PolicyTable Empty = new([], 0);
+
+    /// <summary>The longest stored prefix comes first.</summary>
+    private readonly (string Prefix, bool IsOfApplication, HistoryRule Rule)[] _rules;
+    private readonly HistoryRule _uncovered;
+
+    private PolicyTable(IEnumerable<HistoryPolicy> policies, long version)
+    {
+        Policies = [.. policies.OrderBy(one => one.Application is not null).ThenBy(StoredPrefix, KeyOrder.Instance)];
+        (Version, _uncovered) = (version, new(version, 0, 0));
+        _rules =
+        [
+            .. Policies.OrderByDescending(one => one.Prefix.Length).Select(one => (
+                StoredPrefix(one), one.Application is not null,
+                new HistoryRule(version, one.Count, one.Age?.WholeMilliseconds() ?? 0))),
+        ];
+    }
+
+    /// <summary>Those of the ordinary keys come first, then those of each application, by their prefixes.</summary>
+    public IReadOnlyList<HistoryPolicy> Policies { get; }
+
+    /// <summary>The revision of the system key from which it was read; 0: it has none.</summary>
+    public long Version { get; }
+
+    public static PolicyTable Of(IEnumerable<HistoryPolicy> policies) => new(policies, 0);
+
+    /// <summary>src/Common/Backups/FORMAT.md has the bytes.</summary>
+    /// <exception cref="FormatException">They are not a table of policies.</exception>
+    public static PolicyTable Read(ReadOnlySpan<byte> bytes, long version = 0)
+    {
+        using var from = new BinaryReader(new MemoryStream(bytes.ToArray()), Encoding.UTF8);
+        var policies = new List<HistoryPolicy>();
+        try
+        {
+            while (from.BaseStream.Position < bytes.Length) policies.Add(ReadPolicy(from));
+        }
+        catch (Exception e) when (e is IOException or ArgumentException)
+        {
+            throw new FormatException("a history policy is cut off, or has a number that is out of range", e);
+        }
+        return policies.Count <= Limits.HistoryPolicies && policies.DistinctBy(StoredPrefix).Count() == policies.Count
+            ? new(policies, version)
+            : throw new FormatException("the history policies are too many, or name a prefix twice");
+    }
+
+    public byte[] ToBytes()
+    {
+        using var bytes = new MemoryStream();
+        using var to = new BinaryWriter(bytes, Encoding.UTF8);
+        foreach (var policy in Policies)
+        {
+            to.Write(policy.Application ?? "");
+            to.Write(policy.Prefix);
+            to.Write((ushort)policy.Count);
+            to.Write(policy.Age?.WholeMilliseconds() ?? 0);
+            to.Write(policy.Since?.ToUnixTimeMilliseconds() ?? 0);
+        }
+        return bytes.ToArray();
+    }
+
+    /// <summary>Adds a policy, or replaces that of its prefix, which keeps the time at which it was first set.</summary>
+    /// <returns>Null if there would be too many.</returns>
+    public PolicyTable? With(HistoryPolicy policy)
+    {
+        var old = Find(policy.Application, policy.Prefix);
+        if (old is null && Policies.Count == Limits.HistoryPolicies) return null;
+        return Of(Policies.Where(one => one != old).Append(policy with { Since = old?.Since ?? policy.Since }));
+    }
+
+    public PolicyTable Without(HistoryPolicy policy) => Of(Policies.Where(one => one != policy));
+
+    /// <returns>Null if no policy has exactly this prefix.</returns>
+    public HistoryPolicy? Find(string? application, string prefix) =>
+        Policies.FirstOrDefault(one => one.Application == application && one.Prefix == prefix);
+
+    /// <summary>A policy of the ordinary keys covers no system key, although its prefix may be "_" or empty.</summary>
+    internal HistoryRule RuleOf(Key stored)
+    {
+        foreach (var (prefix, isOfApplication, rule) in _rules)
+            if (stored.Text.StartsWith(prefix, StringComparison.Ordinal) && (isOfApplication || !stored.IsSystem))
+                return rule;
+        return _uncovered;
+    }
+
+    private static string StoredPrefix(HistoryPolicy policy) =>
+        policy.Application is { } name ? Applications.PrefixOf(name) + policy.Prefix : policy.Prefix;
+
+    private static HistoryPolicy ReadPolicy(BinaryReader from)
+    {
+        var (application, prefix) = (from.ReadString(), Key.CheckPrefix(from.ReadString()));
+        var (count, age, since) = (from.ReadUInt16(), from.ReadInt64(), from.ReadInt64());
+        var policy = new HistoryPolicy(prefix, count, age == 0 ? null : Durations.FromMilliseconds(age))
+        {
+            Application = application == "" ? null : application,
+            Since = since == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(since),
+        };
+        return policy.Problem is null && (application == "" || Applications.IsName(application))
+            ? policy
+            : throw new FormatException("a history policy is not valid");
+    }
+}

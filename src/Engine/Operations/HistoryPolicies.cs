@@ -1,0 +1,65 @@
+namespace OrleansKv.Engine;
+
+/// <summary>Lists, sets and ends the policies that say which keys keep a history.</summary>
+/// <remarks>
+/// A change of the policies takes about a second, and up to six while a node does not answer. It is harmless to retry.
+/// </remarks>
+public static class HistoryPolicies
+{
+    /// <summary>
+    /// The policies whose keys the caller may read: those of its application, or without one those of the ordinary keys
+    /// and of all applications.
+    /// </summary>
+    public static async ValueTask<Result<IReadOnlyList<HistoryPolicy>>> ListPoliciesAsync(
+        this StoreEngine engine, Caller caller, CancellationToken cancellation)
+    {
+        if (caller.Lacks(Role.Read) is { } refusal) return refusal;
+        if (engine.Store.Histories is not { } store) return Array.Empty<HistoryPolicy>();
+        if (await store.ReadPoliciesAsync(cancellation) is not { } table) return Histories.NoAnswer;
+        return table.Policies
+            .Where(policy => caller.Application is null || policy.Application == caller.Application)
+            .Where(policy => caller.Grant.Allows(new(Role.Read, policy.Prefix, policy.Application))).ToArray();
+    }
+
+    /// <summary>Sets the policy of a prefix, among the keys of the caller's application if it has one.</summary>
+    /// <returns>
+    /// Committed once it covers every change that begins afterward. NotApplied also while a node runs 0.5.
+    /// </returns>
+    public static async ValueTask<Result<WriteResult>> SetPolicyAsync(
+        this StoreEngine engine, Caller caller, HistoryPolicy policy, CancellationToken cancellation)
+    {
+        if (RefusalOf(caller, policy.Prefix) is { } refusal) return refusal;
+        if (policy.Problem is { } problem) return new Refusal.Invalid(problem);
+        if (engine.Store.Histories is not { } store) return Histories.NotKept;
+        var limits = $" count={policy.Count}" + (policy.Age is { } age ? $" age={age}" : "");
+        engine.Audit.Record(caller, "keep the history of" + AuditLog.Describe(caller, "prefix", policy.Prefix) + limits);
+        var stored = policy with { Application = caller.Application, Since = engine.Time.GetUtcNow() };
+        var result = await store.EditPoliciesAsync(table => table.With(stored), cancellation);
+        return result is WriteResult.TooLong(var reason) ? new Refusal.Invalid(reason) : result;
+    }
+
+    /// <summary>
+    /// Ends the policy of exactly this prefix. The histories that no other policy covers are then removed.
+    /// </summary>
+    /// <returns>As for setting one; ConditionFailed if there was no such policy.</returns>
+    public static async ValueTask<Result<WriteResult>> EndPolicyAsync(
+        this StoreEngine engine, Caller caller, string prefix, CancellationToken cancellation)
+    {
+        if (RefusalOf(caller, prefix) is { } refusal) return refusal;
+        if (engine.Store.Histories is not { } store) return Histories.NotKept;
+        engine.Audit.Record(caller, "end the history of" + AuditLog.Describe(caller, "prefix", prefix));
+        var existed = false;
+        var result = await store.EditPoliciesAsync(Without, cancellation);
+        return result is WriteResult.Committed && !existed ? new WriteResult.ConditionFailed(null) : result;
+
+        PolicyTable Without(PolicyTable table)
+        {
+            if (table.Find(caller.Application, prefix) is not { } policy) return table;
+            existed = true;
+            return table.Without(policy);
+        }
+    }
+
+    private static Refusal? RefusalOf(Caller caller, string prefix) =>
+        caller.Lacks(Role.Admin, prefix) ?? StoreEngine.RefusalOfPrefix(caller, prefix);
+}
