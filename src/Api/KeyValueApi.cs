@@ -7,6 +7,7 @@ using OrleansKv.Api.Backups;
 using OrleansKv.Api.Batches;
 using OrleansKv.Api.Console;
 using OrleansKv.Api.Docs;
+using OrleansKv.Api.History;
 using OrleansKv.Api.Keys;
 using OrleansKv.Api.Listing;
 using OrleansKv.Api.Security;
@@ -39,6 +40,8 @@ public static class KeyValueApi
         services.AddSingleton<WriteEndpoint>();
         services.AddSingleton<ListEndpoint>();
         services.AddSingleton<FolderEndpoint>();
+        services.AddSingleton<HistoryEndpoint>();
+        services.AddSingleton<PolicyEndpoint>();
         services.AddSingleton<PushEndpoint>();
         services.AddSingleton<TakeEndpoint>();
         services.AddSingleton<BatchEndpoint>();

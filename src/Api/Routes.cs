@@ -2,6 +2,7 @@ using OrleansKv.Api.Backups;
 using OrleansKv.Api.Batches;
 using OrleansKv.Api.Console;
 using OrleansKv.Api.Docs;
+using OrleansKv.Api.History;
 using OrleansKv.Api.Keys;
 using OrleansKv.Api.Listing;
 using OrleansKv.Api.Security;
@@ -12,7 +13,7 @@ namespace OrleansKv.Api;
 /// <summary>Every route, with the role that it needs, how it is admitted, and its handler.</summary>
 internal sealed class Routes
 {
-    private const string Get = "GET, HEAD", Post = "POST", Any = "*";
+    private const string Get = "GET, HEAD", Post = "POST", Delete = "DELETE", Any = "*";
     private const string Clear = "clear";
 
     private readonly Dictionary<string, Route[]> _byPath;
@@ -24,7 +25,7 @@ internal sealed class Routes
         KeyEndpoint keys, ListEndpoint listing, WatchEndpoint watch, NodeEndpoint node, WriteEndpoint writes,
         BatchEndpoint batches, BackupEndpoint backups, DocsEndpoint docs, ConsoleEndpoint console,
         TokenEndpoint tokens, MetricsEndpoint metrics, TakeEndpoint takes, PushEndpoint pushes,
-        TransactionEndpoint transactions, FolderEndpoint folders)
+        TransactionEndpoint transactions, FolderEndpoint folders, HistoryEndpoint histories, PolicyEndpoint policies)
     {
         Route[] ofKeys =
         [
@@ -42,6 +43,13 @@ internal sealed class Routes
             new(Post, "_/push", Role.Write, pushes.AnswerAsync, KeysIn.PrefixParameter),
             new(Post, "_/take", Role.Write, takes.AnswerAsync, KeysIn.PrefixParameter),
             new(Get, "_/watch", Role.Read, watch.AnswerAsync, KeysIn.PrefixParameter) { IsAlwaysAdmitted = true },
+            new(Get, "_/history", Role.Read, histories.ReadAsync, KeysIn.NameParameter),
+            new(Delete, "_/history", Role.Admin, histories.PurgeAsync, KeysIn.NameParameter),
+            new(Get, "_/histories", Role.Read, histories.ListAsync, KeysIn.PrefixParameter),
+            new(Delete, "_/histories", Role.Admin, histories.PurgeAllAsync, KeysIn.PrefixParameter),
+            new(Get, "_/history/policies", Role.Read, policies.ListAsync), // those whose keys the caller may read
+            new("PUT", "_/history/policies", Role.Admin, policies.SetAsync, KeysIn.PrefixParameter),
+            new(Delete, "_/history/policies", Role.Admin, policies.EndAsync, KeysIn.PrefixParameter),
             new(Get, "_/backup", Role.Read, backups.PageAsync, KeysIn.PrefixParameter),
             new(Post, "_/backup", Role.Read, node.ReportBackupAsync, KeysIn.All),
             new(Post, "_/floor", Role.Admin, writes.RaiseFloorAsync) { ComesInRuns = true },
@@ -54,7 +62,7 @@ internal sealed class Routes
             new(Get, "_/openapi.json", Role.None, DocsEndpoint.DocumentAsync),
             new(Get, "_/tokens", Role.Admin, tokens.ListAsync),
             new(Post, "_/tokens", Role.Admin, tokens.CreateAsync),
-            new("DELETE", "_/tokens", Role.Admin, tokens.RevokeAsync),
+            new(Delete, "_/tokens", Role.Admin, tokens.RevokeAsync),
             new(Post, "_/verify", Role.Admin, node.VerifyAsync),
         ];
         Route[] monitoring =

@@ -41,6 +41,29 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         TryAsync<KeyRead, ReadResult>(
             (store, stop) => store.GetAsync(key, stop), Classify, maxWait, cancellation);
 
+    /// <returns>Null as the answer of a node that is too old for histories.</returns>
+    public Task<Attempt<HistoryRead?>> GetHistoryAsync(string key, TimeSpan maxWait, CancellationToken cancellation)
+    {
+        return TryAsync<HistoryRead?, HistoryRead?>(
+            CallAsync,
+            read => read?.Unavailable is { } reason
+                ? new Attempt<HistoryRead?>.Busy(reason, null)
+                : new Attempt<HistoryRead?>.Answered(read, true),
+            maxWait, cancellation);
+
+        async Task<HistoryRead?> CallAsync(IStoreGrain store, CancellationToken stop)
+        {
+            try
+            {
+                return await store.GetHistoryAsync(key, stop).ConfigureAwait(false);
+            }
+            catch (TypeLoadException)
+            {
+                return null;
+            }
+        }
+    }
+
     public Task<Attempt<WriteResult>> ChangeAsync(
         string key, KeyChange change, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(

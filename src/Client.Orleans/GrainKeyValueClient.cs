@@ -84,6 +84,9 @@ internal sealed class GrainKeyValueClient : IChangeClient
         return new([.. page.Keys.Zip(page.Entries, EntryOf)], page.Cursor, Math.Max(page.Count, page.Keys.Count));
     }
 
+    public async Task<KeyHistory> GetHistoryAsync(string key, CancellationToken cancellationToken = default) =>
+        (await _calls.GetHistoryAsync(Key.Existing(key).Text, cancellationToken).ConfigureAwait(false)).OrThrow();
+
     public IAsyncEnumerable<StoreEvent> WatchAsync(
         string prefix = "", WatchOptions? options = null, CancellationToken cancellationToken = default) =>
         new GrainWatch(_store, _time, _logger, Key.CheckPrefix(prefix), options.Checked())

@@ -58,6 +58,8 @@ internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCa
         {
             (nameof(IStoreGrain.GetAsync), [string key]) =>
                 AnswerAsync(call, Store.ReadAsync(key, null, cancellation), KeyRead.From),
+            (nameof(IStoreGrain.GetHistoryAsync), [string key]) =>
+                AnswerAsync(call, Store.GetHistoryAsync(key, cancellation), read => read),
             (nameof(IStoreGrain.ChangeAsync), [string key, KeyChange change]) =>
                 Written(Store.SendAsync(OperationOf(change), key, change, Store.Attempts.ChangeAsync, cancellation)),
             (nameof(IStoreGrain.PushAsync), [string prefix, KeyChange put]) => Written(Store.SendAsync(

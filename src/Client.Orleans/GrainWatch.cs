@@ -14,6 +14,7 @@ internal sealed class GrainWatch(
     private static readonly TimeSpan ConnectionPause = TimeSpan.FromMilliseconds(100);
 
     private readonly WatchConnection _connection = new(options);
+    private readonly DeliveredRevisions? _revisions = options.History ? new() : null;
     private string? _token = options.ResumeAfter;
     private bool _snapshot = options.Snapshot;
 
@@ -29,11 +30,13 @@ internal sealed class GrainWatch(
         while (true)
         {
             var events = StoreWatch
-                .StepsAsync(store, prefix, _token, _snapshot, options.Values, cancellation)
+                .StepsAsync(store, prefix, _token, _snapshot, options.Values, options.History, cancellation)
                 .GetAsyncEnumerator(cancellation);
             await using (events.ConfigureAwait(false))
                 while (await NextAsync(events).ConfigureAwait(false) is { } found)
-                    yield return found;
+                    if (IsNew(found))
+                        yield return found;
+            _revisions?.Clear();
             yield return new StoreEvent.Resync("The token is from another cluster, or too old.", null);
         }
     }
@@ -55,7 +58,21 @@ internal sealed class GrainWatch(
             return null;
         }
         _token = steps.Current.Event!.Token;
-        return Form(steps.Current.Event);
+        return Form(steps.Current.Event) with { Time = steps.Current.Event.Time };
+    }
+
+    private bool IsNew(StoreEvent e)
+    {
+        if (_revisions is null) return true;
+        if (e is StoreEvent.Resync) _revisions.Clear();
+        return e switch
+        {
+            StoreEvent.Put put => _revisions.TryAdd(put.Key, put.Revision),
+            StoreEvent.Deleted deleted => _revisions.TryAdd(deleted.Key, deleted.Revision),
+            StoreEvent.Expired expired => _revisions.TryAdd(expired.Key, expired.Revision),
+            StoreEvent.Gap gap => _revisions.TryAdd(gap.Key, gap.Revision),
+            _ => true,
+        };
     }
 
     private static StoreEvent Form(KeyEvent e) => e.Kind switch
@@ -64,6 +81,7 @@ internal sealed class GrainWatch(
         WatchKind.Put => new StoreEvent.Put(e.Key!, ValueOf(e), e.Revision, e.ExpiresAt, e.Token),
         WatchKind.Delete => new StoreEvent.Deleted(e.Key!, e.Revision, e.Token),
         WatchKind.Expire => new StoreEvent.Expired(e.Key!, e.Revision, e.Token),
+        WatchKind.Gap => new StoreEvent.Gap(e.Key!, e.Revision, e.Reason ?? "", e.Token),
         WatchKind.Clear => new StoreEvent.Cleared(e.Revision, e.Token),
         WatchKind.Resync => new StoreEvent.Resync(e.Reason ?? "", e.Token),
         WatchKind.Synced => new StoreEvent.Synced(e.Token),

@@ -106,9 +106,18 @@ public interface IKeyValueClient
         RangeCalls.FilterAsync(this, query, values, cancellationToken);
 
     /// <summary>
+    /// Reads the revisions that a key has kept, newest first and linearizably. A key that no history policy covers has
+    /// only its current one. <see cref="KeyHistory.Find"/> picks a revision.
+    /// </summary>
+    /// <exception cref="NotSupportedException">The node is older than 0.6, or your own client lacks this.</exception>
+    /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
+    Task<KeyHistory> GetHistoryAsync(string key, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetHistoryAsync)}.");
+
+    /// <summary>
     /// Streams the changes of keys with a prefix from now on, until canceled. If its node is lost, the watch resumes
     /// at another one after the last event. Events of one key arrive in the order of revisions and at least once;
-    /// intermediate revisions may be skipped, the last one never.
+    /// intermediate revisions may be skipped, the last one never. <see cref="WatchOptions.History"/> delivers all.
     /// </summary>
     /// <param name="prefix">The prefix of the keys to watch; empty: all.</param>
     /// <exception cref="ArgumentException">

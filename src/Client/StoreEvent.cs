@@ -7,6 +7,9 @@ namespace OrleansKv.Client;
 /// </param>
 public abstract record StoreEvent(string? Token)
 {
+    /// <summary>Only with <see cref="WatchOptions.History"/>: when a key was changed; null: not recorded.</summary>
+    public DateTimeOffset? Time { get; init; }
+
     /// <summary>The watch is established: every later write will be delivered.</summary>
     public sealed record Ready(string? Token) : StoreEvent(Token);
 
@@ -25,6 +28,12 @@ public abstract record StoreEvent(string? Token)
 
     /// <summary>A key expired.</summary>
     public sealed record Expired(string Key, long Revision, string? Token) : StoreEvent(Token);
+
+    /// <summary>
+    /// Only with <see cref="WatchOptions.History"/>: changes of the key up to this revision are missing, because they
+    /// are not kept. Its later changes follow.
+    /// </summary>
+    public sealed record Gap(string Key, long Revision, string Reason, string? Token) : StoreEvent(Token);
 
     /// <summary>Every key was deleted, atomically.</summary>
     public sealed record Cleared(long Epoch, string? Token) : StoreEvent(Token);

@@ -52,7 +52,7 @@ public static class TypedStreams
         if (options is { Values: false })
             throw new ArgumentException("A typed watch needs the values: omit Values = false.", nameof(options));
         return client.WatchAsync(prefix, options, cancellationToken)
-            .Select(e => e is StoreEvent.Put put ? Typed(put, type) : e);
+            .Select(e => e is StoreEvent.Put put ? Typed(put, type) with { Time = put.Time } : e);
     }
 
     private static StoreEvent Typed<T>(StoreEvent.Put put, JsonTypeInfo<T> type) => Decode(put.Value!, type) switch

@@ -12,6 +12,12 @@ public sealed record WatchOptions
     /// </summary>
     public bool Snapshot { get; init; }
 
+    /// <summary>
+    /// Whether to deliver every revision that a key's history keeps, in order, and a <see cref="StoreEvent.Gap"/> for
+    /// the others. At a node before 0.6, the enumeration throws a <see cref="NotSupportedException"/>.
+    /// </summary>
+    public bool History { get; init; }
+
     /// <summary>The token of the last event that an earlier watch of the same prefix received.</summary>
     public string? ResumeAfter { get; init; }
 

@@ -19,6 +19,12 @@ public interface IKeyGrain : IGrainWithStringKey
     [Alias("Get")]
     Task<KeyRead> GetAsync(CancellationToken cancellationToken = default);
 
+    /// <summary>Reads the revisions that the key has kept, linearizably.</summary>
+    [AlwaysInterleave]
+    [Alias("History")]
+    Task<HistoryRead> GetHistoryAsync(CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetHistoryAsync)}.");
+
     /// <summary>Applies one change. Committed means: on the disks of a majority.</summary>
     /// <returns>The result, which must be checked: <see cref="KeyWrite.EnsureCommitted"/> throws on failure.</returns>
     /// <exception cref="ArgumentException">The change is malformed, or over a limit.</exception>

@@ -19,6 +19,12 @@ public interface IStoreGrain : IGrainWithIntegerKey
     [Alias("Get")]
     Task<KeyRead> GetAsync(string key, CancellationToken cancellationToken = default);
 
+    /// <summary>Reads the revisions that a key has kept, linearizably.</summary>
+    [AlwaysInterleave]
+    [Alias("History")]
+    Task<HistoryRead> GetHistoryAsync(string key, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetHistoryAsync)}.");
+
     /// <summary>
     /// Applies one change through the key's grain. Committed means: on the disks of a majority.
     /// </summary>

@@ -16,9 +16,12 @@ public sealed class KeyWatch
     /// <summary>Whether puts include their values.</summary>
     [Id(3)] public bool WithValues { get; init; } = true;
 
+    /// <summary>Whether to deliver every kept revision. Check <see cref="WatchPage.History"/> of each page.</summary>
+    [Id(4)] public bool History { get; init; }
+
     /// <summary>Converts the request for the node.</summary>
     /// <param name="heartbeat">Milliseconds of silence after which a new token is sent.</param>
-    public WatchQuery ToQuery(int heartbeat) => new(Prefix, Token, Snapshot, heartbeat);
+    public WatchQuery ToQuery(int heartbeat) => new(Prefix, Token, Snapshot, heartbeat) { History = History };
 }
 
 /// <summary>The next events of a watch.</summary>
@@ -33,6 +36,9 @@ public sealed class WatchPage
 
     /// <summary>The reason, if the node cannot serve the watch now.</summary>
     [Id(2)] public string? Unavailable { get; init; }
+
+    /// <summary>Whether the events are those of histories. Nodes before 0.6 ignore the request for them.</summary>
+    [Id(3)] public bool History { get; init; }
 }
 
 /// <summary>One event of a watch in the form sent between processes.</summary>
@@ -45,7 +51,7 @@ public sealed class KeyEvent
     /// <summary>Resumes the watch after this event.</summary>
     [Id(1)] public string Token { get; init; } = "";
 
-    /// <summary>Set for put, delete and expire.</summary>
+    /// <summary>Set for put, delete, expire and gap.</summary>
     [Id(2)] public string? Key { get; init; }
 
     /// <summary>The revision of the key; for a clear, the new clear epoch.</summary>
@@ -60,8 +66,14 @@ public sealed class KeyEvent
     /// <summary>Time of expiry, on the clock of the nodes; null: never.</summary>
     [Id(6)] public DateTimeOffset? ExpiresAt { get; init; }
 
-    /// <summary>The reason of a resync.</summary>
+    /// <summary>The reason of a resync or a gap.</summary>
     [Id(7)] public string? Reason { get; init; }
+
+    /// <summary>In a watch of histories: the revision of the key before this one; 0: none is known.</summary>
+    [Id(8)] public long Previous { get; init; }
+
+    /// <summary>In a watch of histories: when the change was made; null: not recorded.</summary>
+    [Id(9)] public DateTimeOffset? Time { get; init; }
 
     /// <summary>Converts an event into the form that is sent.</summary>
     public static KeyEvent From(WatchEvent e, bool withValues) => new()
@@ -74,5 +86,7 @@ public sealed class KeyEvent
         ContentType = withValues ? e.Value?.ContentType : null,
         ExpiresAt = e.ExpiresAt,
         Reason = e.Reason,
+        Previous = e.Previous,
+        Time = e.Time,
     };
 }

@@ -25,7 +25,7 @@ public static class StoreWatch
         bool withValues = true, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(store);
-        return StepsAsync(store, Key.CheckPrefix(prefix), token, snapshot, withValues, cancellationToken)
+        return StepsAsync(store, Key.CheckPrefix(prefix), token, snapshot, withValues, false, cancellationToken)
             .Where(step => step.Event is not null).Select(step => step.Event!);
     }
 
@@ -38,8 +38,9 @@ public static class StoreWatch
         store.WatchAsync(prefix, token, snapshot, withValues, cancellationToken: cancellation);
 
     /// <summary>For each call to the store: a step without an event that says if it failed, then its events.</summary>
+    /// <exception cref="NotSupportedException">The node has ignored the request for histories.</exception>
     internal static async IAsyncEnumerable<(KeyEvent? Event, string? Failure)> StepsAsync(
-        IStoreGrain store, string prefix, string? token, bool snapshot, bool withValues,
+        IStoreGrain store, string prefix, string? token, bool snapshot, bool withValues, bool history,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var pause = FirstPause;
@@ -51,9 +52,12 @@ public static class StoreWatch
                 Token = token,
                 Snapshot = snapshot,
                 WithValues = withValues,
+                History = history,
             };
             var page = await TryAskAsync(store, ask, cancellationToken);
             if (page?.Gone is { } gone) throw new InvalidOperationException(gone);
+            if (history && page is { Events: [_, ..], History: false })
+                throw new NotSupportedException(HistoryJson.Unsupported);
             // A node that has a majority sends at least a new token.
             yield return (null, page is { Events: [_, ..] } ? null : page?.Unavailable ?? "no silo could serve it");
             if (page is null or { Unavailable: not null })

@@ -14,6 +14,15 @@ internal static class ClientCalls
         return KeyRead.From(read.OrThrow(nameof(key)));
     }
 
+    public static async Task<HistoryRead> GetHistoryAsync(
+        StoreEngine engine, string key, CancellationToken cancellation)
+    {
+        var read = await engine.GetHistoryAsync(Client, KeyOf(engine, key, true), cancellation);
+        return read.Refusal is Refusal.Unavailable(var reason)
+            ? new() { Unavailable = reason }
+            : HistoryRead.From(read.OrThrow(nameof(key)));
+    }
+
     public static async Task<KeyWrite> ChangeAsync(
         StoreEngine engine, string key, KeyChange change, CancellationToken cancellation)
     {

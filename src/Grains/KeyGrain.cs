@@ -73,6 +73,10 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
         ClientCalls.GetAsync(engine, Home.Key.Text, cancellationToken);
 
     /// <inheritdoc cref="GetAsync"/>
+    public Task<HistoryRead> GetHistoryAsync(CancellationToken cancellationToken) =>
+        ClientCalls.GetHistoryAsync(engine, Home.Key.Text, cancellationToken);
+
+    /// <inheritdoc cref="GetAsync"/>
     public Task<KeyWrite> ChangeAsync(KeyChange change, CancellationToken cancellationToken) =>
         ClientCalls.ChangeAsync(engine, Home.Key.Text, change, cancellationToken);
 

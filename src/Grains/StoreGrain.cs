@@ -24,6 +24,9 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     public Task<KeyRead> GetAsync(string key, CancellationToken cancellationToken) =>
         ClientCalls.GetAsync(engine, key, cancellationToken);
 
+    public Task<HistoryRead> GetHistoryAsync(string key, CancellationToken cancellationToken) =>
+        ClientCalls.GetHistoryAsync(engine, key, cancellationToken);
+
     public Task<KeyWrite> ChangeAsync(string key, KeyChange change, CancellationToken cancellationToken) =>
         ClientCalls.ChangeAsync(engine, key, change, cancellationToken);
 

@@ -24,7 +24,7 @@ internal sealed class WatchPages(StoreEngine engine)
         var opening = await engine.WatchAsync(ClientCalls.Client, ask.ToQuery(Heartbeat), cancellationToken);
         return opening.OrThrow("prefix") switch
         {
-            WatchOpening.Opened opened => await ReadAsync(opened.Events, ask.WithValues, cancellationToken),
+            WatchOpening.Opened opened => await ReadAsync(opened.Events, ask, cancellationToken),
             WatchOpening.Gone gone => new() { Gone = gone.Reason },
             WatchOpening.Unavailable not => new() { Unavailable = not.Reason },
             _ => throw new InvalidOperationException($"{opening.Value.GetType().Name} cannot be sent."),
@@ -32,7 +32,7 @@ internal sealed class WatchPages(StoreEngine engine)
     }
 
     private async Task<WatchPage> ReadAsync(
-        IAsyncEnumerable<WatchEvent> events, bool withValues, CancellationToken cancellationToken)
+        IAsyncEnumerable<WatchEvent> events, KeyWatch ask, CancellationToken cancellationToken)
     {
         var (page, bytes) = (new List<KeyEvent>(), 0);
         using var patience = new CancellationTokenSource(MaxWait, engine.Time);
@@ -46,8 +46,8 @@ internal sealed class WatchPages(StoreEngine engine)
                 next = all.MoveNextAsync().AsTask();
                 // A snapshot makes progress only from one of its own pages to the next.
                 if (page.Count > 0 && !next.IsCompleted && !WatchHub.IsInSnapshot(page[^1].Token)) break;
-                if (!await next) return page.Count > 0 ? PageOf(page) : new() { Unavailable = "It stops." };
-                page.Add(KeyEvent.From(all.Current, withValues));
+                if (!await next) return page.Count > 0 ? Page() : new() { Unavailable = "It stops." };
+                page.Add(KeyEvent.From(all.Current, ask.WithValues));
                 bytes += page[^1].Value?.Length ?? 0;
             }
         }
@@ -61,8 +61,8 @@ internal sealed class WatchPages(StoreEngine engine)
             await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await all.DisposeAsync();
         }
-        return PageOf(page);
-    }
+        return Page();
 
-    private static WatchPage PageOf(List<KeyEvent> events) => new() { Events = [.. events] };
+        WatchPage Page() => new() { Events = [.. page], History = ask.History };
+    }
 }

@@ -118,6 +118,23 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
             new(listed.Key.Text, listed.Entry.Revision, values ? listed.Entry.Value : null, listed.Entry.ExpiresAt);
     }
 
+    public async Task<KeyHistory> GetHistoryAsync(string key, CancellationToken cancellationToken = default)
+    {
+        var valid = KeyOf(key, nameof(key));
+        var ended = await RunAsync<KeyHistory>(
+            new("history", Repetition.Read),
+            async stop => await node.Engine.GetHistoryAsync(_caller, valid, stop) switch
+            {
+                { Refusal: Refusal.Unavailable } when node.IsStranded => throw new StoreUnavailableException(Stranded),
+                { Refusal: Refusal.Unavailable(var reason) } => Busy<KeyHistory>(reason),
+                var read => new Attempt<KeyHistory>.Answered(read.OrThrow(), true),
+            },
+            cancellationToken).ConfigureAwait(false);
+        return ended is RetryResult<KeyHistory>.Answered(var history, _)
+            ? history
+            : throw new StoreUnavailableException(ended.WhyNot);
+    }
+
     public IAsyncEnumerable<StoreEvent> WatchAsync(
         string prefix = "", WatchOptions? options = null, CancellationToken cancellationToken = default) =>
         EventsAsync(Key.CheckPrefix(prefix), options.Checked(), cancellationToken);
@@ -194,17 +211,17 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
     private async IAsyncEnumerable<StoreEvent> EventsAsync(
         string prefix, WatchOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        for (var query = new WatchQuery(prefix, options.ResumeAfter, options.Snapshot); ;)
+        for (var query = new WatchQuery(prefix, options.ResumeAfter, options.Snapshot) { History = options.History }; ;)
         {
             switch ((await node.Engine.WatchAsync(_caller, query, cancellationToken).ConfigureAwait(false)).OrThrow())
             {
                 case WatchOpening.Opened(var events):
                     await foreach (var e in events.WithCancellation(cancellationToken).ConfigureAwait(false))
                         if (EventOf(e, options.Values) is { } found)
-                            yield return found;
+                            yield return options.History ? found with { Time = e.Time } : found;
                     throw new StoreUnavailableException("The replica of this silo has stopped.");
                 case WatchOpening.Gone(var reason):
-                    query = new(prefix, null, Snapshot: true);
+                    query = query with { Token = null, Snapshot = true };
                     yield return new StoreEvent.Resync(reason, null);
                     break;
                 default:
@@ -220,6 +237,7 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         WatchKind.Put => new StoreEvent.Put($"{e.Key}", withValues ? e.Value : null, e.Revision, e.ExpiresAt, e.Token),
         WatchKind.Delete => new StoreEvent.Deleted($"{e.Key}", e.Revision, e.Token),
         WatchKind.Expire => new StoreEvent.Expired($"{e.Key}", e.Revision, e.Token),
+        WatchKind.Gap => new StoreEvent.Gap($"{e.Key}", e.Revision, e.Reason ?? "", e.Token),
         WatchKind.Resync => new StoreEvent.Resync(e.Reason ?? "", e.Token),
         WatchKind.Synced => new StoreEvent.Synced(e.Token),
         _ => null,

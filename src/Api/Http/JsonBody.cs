@@ -57,6 +57,19 @@ internal sealed class JsonBody
         return bytes.Length + (escaped * (Escape - 1) / Reservation.Copies);
     }
 
+    /// <summary>Answers with one object that a cache must not reuse.</summary>
+    /// <returns>Null, as a handler does that has answered.</returns>
+    public static async ValueTask<Problem?> SendObjectAsync(HttpContext context, Action<Utf8JsonWriter> members)
+    {
+        var body = Rent();
+        body.Writer.WriteStartObject();
+        members(body.Writer);
+        body.Writer.WriteEndObject();
+        context.Response.Headers.CacheControl = "no-cache";
+        await body.SendAsync(context);
+        return null;
+    }
+
     /// <summary>Sends what was written, or only its length for a HEAD, and returns the buffer.</summary>
     public async ValueTask SendAsync(HttpContext context, string mediaType = MediaType)
     {

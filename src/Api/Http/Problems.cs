@@ -79,6 +79,35 @@ internal static class Problems
         StatusCodes.Status410Gone, "not-kept", "The result of the get was not kept",
         "An earlier attempt has committed the transaction, and only the results of its changes were kept.");
 
+    /// <summary>Explains why a history has no value at this revision.</summary>
+    public static Problem NoValueAt(Key key, long revision, KeyHistory history)
+    {
+        if (history.Revisions is not [.., var oldest]) return NoSuchKey(key);
+        if (history.Find(revision) is { Kind: var kind })
+            return NoSuchKey(key) with
+            {
+                Detail = $"'{key}' {(kind == RevisionKind.Expire ? "expired" : "was deleted")} at revision {revision}.",
+            };
+        if (revision > oldest.Revision)
+            return new(
+                StatusCodes.Status404NotFound, "no-such-revision", "There is no such revision",
+                $"'{key}' has had no revision {revision}; its newest is {history.Revisions[0].Revision}.");
+        return new(
+            StatusCodes.Status410Gone, "not-kept", "The revision is not kept",
+            $"Revision {revision} of '{key}' is not kept; the oldest is {oldest.Revision}. {history.Cut.Detail()}")
+        {
+            Extension = json =>
+            {
+                json.WriteNumber("oldest"u8, oldest.Revision);
+                json.WriteString("cut"u8, history.Cut.Name());
+            },
+        };
+    }
+
+    public static Problem NoSuchPolicy(string prefix) => new(
+        StatusCodes.Status404NotFound, "no-such-policy", "There is no such policy",
+        $"No history policy has exactly the prefix '{prefix}'; nothing was changed.");
+
     public static Problem NotReplaced(string why) => new(
         StatusCodes.Status409Conflict, "not-replaced", "The disk replacement was not started", why);
 

@@ -40,6 +40,10 @@ internal static class ResultMap
             Extension = entry,
         };
 
+    /// <summary>Reports the unknown outcome of a request that needs no idempotency key to be retried.</summary>
+    public static Problem Unsettled(string why) =>
+        ProblemOf(new WriteResult.Unknown(""))! with { Detail = $"{why} It is safe to send the request again." };
+
     public static int StatusOf(OperationInfo operation, WriteResult.Committed committed) =>
         operation.Returns == Returns.Nothing ? StatusCodes.Status204NoContent
         : committed.Created ? StatusCodes.Status201Created

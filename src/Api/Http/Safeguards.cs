@@ -42,8 +42,10 @@ internal static class Safeguards
     public static Problem? OfListing(QueryText query) =>
         OfRead(query) ?? Unsupported(query, Levels, "GET /_/folder lists one level, and finds keys");
 
-    public static Problem? OfRead(QueryText query) =>
-        Unsupported(query, Revisions, "only the newest revision of a key is kept");
+    /// <param name="known">A parameter that the request takes, if it is spelled exactly so.</param>
+    public static Problem? OfRead(QueryText query, string? known = null) => Unsupported(
+        query, Revisions,
+        "each key has its own revisions; GET /{key}?rev=N reads one, and GET /_/history?name={key} lists them", known);
 
     /// <param name="operation">Null for a batch, whose operations have all of these as members.</param>
     /// <returns>Null if no parameter would be dropped.</returns>
@@ -57,12 +59,15 @@ internal static class Safeguards
         return Unsupported(query, Revisions, "for a condition on the revision, use ifMatch");
     }
 
-    /// <summary>"false" and "0" ask for what happens anyway.</summary>
-    private static Problem? Unsupported(QueryText query, string[] names, string why)
+    /// <summary>Whether the value of a parameter asks for what happens anyway.</summary>
+    public static bool IsOff(ReadOnlySpan<char> value) => value is "false" or "False" or "0";
+
+    private static Problem? Unsupported(QueryText query, string[] names, string why, string? known = null)
     {
         foreach (var pair in query.Pairs)
             foreach (var name in names)
-                if (IsLike(pair.DecodeName().Span, name) && pair.EncodedValue.Span is not ("false" or "False" or "0"))
+                if (IsLike(pair.DecodeName().Span, name) && !IsOff(pair.EncodedValue.Span)
+                    && !pair.DecodeName().Span.Equals(known, StringComparison.Ordinal))
                     return Problems.BadRequest(
                         $"The query parameter '{Quoted.Short(pair.DecodeName().ToString())}' is not supported: {why}.");
         return null;

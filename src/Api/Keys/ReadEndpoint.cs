@@ -10,10 +10,13 @@ internal sealed class ReadEndpoint(StoreEngine engine)
 {
     private const string Confirmed = "Confirmed";
     private const string ExpiresAt = "Expires-At";
+    private const string Rev = "rev";
 
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request, Key key)
     {
-        if (Safeguards.OfRead(request.Query) is { } old) return old;
+        if (Safeguards.OfRead(request.Query, known: Rev) is { } old) return old;
+        var revision = RevisionOf(request.Query);
+        if (revision.Problem is { } noRevision) return noRevision;
         var consistency = ConsistencyOf(request.Query);
         if (consistency.Problem is { } unknown) return unknown;
         var raw = request.Query.Flag("raw");
@@ -21,10 +24,23 @@ internal sealed class ReadEndpoint(StoreEngine engine)
         var isLocal = consistency.Value == Consistency.Local;
         if (isLocal && request.Headers.IfMatch.Count != 0)
             return Problems.BadRequest("If-Match is not supported with consistency=local: a local read has no ETag.");
+        if (isLocal && revision.Value != 0)
+            return Problems.BadRequest("'rev' is not supported with consistency=local: a history needs a majority.");
 
-        var read = await engine.GetAsync(request.Caller, key, consistency.Value, request.Aborted);
-        if (read.Refusal is { } refusal) return Problems.Of(refusal);
-        var (context, result) = (request.Context, read.Value);
+        var context = request.Context;
+        ReadResult result;
+        if (revision.Value == 0)
+        {
+            var read = await engine.GetAsync(request.Caller, key, consistency.Value, request.Aborted);
+            if (read.Refusal is { } refusal) return Problems.Of(refusal);
+            result = read.Value;
+        }
+        else
+        {
+            var kept = await ReadRevisionAsync(request, key, revision.Value);
+            if (kept.Problem is { } notKept) return notKept;
+            result = kept.Value!;
+        }
         // A cache that guesses a lifetime for an answer would break linearizability. With the ETag it can revalidate
         // stored bytes.
         context.Response.Headers.CacheControl = "no-cache";
@@ -47,6 +63,27 @@ internal sealed class ReadEndpoint(StoreEngine engine)
             default:
                 throw new InvalidOperationException($"{result} is not the result of a read.");
         }
+    }
+
+    private async ValueTask<Parsed<ReadResult.Found>> ReadRevisionAsync(ApiRequest request, Key key, long revision)
+    {
+        var history = await engine.GetHistoryAsync(request.Caller, key, request.Aborted);
+        if (history.Refusal is { } refusal) return Problems.Of(refusal);
+        request.Context.Response.Headers.CacheControl = "no-cache";
+        return history.Value.Find(revision) is { Value: { } value } kept
+            ? new ReadResult.Found(value, revision, kept.ExpiresAt)
+            : Problems.NoValueAt(key, revision, history.Value);
+    }
+
+    /// <returns>0 for the current one, as in etcd.</returns>
+    private static Parsed<long> RevisionOf(QueryText query)
+    {
+        var found = query.Find(Rev);
+        if (found.Problem is { } problem) return problem;
+        if (found.Value is not { } text || Safeguards.IsOff(text)) return 0;
+        return long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var revision)
+            ? revision
+            : Problems.BadRequest("The query parameter 'rev' must be a revision, such as 7.");
     }
 
     private static Parsed<Consistency> ConsistencyOf(QueryText query)

@@ -74,6 +74,8 @@ internal sealed class EventStream : IDisposable
         {
             _writer.WriteString("key"u8, key.Text);
             _writer.WriteNumber("revision"u8, e.Revision);
+            if (e.Previous != 0) _writer.WriteNumber("previous"u8, e.Previous);
+            if (e.Time is { } time) _writer.WriteString("time"u8, time.UtcDateTime);
             if (e.Value is { } value) WriteValue(value, withValues);
             if (e.ExpiresAt is { } expires) _writer.WriteString("expiresAt"u8, expires.UtcDateTime);
         }
@@ -99,6 +101,7 @@ internal sealed class EventStream : IDisposable
         WatchKind.Clear => "clear"u8,
         WatchKind.Resync => "resync"u8,
         WatchKind.Synced => "synced"u8,
+        WatchKind.Gap => "gap"u8,
         _ => throw new InvalidOperationException($"{kind} has no name."),
     };
 }

@@ -19,6 +19,8 @@ internal sealed class WatchEndpoint(StoreEngine engine, Gate gate, WatchMemory m
         if (opening is WatchOpening.Gone { Reason: var gone }) return Problems.Gone(gone);
         if (opening is WatchOpening.Unavailable { Reason: var not }) return ResultMap.CannotWatch(not);
         var events = ((WatchOpening.Opened)opening).Events;
+        // Older nodes ignore the parameter, and would skip revisions without a word.
+        if (parsed.Value.Query.History) context.Response.Headers["Watch-History"] = "true";
         // A node that stops ends its answers, so that clients resume at another node immediately.
         var revoked = gate.KeepChecking(request, parsed.Value.Query.Prefix);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(
@@ -119,12 +121,15 @@ internal sealed record WatchRequest(WatchQuery Query, bool WithValues)
         if (values.Problem is { } noValues) return noValues;
         var snapshot = query.Flag("snapshot");
         if (snapshot.Problem is { } noSnapshot) return noSnapshot;
+        var history = query.Flag("history");
+        if (history.Problem is { } noHistory) return noHistory;
         var token = query.Find("lastEventId");
         if (token.Problem is { } noToken) return noToken;
         // A browser that reconnects sends the header, and the original address: the header is newer.
         var header = request.Headers[LastEventId].ToString();
         var last = header.Length > 0 ? header : token.Value;
         if (last?.Length == 0) last = null;
-        return new WatchRequest(new(prefix.Value ?? "", last, snapshot.Value), values.Value);
+        return new WatchRequest(
+            new(prefix.Value ?? "", last, snapshot.Value) { History = history.Value }, values.Value);
     }
 }

@@ -133,6 +133,12 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
     }
 
     /// <inheritdoc/>
+    public async Task<KeyHistory> GetHistoryAsync(string key, CancellationToken cancellationToken = default) =>
+        HistoryRequests.Read(
+            await SendAsync("history", HistoryRequests.Get(Key.Existing(key)), null, cancellationToken)
+                .ConfigureAwait(false));
+
+    /// <inheritdoc/>
     public IAsyncEnumerable<StoreEvent> WatchAsync(
         string prefix = "", WatchOptions? options = null, CancellationToken cancellationToken = default) =>
         new HttpWatch(_pool, Key.CheckPrefix(prefix), options.Checked()).RunAsync(cancellationToken);

@@ -29,7 +29,10 @@ internal sealed class HttpWatch(NodePool pool, string prefix, WatchOptions optio
         switch (step)
         {
             case WatchStep.Event e:
-                return EventParser.Parse(e.Kind, e.Data, e.Token);
+                var parsed = EventParser.Parse(e.Kind, e.Data, e.Token);
+                return options.History && parsed is not null
+                    ? parsed with { Time = HistoryJson.TimeOf(e.Data, "time") }
+                    : parsed;
             case WatchStep.Restarted(var reason, var rejected):
                 if (rejected) pool.Logger.WatchRestarts(prefix, reason);
                 return new StoreEvent.Resync(reason, null);
@@ -42,6 +45,8 @@ internal sealed class HttpWatch(NodePool pool, string prefix, WatchOptions optio
                 return _connection.Note(failure: null);
             case WatchStep.Rejected(var reply):
                 throw ProblemText.Refusal(reply);
+            case WatchStep.Unsupported:
+                throw new NotSupportedException(HistoryJson.Unsupported);
             default:
                 return null;
         }
@@ -75,6 +80,7 @@ internal static class EventParser
             KeyOf(data), ValueJson.Read(data), RevisionOf(data), ValueJson.ExpiryOf(data), token),
         "delete" => new StoreEvent.Deleted(KeyOf(data), RevisionOf(data), token),
         "expire" => new StoreEvent.Expired(KeyOf(data), RevisionOf(data), token),
+        "gap" => new StoreEvent.Gap(KeyOf(data), RevisionOf(data), ValueJson.Text(data, "reason") ?? "", token),
         "clear" => new StoreEvent.Cleared(data.GetProperty("epoch").GetInt64(), token),
         "resync" => new StoreEvent.Resync(ValueJson.Text(data, "reason") ?? "", token),
         _ => null,

@@ -65,7 +65,7 @@ internal static class AnswerOrigin
     /// <summary>Whether an event has what nodes send with its type, if the type is known.</summary>
     public static bool IsEvent(string type, JsonElement data) => type switch
     {
-        "put" or "delete" or "expire" =>
+        "put" or "delete" or "expire" or "gap" =>
             HasMember(data, "key", JsonValueKind.String) && HasMember(data, "revision", JsonValueKind.Number),
         "clear" => HasMember(data, "epoch", JsonValueKind.Number),
         _ => data.ValueKind == JsonValueKind.Object,
@@ -110,6 +110,11 @@ internal static class AnswerOrigin
             "/_/keys" => Has(body, ("keys", JsonTokenType.StartArray), ("cursor", JsonTokenType.None)),
             "/_/folder" => Has(body, ("entries", JsonTokenType.StartArray), ("cursor", JsonTokenType.None)),
             "/_/delete" => Has(body, ("deleted", JsonTokenType.Number), ("cursor", JsonTokenType.None)),
+            "/_/history" or "/_/histories" when request.Method == HttpMethod.Delete =>
+                Has(body, ("purged", JsonTokenType.Number), ("cursor", JsonTokenType.None)),
+            "/_/history" => Has(body, ("revisions", JsonTokenType.StartArray), ("cut", text)),
+            "/_/histories" => Has(body, ("histories", JsonTokenType.StartArray), ("cursor", JsonTokenType.None)),
+            "/_/history/policies" => Has(body, ("policies", JsonTokenType.StartArray)),
             "/_/push" => Has(body, ("key", text), ("position", JsonTokenType.Number)),
             "/_/cluster" => Has(body, ("node", text), ("nodes", JsonTokenType.StartArray)),
             "/_/apps" => Has(body, ("applications", JsonTokenType.StartArray)),

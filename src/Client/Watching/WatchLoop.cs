@@ -24,6 +24,9 @@ internal abstract record WatchStep
 
     /// <summary>No server will accept such a watch.</summary>
     public sealed record Rejected(KvReply Reply) : WatchStep;
+
+    /// <summary>The server has ignored the request for histories. With such a node, a cluster keeps none.</summary>
+    public sealed record Unsupported : WatchStep;
 }
 
 /// <param name="Open">Longest wait until a server accepts the watch.</param>
@@ -41,6 +44,7 @@ internal sealed class WatchLoop(
     Attempts attempts, WatchTiming timing, TimeProvider time, Random random, Func<Server> current,
     Action<Server> leave, string prefix, WatchOptions options)
 {
+    private readonly DeliveredRevisions? _revisions = options.History ? new() : null;
     private string? _token = options.ResumeAfter;
     private bool _snapshot = options is { Snapshot: true, ResumeAfter: null };
     private bool _delivered;
@@ -48,7 +52,7 @@ internal sealed class WatchLoop(
 
     private string Address =>
         $"/_/watch?prefix={Uri.EscapeDataString(prefix)}&values={(options.Values ? "true" : "false")}"
-        + (_snapshot ? "&snapshot=true" : "");
+        + (_snapshot ? "&snapshot=true" : "") + (options.History ? "&history=true" : "");
 
     public async IAsyncEnumerable<WatchStep> RunAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -69,8 +73,10 @@ internal sealed class WatchLoop(
                     {
                         (var data, end) = await NextAsync(server, items, cancellationToken).ConfigureAwait(false);
                         if (data is null) break;
-                        using (data) yield return new WatchStep.Event(
-                            items.Current.EventType, data.RootElement, TokenOf(items.Current));
+                        using (data)
+                            if (IsNew(items.Current.EventType, data.RootElement))
+                                yield return new WatchStep.Event(
+                                    items.Current.EventType, data.RootElement, TokenOf(items.Current));
                         // Only now: an event that the caller did not process is delivered again.
                         Note(items.Current);
                     }
@@ -97,7 +103,12 @@ internal sealed class WatchLoop(
         try
         {
             var response = await attempts.OpenAsync(server, request, linked.Token).ConfigureAwait(false);
-            if (AnswerOrigin.IsWatch(response)) return (response, null);
+            if (AnswerOrigin.IsWatch(response))
+            {
+                if (!options.History || response.Headers.Contains("Watch-History")) return (response, null);
+                response.Dispose();
+                return (null, new WatchStep.Unsupported());
+            }
             using (response)
                 return (null, Refusal(
                     server, request, await attempts.ReadAsync(server, response, linked.Token).ConfigureAwait(false)));
@@ -116,6 +127,7 @@ internal sealed class WatchLoop(
         if (reply.Status == 410)
         {
             (_token, _snapshot, _delivered) = (null, true, false);
+            _revisions?.Clear();
             return new WatchStep.Restarted($"{reply}", TokenRejected: true);
         }
         return reply.Status is >= 400 and < 500 and not 429
@@ -161,6 +173,13 @@ internal sealed class WatchLoop(
         return (null, new WatchStep.Lost(server, reason, WasOpen: true));
     }
 
+    private bool IsNew(string kind, JsonElement data)
+    {
+        if (kind == "resync") _revisions?.Clear();
+        return _revisions is null || kind is not ("put" or "delete" or "expire" or "gap")
+            || _revisions.TryAdd(ValueJson.Text(data, "key")!, data.GetProperty("revision"u8).GetInt64());
+    }
+
     private string? TokenOf(SseItem<byte[]> item) => item.EventId is { Length: > 0 } id ? id : _token;
 
     private void Note(SseItem<byte[]> item)
@@ -187,6 +206,7 @@ internal sealed class WatchLoop(
         _token = null;
         if (!_delivered) return null;
         _delivered = false;
+        _revisions?.Clear();
         return new("The connection broke before the snapshot was complete.", TokenRejected: false);
     }
 

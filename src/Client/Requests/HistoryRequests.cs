@@ -1,0 +1,26 @@
+using System.Text.Json;
+using OrleansKv.Client.Retrying;
+
+namespace OrleansKv.Client;
+
+/// <summary>The request and the answer of GET /_/history, for the client and the command line.</summary>
+internal static class HistoryRequests
+{
+    public static KvRequest Get(Key key) => new(HttpMethod.Get, $"/_/history?name={Uri.EscapeDataString(key.Text)}");
+
+    /// <summary>Whether the node lacks the path. Only an admin learns that; others get a 403.</summary>
+    public static bool IsUnknown(KvReply reply) => reply.Status == 404 && ProblemText.TypeOf(reply.Body) == "reserved";
+
+    /// <exception cref="NotSupportedException">The node keeps no histories.</exception>
+    /// <inheritdoc cref="ReplyMap.Body" path="/exception"/>
+    public static KeyHistory Read(RetryResult<KvReply> ended) =>
+        ended is RetryResult<KvReply>.Answered(var reply, _) && IsUnknown(reply)
+            ? throw new NotSupportedException(HistoryJson.Unsupported)
+            : Read(ReplyMap.Body(ended));
+
+    public static KeyHistory Read(ReadOnlyMemory<byte> body)
+    {
+        using var answer = JsonDocument.Parse(body, ValueJson.Deep);
+        return HistoryJson.ReadHistory(answer.RootElement);
+    }
+}
