@@ -52,7 +52,9 @@ public static class Limits
     /// </summary>
     public const int WaitingOperations = 65_536;
 
-    /// <summary>Bytes of those operations: as many as a replica's queue holds.</summary>
+    /// <summary>
+    /// Bytes of the operations waiting at all proposers of a process: as many as a replica's queue holds.
+    /// </summary>
     public const long WaitingBytes = 128 * 1024 * 1024;
 
     /// <summary>Requests waiting for the writer of one replica; the next one is refused as not applied.</summary>
@@ -87,12 +89,15 @@ public static class Limits
     /// </summary>
     public const int FrameBytes = 4 * 1024 * 1024;
 
-    /// <summary>The same, if such a page ends with the longest record in place of the longest value.</summary>
+    /// <summary>
+    /// Longest frame on a peer stream, in bytes, if its last page ends with the longest record in place of the longest
+    /// value.
+    /// </summary>
     internal const int LongestFrame = FrameBytes - ValueBytes + RecordBytes;
 
     /// <summary>
     /// Bytes of replies that wait on all streams of the peers together; further replies are dropped, and their requests
-    /// repeated. A peer that catches up asks for 16 values at a time.
+    /// retried. A peer that catches up asks for 16 values at a time.
     /// </summary>
     public const long PeerReplyBytes = 64 * 1024 * 1024;
 

@@ -9,7 +9,7 @@ public sealed class SequenceWriter(StoreEngine engine)
     private static readonly WriteResult Starved =
         new WriteResult.NotApplied("The pushes before it have taken too long.");
 
-    /// <summary>By the stored prefix.</summary>
+    /// <summary>The waiting pushes, by the stored prefix.</summary>
     private readonly Lanes<Key, Push> _lanes = new(SequenceTransaction.HasRoom);
 
     /// <summary>The prefix as a key, if the caller can have a sequence with it.</summary>
@@ -19,7 +19,7 @@ public sealed class SequenceWriter(StoreEngine engine)
         : Key.From(prefix);
 
     /// <param name="prefix">From <see cref="KeyOf"/>.</param>
-    /// <param name="put">The value and its expiry. If it has an id, a repeat gets the position of the first.</param>
+    /// <param name="put">The value and its expiry. If it has an id, a retry gets the position of the first.</param>
     /// <returns>If committed, its number is the position.</returns>
     public Task<Result<WriteResult>> PushAsync(Caller caller, Key prefix, Change put)
     {
@@ -43,7 +43,21 @@ public sealed class SequenceWriter(StoreEngine engine)
         group.RemoveAll(push => push.Waited > EngineLimits.EditTimeout && push.TrySetResult(Starved));
         if (group.Count == 0) return;
         var results = await new SequenceTransaction(engine, prefix, group).RunAsync();
-        foreach (var (push, result) in group.Zip(results)) push.SetResult(result);
+        var unnoted = new List<Push>();
+        foreach (var (push, result) in group.Zip(results))
+            if (group.Count > 1 && result.Value is WriteResult.NotApplied { Cause: Cause.RetryLogIsFull })
+                unnoted.Add(push);
+            else
+                push.SetResult(result);
+        if (unnoted.Count > 0) await CommitApartAsync(prefix, unnoted);
+    }
+
+    /// <summary>A retry that finds no room in the retry log fails alone, and not with its group (rule R104).</summary>
+    private async Task CommitApartAsync(Key prefix, List<Push> group)
+    {
+        var firstAttempts = group.FindAll(push => push.Put.RepeatAge == TimeSpan.Zero);
+        if (firstAttempts.Count < group.Count) await CommitAsync(prefix, firstAttempts);
+        foreach (var push in group.Where(push => !push.Task.IsCompleted)) await CommitAsync(prefix, [push]);
     }
 }
 
@@ -59,7 +73,7 @@ internal sealed class Push(Caller caller, Change put, TimeProvider time)
 
     public bool HasId => put.Id != default;
 
-    /// <summary>The put, with the age that a repeat has by now.</summary>
+    /// <summary>The put, with the age that a retry has by now.</summary>
     public Change Aged => put.After(Waited);
 
     public TimeSpan Waited => time.GetElapsedTime(_since);

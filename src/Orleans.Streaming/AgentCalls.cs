@@ -10,12 +10,14 @@ namespace OrleansKv.Streaming;
 /// </summary>
 internal sealed class AgentCalls : IOutgoingGrainCallFilter, IDisposable
 {
-    /// <summary>From the beginning of the silo's stop.</summary>
+    /// <summary>The time that calls to unregister may take, from the beginning of the silo's stop.</summary>
     private static readonly TimeSpan UnregisterTime = TimeSpan.FromSeconds(1);
 
     private readonly ConditionalWeakTable<IGrainContext, QueueReader> _readers = [];
 
-    /// <summary>More calls would still be running when the grains write their last states.</summary>
+    /// <summary>
+    /// Limits concurrent calls to unregister. More would still be running when the grains write their last states.
+    /// </summary>
     private readonly SemaphoreSlim _unregistering = new(64);
     private readonly Countdown _late = new();
 

@@ -63,6 +63,22 @@ public sealed class RestoresBesideClients : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_node_that_the_floor_did_not_reach_is_named_once()
+    {
+        await SaveAsync([]);
+        _to.Fault = async context =>
+        {
+            if (context.Request.Path != "/_/floor") return false;
+            var cursor = context.Request.Query["cursor"] == "" ? "\"k\"" : "null";
+            await context.Response.WriteAsync($$"""{"cursor":{{cursor}},"unreached":["C"]}""");
+            return true;
+        };
+        var terminal = _to.Terminal();
+        Assert.Equal(ExitCode.Ok, await terminal.RunAsync("restore", File));
+        Assert.Single($"{terminal.Error}".Split('\n'), line => line.Contains("floor did not reach node C"));
+    }
+
+    [Fact]
     public async Task Older_nodes_are_never_cleared_and_take_a_whole_backup_only_of_their_own_cluster()
     {
         await SaveAsync([]);
@@ -173,7 +189,7 @@ public sealed class RestoresBesideClients : IAsyncLifetime
         Assert.Equal("saved\n", $"{(await _from.RunAsync("get", card)).Out}");
     }
 
-    /// <summary>These entries sort before their head.</summary>
+    /// <summary>The key of an entry in a sequence whose entries sort before its head.</summary>
     private static string At(long position) => SequenceKeys.KeyAt("Q/", position);
 
     private async Task SaveAsync(string[] scope)

@@ -32,7 +32,7 @@ internal sealed class WriteEndpoint(StoreEngine engine)
         var parsed = await ChangeRequest.ReadAsync(request, key, operation, engine);
         if (parsed.Problem is { } problem) return problem;
         var (change, given) = parsed.Value;
-        // The first attempt of a request that its client may repeat.
+        // The first attempt of a request that its client may retry.
         var received = change is { Fingerprint: not 0, RepeatAge.Ticks: 0 }
             ? engine.Time.GetUtcNow().ToUnixTimeMilliseconds()
             : 0;
@@ -76,7 +76,13 @@ internal sealed class WriteEndpoint(StoreEngine engine)
         if (next.Refusal is { } refusal) return Problems.Of(refusal);
         var answer = JsonBody.Rent();
         answer.Writer.WriteStartObject();
-        answer.Writer.WriteString("cursor"u8, next.Value);
+        answer.Writer.WriteString("cursor"u8, next.Value!.Cursor);
+        if (next.Value.Unreached.Count > 0)
+        {
+            answer.Writer.WriteStartArray("unreached"u8);
+            foreach (var node in next.Value.Unreached) answer.Writer.WriteStringValue(node.ToString());
+            answer.Writer.WriteEndArray();
+        }
         answer.Writer.WriteEndObject();
         await answer.SendAsync(request.Context);
         return null;

@@ -10,11 +10,14 @@ public static class Queues
     /// <summary>Each round of a take was lost to another worker, so the queue moves on.</summary>
     private const int TakeRounds = 100;
 
-    /// <summary>Of keys that never have a value. Their tombstones keep what was taken, until they are erased.</summary>
+    /// <summary>
+    /// The prefix of the receipts of takes. These keys never have a value: their tombstones keep what was taken, until
+    /// they are erased.
+    /// </summary>
     private const string Receipts = "_takes/";
 
     /// <summary>Deletes the first key of a range that no other worker is after.</summary>
-    /// <param name="idempotency">With it, a repeat for the same range returns the same entry, or none again.</param>
+    /// <param name="idempotency">With it, a retry for the same range returns the same entry, or none again.</param>
     /// <param name="bytesOf">The memory that a value takes in the door's answer.</param>
     /// <returns>Null if the range is empty.</returns>
     public static async ValueTask<Result<Taken?>> TakeAsync(
@@ -29,7 +32,7 @@ public static class Queues
             Grant = Grant.Everything(caller.Grant.Holder),
             Rules = caller.Rules with { HasNodeLimits = false },
         };
-        // A repeat must not be offered an entry: the next takes would pass over it.
+        // A retry must not be offered an entry: the next takes would pass over it.
         if (idempotency is { } id && await MayBeRepeatAsync(engine, taker, range, id, cancellation)
             && await DeleteOnceAsync(engine, taker, range, null, id, onlyIfRepeat: true, cancellation) is var earlier
             && earlier.Value?.Outcome is not WriteResult.ConditionFailed)
@@ -62,7 +65,7 @@ public static class Queues
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(scope)), 0, 16);
     }
 
-    /// <summary>An unknown outcome is settled by a repeat with the same id, if that is recognized or applied.</summary>
+    /// <summary>An unknown outcome is settled by a retry with the same id, if that is recognized or applied.</summary>
     private static async ValueTask<Result<Taken?>> DeleteAsync(
         StoreEngine engine, Caller caller, ListedKey listed, CancellationToken cancellation)
     {
@@ -78,7 +81,7 @@ public static class Queues
 
     /// <summary>
     /// One transaction deletes the entry and leaves a receipt at a key that every attempt locks. An empty range gets a
-    /// receipt too: otherwise a delayed first attempt could take an entry after its repeat was answered without one.
+    /// receipt too: otherwise a delayed first attempt could take an entry after its retry was answered without one.
     /// </summary>
     /// <param name="onlyIfRepeat">If no earlier attempt has committed, it fails as if the entry were gone.</param>
     private static async ValueTask<Result<Taken?>> DeleteOnceAsync(
@@ -107,7 +110,7 @@ public static class Queues
         return listed is null ? null : new Taken(committed, listed);
     }
 
-    /// <summary>These bytes are stored (src/Consensus/Codec/FORMAT.md).</summary>
+    /// <summary>Encodes the receipt of a take. The bytes are stored (src/Consensus/Codec/FORMAT.md).</summary>
     private static ReadOnlyMemory<byte> ReceiptOf(ListedKey? taken)
     {
         var to = new ByteWriter(64 + (taken?.Entry.Value.Bytes.Length ?? 0));

@@ -35,7 +35,7 @@ public sealed class Replica : IDisposable
     /// <summary>The content of the current commit, with its replies, which are sent after the commit.</summary>
     private readonly List<(ReplicaWork Work, Reply Reply)> _replies = [];
 
-    /// <summary>Those that begin after the current commit. For the thread of the writer.</summary>
+    /// <summary>The holds that begin after the current commit. Only the thread of the writer uses them.</summary>
     private readonly Queue<CommitHold> _holds = new();
     private long _commitsBegun;
     private int _failed;
@@ -209,7 +209,7 @@ public sealed class Replica : IDisposable
         return done.Task;
     }
 
-    /// <summary>The same for many accepts, which share a commit.</summary>
+    /// <summary>Stores many accepts from catch-up, which share a commit.</summary>
     /// <returns>False if one was refused.</returns>
     internal Task<bool> AcceptAllAsync(IReadOnlyList<Request.Accept> accepts, long configuration)
     {
@@ -336,11 +336,17 @@ public sealed class Replica : IDisposable
         }
     }
 
-    /// <summary>An older program would not keep a share promise for the keys of applications (rule R122).</summary>
-    private static int? LevelOf(Request request, Step step) =>
-        request is Request.PrepareShare { CoversApplications: true }
-            ? FeatureLevel.ApplicationShares
-            : step.Row?.Entry?.Level;
+    /// <summary>
+    /// An older program would not keep a share promise for the keys of applications (rule R122), and would misread a
+    /// segmented retry log (rule R124).
+    /// </summary>
+    private static int? LevelOf(Request request, Step step) => request switch
+    {
+        Request.PrepareShare { CoversApplications: true } => FeatureLevel.ApplicationShares,
+        Request.Accept { Key.IsVital: true } when RetryLogPage.IsOfSegmentedLog(step.Row?.Entry?.Value) =>
+            FeatureLevel.RetrySegments,
+        _ => step.Row?.Entry?.Level,
+    };
 
     private void Commit(StoreBatch batch)
     {

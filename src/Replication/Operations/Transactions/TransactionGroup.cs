@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <summary>Transactions that share one attempt, in the order of their arrival, and their keys (rule R112).</summary>
+/// <summary>Transactions that share one execution, in the order of their arrival, and their keys (rule R112).</summary>
 internal sealed class TransactionGroup
 {
     /// <summary>For each key, how many members may write it.</summary>
@@ -20,7 +20,8 @@ internal sealed class TransactionGroup
     public int IndexOf(Key key) => _writers.IndexOf(key);
 
     /// <summary>The lock of a key. The group is as old as its oldest member.</summary>
-    public KeyLock LockOf(int index, SlotExecution execution) => new(execution, Members[0].Stamp.LastSentBy.Milliseconds)
+    public KeyLock LockOf(int index, SlotExecution execution) =>
+        new(execution, Members[0].Stamp.LastSentBy.Milliseconds)
     {
         Span = Math.Max(1, _writers.GetAt(index).Value),
     };
@@ -31,7 +32,7 @@ internal sealed class TransactionGroup
         if (next.IsAlone || Members[0].IsAlone || Members.Count == Limits.TransactionKeys) return false;
         // Their clear epochs differ, so the locks would never be of one (rule R90).
         if (plan.Keys[0].IsSystem != Keys[0].IsSystem) return false;
-        // A repeat waits for the next group, and finds the receipt in a chosen entry.
+        // A retry waits for the next group, and finds the receipt in a chosen entry.
         if (Members.Exists(member => member.Stamp.Id == next.Stamp.Id)) return false;
         // Every id must be in a chosen entry before it is dropped (rules R13 and R70).
         if (plan.MayWrite.Any(i => _writers.GetValueOrDefault(plan.Keys[i]) == Limits.BatchChanges)) return false;
@@ -55,7 +56,7 @@ internal sealed class TransactionGroup
 }
 
 /// <summary>
-/// A transaction that needs locks. Until it has a result, it returns to the queue after each attempt. The result is
+/// A transaction that needs locks. Until it has a result, it returns to the queue after each execution. The result is
 /// null if it has turned out to be outdated: then it should not keep the keys from others.
 /// </summary>
 internal sealed class GroupMember(TransactionPlan plan, Change stamp, Deadline deadline)
@@ -68,9 +69,11 @@ internal sealed class GroupMember(TransactionPlan plan, Change stamp, Deadline d
 
     public Deadline Deadline => deadline;
 
-    /// <summary>That of its commit. A lone caller gets this once the keys are free for its next call.</summary>
+    /// <summary>
+    /// The outcome of the member's commit. A lone caller gets it once the keys are free for its next call.
+    /// </summary>
     public WriteResult? Outcome { get; set; }
 
-    /// <summary>It shares no attempt with others.</summary>
+    /// <summary>Whether the member shares no execution with others.</summary>
     public bool IsAlone { get; set; }
 }
