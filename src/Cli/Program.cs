@@ -91,8 +91,7 @@ internal static class App
                 $"'{word}' is not a command: {ForeignCommands.OneShot(word) ?? "'kv --help' lists them"}.");
         // A missing argument is reported once for each place that requires it.
         var problem = string.Join(" ", parsed.Errors.Select(e => Plain(e.Message)).Distinct());
-        var command = named is RootCommand ? "kv" : $"kv {named.Name}";
-        return CliException.Usage($"{problem} '{command} --help' has the details.");
+        return CliException.Usage($"{problem} '{StrayOptions.PathOf(named)} --help' has the details.");
     }
 
     // Only numbers are parsed into a type, and the name of the type means nothing to the user.

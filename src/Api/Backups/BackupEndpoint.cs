@@ -18,17 +18,20 @@ internal sealed class BackupEndpoint(StoreEngine engine)
     public async ValueTask<Problem?> PageAsync(ApiRequest request)
     {
         var (floor, snapshot) = (request.Query.Flag("floor"), request.Query.Flag("snapshot"));
-        if ((floor.Problem ?? snapshot.Problem) is { } noFlag) return noFlag;
+        // Only on request, because an older kv cannot read their records.
+        var histories = request.Query.Flag("histories");
+        if ((floor.Problem ?? snapshot.Problem ?? histories.Problem) is { } noFlag) return noFlag;
         if (floor.Value) return await FloorAsync(request);
-        if (snapshot.Value) return await SnapshotAsync(request);
+        if (snapshot.Value) return await SnapshotAsync(request, histories.Value);
         var parsed = ListRequest.Parse(request.Query);
         if (parsed.Problem is { } problem) return problem;
         if (parsed.Value!.Query.Mode != ListMode.Keys)
             return Problems.BadRequest("A backup takes neither 'count' nor 'next': use GET /_/keys.");
+        if (histories.Value) return await HistoriesAsync(request, parsed.Value.Query);
         var page = await engine.ListValuesAsync(
             request.Caller, parsed.Value.Query, value => value.Bytes.Length, request.Aborted);
         if (ListEndpoint.ProblemOf(page) is { } noPage) return noPage;
-        await SendAsync(request.Context, Records(page.Value));
+        await SendAsync(request.Context, Records(page.Value.Keys.Select(BackupItem.Entry.Of), page.Value.Cursor));
         return null;
     }
 
@@ -64,7 +67,17 @@ internal sealed class BackupEndpoint(StoreEngine engine)
         return null;
     }
 
-    private async ValueTask<Problem?> SnapshotAsync(ApiRequest request)
+    private async ValueTask<Problem?> HistoriesAsync(ApiRequest request, ListQuery query)
+    {
+        var page = await engine.ListHistoriesAsync(request.Caller, query, request.Aborted);
+        if (page.Refusal is { } refusal) return Problems.Of(refusal);
+        var records = Records(page.Value.Keys.Select(BackupItem.Entry.Of), page.Value.Cursor);
+        if (!RequestBudget.TryTake(request.Context, records.WrittenCount)) return Problems.Overloaded();
+        await SendAsync(request.Context, records);
+        return null;
+    }
+
+    private async ValueTask<Problem?> SnapshotAsync(ApiRequest request, bool withHistories)
     {
         var query = request.Query;
         if (Array.Find(["from", "to", "reverse", "count", "next"], query.Has) is { } other)
@@ -73,9 +86,11 @@ internal sealed class BackupEndpoint(StoreEngine engine)
         var limit = ListRequest.LimitOf(query.Find("limit"));
         if ((prefix.Problem ?? cursor.Problem ?? limit.Problem) is { } problem) return problem;
         var page = await engine.ReadSnapshotAsync(
-            request.Caller, prefix.Value ?? "", cursor.Value is "" ? null : cursor.Value, limit.Value, withHistories: false, request.Aborted);
+            request.Caller, prefix.Value ?? "", cursor.Value is "" ? null : cursor.Value, limit.Value, withHistories,
+            request.Aborted);
         if (page.Refusal is { } refusal) return Problems.Of(refusal);
-        var bytes = page.Value.Entries.Sum(entry => RecordBytes + entry.Key.Text.Length + entry.Value.Bytes.Length);
+        var bytes = page.Value.Entries.Sum(entry =>
+            RecordBytes + entry.Key.Text.Length + entry.Value.Bytes.Length + entry.History.Length);
         var records = new ArrayBufferWriter<byte>(RecordBytes + bytes);
         foreach (var entry in page.Value.Entries) BackupCodec.Write(records, entry);
         BackupCodec.Write(records, page.Value.End);
@@ -109,7 +124,7 @@ internal sealed class BackupEndpoint(StoreEngine engine)
         {
             var items = BackupCodec.ReadAll(body);
             var entries = items.OfType<BackupItem.Entry>().ToList();
-            return items[^1] is BackupItem.End end && end.Totals.Keys == entries.Count
+            return items[^1] is BackupItem.End end && end.Totals.Keys == entries.Count(entry => !entry.IsDeleted)
                 ? entries
                 : Problems.BadRequest("The stream does not end with the number of its records.");
         }
@@ -119,17 +134,17 @@ internal sealed class BackupEndpoint(StoreEngine engine)
         }
     }
 
-    private ArrayBufferWriter<byte> Records(ListResult page)
+    private ArrayBufferWriter<byte> Records(IEnumerable<BackupItem.Entry> entries, string? lastKey)
     {
         var records = new ArrayBufferWriter<byte>(1024);
         var totals = new BackupTotals();
-        foreach (var entry in page.Keys.Select(BackupItem.Entry.Of))
+        foreach (var entry in entries)
         {
             totals = totals.With(entry);
             BackupCodec.Write(records, entry);
         }
-        BackupItem end = page.Cursor is { } cursor
-            ? new BackupItem.More(Cursor.Of(cursor))
+        BackupItem end = lastKey is not null
+            ? new BackupItem.More(Cursor.Of(lastKey))
             : new BackupItem.End(totals, engine.Time.GetUtcNow().ToUnixTimeMilliseconds());
         BackupCodec.Write(records, end);
         return records;

@@ -61,7 +61,7 @@ internal sealed class PolicyEndpoint(StoreEngine engine)
             return Problems.BadRequest($"The count must be a number from 1 to {Limits.HistoryRevisions}. {Usage}");
         if (age.Value is null) return new HistoryPolicy(prefix.Value, kept);
         return double.TryParse(age.Value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
-            && seconds is >= 1 and <= ApiLimits.TtlSeconds
+            && seconds >= 1 && seconds <= ApiLimits.TtlSeconds
                 ? new HistoryPolicy(prefix.Value, kept, TimeSpan.FromSeconds(seconds))
                 : Problems.BadRequest("The age must be a number of seconds, at least 1 and at most 100 years.");
     }

@@ -24,6 +24,7 @@ internal sealed record BackupContents(BackupHeader Header, long Expired, long Se
             var owner = Applications.NameOf(entry.Key);
             if (owner is not null) names.Add(owner);
             hasSequences |= SequenceKeys.PrefixOfHead(Applications.Plain(entry.Key).Text) is not null;
+            if (entry.IsDeleted) continue;
             if (entry.ExpiresAt != 0 && entry.ExpiresAt <= limit) expired++;
             else if ((application ?? owner) == owner && !entry.IsTransient) selected++;
         }

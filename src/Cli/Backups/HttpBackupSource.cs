@@ -20,11 +20,21 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
     private ServerChoice? _reading;
     private int _cuts;
 
+    /// <summary>Asks for histories once a policy is known; without one, no key has a history.</summary>
+    private string _histories = "";
+
+    public async Task<IReadOnlyList<HistoryPolicy>> PoliciesAsync(CancellationToken cancellation)
+    {
+        var policies = await new HistoryCalls(client, servers).PoliciesAsync(cancellation) ?? [];
+        _histories = policies.Count > 0 ? "&histories" : "";
+        return policies;
+    }
+
     /// <summary>Each new cut goes to another node first: the last one may be old, or short of space.</summary>
     public async Task<SnapshotPage> ReadSnapshotAsync(string? cursor, CancellationToken cancellation)
     {
         if (cursor is null) _reading = servers.StartingAt(servers.Servers[_cuts++ % servers.Servers.Count]);
-        var target = $"/_/backup?snapshot&limit={_snapshotPace?.PageKeys ?? Limits.PageKeys}&cursor={cursor}";
+        var target = $"/_/backup?snapshot&limit={_snapshotPace?.PageKeys ?? Limits.PageKeys}{_histories}&cursor={cursor}";
         var reply = await client.SendAsync(_reading ?? servers, Request(target), cancellation);
         if (!reply.Succeeded && ProblemText.TypeOf(reply.Body) == "no-snapshot")
             return new SnapshotPage.Failed(ProblemText.Describe(reply));
@@ -42,7 +52,7 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
     {
         for (var cursor = ""; cursor is not null;)
         {
-            var request = Request($"/_/backup?limit={_listingPace.PageKeys}&cursor={cursor}");
+            var request = Request($"/_/backup?limit={_listingPace.PageKeys}{_histories}&cursor={cursor}");
             var reply = await client.SendAndCheckAsync(
                 servers, request with { Application = application }, cancellation);
             var items = ItemsOf(reply);

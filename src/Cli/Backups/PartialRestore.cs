@@ -87,7 +87,8 @@ internal sealed class PartialRestore(
     /// <summary>The keys may be in another application, or Redis database, than the one that was named.</summary>
     private string WhyNothing()
     {
-        var others = reader.Entries().Where(entry => part.Contains(Applications.Plain(entry.Key).Text))
+        var others = reader.Entries().Where(entry => !entry.IsDeleted)
+            .Where(entry => part.Contains(Applications.Plain(entry.Key).Text))
             .Select(entry => (Application: Applications.NameOf(entry.Key), entry.IsTransient)).Distinct().ToList();
         var what = $"{(part.IsPrefix ? "that begins with " : "")}'{part.Text}'";
         if (others.Contains((options.Application, true)))
@@ -107,7 +108,7 @@ internal sealed class PartialRestore(
 
     private IEnumerable<BackupItem.Entry> Saved() =>
         from entry in reader.Entries()
-        where Applications.NameOf(entry.Key) == options.Application && !entry.IsTransient
+        where Applications.NameOf(entry.Key) == options.Application && !entry.IsTransient && !entry.IsDeleted
         select options.Application is null ? entry : entry with { Key = Applications.Plain(entry.Key) };
 
     private IEnumerable<ImportLine> Selected(bool heads) =>

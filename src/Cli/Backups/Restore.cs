@@ -83,6 +83,7 @@ internal sealed class Restore(
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
         _progress = await BeginAsync(cancellation);
+        if (reader.Header.HasHistories) await RestorePoliciesAsync(cancellation);
         await using (var bar = new BulkProgress(terminal, "restore", reader.Header.Totals.Keys))
         {
             if (terminal.ErrorIsTerminal)
@@ -173,6 +174,23 @@ internal sealed class Restore(
             + "may be issued again.");
     }
 
+    /// <summary>They come first, because a node drops a history that no policy covers. Existing ones are kept.</summary>
+    private async Task RestorePoliciesAsync(CancellationToken cancellation)
+    {
+        var calls = new HistoryCalls(client, servers);
+        var existing = PolicyTable.Of(await calls.PoliciesAsync(cancellation)
+            ?? throw CliException.Usage($"Nothing was restored, because the backup has histories. {HistoryJson.Unsupported}"));
+        foreach (var saved in reader.Policies().Policies)
+        {
+            var isWanted = Named is null
+                ? saved.Application is not { } owner || _progress!.Present?.Contains(owner) != true
+                : saved.Application == options.Application;
+            var policy = saved with { Application = Named ?? saved.Application };
+            if (isWanted && existing.Find(policy.Application, policy.Prefix) is null)
+                await calls.SetPolicyAsync(policy, cancellation);
+        }
+    }
+
     private RestoreProgress? Saved(ClusterIdentity cluster) =>
         !reader.IsPipe && RestoreProgress.Load(_file) is { } saved
         && (saved.Digest, saved.ClusterId, saved.ClearEpoch) == (Source, cluster.Id, cluster.ClearEpoch)
@@ -250,14 +268,15 @@ internal sealed class Restore(
             var owner = Applications.NameOf(entry.Key);
             var isWanted = IsWanted(entry, owner);
             if (isWanted && (owner, StageOf(entry)) != kind && wanted.Count > 0) yield return End();
-            entries++;
+            if (!entry.IsDeleted) entries++;
             if (!isWanted) continue;
             kind = (owner, StageOf(entry));
             wanted.Add(entry with { Key = Applications.Plain(entry.Key), Value = ValueOf(entry) });
-            bytes += Encoding.UTF8.GetByteCount(entry.Key.Text + entry.Value.ContentType) + entry.Value.Bytes.Length;
+            bytes += Encoding.UTF8.GetByteCount(entry.Key.Text + entry.Value.ContentType) + entry.Value.Bytes.Length
+                + entry.History.Length;
             if (wanted.Count == PartKeys || bytes >= PartBytes) yield return End();
         }
-        if (entries > 0) yield return End();
+        if (entries > 0 || wanted.Count > 0) yield return End();
 
         Chunk End()
         {
@@ -280,11 +299,11 @@ internal sealed class Restore(
         if (application is null) return true;
         if (entry.IsTransient)
         {
-            _transient++;
+            if (!entry.IsDeleted) _transient++;
             return false;
         }
         if (_progress!.Present?.Contains(application) != true) return true;
-        _leftAlone[application] = _leftAlone.GetValueOrDefault(application) + 1;
+        if (!entry.IsDeleted) _leftAlone[application] = _leftAlone.GetValueOrDefault(application) + 1;
         return false;
     }
 
@@ -295,7 +314,8 @@ internal sealed class Restore(
     {
         var stored = new StoredValues(client, order, Named ?? part.Application);
         var now = terminal.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var due = wasSettled ? await LackingAsync(part.Wanted) : part.Wanted;
+        var values = part.Wanted.FindAll(entry => !entry.IsDeleted);
+        var due = wasSettled ? [.. await LackingAsync(values), .. part.Wanted.Where(e => e.IsDeleted)] : part.Wanted;
         var counts = due.Count == 0 ? default : await SendAsync(part with { Wanted = due }, order, cancellation);
         if (wasSettled) Interlocked.Add(ref _restoredAgain, counts.Restored);
         var others = counts.Existing == 0 ? [] : await LackingAsync([.. due.Where(IsAlive)]);
@@ -304,10 +324,10 @@ internal sealed class Restore(
                 if (sequence is not null) _overtaken[sequence] = true;
         var existing = Math.Min(counts.Existing, others.Count);
         return new(
-            part.Entries, part.Wanted.Count - existing - counts.Expired, existing, counts.Expired,
+            part.Entries, values.Count - existing - counts.Expired, existing, counts.Expired,
             ExistingInApplications: part.Application is null ? 0 : existing);
 
-        bool IsAlive(BackupItem.Entry entry) => entry.ExpiresAt == 0 || entry.ExpiresAt > now;
+        bool IsAlive(BackupItem.Entry entry) => !entry.IsDeleted && (entry.ExpiresAt == 0 || entry.ExpiresAt > now);
 
         async Task<List<BackupItem.Entry>> LackingAsync(List<BackupItem.Entry> entries)
         {

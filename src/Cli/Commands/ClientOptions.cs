@@ -157,6 +157,11 @@ internal static class OptionParsing
                     $"{option.Name} is {Text(number)}: use a value from {Text(minimum)} to {Text(maximum)} {unit}.");
         });
 
+    public static void RequireRevision(this Option option) => option.Validators.Add(result =>
+    {
+        if (Number(result) < 1) result.AddError($"{option.Name} must be a revision, which is 1 or higher.");
+    });
+
     /// <summary>A time to live; anything else is reported as a usage error.</summary>
     public static double? TimeToLive(ArgumentResult result)
     {

@@ -27,9 +27,12 @@ internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLin
         var output = settings.Output;
         var page = new StringWriter();
         settings.Output = page;
+        var command = parseResult.CommandResult.Command;
+        // The library would show the key of 'history' before each of its subcommands.
+        foreach (var argument in command.Parents.OfType<Command>().SelectMany(parent => parent.Arguments))
+            argument.Hidden = true;
         var code = inner.Invoke(parseResult);
         settings.Output = output;
-        var command = parseResult.CommandResult.Command;
         var lines = page.ToString().TrimEnd().Split('\n').Select(line => Reformat(line.TrimEnd('\r'), command));
         var text = string.Join('\n', lines);
         output.WriteLine((command is RootCommand ? MainHelp.Arrange(text) : text).ReplaceLineEndings(output.NewLine));

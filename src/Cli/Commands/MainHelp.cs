@@ -20,6 +20,7 @@ internal static partial class MainHelp
         ("Nodes on this machine", ["up", "down", "restart", "server"]),
         ("One key", ["set", "get", "upd", "del", "getdel", "append", "incr", "decr"]),
         ("Expiry", ["ttl", "touch", "persist"]),
+        ("Earlier revisions", ["history", "revert"]),
         ("Several keys", ["keys", "mget", "mset", "txn", "watch", "clear"]),
         ("Folders", ["ls", "du", "find"]),
         ("Queues and locks", ["push", "take", "lock", "elect", "locks"]),

@@ -145,11 +145,18 @@ internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
             Description = "End after this many changes.",
             HelpName = "changes",
         };
+        var history = new Option<bool>("--history")
+        {
+            Description = "Show every revision that the keys keep, and report the others as gaps.",
+        };
         const string does = "Show changes as they happen, until Ctrl-C.";
         return words.Make(
-            new("watch", does) { prefix, keysOnly, snapshot, count },
+            new("watch", does) { prefix, keysOnly, snapshot, history, count },
             (parsed, _) => Task.FromResult<StoreCommand>(new StoreCommand.Watch(
                 Prefix.Of(parsed.GetValue(prefix) ?? ""), !parsed.GetValue(keysOnly), parsed.GetValue(snapshot),
-                parsed.GetValue(count))));
+                parsed.GetValue(count))
+            {
+                WithHistory = parsed.GetValue(history),
+            }));
     }
 }

@@ -33,6 +33,9 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
         yield return SetMany();
         yield return Transact();
         yield return ranges.Watch();
+        var histories = new HistoryCommandLine(terminal, words);
+        yield return histories.History();
+        yield return histories.Revert();
     }
 
     /// <summary>A command with the arguments and options that its operation takes.</summary>
@@ -59,10 +62,22 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
         });
     }
 
-    private Command Get() => words.Make(
-        new("get", "Show the value of a key.") { words.Key, words.Raw },
-        (parsed, _) => Task.FromResult<StoreCommand>(
-            new StoreCommand.Get(parsed.GetRequiredValue(words.Key), parsed.GetValue(words.Raw))));
+    private Command Get()
+    {
+        var revision = new Option<long?>("--revision")
+        {
+            Description = "The value at this revision, from the key's history.",
+            HelpName = "revision",
+        };
+        revision.RequireRevision();
+        return words.Make(
+            new("get", "Show the value of a key.") { words.Key, words.Raw, revision },
+            (parsed, _) => Task.FromResult<StoreCommand>(
+                new StoreCommand.Get(parsed.GetRequiredValue(words.Key), parsed.GetValue(words.Raw))
+                {
+                    Revision = parsed.GetValue(revision),
+                }));
+    }
 
     private Command Push()
     {

@@ -67,6 +67,7 @@ internal static class StrayOptions
 
     private static bool RunsProgram(Command command) => command.Arguments is [.., { Name: HelpPage.Program }];
 
-    private static string PathOf(Command command) =>
+    /// <returns>The command as it is typed: "kv history keep".</returns>
+    public static string PathOf(Command command) =>
         command.Parents.FirstOrDefault() is Command parent ? $"{PathOf(parent)} {command.Name}" : "kv";
 }

@@ -8,14 +8,15 @@ namespace OrleansKv.Cli.Http;
 internal sealed class StoreClient : IDisposable
 {
     private readonly Sender _sender;
-    private readonly Func<Access, StoreClient> _with;
+    private readonly RetryPolicy _policy;
+    private readonly Func<RetryPolicy, Access, StoreClient> _with;
 
     public StoreClient(
         RetryPolicy policy, TimeProvider time, Random random, FailoverNotices notices, Access? access = null,
         IMoreServers? more = null)
     {
-        (Access, More) = (access ?? Access.None, more);
-        _with = other => new(policy, time, random, notices, other, more);
+        (Access, More, _policy) = (access ?? Access.None, more, policy);
+        _with = (retries, other) => new(retries, time, random, notices, other, more);
         _sender = new(
             new(policy, time, random)
             {
@@ -43,7 +44,12 @@ internal sealed class StoreClient : IDisposable
     public StoreClient For(string? application) => With(Access with { Application = application });
 
     /// <summary>A new client like this one with other credentials; the caller disposes it.</summary>
-    public StoreClient With(Access access) => _with(access);
+    public StoreClient With(Access access) => _with(_policy, access);
+
+    /// <summary>A new client like this one that waits so long for one answer; the caller disposes it.</summary>
+    public StoreClient WithAttemptsOf(TimeSpan timeout) => _with(
+        new() { Deadline = _policy.Deadline, RefusedPatience = _policy.RefusedPatience, AttemptTimeout = timeout },
+        Access);
 
     /// <returns>The final answer, success or not; never 503 or 504.</returns>
     /// <exception cref="CliException">Unavailable (definitely not applied) or unknown.</exception>
@@ -111,6 +117,7 @@ internal sealed class StoreClient : IDisposable
         503 or 507 => ExitCode.Unavailable,
         500 or 504 => ExitCode.Unknown,
         not null => ExitCode.Usage,
+        null when type == "not-kept" => ExitCode.NotFound,
         null => status == 404 ? ExitCode.NotFound : status is >= 400 and < 500 ? ExitCode.Usage : ExitCode.Internal,
     };
 

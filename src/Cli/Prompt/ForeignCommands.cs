@@ -19,6 +19,8 @@ internal static class ForeignCommands
         ["TOUCH"] = ["expire", "pexpire", "expireat", "pexpireat"],
         ["TXN"] = ["multi", "exec", "begin", "commit", "transaction", "tx"],
         ["WATCH"] = ["subscribe", "psubscribe", "monitor", "follow", "tail"],
+        ["HISTORY"] = ["versions", "revisions"],
+        ["REVERT"] = ["rollback", "undo", "undelete"],
         ["CLEAR"] = ["flushall", "flushdb", "flush", "purge", "wipe", "reset"],
         ["STATUS"] = ["ping", "info", "health", "member", "members", "endpoint", "cluster", "nodes", "top", "ps"],
         ["USE"] = ["select", "connect"],

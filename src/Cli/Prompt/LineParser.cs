@@ -134,6 +134,10 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
         ("FIND", [var text, .. { Length: < 2 } prefix]) =>
             new StoreCommand.Folder(new(PrefixOf(prefix)) { Contains = text.Text }),
         ("WATCH", { Length: < 2 }) => new StoreCommand.Watch(PrefixOf(rest)),
+        ("HISTORY", [var key]) => new StoreCommand.History(key.Text),
+        ("REVERT", [var key]) => new StoreCommand.Revert(key.Text),
+        ("REVERT", [var key, var revision]) =>
+            new StoreCommand.Revert(key.Text, ConditionOption.ParseRevision(revision.Text)),
         ("CLEAR", []) => new StoreCommand.Clear(),
         _ => OperationTable.Find(word.ToLowerInvariant()) is { Help: not null } row ? FromTable(row, rest) : null,
     };

@@ -235,7 +235,7 @@ internal sealed class PromptSession(
         {
             Command: not
                 (StoreCommand.Get or StoreCommand.GetMany or StoreCommand.Keys or StoreCommand.Watch
-                or StoreCommand.TimeToLive),
+                or StoreCommand.TimeToLive or StoreCommand.History),
         };
         if (line is Line.Store { Command: StoreCommand.Watch }) terminal.Error.WriteLine();
         else terminal.Error.WriteLine(

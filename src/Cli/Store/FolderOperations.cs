@@ -34,16 +34,21 @@ internal sealed class FolderOperations(CommandContext context, ServerChoice serv
         if (context.Json)
         {
             foreach (var row in rows) Print.Json(context.Out, row.WriteMembers);
-            context.Out.WriteLine($$"""{"entries":{{entries}},"keys":{{total.Keys}},"bytes":{{total.Bytes}}}""");
+            var history = total.HistoryBytes > 0 ? $",\"historyBytes\":{total.HistoryBytes}" : "";
+            context.Out.WriteLine(
+                $$"""{"entries":{{entries}},"keys":{{total.Keys}},"bytes":{{total.Bytes}}{{history}}}""");
             return;
         }
-        if (others.Keys > 0) rows.Add(others with { Name = $"({entries - rows.Count:N0} more)" });
-        context.Out.WriteLine($"{"Size",10} {"Keys",11}");
+        if (entries > rows.Count) rows.Add(others with { Name = $"({entries - rows.Count:N0} more)" });
+        context.Out.WriteLine($"{"Size",10}{History("History")} {"Keys",11}");
         foreach (var row in rows.Append(total))
-            context.Out.WriteLine($"{Print.Size(row.Bytes),10} {row.Keys,11:N0}  {NameOf(row)}");
+            context.Out.WriteLine(
+                $"{Print.Size(row.Bytes),10}{History(Print.Size(row.HistoryBytes))} {row.Keys,11:N0}  {NameOf(row)}");
         if (command.Query.Prefix == "" && context.Client.Access.Application is null
             && await new ApplicationKeys(context.Client, servers).NamesAsync(cancellation) is [_, ..] names)
             Error.WriteLine($"Applications are not included. Add --application for: {string.Join(", ", names)}.");
+
+        string History(string cell) => total.HistoryBytes > 0 ? $" {cell,10}" : "";
     }
 
     public async Task DeleteAsync(KeyRange range, CancellationToken cancellation)

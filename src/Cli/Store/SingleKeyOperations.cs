@@ -67,8 +67,10 @@ internal sealed class SingleKeyOperations(CommandContext context)
     public async Task GetAsync(StoreCommand.Get get, ServerChoice servers, CancellationToken cancellation)
     {
         var bytes = !context.Json || get.Raw || get.File is not null;
-        var request = KeyRequests.Get(KeyArgument.Existing(get.Key), raw: bytes);
-        var reply = await context.SendAsync(servers, request, get.Key, cancellation);
+        var key = KeyArgument.Existing(get.Key);
+        var reply = await (get.Revision is { } revision
+            ? context.Client.SendAndCheckAsync(servers, HistoryCalls.Get(key, revision, raw: bytes), cancellation)
+            : context.SendAsync(servers, KeyRequests.Get(key, raw: bytes), get.Key, cancellation));
         if (get.File is { } file) await SaveAsync(get.Key, reply, file, cancellation);
         else if (get.Raw) WriteRaw(reply.Body);
         else if (!bytes) context.Out.WriteLine(Print.OneLine(Encoding.UTF8.GetString(reply.Body.Span)));

@@ -19,7 +19,11 @@ internal abstract record StoreCommand
 
     /// <param name="Raw">The bytes unchanged, without a trailing newline.</param>
     /// <param name="File">Where to write the bytes instead of the screen.</param>
-    public sealed record Get(string Key, bool Raw, string? File = null) : StoreCommand;
+    public sealed record Get(string Key, bool Raw, string? File = null) : StoreCommand
+    {
+        /// <summary>Null: the current one.</summary>
+        public long? Revision { get; init; }
+    }
 
     public sealed record TimeToLive(string Key) : StoreCommand;
 
@@ -60,7 +64,32 @@ internal abstract record StoreCommand
     /// <param name="Snapshot">Begin with everything that exists.</param>
     /// <param name="Count">Changes after which it ends; null: it does not end.</param>
     public sealed record Watch(
-        string Prefix, bool Values = true, bool Snapshot = false, int? Count = null) : StoreCommand;
+        string Prefix, bool Values = true, bool Snapshot = false, int? Count = null) : StoreCommand
+    {
+        /// <summary>Show every kept revision, and the gaps.</summary>
+        public bool WithHistory { get; init; }
+    }
+
+    public sealed record History(string Key) : StoreCommand;
+
+    /// <param name="From">Null: the revision before the newest.</param>
+    /// <param name="To">Null: the newest.</param>
+    public sealed record Diff(string Key, long? From, long? To) : StoreCommand;
+
+    /// <summary>Without a revision or a time, it undoes the last change.</summary>
+    /// <param name="Text">A key, or a prefix, which needs a time.</param>
+    public sealed record Revert(
+        string Text, long? To = null, DateTimeOffset? Before = null, bool IsPrefix = false, bool IsDryRun = false)
+        : StoreCommand;
+
+    /// <param name="Text">A key or a prefix.</param>
+    public sealed record Purge(string Text, bool IsPrefix) : StoreCommand;
+
+    public sealed record Keep(HistoryPolicy Policy) : StoreCommand;
+
+    public sealed record ListPolicies : StoreCommand;
+
+    public sealed record EndPolicy(string Prefix) : StoreCommand;
 
     public sealed record Clear : StoreCommand;
 }
@@ -82,11 +111,11 @@ internal sealed record ConditionOption(
     public static ConditionOption? Find(string word) =>
         All.FirstOrDefault(option => option.Word.Equals(word, StringComparison.OrdinalIgnoreCase));
 
-    private static Condition Revision(Content given)
-    {
-        var text = Encoding.UTF8.GetString(given.Bytes.Span);
-        return long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var revision)
-            ? Condition.At(revision)
+    public static long ParseRevision(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var revision)
+            ? revision
             : throw CliException.Usage($"'{Print.Visible(text)}' is not a revision.");
-    }
+
+    private static Condition Revision(Content given) =>
+        Condition.At(ParseRevision(Encoding.UTF8.GetString(given.Bytes.Span)));
 }

@@ -36,7 +36,7 @@ internal sealed class WatchOperation(Terminal terminal, StoreClient client, bool
         var loop = new WatchLoop(
             attempts, Timing, terminal.Time, terminal.Random, () => next, left => next = After(left, servers),
             command.Prefix,
-            new() { Values = command.Values, Snapshot = command.Snapshot });
+            new() { Values = command.Values, Snapshot = command.Snapshot, History = command.WithHistory });
         await foreach (var step in loop.RunAsync(cancellation))
         {
             if (step is WatchStep.Opened && client.More is { } more) await more.AnsweredAsync();
@@ -68,6 +68,8 @@ internal sealed class WatchOperation(Terminal terminal, StoreClient client, bool
                 break;
             case WatchStep.Rejected(var reply):
                 throw CliException.Usage(ProblemText.Describe(reply));
+            case WatchStep.Unsupported:
+                throw CliException.Usage(HistoryJson.Unsupported);
             case WatchStep.Lost(var server, var reason, _):
                 ReportLost(server, reason.TrimEnd('.'), servers);
                 break;
@@ -116,6 +118,8 @@ internal sealed class WatchPrinter(Terminal terminal, bool json)
         "put" => $"put {Key(e)}{ValueOf(e)}  {Revision(e)}",
         "delete" => $"delete {Key(e)}  {Revision(e)}",
         "expire" => $"expire {Key(e)}  {Revision(e)}",
+        "gap" => $"gap {Key(e)}: changes up to revision {e.Data.GetProperty("revision")} are missing. "
+            + Print.Visible(ValueJson.Text(e.Data, "reason") ?? ""),
         "clear" => "clear: every key is deleted",
         "ready" => Dim("(watching; Ctrl-C ends it)"),
         "resync" => Dim(

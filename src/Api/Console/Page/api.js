@@ -19,7 +19,7 @@ export class RequestError extends Error {
  * @throws {RequestError}
  */
 export async function send(method, path, { body, headers = {}, signal, seconds = 15 } = {}) {
-  if (application && /^\/_\/(keys?|watch|folder|delete)\?/.test(path))
+  if (application && /^\/_\/(keys?|watch|folder|delete|history)\?/.test(path))
     path = `/_/apps/${encodeURIComponent(application)}${path}`;
   for (;;) {
     const sent = authorization();

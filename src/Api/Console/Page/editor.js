@@ -92,7 +92,7 @@ export function showEditor(place, value, close) {
 }
 
 /** @throws {Refusal} */
-function request({ data, type }) {
+export function request({ data, type }) {
   const error = collectionError(type, data);
   if (error) throw new Refusal(error);
   // An envelope: the node checks it, and stores the exact text of the value.

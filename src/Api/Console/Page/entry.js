@@ -5,6 +5,7 @@ import { RequestError, keyPath, newId, send } from './api.js';
 import { openDialog } from './dialog.js';
 import { el, setText } from './dom.js';
 import { showEditor } from './editor.js';
+import { showHistory } from './history.js';
 import { breakLock, isSameOwner, lockOf, showLock } from './lock.js';
 import { failure, loading, run } from './message.js';
 import { bytes, count, visible } from './text.js';
@@ -27,7 +28,7 @@ export async function showEntry(place, key, changed, signal, focus = false) {
   try {
     const value = await readValue(key, signal);
     const context = { place, changed, again, expired, isCurrent };
-    if (isCurrent()) place.replaceChildren(heading(key), ...value ? entry(value, context) : absent(again));
+    if (isCurrent()) place.replaceChildren(heading(key), ...value ? entry(value, context) : absent(key, context));
   } catch (error) {
     if (isCurrent()) place.replaceChildren(heading(key), failure(error, again));
   } finally {
@@ -36,9 +37,13 @@ export async function showEntry(place, key, changed, signal, focus = false) {
   }
 }
 
-const absent = again => [el('div', { class: 'empty' },
+const absent = (key, context) => [el('div', { class: 'empty' },
   el('p', {}, 'There is no such key. It was deleted, it has expired, or it was never set.'),
-  el('button', { onclick: again }, 'Look again'))];
+  el('div', { class: 'actions' },
+    el('button', { onclick: context.again }, 'Look again'), historyButton(key, context)))];
+
+const historyButton = (key, { place, again, changed }) =>
+  el('button', { onclick: () => showHistory(place, key, again, changed) }, 'History');
 
 function entry(value, context) {
   const { place, again } = context;
@@ -49,6 +54,7 @@ function entry(value, context) {
   const actions = el('div', { class: 'actions' },
     el('button', { class: 'main', onclick: () => showEditor(place, value, again) }, 'Edit'),
     el('button', { onclick: () => setExpiry(value, actions, message, context) }, 'Set expiry'),
+    historyButton(value.key, context),
     el('button', { onclick: () => save(value) }, 'Download'),
     el('button', { onclick: again }, 'Reload'),
     el('button', { class: 'danger', onclick: () => remove(value, actions, message, context) }, 'Delete'));
@@ -120,7 +126,8 @@ async function remove(value, actions, message, { again, changed }) {
   const isConfirmed = await openDialog({
     title: 'Delete this key?',
     content: [el('p', {}, el('bdi', { class: 'key' }, visible(value.key))),
-      el('p', {}, `Its value at revision ${count(value.revision)} (${bytes(value.data.length)}) is lost.`)],
+      el('p', {}, `Its value at revision ${count(value.revision)} (${bytes(value.data.length)}) is lost,`
+        + ' unless the key keeps a history.')],
     action: 'Delete',
     danger: true,
   });

@@ -35,6 +35,19 @@ export function membersOf(text) {
   return members;
 }
 
+/** @returns the JSON of each item of an array. */
+export function itemsOf(text) {
+  const items = [];
+  let [depth, start] = [0, 0];
+  for (const { 0: token, index } of text.matchAll(TOKEN)) {
+    if (depth === 1 && (token === ',' || token === ']')) items.push(text.slice(start, index));
+    if (depth === 0 || (depth === 1 && token === ',')) start = index + 1;
+    if (token === '{' || token === '[') depth++;
+    else if (token === '}' || token === ']') depth--;
+  }
+  return items.filter(item => item.trim() !== '');
+}
+
 /** The text without white space between its tokens, cut after about so many characters. */
 export function shortJson(text, most) {
   let result = '';

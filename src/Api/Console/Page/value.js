@@ -11,11 +11,14 @@ const SHOWN_BYTES = 2048;
 const ROW = 16;
 const IMAGES = ['image/png', 'image/jpeg', 'image/gif', 'image/webp', 'image/avif'];
 
-/** @returns the value with its type, revision and expiry; null if there is no such key. */
-export async function readValue(key, signal) {
+/**
+ * @param revision one from the key's history; 0: the current one.
+ * @returns the value with its type, revision and expiry; null if there is no such key.
+ */
+export async function readValue(key, signal, revision = 0) {
   let response;
   try {
-    response = await send('GET', keyPath(key, '&raw'), { signal });
+    response = await send('GET', keyPath(key, revision ? `&raw&rev=${revision}` : '&raw'), { signal });
   } catch (error) {
     if (error instanceof RequestError && error.type === 'no-such-key') return null;
     throw error;
@@ -37,6 +40,9 @@ export async function readValue(key, signal) {
 
 /** The text of a value as it is edited. */
 export const editable = value => value.kind === 'json' ? formatJson(value.text) : value.text;
+
+/** The lines in which two values are compared. */
+export const linesOf = value => (value.kind === 'binary' ? hex(value.data) : editable(value)).split('\n');
 
 export function showValue(value) {
   if (value.data.length === 0) return el('p', { class: 'empty' }, 'The value is empty.');

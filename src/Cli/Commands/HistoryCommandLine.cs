@@ -1,0 +1,154 @@
+using System.CommandLine;
+using OrleansKv.Cli.Store;
+
+namespace OrleansKv.Cli.Commands;
+
+/// <summary>'history' with its subcommands, and 'revert'.</summary>
+internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
+{
+    /// <summary>Optional only for the parser, which would otherwise require it before each subcommand.</summary>
+    private readonly Argument<string?> _shown = new("key")
+    {
+        Description = "The key; put '--' before one that is named like a command.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    public Command History() => Make(
+        new("history", "Show the revisions of a key, or choose which keys keep theirs.")
+        {
+            _shown, Diff(), Keep(), Policies(), End(), Purge(),
+        },
+        parsed => new StoreCommand.History(parsed.GetValue(_shown)
+            ?? throw CliException.Usage("Name a key, or a command that 'kv history --help' lists.")));
+
+    public Command Revert()
+    {
+        var (key, prefix) = (OptionalKey(), PrefixOption("All keys that begin with this, one by one; needs --before."));
+        var to = new Option<long?>("--to") { Description = "The revision to go back to.", HelpName = "revision" };
+        to.RequireRevision();
+        var before = new Option<string?>("--before")
+        {
+            Description = "Undo the changes since this time, such as 2030-01-31T12:00:00Z, or 15m for 15 minutes ago.",
+            HelpName = "time",
+        };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Show what would change, and write nothing." };
+        const string does = "Undo the last change of a key, or go back to a revision or a time.";
+        return Make(new("revert", does) { key, to, before, prefix, dryRun }, parsed =>
+        {
+            var (text, isPrefix) = KeyOrPrefix(parsed.GetValue(key), parsed.GetValue(prefix));
+            var (revision, now) = (parsed.GetValue(to), terminal.Time.GetUtcNow());
+            DateTimeOffset? time = parsed.GetValue(before) is { } given ? TimeArguments.ParseTime(given, now) : null;
+            if (revision is not null && time is not null) throw CliException.Usage("Use --to or --before, not both.");
+            if (isPrefix && time is null)
+                throw CliException.Usage("--prefix needs --before, because each key has its own revisions.");
+            if (time > now + TimeSpan.FromMinutes(1))
+                throw CliException.Usage($"--before is in the future: it is now {TimeArguments.Text(now)}.");
+            return new StoreCommand.Revert(text, revision, time, isPrefix, parsed.GetValue(dryRun));
+        });
+    }
+
+    private static Argument<string?> OptionalKey() =>
+        new("key") { Description = "One key.", Arity = ArgumentArity.ZeroOrOne };
+
+    private static Argument<string> PrefixArgument() =>
+        new("prefix") { Description = "What the keys begin with, such as config/; '*' is every key." };
+
+    private static Option<string?> PrefixOption(string does) =>
+        new("--prefix") { Description = does, HelpName = "prefix" };
+
+    private static (string Text, bool IsPrefix) KeyOrPrefix(string? key, string? prefix) => (key, prefix) switch
+    {
+        (not null, null) => (key, false),
+        (null, not null) => (PrefixOf(prefix), true),
+        _ => throw CliException.Usage("Name either one key, or several with --prefix."),
+    };
+
+    /// <summary>An empty prefix may be an unset variable.</summary>
+    private static string PrefixOf(string text) => text.Length > 0
+        ? Prefix.Of(text)
+        : throw CliException.Usage("The prefix is empty. If you mean every key, write '*'.");
+
+    private static string KeysOf(string prefix) =>
+        prefix.Length == 0 ? "all keys" : $"the keys that begin with '{Print.Visible(prefix)}'";
+
+    private Command Diff()
+    {
+        var key = new Argument<string>("key") { Description = words.Key.Description };
+        var from = Revision("from", "The earlier revision (default: the one before the newest).");
+        var to = Revision("to", "The later revision (default: the newest).");
+        return Make(
+            new("diff", "Show the difference between two revisions.") { key, from, to },
+            parsed => new StoreCommand.Diff(parsed.GetRequiredValue(key), parsed.GetValue(from), parsed.GetValue(to)));
+
+        static Argument<long?> Revision(string name, string does) =>
+            new(name) { Description = does, Arity = ArgumentArity.ZeroOrOne };
+    }
+
+    private Command Keep()
+    {
+        var prefix = PrefixArgument();
+        var count = new Option<int>("--count")
+        {
+            Description = $"How many revisions to keep besides the current one, up to {Limits.HistoryRevisions}.",
+            HelpName = "count",
+            Required = true,
+        };
+        count.RequireRange(1, Limits.HistoryRevisions, "revisions");
+        var age = new Option<string?>("--age")
+        {
+            Description = "How long to keep a revision after it was replaced, such as 12h or 30d.",
+            HelpName = "age",
+        };
+        return Make(new("keep", "Set the history policy of a prefix.") { prefix, count, age }, parsed =>
+        {
+            var keys = PrefixOf(parsed.GetRequiredValue(prefix));
+            if (keys.Contains('*'))
+                Print.Warning(terminal, "Only a '*' at the end of a prefix is a wildcard.", ClientOptions.IsJson(parsed));
+            TimeSpan? limit = parsed.GetValue(age) is { } given ? TimeArguments.ParseAge(given) : null;
+            return new StoreCommand.Keep(new(keys, parsed.GetValue(count), limit));
+        });
+    }
+
+    private Command Policies() =>
+        Make(new("policies", "List the history policies."), _ => new StoreCommand.ListPolicies());
+
+    private Command End()
+    {
+        var prefix = PrefixArgument();
+        const string does = "End the policy of a prefix, and delete the revisions that it kept.";
+        return words.Make(new("end", does) { prefix, words.Yes }, async (parsed, cancellation) =>
+        {
+            RefuseKeyBefore(parsed);
+            var keys = PrefixOf(parsed.GetRequiredValue(prefix));
+            await words.ConfirmDeleteAsync(parsed, $"the earlier revisions of {KeysOf(keys)}", cancellation);
+            return new StoreCommand.EndPolicy(keys);
+        });
+    }
+
+    private Command Purge()
+    {
+        var (key, prefix) = (OptionalKey(), PrefixOption("All keys that begin with this, including deleted ones."));
+        const string does = "Delete the earlier revisions of a key or a prefix; current values are kept.";
+        return words.Make(new("purge", does) { key, prefix, words.Yes }, async (parsed, cancellation) =>
+        {
+            RefuseKeyBefore(parsed);
+            var (text, isPrefix) = KeyOrPrefix(parsed.GetValue(key), parsed.GetValue(prefix));
+            if (isPrefix) await words.ConfirmDeleteAsync(parsed, $"the earlier revisions of {KeysOf(text)}", cancellation);
+            return new StoreCommand.Purge(text, isPrefix);
+        });
+    }
+
+    private Command Make(Command command, Func<ParseResult, StoreCommand> word) => words.Make(command, (parsed, _) =>
+    {
+        RefuseKeyBefore(parsed);
+        return Task.FromResult(word(parsed));
+    });
+
+    /// <summary>The parser accepts 'history KEY purge --prefix P', and would ignore the key.</summary>
+    private void RefuseKeyBefore(ParseResult parsed)
+    {
+        var command = parsed.CommandResult.Command;
+        if (!command.Arguments.Contains(_shown) && parsed.GetResult(_shown) is { Tokens: [var key, ..] })
+            throw CliException.Usage($"'{Print.Visible(key.Value)}' is in the wrong place: write it after '{command.Name}'.");
+    }
+}

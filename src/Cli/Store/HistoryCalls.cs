@@ -1,0 +1,93 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using OrleansKv.Cli.Http;
+using OrleansKv.Client.Retrying;
+
+namespace OrleansKv.Cli.Store;
+
+/// <summary>The requests about histories and their policies. Each throws a <see cref="CliException"/>.</summary>
+internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
+{
+    private const string Policies = "/_/history/policies";
+
+    /// <summary>A change of the policies waits for about six seconds while a node is down.</summary>
+    private static readonly TimeSpan PolicyTimeout = TimeSpan.FromSeconds(15);
+
+    /// <summary>The request for the stored bytes of one revision, or for its envelope.</summary>
+    public static KvRequest Get(Key key, long revision, bool raw)
+    {
+        var request = KeyRequests.Get(key, raw);
+        return request with { PathAndQuery = KeyAddress.With(request.PathAndQuery, $"rev={revision}") };
+    }
+
+    public async Task<KeyHistory> ReadAsync(Key key, CancellationToken cancellation) =>
+        HistoryRequests.Read((await SendAsync(client, HistoryRequests.Get(key), cancellation)).Body);
+
+    /// <summary>Lists the keys that have a value or a history, page by page and without their values.</summary>
+    public async IAsyncEnumerable<ListedHistory[]> PagesAsync(
+        string prefix, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        for (var cursor = ""; cursor is not null;)
+        {
+            var target = $"/_/histories?prefix={Uri.EscapeDataString(prefix)}&limit={Limits.PageKeys}&cursor={cursor}";
+            using var page = JsonDocument.Parse((await SendAsync(client, new(HttpMethod.Get, target), cancellation)).Body);
+            cursor = ValueJson.Text(page.RootElement, "cursor");
+            yield return
+            [
+                .. page.RootElement.GetProperty("histories").EnumerateArray().Select(one =>
+                    new ListedHistory(Key.Existing(ValueJson.Text(one, "key")!), HistoryJson.ReadHistory(one))),
+            ];
+        }
+    }
+
+    /// <summary>Purges one key, or takes one step through a prefix.</summary>
+    /// <returns>The number of keys that had earlier revisions, and the cursor of the next step.</returns>
+    public async Task<(int Purged, string? Cursor)> PurgeAsync(
+        StoreCommand.Purge purge, string? cursor, CancellationToken cancellation)
+    {
+        var text = Uri.EscapeDataString(purge.Text);
+        var target = purge.IsPrefix
+            ? $"/_/histories?{(text == "" ? "all" : $"prefix={text}")}&cursor={cursor}"
+            : $"/_/history?name={text}";
+        using var step = JsonDocument.Parse((await SendAsync(client, Change(HttpMethod.Delete, target), cancellation)).Body);
+        return (step.RootElement.GetProperty("purged").GetInt32(), ValueJson.Text(step.RootElement, "cursor"));
+    }
+
+    /// <returns>Null if the node is too old to have any. To a token that is not an admin's, it answers 403.</returns>
+    public async Task<IReadOnlyList<HistoryPolicy>?> PoliciesAsync(CancellationToken cancellation)
+    {
+        var reply = await client.SendAsync(servers, new(HttpMethod.Get, Policies), cancellation);
+        if (reply.Status is 403 or 404) return null;
+        using var answer = JsonDocument.Parse(reply.Succeeded ? reply.Body : throw StoreClient.FailureOf(reply));
+        return [.. answer.RootElement.GetProperty("policies").EnumerateArray().Select(HistoryJson.ReadPolicy)];
+    }
+
+    /// <param name="policy">Without an application, it is for that of the client.</param>
+    public Task SetPolicyAsync(HistoryPolicy policy, CancellationToken cancellation)
+    {
+        var target = $"{Policies}?prefix={Uri.EscapeDataString(policy.Prefix)}&count={policy.Count}"
+            + (policy.Age is { } age ? string.Create(CultureInfo.InvariantCulture, $"&age={age.TotalSeconds}") : "");
+        return ChangePolicyAsync(Change(HttpMethod.Put, target) with { Application = policy.Application }, cancellation);
+    }
+
+    public Task EndPolicyAsync(string prefix, CancellationToken cancellation) =>
+        ChangePolicyAsync(Change(HttpMethod.Delete, $"{Policies}?prefix={Uri.EscapeDataString(prefix)}"), cancellation);
+
+    /// <summary>These changes can be retried without an idempotency key: a second one finds nothing to do.</summary>
+    private static KvRequest Change(HttpMethod method, string target) =>
+        new(method, target) { RepeatedAs = Repetition.AtRevision };
+
+    private async Task ChangePolicyAsync(KvRequest request, CancellationToken cancellation)
+    {
+        using var patient = client.WithAttemptsOf(PolicyTimeout);
+        await SendAsync(patient, request, cancellation);
+    }
+
+    private async Task<KvReply> SendAsync(StoreClient through, KvRequest request, CancellationToken cancellation)
+    {
+        var reply = await through.SendAsync(servers, request, cancellation);
+        if (HistoryRequests.IsUnknown(reply)) throw CliException.Usage(HistoryJson.Unsupported);
+        return reply.Succeeded ? reply : throw StoreClient.FailureOf(reply);
+    }
+}

@@ -1,0 +1,280 @@
+using OrleansKv.Cli.Http;
+
+namespace OrleansKv.Cli.Store;
+
+/// <summary>
+/// 'revert': reads the history of a key, and writes an earlier state on the condition that the key is still as it was
+/// read. It keeps no progress, because a second run with the same revision or time finds what is left to do.
+/// </summary>
+internal sealed class RevertOperation(CommandContext context, ServerChoice servers, StoreCommand.Revert command)
+{
+    /// <summary>Keys that are reverted together; with the longest history, this bounds memory.</summary>
+    private const int Together = 32;
+
+    private readonly HistoryCalls _calls = new(context.Client, servers);
+    private readonly Dictionary<Fate, long> _counts = Enum.GetValues<Fate>().ToDictionary(fate => fate, _ => 0L);
+    private IReadOnlyList<HistoryPolicy> _policies = [];
+
+    /// <summary>Those from <see cref="Unknown"/> on leave a key that is not as it should be.</summary>
+    private enum Fate
+    {
+        Created,
+        Replaced,
+        Deleted,
+        Same,
+
+        /// <summary>The history does not reach back.</summary>
+        Unknown,
+
+        /// <summary>The earlier value would have expired by now.</summary>
+        Expired,
+
+        /// <summary>A client wrote the key after its history was read.</summary>
+        Conflict,
+        Refused,
+    }
+
+    private DateTimeOffset Now => context.Terminal.Time.GetUtcNow();
+
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        if (command.Before is not null)
+        {
+            var all = await _calls.PoliciesAsync(cancellation) ?? throw CliException.Usage(HistoryJson.Unsupported);
+            _policies = [.. all.Where(policy => policy.Application == context.Client.Access.Application)];
+        }
+        await (command.IsPrefix ? RevertPrefixAsync(cancellation) : RevertKeyAsync(cancellation));
+    }
+
+    private static string Word(Fate fate) => $"{fate}".ToLowerInvariant();
+
+    private async Task RevertKeyAsync(CancellationToken cancellation)
+    {
+        var key = KeyArgument.Parse(command.Text);
+        var history = await _calls.ReadAsync(key, cancellation);
+        if (history.Revisions.Count == 0) throw HistoryOperations.NoHistory(key.Text);
+        Outcome outcome;
+        try
+        {
+            outcome = await RevertAsync(key, history, cancellation);
+        }
+        catch (CliException e) when (e.Code == ExitCode.Unknown && command is { To: null, Before: null })
+        {
+            throw new CliException(e.Code, $"{e.Message} Check 'kv history' first: a second revert would undo this one.");
+        }
+        if (outcome.Fate >= Fate.Unknown)
+            throw new CliException(
+                outcome.Fate switch
+                {
+                    Fate.Unknown => ExitCode.NotFound,
+                    Fate.Refused => ExitCode.Usage,
+                    _ => ExitCode.ConditionFailed,
+                },
+                $"'{key}' was not reverted. {outcome.Why}");
+        if (context.Json) Show(outcome);
+        else context.Out.WriteLine(Sentence(outcome));
+    }
+
+    private async Task RevertPrefixAsync(CancellationToken cancellation)
+    {
+        const string Again = "Run the command again, with --before";
+        var before = TimeArguments.Text(command.Before!.Value);
+        if (CoverageOf(command.Text).Traceless is { } why)
+            Print.Warning(
+                context.Terminal, $"Keys that were deleted under this prefix may not be found. {why}", context.Json);
+        try
+        {
+            await foreach (var page in _calls.PagesAsync(command.Text, cancellation))
+                foreach (var keys in page.Where(IsIncluded).Chunk(Together))
+                    await RevertAllAsync(keys, cancellation);
+        }
+        catch (OperationCanceledException)
+        {
+            throw new CliException(ExitCode.Interrupted, $"Interrupted. {Again} {before}, for the rest.");
+        }
+        catch (CliException e) when (e.Code is ExitCode.Unavailable or ExitCode.Unknown)
+        {
+            throw new CliException(e.Code, $"{e.Message} {Again} {before}, for the rest.");
+        }
+        if (_counts.Values.Sum() == 0)
+            throw new CliException(
+                ExitCode.NotFound,
+                Prefix.Advice(command.Text) ?? $"No key and no history begins with '{command.Text}'.");
+        Report();
+        var left = _counts.Where(count => count.Key >= Fate.Unknown).Sum(count => count.Value);
+        if (left > 0 && !command.IsDryRun)
+            throw new CliException(ExitCode.ConditionFailed, $"{Print.Count(left, "key")} could not be reverted.");
+    }
+
+    /// <summary>A sequence whose head went back would issue its positions again.</summary>
+    private bool IsIncluded(ListedHistory listed) =>
+        SequenceKeys.PrefixOfHead(listed.Key.Text) is null || SequenceKeys.PrefixOfHead(command.Text) is not null;
+
+    /// <summary>Shows the keys that were reverted even if the request of another one fails.</summary>
+    private async Task RevertAllAsync(ListedHistory[] keys, CancellationToken cancellation)
+    {
+        Task<Outcome>[] reverts = [.. keys.Select(listed => RevertListedAsync(listed, cancellation))];
+        try
+        {
+            await Task.WhenAll(reverts);
+        }
+        finally
+        {
+            foreach (var revert in reverts.Where(task => task.IsCompletedSuccessfully))
+            {
+                var outcome = await revert;
+                _counts[outcome.Fate]++;
+                if (outcome.Fate != Fate.Same) Show(outcome);
+            }
+        }
+    }
+
+    /// <summary>A listed history has no values, but suffices for the many keys that need no write.</summary>
+    private async Task<Outcome> RevertListedAsync(ListedHistory listed, CancellationToken cancellation)
+    {
+        var (key, history) = listed;
+        switch (TargetOf(key, history))
+        {
+            case RevertTarget.Unknown(var why):
+                return new(key, Fate.Unknown) { Why = why };
+            case RevertTarget.Kept(var kept) when kept.Revision == history.Revisions[0].Revision:
+                return new(key, Fate.Same);
+            default:
+                history = await _calls.ReadAsync(key, cancellation);
+                return history.Revisions.Count == 0
+                    ? new(key, Fate.Unknown) { Why = "Its history has just been removed." }
+                    : await RevertAsync(key, history, cancellation);
+        }
+    }
+
+    private RevertTarget TargetOf(Key key, KeyHistory history) => command switch
+    {
+        { Before: { } time } => RevertTarget.Before(time, history, CoverageOf(key.Text)),
+        { To: { } revision } => new RevertTarget.Kept(HistoryOperations.Find(key.Text, history, revision)),
+        _ => RevertTarget.BeforeLast(history),
+    };
+
+    private PolicyCoverage CoverageOf(string keys) => PolicyCoverage.Of(keys, _policies, command.Before!.Value, Now);
+
+    private async Task<Outcome> RevertAsync(Key key, KeyHistory history, CancellationToken cancellation)
+    {
+        var (current, target) = (history.Revisions[0], TargetOf(key, history));
+        if (target is RevertTarget.Unknown(var why)) return new(key, Fate.Unknown) { Why = why };
+        var old = (target as RevertTarget.Kept)?.Revision;
+        var outcome = Compare(key, current, old);
+        return outcome.Fate >= Fate.Same || command.IsDryRun
+            ? outcome
+            : await WriteAsync(outcome, current, old, cancellation);
+    }
+
+    /// <param name="old">Null: the key did not exist.</param>
+    private Outcome Compare(Key key, KeyRevision current, KeyRevision? old)
+    {
+        var same = new Outcome(key, Fate.Same) { To = old?.Revision };
+        if (old?.Value is not { } value) return current.Value is null ? same : same with { Fate = Fate.Deleted };
+        if (value.Equals(current.Value) && old.ExpiresAt == current.ExpiresAt) return same;
+        // A lock or a session must not come back after its time.
+        if (old.ExpiresAt is { } expiry && expiry <= Now)
+            return command.IsPrefix && current.Value is null ? same : same with
+            {
+                Fate = Fate.Expired,
+                Why = $"Revision {old.Revision} expired at {TimeArguments.Text(expiry)}. To store its value again, "
+                    + $"read it with 'kv get --revision {old.Revision}'.",
+            };
+        if (WhyUnwritable(key, value) is { } why) return same with { Fate = Fate.Refused, Why = why };
+        return same with { Fate = current.Value is null ? Fate.Created : Fate.Replaced };
+    }
+
+    private static string? WhyUnwritable(Key key, Value value)
+    {
+        if (key.IsLegacy) return KeyError.Reserved.Message();
+        if (value.ContentType == StateHead.MediaType)
+            return "It was a large grain state, whose chunks are other keys: use 'kv restore --key' with a backup.";
+        return value.ContentType.Length == 0 || value.ContentType.AsSpan().ContainsAnyExceptInRange(' ', '~')
+            ? "Its media type cannot be sent over HTTP."
+            : null;
+    }
+
+    private async Task<Outcome> WriteAsync(
+        Outcome planned, KeyRevision current, KeyRevision? old, CancellationToken cancellation)
+    {
+        var (key, value) = (planned.Key, old?.Value);
+        // A history cannot tell a JSON string from bytes that only claim to be JSON.
+        if (value is { ContentType: Value.Json, Bytes.Span: [(byte)'"', ..] })
+        {
+            var stored = await SendAsync(HistoryCalls.Get(key, old!.Revision, raw: true), cancellation);
+            if (!stored.Succeeded) return Failed(stored);
+            value = new(stored.Body, Value.Json);
+        }
+        var unchanged = current.Value is null ? Condition.Absent : Condition.At(current.Revision);
+        var operation = value is null ? OperationTable.Delete : OperationTable.Put;
+        var request = KeyRequests.Change(new(key, operation.NewChange(unchanged, value, 0, 0)));
+        if (value is not null && old!.ExpiresAt is { } expiry)
+            request = request with
+            {
+                PathAndQuery = KeyAddress.With(request.PathAndQuery, $"expiresAt={TimeArguments.Text(expiry)}"),
+            };
+        var reply = await SendAsync(request, cancellation);
+        return reply.Succeeded ? planned with { Revision = reply.Revision } : Failed(reply);
+
+        Outcome Failed(KvReply refusal) => refusal.Status switch
+        {
+            404 or 410 or 412 => planned with { Fate = Fate.Conflict, Why = "It was changed while its history was read." },
+            400 or 403 or 413 or 415 => planned with { Fate = Fate.Refused, Why = $"{refusal}" },
+            _ => throw StoreClient.FailureOf(refusal),
+        };
+    }
+
+    private Task<KvReply> SendAsync(KvRequest request, CancellationToken cancellation) =>
+        context.Client.SendAsync(servers, request, cancellation);
+
+    private string Sentence(Outcome outcome)
+    {
+        var state = outcome.To is { } to ? $"as at revision {to}" : "as before it was created";
+        if (outcome.Fate == Fate.Same) return $"unchanged: it is already {state}";
+        return $"{(command.IsDryRun ? "would be " : "")}{Word(outcome.Fate)} {state}"
+            + (outcome.Revision is { } revision ? $", now revision {revision}" : "");
+    }
+
+    private void Show(Outcome outcome)
+    {
+        if (context.Json)
+            Print.Json(context.Out, json =>
+            {
+                json.WriteString("key", outcome.Key.Text);
+                json.WriteString("state", Word(outcome.Fate));
+                if (outcome.To is { } to) json.WriteNumber("to", to);
+                if (outcome.Revision is { } revision) json.WriteNumber("revision", revision);
+                if (outcome.Why is { } why) json.WriteString("detail", why);
+            });
+        else
+            context.Out.WriteLine(
+                Print.Visible($"{Word(outcome.Fate),-8} {outcome.Key}{(outcome.Why is { } why ? $": {why}" : "")}"));
+    }
+
+    private void Report()
+    {
+        if (context.Json)
+        {
+            Print.Json(context.Out, json =>
+            {
+                foreach (var (fate, count) in _counts) json.WriteNumber(Word(fate), count);
+            });
+            return;
+        }
+        var counts = _counts.Where(count => count.Value > 0).Select(count => $"{count.Value:N0} {Word(count.Key)}");
+        context.Terminal.Error.WriteLine(
+            $"{string.Join(", ", counts)}.{(command.IsDryRun ? " Nothing was written." : "")}");
+    }
+
+    private sealed record Outcome(Key Key, Fate Fate)
+    {
+        /// <summary>The revision that the key goes back to; null: the time before it was created.</summary>
+        public long? To { get; init; }
+
+        /// <summary>The revision that the revert has written.</summary>
+        public long? Revision { get; init; }
+
+        public string? Why { get; init; }
+    }
+}

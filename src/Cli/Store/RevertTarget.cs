@@ -1,0 +1,54 @@
+namespace OrleansKv.Cli.Store;
+
+/// <summary>The state that a revert gives a key, as far as its history tells.</summary>
+internal abstract record RevertTarget
+{
+    /// <param name="Revision">A value, or a deletion.</param>
+    public sealed record Kept(KeyRevision Revision) : RevertTarget;
+
+    /// <summary>The key had not been created yet.</summary>
+    public sealed record NotCreated : RevertTarget;
+
+    /// <summary>The history does not reach back far enough.</summary>
+    public sealed record Unknown(string Why) : RevertTarget;
+
+    /// <summary>Finds the state before the last change.</summary>
+    public static RevertTarget BeforeLast(KeyHistory history) => history switch
+    {
+        { Revisions: [_, var previous, ..] } => new Kept(previous),
+        { Cut: HistoryCut.None, Revisions: [{ Kind: RevisionKind.Put }] } => new NotCreated(),
+        _ => new Unknown(history.Cut.Detail()),
+    };
+
+    /// <summary>Finds the state before the first change at or after a time.</summary>
+    public static RevertTarget Before(DateTimeOffset time, KeyHistory history, PolicyCoverage coverage)
+    {
+        // A revision without a time was written before the policy was set, but may be newer than a time before that.
+        if (history.Revisions.FirstOrDefault(one => one.Time is null || one.Time < time) is { } found)
+            return found.Time is null && coverage.Unrecorded is { } why ? new Unknown(why) : new Kept(found);
+        if (history.Cut != HistoryCut.None) return new Unknown(history.Cut.Detail());
+        // The key may have existed at that time, and left no trace when it was deleted.
+        return coverage.Traceless is { } reason ? new Unknown(reason) : new NotCreated();
+    }
+}
+
+/// <summary>What the policies guarantee for the changes of a key, or of a whole prefix, since some time.</summary>
+/// <param name="Unrecorded">Why changes since then may not have been recorded; null if all were.</param>
+/// <param name="Traceless">Why a deletion since then may have left no history; null if it has.</param>
+internal sealed record PolicyCoverage(string? Unrecorded, string? Traceless)
+{
+    public static PolicyCoverage Of(
+        string keys, IEnumerable<HistoryPolicy> policies, DateTimeOffset time, DateTimeOffset now)
+    {
+        var covering = policies.Where(policy => keys.StartsWith(policy.Prefix, StringComparison.Ordinal)).ToList();
+        var unrecorded = covering.Min(policy => policy.Since) switch
+        {
+            null => "No history policy covers it.",
+            { } since when since > time => $"Its history policy was set later, at {TimeArguments.Text(since)}.",
+            _ => null,
+        };
+        if (unrecorded is not null) return new(unrecorded, unrecorded);
+        var age = covering.MaxBy(policy => policy.Prefix.Length)!.Age ?? Limits.DeletedHistoryAge;
+        return new(null, now - time > age ? $"Deleted keys keep their history for only {TimeArguments.Text(age)}." : null);
+    }
+}
