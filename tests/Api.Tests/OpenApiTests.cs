@@ -30,6 +30,7 @@ public sealed class OpenApiTests : ApiTest
         await ProvokeFloorsAsync();
         await ProvokeFoldersAsync();
         await ProvokeTransactionsAsync();
+        await ProvokeHistoriesAsync();
         await using var scripted = await Node.StartAsync(_script, View, Clock, metrics: new FixedMetrics());
         await scripted.SendAsync("GET", "/_/metrics");
         foreach (var path in Paths) await ProvokeByResultsAsync(scripted, path);
@@ -78,8 +79,8 @@ public sealed class OpenApiTests : ApiTest
 
     /// <summary>The parameters and headers in docs/http.md are also in the document.</summary>
     [Theory]
-    [InlineData("get", "raw", "consistency", "Accept", "If-Match", "If-None-Match")]
-    [InlineData("head", "raw", "consistency", "Accept", "If-Match", "If-None-Match")]
+    [InlineData("get", "raw", "consistency", "rev", "Accept", "If-Match", "If-None-Match")]
+    [InlineData("head", "raw", "consistency", "rev", "Accept", "If-Match", "If-None-Match")]
     [InlineData("put", "ttl", "If-Match", "If-None-Match", "Idempotency-Key", "Idempotency-Age")]
     [InlineData("delete", "If-Match", "Idempotency-Key", "Idempotency-Age")]
     [InlineData("post", "op", "by", "ttl", "If-Match", "If-None-Match", "Idempotency-Key", "Idempotency-Age")]
@@ -305,6 +306,36 @@ public sealed class OpenApiTests : ApiTest
             store.Write = end;
             store.Pages.Enqueue(new([new(Key.From("f"), new(Value.FromText(""), 1, null, true))], null));
             await node.SendAsync("POST", Delete);
+        }
+    }
+
+    private async Task ProvokeHistoriesAsync()
+    {
+        var store = new ScriptedHistories { Keys = { ["k"] = new([new(2, RevisionKind.Delete, null)], HistoryCut.Age) } };
+        await using var node = await Node.StartAsync(_script, View, Clock, histories: store);
+        await using var strict = await Node.StartAsync(_script, View, Clock, l => l.MaxRequestsPerSecond = 1);
+        foreach (var method in new[] { "GET", "HEAD" })
+            foreach (var target in new[] { "/k?rev=1", "/_/key?name=k&rev=1" })
+                await node.SendAsync(method, target);
+        (string, string)[] requests =
+        [
+            ("GET", "/_/history?name=k"), ("DELETE", "/_/history?name=k"), ("GET", "/_/histories?prefix=k"),
+            ("DELETE", "/_/histories?prefix=k"), ("PUT", "/_/history/policies?count=1&prefix=k"),
+            ("GET", "/_/history/policies?"), ("DELETE", "/_/history/policies?prefix=k"),
+        ];
+        foreach (var (method, target) in requests)
+        {
+            (store.IsDown, store.Edit, store.Failure) = (false, null, null);
+            foreach (var more in new[] { "", "", "&x", new string('x', 3000) }) await node.SendAsync(method, target + more);
+            await node.SendAsync(method, target, null, ("Origin", "null"));
+            foreach (var end in new WriteResult[] { new WriteResult.NotApplied("x"), new WriteResult.Unknown("x") })
+            {
+                (store.IsDown, store.Edit) = (true, end);
+                await node.SendAsync(method, target);
+            }
+            store.Failure = new InvalidOperationException();
+            await node.SendAsync(method, target);
+            while ((await strict.SendAsync(method, target)).Status != 429) { }
         }
     }
 

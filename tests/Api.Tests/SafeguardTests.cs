@@ -43,7 +43,7 @@ public sealed class SafeguardTests : ApiTest
     [InlineData("DELETE", "/k?recursive=true", "recursive")]
     [InlineData("DELETE", "/k?rev=7", "rev")]
     [InlineData("GET", "/k?range_end=l", "range_end")]
-    [InlineData("GET", "/k?rev=1", "rev")]
+    [InlineData("GET", "/k?revision=1", "revision")]
     [InlineData("GET", "/_/keys?revision=1", "revision")]
     [InlineData("GET", "/_/watch?start_revision=1", "start_revision")]
     [InlineData("PUT", "/k?if-none-match=*", "if-none-match")]

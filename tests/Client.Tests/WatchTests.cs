@@ -21,6 +21,36 @@ public sealed class WatchTests : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster!.DisposeAsync();
 
     [Fact]
+    public async Task A_watch_of_histories_drops_what_the_next_node_sends_again_until_a_resync()
+    {
+        static string Event(string kind, int revision) =>
+            $"event: {kind}\nid: t\ndata: {{\"key\":\"k\",\"revision\":{revision}}}\n\n";
+        _a.HasHistories = _b.HasHistories = true;
+        _a.Then(Event("put", 2) + Event("put", 3));
+        _b.ThenSilence(
+            Event("gap", 2) + Event("put", 3) + Event("gap", 5) + Event("delete", 6)
+            + "event: resync\nid: t\ndata: {}\n\n" + Event("put", 3));
+        using var limit = new CancellationTokenSource(Limit);
+        var client = _cluster!.Client();
+        Assert.Equal(
+            [
+                new StoreEvent.Put("k", null, 2, null, "t"), new StoreEvent.Put("k", null, 3, null, "t"),
+                new StoreEvent.Gap("k", 5, "", "t"), new StoreEvent.Deleted("k", 6, "t"), new StoreEvent.Resync("", "t"),
+                new StoreEvent.Put("k", null, 3, null, "t"),
+            ],
+            await client.WatchAsync("", new() { History = true }).Take(6).ToArrayAsync(limit.Token));
+    }
+
+    [Fact]
+    public async Task A_watch_of_histories_fails_at_a_node_that_ignores_the_request()
+    {
+        _a.ThenSilence("event: ready\nid: t\ndata: {}\n\n");
+        var client = _cluster!.Client();
+        await Assert.ThrowsAsync<NotSupportedException>(
+            async () => await client.WatchAsync("", new() { History = true }).FirstAsync());
+    }
+
+    [Fact]
     public async Task Every_kind_of_event_is_delivered_with_its_token()
     {
         _a.ThenSilence(

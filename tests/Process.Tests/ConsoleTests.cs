@@ -34,6 +34,37 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
     }
 
     [ChromiumFact]
+    public async Task A_history_shows_the_difference_and_reverts_a_write_and_a_delete_but_no_unseen_change()
+    {
+        // One more than the numbers of JavaScript can tell apart.
+        const string Good = """{"id":9007199254740993}""";
+        await kv.OkAsync("history keep kept/ --count 5");
+        await kv.OkAsync("set kept/app @- --type application/json", Good);
+        await kv.OkAsync("set kept/app wrong");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/kept/app");
+        await page.ClickAsync(".detail button", "History");
+        await page.SeesAsync(".revisions .preview", Good);
+        await page.SeesAsync(".diff del", "9007199254740993");
+        await page.SeesAsync(".diff ins", "+wrong");
+
+        await page.ClickAsync("button", "Revert to revision");
+        await kv.OkAsync("del kept/app");
+        await page.ClickAsync("dialog button", "Revert");
+        await page.ClickAsync("dialog button", "Show the history");
+        await page.SeesAsync(".revisions td", "Deleted");
+        await page.SeesAsync(".diff del", "-wrong");
+        await page.ClickAsync(".revisions tr:last-child button", "Compare");
+        await page.SeesAsync(".diff del", "9007199254740993");
+        await page.LoseNextAnswerAsync();
+        await page.ClickAsync("button", "Revert to revision");
+        await page.ClickAsync("dialog button", "Revert");
+        await page.ClickAsync(".failure button", "Try again");
+        await page.SeesAsync(".facts", "application/json");
+        Assert.Equal(Good, await kv.OkAsync("get kept/app"));
+        Assert.Equal(4, (await kv.OkAsync("history kept/app --json")).Split('\n').Length);
+    }
+
+    [ChromiumFact]
     public async Task A_JSON_file_is_stored_as_it_is()
     {
         const string Json = """{"value": 5}""";

@@ -188,7 +188,7 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
     private static string? WhyUnwritable(Key key, Value value)
     {
         if (key.IsLegacy) return KeyError.Reserved.Message();
-        if (value.ContentType == StateHead.MediaType)
+        if (value.ContentType == StateHead.MediaType && StateHead.Of(value) is not { Chunks: 0 })
             return "It was a large grain state, whose chunks are other keys: use 'kv restore --key' with a backup.";
         return value.ContentType.Length == 0 || value.ContentType.AsSpan().ContainsAnyExceptInRange(' ', '~')
             ? "Its media type cannot be sent over HTTP."

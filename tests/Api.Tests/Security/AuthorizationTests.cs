@@ -32,6 +32,13 @@ public sealed class AuthorizationTests : SecuredTest
         ["POST /_/backup"] = (1, "/_/backup?keys=1"),
         ["GET /_/folder"] = (1, "/_/folder"),
         ["POST /_/delete"] = (2, "/_/delete?prefix=none"),
+        ["GET /_/history"] = (1, "/_/history?name=k"),
+        ["DELETE /_/history"] = (3, "/_/history?name=k"),
+        ["GET /_/histories"] = (1, "/_/histories"),
+        ["DELETE /_/histories"] = (3, "/_/histories?prefix=k"),
+        ["GET /_/history/policies"] = (1, "/_/history/policies"),
+        ["PUT /_/history/policies"] = (3, "/_/history/policies?prefix=k&count=1"),
+        ["DELETE /_/history/policies"] = (3, "/_/history/policies?prefix=k"),
         ["POST /_/floor"] = (3, "/_/floor"),
         ["POST /_/restore"] = (3, "/_/restore"),
         ["GET /_/watch"] = (1, "/_/watch?values=maybe"),
@@ -126,6 +133,11 @@ public sealed class AuthorizationTests : SecuredTest
     [InlineData("/_/keys?prefix=app/", true)]
     [InlineData("/_/keys?prefix=app%2Fx", true)]
     [InlineData("/_/backup?prefix=app/", true)]
+    [InlineData("/_/history?name=app/x", true)]
+    [InlineData("/_/histories?prefix=app/", true)]
+    [InlineData("/_/history?name=secret", false)]
+    [InlineData("/_/histories", false)]
+    [InlineData("/secret?rev=1", false)]
     [InlineData("/app", false)]
     [InlineData("/ap", false)]
     [InlineData("/apps/x", false)]

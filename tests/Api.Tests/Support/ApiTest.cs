@@ -14,9 +14,13 @@ public abstract class ApiTest : IAsyncLifetime
 
     protected ScriptedControl Control { get; } = new();
 
+    /// <summary>Null: the store keeps none.</summary>
+    protected virtual IHistoryStore? HistoryStore => null;
+
     protected Node Node => _node!;
 
-    public async Task InitializeAsync() => _node = await Node.StartAsync(CreateStore(), View, Clock, control: Control);
+    public async Task InitializeAsync() =>
+        _node = await Node.StartAsync(CreateStore(), View, Clock, control: Control, histories: HistoryStore);
 
     public async Task DisposeAsync() => await Node.DisposeAsync();
 

@@ -28,13 +28,14 @@ public sealed class Node : IAsyncDisposable
     public static async Task<Node> StartAsync(
         IKeyValueStore store, IClusterView view, TimeProvider clock, Action<LimitOptions>? configure = null,
         IWatchable? watches = null, AllowedHosts? hosts = null, IClusterControl? control = null,
-        ISystemStore? system = null, IMetricsText? metrics = null)
+        ISystemStore? system = null, IMetricsText? metrics = null, IHistoryStore? histories = null)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         var (limits, log) = (new LimitOptions(), new NodeLog());
         configure?.Invoke(limits);
-        builder.Services.AddEngine(TestEngine.Over(store, clock, limits, watches, system, log)).AddKeyValueApi(hosts);
+        builder.Services.AddEngine(TestEngine.Over(store, clock, limits, watches, system, log, histories))
+            .AddKeyValueApi(hosts);
         builder.Services.AddSingleton(view).AddSingleton(control ?? new ScriptedControl());
         if (metrics is not null) builder.Services.AddSingleton(metrics);
         builder.Logging.ClearProviders();

@@ -11,6 +11,9 @@ internal sealed class EventScript
     /// <summary>What each connection asked for: its query and its Last-Event-ID.</summary>
     public ConcurrentQueue<(string Query, string LastEventId)> Asked { get; } = new();
 
+    /// <summary>It confirms a watch of histories, as nodes do since 0.6.</summary>
+    public bool HasHistories { get; set; }
+
     /// <summary>Sends the text and then ends the connection.</summary>
     public EventScript Then(string text)
     {
@@ -45,8 +48,9 @@ internal sealed class EventScript
             : Faults.Hang(context, next);
     }
 
-    private static async Task SendAsync(HttpContext context, string text)
+    private async Task SendAsync(HttpContext context, string text)
     {
+        if (HasHistories) context.Response.Headers["Watch-History"] = "true";
         context.Response.ContentType = "text/event-stream";
         await context.Response.WriteAsync(text.ReplaceLineEndings("\n"));
         await context.Response.Body.FlushAsync();

@@ -240,6 +240,13 @@ public sealed class CommandDoor(string server, string caFile, string token, Temp
         return Of(transaction, result);
     }
 
+    public async Task<(int Code, string Out, string Error)> RunAsync(string[] arguments)
+    {
+        var terminal = NewTerminal();
+        var code = await terminal.RunAsync([.. arguments, "--server", server]);
+        return (code, $"{terminal.Out}".ReplaceLineEndings("\n").TrimEnd('\n'), $"{terminal.Error}");
+    }
+
     private static string FailureOf(int code, FakeTerminal terminal) => code switch
     {
         1 => $"{terminal.Error}".Contains("this token allows", StringComparison.Ordinal) ? Forbidden : Refused,

@@ -47,6 +47,8 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
 
     public ClusterStatus Status => _replica.Status;
 
+    public IGrainFactory Grains => _client.Services.GetRequiredService<IGrainFactory>();
+
     public bool IsStranded => false;
 
     int IStoreSilos.Version => 0;

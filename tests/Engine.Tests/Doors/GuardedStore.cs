@@ -1,3 +1,5 @@
+using OrleansKv.Backups;
+
 namespace OrleansKv.Engine.Tests.Doors;
 
 /// <summary>The store of a replica, which a test can keep from reaching a majority.</summary>
@@ -8,6 +10,11 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
     public INodeStore Inner => inner;
 
     public TimeSpan Grace => inner.Grace;
+
+    public IHistoryStore? Histories => inner.Histories;
+
+    /// <summary>Runs once, between the arrival of the next change and its proposal.</summary>
+    public Func<Task>? BeforeNextChange { get; set; }
 
     /// <summary>While it is set, reads and changes wait for what it returns, and then fail.</summary>
     public Func<Key, Change?, Task>? Outage { get; set; }
@@ -22,6 +29,11 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
     public async ValueTask<WriteResult> ChangeAsync(
         Key key, Change change, UnixTime deadline, CancellationToken cancellationToken)
     {
+        if (BeforeNextChange is { } before)
+        {
+            BeforeNextChange = null;
+            await before();
+        }
         if (Outage is not { } outage) return await inner.ChangeAsync(key, change, deadline, cancellationToken);
         await outage(key, change);
         return new WriteResult.NotApplied(Reason);
@@ -29,6 +41,10 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
 
     public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
         ChangeAsync(key, change, UnixTime.None, cancellationToken);
+
+    public ValueTask<SnapshotPage> ReadSnapshotAsync(
+        string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken) =>
+        inner.ReadSnapshotAsync(prefix, cursor, limit, cancellationToken);
 
     public bool HasTransactions => inner.HasTransactions;
 

@@ -9,16 +9,18 @@ public static class TestEngine
 {
     public static StoreEngine Over(
         IKeyValueStore store, TimeProvider time, LimitOptions? limits = null, IWatchable? watches = null,
-        ISystemStore? system = null, NodeLog? log = null) => new(
-        new Adapter(store), watches ?? new ScriptedWatch(), new(NodeId.Parse("A"), Guid.NewGuid()), limits ?? new(),
-        time, system, log?.CreateLogger(AuditLog.Category));
+        ISystemStore? system = null, NodeLog? log = null, IHistoryStore? histories = null) => new(
+        new Adapter(store, histories), watches ?? new ScriptedWatch(), new(NodeId.Parse("A"), Guid.NewGuid()),
+        limits ?? new(), time, system, log?.CreateLogger(AuditLog.Category));
 
     /// <summary>The container disposes it.</summary>
     public static IServiceCollection AddEngine(this IServiceCollection services, StoreEngine engine) =>
         services.AddSingleton(_ => engine);
 
-    private sealed class Adapter(IKeyValueStore store) : INodeStore
+    private sealed class Adapter(IKeyValueStore store, IHistoryStore? histories) : INodeStore
     {
+        public IHistoryStore? Histories => histories;
+
         public ValueTask<ReadResult> GetAsync(Key key, Consistency consistency, CancellationToken cancellationToken) =>
             store.GetAsync(key, consistency, cancellationToken);
 

@@ -1,0 +1,151 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+
+namespace OrleansKv.Engine.Tests.Doors;
+
+/// <summary>The commands of docs/history.md against a real replica.</summary>
+public sealed class HistoryCommandTests(DoorNode node) : IClassFixture<DoorNode>, IAsyncLifetime
+{
+    private readonly TempFolder _folder = new();
+
+    public Task InitializeAsync() => OkAsync("history keep h/ --count 4");
+
+    public Task DisposeAsync()
+    {
+        _folder.Dispose();
+        return Task.CompletedTask;
+    }
+
+    [Fact]
+    public async Task A_revert_undoes_a_write_a_delete_and_a_creation()
+    {
+        await OkAsync("""set h/undo {"a":1} --type application/json --ttl 3600""");
+        var first = await OkAsync("get h/undo --json");
+        await OkAsync("set h/undo wrong");
+        Assert.StartsWith("would be replaced", await OkAsync("revert h/undo --dry-run"));
+        Assert.StartsWith("replaced as at revision", await OkAsync("revert h/undo"));
+        await OkAsync("del h/undo");
+        Assert.StartsWith("created as at revision", await OkAsync("revert h/undo"));
+        Assert.Equal(WithoutRevision(first), WithoutRevision(await OkAsync("get h/undo --json")));
+
+        await OkAsync("set h/new x");
+        Assert.Equal("deleted as before it was created", await OkAsync("revert h/new"));
+        await FailsAsync("get h/new", 2, "No such key");
+
+        static string WithoutRevision(string json) => Regex.Replace(json, "\"revision\":\\d+", "");
+    }
+
+    [Fact]
+    public async Task Revisions_are_listed_read_compared_and_written_again_once()
+    {
+        for (var i = 1; i <= 6; i++) await OkAsync($$"""set h/list {"a":1,"b":{{i}}} --type application/json""");
+        var kept = await HistoryAsync("h/list");
+        Assert.Equal([6, 5, 4, 3, 2], kept.Select(one => one.GetProperty("value").GetProperty("b").GetInt32()));
+        Assert.Equal("count", kept[^1].GetProperty("cut").GetString());
+        var (newest, oldest) = (kept[0].GetProperty("revision").GetInt64(), kept[^1].GetProperty("revision").GetInt64());
+        Assert.Matches($$"""^ *{{newest}}  \S+Z  put     {"a":1,"b":6}\n""", await OkAsync("history h/list"));
+        Assert.Equal("""{"a":1,"b":2}""", await OkAsync($"get h/list --revision {oldest}"));
+        Assert.EndsWith(" {\n   \"a\": 1,\n-  \"b\": 5\n+  \"b\": 6\n }", await OkAsync("history diff h/list"));
+        await FailsAsync($"get h/list --revision {oldest - 1}", 2, $"the oldest is {oldest}");
+        await FailsAsync($"revert h/list --to {oldest - 1}", 2, $"the oldest is {oldest}");
+        Assert.StartsWith("replaced", await OkAsync($"revert h/list --to {newest - 1}"));
+        Assert.StartsWith("unchanged", await OkAsync($"revert h/list --to {newest - 1}"));
+    }
+
+    [Fact]
+    public async Task A_value_that_has_expired_or_was_never_kept_does_not_come_back()
+    {
+        await OkAsync("set h/brief x --ttl 0.05");
+        await Poll.UntilAsync("it expires", async () => (await RunAsync("get h/brief")).Code == 2);
+        await FailsAsync("revert h/brief", 3, "expired at");
+        await OkAsync("set plain 1");
+        await FailsAsync("revert plain", 2, "no history policy");
+        Assert.Equal("1", await OkAsync("get plain"));
+    }
+
+    [Fact]
+    public async Task A_prefix_goes_back_to_a_time_and_names_the_keys_that_cannot()
+    {
+        await OkAsync("mset h/p/busy 0 h/p/changed old h/p/deleted old h/p/untouched old");
+        var last = DateTimeOffset.UtcNow.AddMilliseconds(20);
+        await Poll.UntilAsync("the clock moves on", () => DateTimeOffset.UtcNow > last);
+        await OkAsync("set h/p/added new");
+        var time = (await HistoryAsync("h/p/added"))[0].GetProperty("time").GetString();
+        await OkAsync("set h/p/changed new");
+        await OkAsync("del h/p/deleted");
+        for (var i = 0; i < 5; i++) await OkAsync("incr h/p/busy");
+
+        const string Plan = "^deleted  h/p/added\nunknown  h/p/busy: .*count.*\nreplaced h/p/changed\ncreated  h/p/deleted$";
+        var command = $"revert --prefix h/p/ --before {time}";
+        Assert.Matches(Plan, await OkAsync($"{command} --dry-run"));
+        Assert.Equal("new", await OkAsync("get h/p/changed"));
+        Assert.Matches(Plan, await FailsAsync(command, 3, "1 key could not be reverted"));
+        Assert.Equal("h/p/busy\nh/p/changed\nh/p/deleted\nh/p/untouched", await OkAsync("keys h/p/"));
+        Assert.Equal(["old", "old"], [await OkAsync("get h/p/changed"), await OkAsync("get h/p/deleted")]);
+        Assert.StartsWith("unknown  h/p/busy", await FailsAsync(command, 3, "4 same, 1 unknown"));
+    }
+
+    [Fact]
+    public async Task A_revert_does_not_overwrite_a_write_that_it_has_not_seen()
+    {
+        await OkAsync("set h/race 1");
+        await OkAsync("set h/race 2");
+        node.Store.BeforeNextChange = () => OkAsync("set h/race 3");
+        await FailsAsync("revert h/race", 3, "was changed");
+        Assert.Equal("3", await OkAsync("get h/race"));
+    }
+
+    [Fact]
+    public async Task Histories_are_counted_by_du_and_removed_by_a_purge_or_the_end_of_their_policy()
+    {
+        await OkAsync("history keep gone/ --count 2 --age 30d");
+        Assert.Contains("gone/* keeps 2 earlier revisions for 30d", await OkAsync("history policies"));
+        foreach (var value in new[] { "secret", "x" }) await OkAsync($"mset gone/a {value} gone/b {value} gone/c {value}");
+        await OkAsync("del gone/b");
+        Assert.Contains("History", await OkAsync("du gone/"));
+        Assert.Equal("purged", await OkAsync("history purge gone/a"));
+        await FailsAsync("history purge gone/misspelled", 2, "No such key");
+        Assert.Equal("purged the history of 2 keys", await OkAsync("history purge --prefix gone/ --yes"));
+        Assert.DoesNotContain("secret", (await RunAsync("history gone/b")).Out + await OkAsync("history gone/c"));
+
+        await OkAsync("set gone/a y");
+        await OkAsync("history end gone/ --yes");
+        Assert.Single(await HistoryAsync("gone/a"));
+        await FailsAsync("history end gone/ --yes", 2, "No history policy");
+    }
+
+    [Fact]
+    public async Task A_restore_brings_back_policies_and_the_histories_of_present_and_deleted_keys()
+    {
+        const string Saved = "--application saved", Copy = "--application copy";
+        await OkAsync($"history keep * --count 3 {Saved}");
+        foreach (var value in new[] { 1, 2 }) await OkAsync($"mset deleted {value} present {value} {Saved}");
+        await OkAsync($"del deleted {Saved}");
+        await OkAsync($"backup {_folder["backup"]}");
+
+        await OkAsync($"restore {_folder["backup"]} {Saved} --as copy");
+        Assert.Equal("* in the application copy keeps 3 earlier revisions", await OkAsync($"history policies {Copy}"));
+        Assert.Equal("present", await OkAsync($"keys {Copy}"));
+        foreach (var (key, value) in new[] { ("present", "1"), ("deleted", "2") })
+        {
+            await OkAsync($"revert {key} {Copy}");
+            Assert.Equal(value, await OkAsync($"get {key} {Copy}"));
+        }
+        await FailsAsync($"restore {_folder["backup"]} {Saved} --key deleted", 2, "has no key");
+    }
+
+    private async Task<JsonElement[]> HistoryAsync(string key) =>
+        [.. (await OkAsync($"history {key} --json")).Split('\n').Select(line => JsonElement.Parse(line))];
+
+    private Task<string> OkAsync(string command) => FailsAsync(command, 0, "");
+
+    private async Task<string> FailsAsync(string command, int code, string message)
+    {
+        var run = await RunAsync(command);
+        Assert.True(run.Code == code && run.Error.Contains(message, StringComparison.Ordinal), $"{command}: {run}");
+        return run.Out;
+    }
+
+    private Task<(int Code, string Out, string Error)> RunAsync(string command) =>
+        ((CommandDoor)node.Open("kv")).RunAsync(command.Split(' '));
+}
