@@ -9,6 +9,8 @@ namespace OrleansKv.Api.Tests;
 /// </summary>
 public sealed class GenericClientTests : ApiTest
 {
+    protected override IHistoryStore HistoryStore { get; } = new ScriptedHistories();
+
     [Fact]
     public async Task Every_request_that_the_document_describes_is_understood()
     {

@@ -67,7 +67,8 @@ public sealed class HistoryTests : ApiTest
 
     [Theory]
     [InlineData("GET /k?rev=-1"), InlineData("GET /k?rev="), InlineData("GET /k?Rev=4")]
-    [InlineData("GET /k?rev=4&consistency=local"), InlineData("GET /_/keys?rev=4"), InlineData("GET /_/watch?history=x")]
+    [InlineData("GET /k?rev=4&consistency=local"), InlineData("GET /_/keys?rev=4")]
+    [InlineData("GET /_/watch?history=x")]
     [InlineData("GET /_/history"), InlineData("GET /_/history?name=k&rev=4"), InlineData("GET /_/histories?values")]
     [InlineData("DELETE /_/history?name=k&rev=4"), InlineData("DELETE /_/history?prefix=k")]
     [InlineData("DELETE /_/histories"), InlineData("DELETE /_/histories?prefix=")]
@@ -112,7 +113,8 @@ public sealed class HistoryTests : ApiTest
     {
         const string InShop = "/_/apps/shop" + Policies;
         (await Node.SendAsync("PUT", $"{InShop}?prefix=a/&count=3&age=1.5")).Is(204);
-        Assert.Contains("""{"prefix":"a/","count":3,"age":1.5,"application":"shop",""", (await GetAsync(Policies)).Text);
+        Assert.Contains(
+            """{"prefix":"a/","count":3,"age":1.5,"application":"shop",""", (await GetAsync(Policies)).Text);
         (await DeleteAsync($"{Policies}?prefix=a/")).IsProblem(404, "no-such-policy");
         (await DeleteAsync($"{InShop}?prefix=a/")).Is(204);
         Assert.Equal("""{"policies":[]}""", (await GetAsync(InShop)).Text);

@@ -311,7 +311,8 @@ public sealed class OpenApiTests : ApiTest
 
     private async Task ProvokeHistoriesAsync()
     {
-        var store = new ScriptedHistories { Keys = { ["k"] = new([new(2, RevisionKind.Delete, null)], HistoryCut.Age) } };
+        var store = new ScriptedHistories();
+        store.Keys["k"] = new([new(2, RevisionKind.Delete, null)], HistoryCut.Age);
         await using var node = await Node.StartAsync(_script, View, Clock, histories: store);
         await using var strict = await Node.StartAsync(_script, View, Clock, l => l.MaxRequestsPerSecond = 1);
         foreach (var method in new[] { "GET", "HEAD" })
@@ -326,7 +327,8 @@ public sealed class OpenApiTests : ApiTest
         foreach (var (method, target) in requests)
         {
             (store.IsDown, store.Edit, store.Failure) = (false, null, null);
-            foreach (var more in new[] { "", "", "&x", new string('x', 3000) }) await node.SendAsync(method, target + more);
+            foreach (var more in new[] { "", "", "&x", new string('x', 3000) })
+                await node.SendAsync(method, target + more);
             await node.SendAsync(method, target, null, ("Origin", "null"));
             foreach (var end in new WriteResult[] { new WriteResult.NotApplied("x"), new WriteResult.Unknown("x") })
             {

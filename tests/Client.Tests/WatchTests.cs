@@ -35,8 +35,8 @@ public sealed class WatchTests : IAsyncLifetime
         Assert.Equal(
             [
                 new StoreEvent.Put("k", null, 2, null, "t"), new StoreEvent.Put("k", null, 3, null, "t"),
-                new StoreEvent.Gap("k", 5, "", "t"), new StoreEvent.Deleted("k", 6, "t"), new StoreEvent.Resync("", "t"),
-                new StoreEvent.Put("k", null, 3, null, "t"),
+                new StoreEvent.Gap("k", 5, "", "t"), new StoreEvent.Deleted("k", 6, "t"),
+                new StoreEvent.Resync("", "t"), new StoreEvent.Put("k", null, 3, null, "t"),
             ],
             await client.WatchAsync("", new() { History = true }).Take(6).ToArrayAsync(limit.Token));
     }

@@ -34,7 +34,8 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
     public async Task<SnapshotPage> ReadSnapshotAsync(string? cursor, CancellationToken cancellation)
     {
         if (cursor is null) _reading = servers.StartingAt(servers.Servers[_cuts++ % servers.Servers.Count]);
-        var target = $"/_/backup?snapshot&limit={_snapshotPace?.PageKeys ?? Limits.PageKeys}{_histories}&cursor={cursor}";
+        var limit = _snapshotPace?.PageKeys ?? Limits.PageKeys;
+        var target = $"/_/backup?snapshot&limit={limit}{_histories}&cursor={cursor}";
         var reply = await client.SendAsync(_reading ?? servers, Request(target), cancellation);
         if (!reply.Succeeded && ProblemText.TypeOf(reply.Body) == "no-snapshot")
             return new SnapshotPage.Failed(ProblemText.Describe(reply));

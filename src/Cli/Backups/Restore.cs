@@ -174,12 +174,12 @@ internal sealed class Restore(
             + "may be issued again.");
     }
 
-    /// <summary>They come first, because a node drops a history that no policy covers. Existing ones are kept.</summary>
+    /// <summary>Policies come first, because a node drops a history that none covers.</summary>
     private async Task RestorePoliciesAsync(CancellationToken cancellation)
     {
         var calls = new HistoryCalls(client, servers);
-        var existing = PolicyTable.Of(await calls.PoliciesAsync(cancellation)
-            ?? throw CliException.Usage($"Nothing was restored, because the backup has histories. {HistoryJson.Unsupported}"));
+        var existing = PolicyTable.Of(await calls.PoliciesAsync(cancellation) ?? throw CliException.Usage(
+            $"Nothing was restored, because the backup has histories. {HistoryJson.Unsupported}"));
         foreach (var saved in reader.Policies().Policies)
         {
             var isWanted = Named is null

@@ -103,7 +103,7 @@ internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
         {
             var keys = PrefixOf(parsed.GetRequiredValue(prefix));
             if (keys.Contains('*'))
-                Print.Warning(terminal, "Only a '*' at the end of a prefix is a wildcard.", ClientOptions.IsJson(parsed));
+                Print.Warning(terminal, "Only a '*' at the end is a wildcard.", ClientOptions.IsJson(parsed));
             TimeSpan? limit = parsed.GetValue(age) is { } given ? TimeArguments.ParseAge(given) : null;
             return new StoreCommand.Keep(new(keys, parsed.GetValue(count), limit));
         });
@@ -133,7 +133,8 @@ internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
         {
             RefuseKeyBefore(parsed);
             var (text, isPrefix) = KeyOrPrefix(parsed.GetValue(key), parsed.GetValue(prefix));
-            if (isPrefix) await words.ConfirmDeleteAsync(parsed, $"the earlier revisions of {KeysOf(text)}", cancellation);
+            if (isPrefix)
+                await words.ConfirmDeleteAsync(parsed, $"the earlier revisions of {KeysOf(text)}", cancellation);
             return new StoreCommand.Purge(text, isPrefix);
         });
     }
@@ -149,6 +150,7 @@ internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
     {
         var command = parsed.CommandResult.Command;
         if (!command.Arguments.Contains(_shown) && parsed.GetResult(_shown) is { Tokens: [var key, ..] })
-            throw CliException.Usage($"'{Print.Visible(key.Value)}' is in the wrong place: write it after '{command.Name}'.");
+            throw CliException.Usage(
+                $"'{Print.Visible(key.Value)}' is in the wrong place: write it after '{command.Name}'.");
     }
 }

@@ -31,7 +31,8 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
         for (var cursor = ""; cursor is not null;)
         {
             var target = $"/_/histories?prefix={Uri.EscapeDataString(prefix)}&limit={Limits.PageKeys}&cursor={cursor}";
-            using var page = JsonDocument.Parse((await SendAsync(client, new(HttpMethod.Get, target), cancellation)).Body);
+            var reply = await SendAsync(client, new(HttpMethod.Get, target), cancellation);
+            using var page = JsonDocument.Parse(reply.Body);
             cursor = ValueJson.Text(page.RootElement, "cursor");
             yield return
             [
@@ -50,7 +51,8 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
         var target = purge.IsPrefix
             ? $"/_/histories?{(text == "" ? "all" : $"prefix={text}")}&cursor={cursor}"
             : $"/_/history?name={text}";
-        using var step = JsonDocument.Parse((await SendAsync(client, Change(HttpMethod.Delete, target), cancellation)).Body);
+        var reply = await SendAsync(client, Change(HttpMethod.Delete, target), cancellation);
+        using var step = JsonDocument.Parse(reply.Body);
         return (step.RootElement.GetProperty("purged").GetInt32(), ValueJson.Text(step.RootElement, "cursor"));
     }
 
@@ -68,7 +70,8 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
     {
         var target = $"{Policies}?prefix={Uri.EscapeDataString(policy.Prefix)}&count={policy.Count}"
             + (policy.Age is { } age ? string.Create(CultureInfo.InvariantCulture, $"&age={age.TotalSeconds}") : "");
-        return ChangePolicyAsync(Change(HttpMethod.Put, target) with { Application = policy.Application }, cancellation);
+        var request = Change(HttpMethod.Put, target) with { Application = policy.Application };
+        return ChangePolicyAsync(request, cancellation);
     }
 
     public Task EndPolicyAsync(string prefix, CancellationToken cancellation) =>

@@ -58,7 +58,8 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
                 ExitCode.NotFound, $"'{diff.Key}' has only one revision. {history.Cut.Detail()}");
         var lines = LineDiff.Of(LinesOf(from.Value), LinesOf(to.Value));
         // Formatting hides a difference that is only in the white space of JSON.
-        if (lines.Count == 0) lines = LineDiff.Of(LinesOf(from.Value, asStored: true), LinesOf(to.Value, asStored: true));
+        if (lines.Count == 0)
+            lines = LineDiff.Of(LinesOf(from.Value, asStored: true), LinesOf(to.Value, asStored: true));
         if (context.Json)
         {
             Print.Json(context.Out, json =>
@@ -75,7 +76,8 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
         context.Out.WriteLine($"--- {Heading(from)}");
         context.Out.WriteLine($"+++ {Heading(to)}");
         foreach (var line in lines.Select(text => Print.Visible(text, lines: true)))
-            context.Out.WriteLine(line[0] is '-' or '+' ? context.Terminal.Paint(line, line[0] == '-' ? Red : Green) : line);
+            context.Out.WriteLine(
+                line[0] is '-' or '+' ? context.Terminal.Paint(line, line[0] == '-' ? Red : Green) : line);
     }
 
     public async Task PurgeAsync(StoreCommand.Purge purge, CancellationToken cancellation)
@@ -94,7 +96,7 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
         catch (CliException e) when (total > 0)
         {
             throw new CliException(
-                e.Code, $"{e.Message} Purged at least {Print.Count(total, "key")}; run the command again for the rest.");
+                e.Code, $"{e.Message} Purged at least {Print.Count(total, "key")}; run the command again.");
         }
         // A misspelled name must not look like a secret that is gone.
         if (total == 0 && !purge.IsPrefix) await ReadAsync(purge.Text, cancellation);
@@ -134,7 +136,8 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
     private static string[] LinesOf(Value? value, bool asStored = false)
     {
         if (value is null) return [];
-        if (!Utf8.IsValid(value.Bytes.Span)) return [.. value.Bytes.ToArray().Chunk(32).Select(Convert.ToHexStringLower)];
+        if (!Utf8.IsValid(value.Bytes.Span))
+            return [.. value.Bytes.ToArray().Chunk(32).Select(Convert.ToHexStringLower)];
         var formatted = !asStored && ValueJson.IsJson(value.ContentType) ? Format(value.Bytes) : null;
         return Encoding.UTF8.GetString(formatted ?? value.Bytes.Span).Split('\n');
     }

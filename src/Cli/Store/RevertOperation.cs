@@ -60,7 +60,8 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
         }
         catch (CliException e) when (e.Code == ExitCode.Unknown && command is { To: null, Before: null })
         {
-            throw new CliException(e.Code, $"{e.Message} Check 'kv history' first: a second revert would undo this one.");
+            throw new CliException(
+                e.Code, $"{e.Message} Check 'kv history' first: a second revert would undo this one.");
         }
         if (outcome.Fate >= Fate.Unknown)
             throw new CliException(
@@ -219,7 +220,7 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
 
         Outcome Failed(KvReply refusal) => refusal.Status switch
         {
-            404 or 410 or 412 => planned with { Fate = Fate.Conflict, Why = "It was changed while its history was read." },
+            404 or 410 or 412 => planned with { Fate = Fate.Conflict, Why = "It was changed in the meantime." },
             400 or 403 or 413 or 415 => planned with { Fate = Fate.Refused, Why = $"{refusal}" },
             _ => throw StoreClient.FailureOf(refusal),
         };

@@ -49,6 +49,7 @@ internal sealed record PolicyCoverage(string? Unrecorded, string? Traceless)
         };
         if (unrecorded is not null) return new(unrecorded, unrecorded);
         var age = covering.MaxBy(policy => policy.Prefix.Length)!.Age ?? Limits.DeletedHistoryAge;
-        return new(null, now - time > age ? $"Deleted keys keep their history for only {TimeArguments.Text(age)}." : null);
+        if (now - time <= age) return new(null, null);
+        return new(null, $"Deleted keys keep their history for only {TimeArguments.Text(age)}.");
     }
 }

@@ -42,7 +42,8 @@ public sealed class HistoryCommandTests(DoorNode node) : IClassFixture<DoorNode>
         var kept = await HistoryAsync("h/list");
         Assert.Equal([6, 5, 4, 3, 2], kept.Select(one => one.GetProperty("value").GetProperty("b").GetInt32()));
         Assert.Equal("count", kept[^1].GetProperty("cut").GetString());
-        var (newest, oldest) = (kept[0].GetProperty("revision").GetInt64(), kept[^1].GetProperty("revision").GetInt64());
+        var newest = kept[0].GetProperty("revision").GetInt64();
+        var oldest = kept[^1].GetProperty("revision").GetInt64();
         Assert.Matches($$"""^ *{{newest}}  \S+Z  put     {"a":1,"b":6}\n""", await OkAsync("history h/list"));
         Assert.Equal("""{"a":1,"b":2}""", await OkAsync($"get h/list --revision {oldest}"));
         Assert.EndsWith(" {\n   \"a\": 1,\n-  \"b\": 5\n+  \"b\": 6\n }", await OkAsync("history diff h/list"));
@@ -75,7 +76,8 @@ public sealed class HistoryCommandTests(DoorNode node) : IClassFixture<DoorNode>
         await OkAsync("del h/p/deleted");
         for (var i = 0; i < 5; i++) await OkAsync("incr h/p/busy");
 
-        const string Plan = "^deleted  h/p/added\nunknown  h/p/busy: .*count.*\nreplaced h/p/changed\ncreated  h/p/deleted$";
+        const string Plan =
+            "^deleted  h/p/added\nunknown  h/p/busy: .*count.*\nreplaced h/p/changed\ncreated  h/p/deleted$";
         var command = $"revert --prefix h/p/ --before {time}";
         Assert.Matches(Plan, await OkAsync($"{command} --dry-run"));
         Assert.Equal("new", await OkAsync("get h/p/changed"));
@@ -100,7 +102,8 @@ public sealed class HistoryCommandTests(DoorNode node) : IClassFixture<DoorNode>
     {
         await OkAsync("history keep gone/ --count 2 --age 30d");
         Assert.Contains("gone/* keeps 2 earlier revisions for 30d", await OkAsync("history policies"));
-        foreach (var value in new[] { "secret", "x" }) await OkAsync($"mset gone/a {value} gone/b {value} gone/c {value}");
+        foreach (var value in new[] { "secret", "x" })
+            await OkAsync($"mset gone/a {value} gone/b {value} gone/c {value}");
         await OkAsync("del gone/b");
         Assert.Contains("History", await OkAsync("du gone/"));
         Assert.Equal("purged", await OkAsync("history purge gone/a"));

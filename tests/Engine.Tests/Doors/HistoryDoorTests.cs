@@ -57,7 +57,8 @@ public sealed class HistoryDoorTests(DoorNode node) : IClassFixture<DoorNode>
         var limited = ((ClientDoor)node.Open("HTTP", DoorNode.Limited)).Client;
         await limited.SetStringAsync("mine/k", "v");
         Assert.Single((await limited.GetHistoryAsync("mine/k")).Revisions);
-        Assert.Equal(403, (await Assert.ThrowsAsync<RequestRefusedException>(() => limited.GetHistoryAsync("k"))).Status);
+        var refusal = await Assert.ThrowsAsync<RequestRefusedException>(() => limited.GetHistoryAsync("k"));
+        Assert.Equal(403, refusal.Status);
     }
 
     private async Task<IKeyValueClient> KeepAsync(string name, int count)
