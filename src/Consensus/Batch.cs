@@ -7,10 +7,10 @@ namespace OrleansKv.Consensus;
 public sealed class Batch
 {
     /// <summary>
-    /// The most that an entry holds in its value and its last changes: one longest value, with room for the ids. So
-    /// the values that changes returned never make a message or a record much longer (rule R66).
+    /// The most that an entry holds in its value, its last changes and its history: one longest value, with room for
+    /// the ids. So earlier values never make a message or a record much longer (rules R66 and R130).
     /// </summary>
-    private const int EntryBytes = Limits.ValueBytes + 2048;
+    internal const int EntryBytes = Limits.ValueBytes + 2048;
 
     internal static readonly WriteResult.NotApplied AskOwner =
         new("Another node uses the key.") { Cause = Cause.AskOwner };
@@ -95,6 +95,7 @@ public sealed class Batch
             { Change: { } change } => Decide(proposal, change),
             { Step: LockStep.Take take } => Take(take),
             { Step: LockStep.Release release } => Release(release),
+            { Step: LockStep.Trim trim } => Trim(trim),
             _ => (Unaltered, null),
         };
         if (result is WriteResult.NotApplied { Cause: Cause.Locked }) return LeaveOut(proposal);
@@ -138,6 +139,14 @@ public sealed class Batch
             : (Unaltered, Entry with { Lock = null });
     }
 
+    /// <summary>The revision stays. A lock is awaited: its write may add a value to the history (rule R135).</summary>
+    private (WriteResult Result, Entry? After) Trim(LockStep.Trim trim)
+    {
+        if (Entry.Lock is not null) return (Waits, null);
+        var history = trim.Purges ? HistoryRules.Purged(Entry) : HistoryRules.Trimmed(Entry, trim.Policy, trim.Now);
+        return (Unaltered, ReferenceEquals(history, Entry.History) ? null : Entry with { History = history });
+    }
+
     /// <summary>
     /// Looks up the id first: a change that was sent before may already be in the entry (rule R16).
     /// </summary>
@@ -176,33 +185,46 @@ public sealed class Batch
 
     private (WriteResult Result, Entry? After) Write(Change change, Update update)
     {
-        var revision = Entry.Revision + 1;
+        var saved = HistoryRules.Restored(Entry, change);
+        // A deleted key is restored only for its history.
+        if (saved is null && update.Value is null && !change.SavedHistory.IsEmpty)
+            return (new WriteResult.ConditionFailed(null), null);
+        var revision = Math.Max(Entry.Revision, saved?.Current.Revision ?? 0) + 1;
         var time = Math.Max(change.LastSentBy.Milliseconds, change.Fence?.Mark.Milliseconds ?? 0); // rule R68
         var applied = new AppliedChange(change.Id, revision, Entry.IsTombstone, change.Fingerprint, update.Number, time)
         {
             ReturnedValue = update.Returned is not null,
             Value = update.Returned,
         };
-        return (applied.Result!, Next(Entry, applied, update.Value, update.Expiry.Milliseconds, change.NotedBy()));
+        var written = new WrittenValue(update.Value, update.Expiry.Milliseconds, change.HistoryLoss);
+        var after = Next(Entry, applied, written, change.NotedBy(), change.Policy);
+        if (saved is null) return (applied.Result!, after);
+        var room = EntryBytes - (after with { History = null }).Bytes;
+        var restored = HistoryRules.Within(saved.RestoredAt(revision), saved.Rule.Count, room);
+        return (applied.Result!, after with { History = restored });
     }
 
     /// <summary>The entry after the changes of a committed write, without a lock.</summary>
     private Entry Written(LockedWrite write)
     {
-        var entry = Entry;
-        foreach (var earlier in write.Before) entry = Next(entry, earlier, null, 0, 0);
-        return Next(entry, write.Change, write.Value, write.ExpiresAt, write.LogRevision);
+        var (entry, index) = (Entry, 0);
+        foreach (var earlier in write.Before)
+            entry = Next(entry, earlier, write.ValuesBefore.ElementAtOrDefault(index++), 0, write.Policy);
+        return Next(entry, write.Change, write.Written, write.LogRevision, write.Policy);
     }
 
     /// <summary>The entry after a change, without a lock.</summary>
-    private Entry Next(Entry before, AppliedChange applied, Value? value, long expiresAt, long logRevision)
+    private Entry Next(Entry before, AppliedChange applied, WrittenValue written, long logRevision, HistoryRule? policy)
     {
+        var (value, expiresAt, drops) = written;
         var (kept, horizon) = Remember(before, applied);
         kept = kept.Within(EntryBytes - (value?.Bytes.Length ?? 0));
         return new(Entry.Epoch, applied.Revision, value, expiresAt, horizon.Revision, kept)
         {
             SinceTime = horizon.Time.Milliseconds,
             LogRevision = Math.Max(before.LogRevision, logRevision),
+            History = HistoryRules.Next(
+                before, applied, policy, drops, EntryBytes - (value?.Bytes.Length ?? 0) - kept.Bytes),
         };
     }
 

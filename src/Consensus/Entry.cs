@@ -39,10 +39,19 @@ public sealed record Entry(
     /// <summary>While there is one, only its transaction changes the key (rules R89 to R103).</summary>
     public KeyLock? Lock { get; init; }
 
+    /// <summary>Null if no policy covered the key at its last change (rule R130).</summary>
+    public EntryHistory? History { get; init; }
+
+    /// <summary>Whether it keeps revisions before its own.</summary>
+    public bool HasPast => History is { Past.Count: > 0 };
+
     public bool IsTombstone => Value is null;
 
-    /// <summary>A tombstone without a lock: a locked one may stand for a committed value (rule R98).</summary>
-    public bool IsVacant => IsTombstone && Lock is null;
+    /// <summary>
+    /// A tombstone that holds nothing. A locked one may stand for a committed value (rule R98), and one with a past has
+    /// values in its history (rule R136).
+    /// </summary>
+    public bool IsVacant => IsTombstone && Lock is null && !HasPast;
 
     /// <summary>A tombstone that no change has made, but the identity or a lock: it stands for no entry.</summary>
     public bool IsBlank => IsTombstone && Applied.Count == 0;
@@ -53,8 +62,8 @@ public sealed record Entry(
     /// <summary>The revision as clients see it: null if the key has no value.</summary>
     public long? RevisionOfValue => IsTombstone ? null : Revision;
 
-    /// <summary>About its size: its value, and its last changes with the values that they returned.</summary>
-    public int Bytes => (Value?.Bytes.Length ?? 0) + Applied.Bytes;
+    /// <summary>About its size: its value, its last changes with the values they returned, its history.</summary>
+    public int Bytes => (Value?.Bytes.Length ?? 0) + Applied.Bytes + (History?.Past.Bytes ?? 0);
 
     /// <summary>Whether the key has expired, rather than being deleted by a client.</summary>
     public bool IsExpiry => IsTombstone && ExpiresAt != 0;
@@ -85,7 +94,8 @@ public sealed record Entry(
     public AppliedChange? Find(OperationId id) => Applied.Find(id);
 
     /// <summary>The lowest feature level whose programs can read it.</summary>
-    public int Level => LogRevision != 0 ? FeatureLevel.RetryLog
+    public int Level => History is not null ? FeatureLevel.Histories
+        : LogRevision != 0 ? FeatureLevel.RetryLog
         : Lock is { Span: > 1 } ? FeatureLevel.Groups
         : Value is { Bytes.Length: > Limits.ValueBytes } ? FeatureLevel.LargeTransactions
         : Lock is not null ? FeatureLevel.Transactions

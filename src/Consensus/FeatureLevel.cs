@@ -80,6 +80,9 @@ public static class FeatureLevel
     /// <summary>A forgotten outcome has a number of its own between peers.</summary>
     public const int ForgottenOutcomes = 5;
 
+    /// <summary>Entries keep histories, and pongs name the version of their policies (rules R130 to R138).</summary>
+    public const int Histories = 5;
+
     /// <summary>The highest level that this program knows.</summary>
     public const int Latest = 5;
 

@@ -1,6 +1,9 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>What a transaction asks of the proposer of one of its keys. Either step may be repeated.</summary>
+/// <summary>
+/// A step at the proposer of a key that is no change of a client: a transaction locks or releases the key, or its
+/// history is trimmed. Every step may be retried.
+/// </summary>
 public abstract record LockStep
 {
     private LockStep()
@@ -20,6 +23,15 @@ public abstract record LockStep
     /// <summary>Rule R93. Only for an attempt that is decided, or that its own node will never commit.</summary>
     /// <param name="Write">What the attempt has committed for this key; null: nothing.</param>
     public sealed record Release(SlotExecution Execution, LockedWrite? Write) : LockStep;
+
+    /// <summary>Removes revisions from the history of the key (rules R134 and R135).</summary>
+    /// <param name="Purges">All but the current one; otherwise those that the policy no longer allows.</param>
+    /// <param name="Now">The earliest time of the store, in Unix milliseconds.</param>
+    public sealed record Trim(bool Purges, long Now = 0) : LockStep
+    {
+        /// <summary>Null in a purge, which is the only trim that is forwarded.</summary>
+        internal HistoryRule? Policy { get; init; }
+    }
 }
 
 /// <summary>What a transaction writes to one key.</summary>
@@ -35,4 +47,19 @@ public sealed record LockedWrite(Value? Value, long ExpiresAt, AppliedChange Cha
 
     /// <summary>The revision at which the key was locked.</summary>
     public long Base => Change.Revision - Before.Count - 1;
+
+    /// <summary>The policy of the key, since any node may release it (rule R137); null: it has no history.</summary>
+    internal HistoryRule? Policy { get; init; }
+
+    /// <summary>With a policy: what each change of <see cref="Before"/> wrote.</summary>
+    internal IReadOnlyList<WrittenValue> ValuesBefore { get; init; } = [];
+
+    /// <summary>With a policy: the key drops its history (rule R135).</summary>
+    internal bool IsTaken { get; init; }
+
+    internal WrittenValue Written => new(Value, ExpiresAt, IsTaken ? HistoryCut.Taken : HistoryCut.None);
 }
+
+/// <summary>What one change leaves in its entry.</summary>
+/// <param name="Drops">If not none, the key drops its history, for this reason.</param>
+internal readonly record struct WrittenValue(Value? Value, long ExpiresAt, HistoryCut Drops);

@@ -374,7 +374,7 @@ public sealed class Proposer(
 
     /// <summary>
     /// The operations of the next round, in order: releases; as many changes as one entry keeps ids (rule R13), and the
-    /// reads between them; then the oldest lock (rule R96).
+    /// reads between them; trims; then the oldest lock (rule R96).
     /// </summary>
     private Batch NextBatch(Entry start, long now)
     {
@@ -389,6 +389,7 @@ public sealed class Proposer(
             if (proposal.Change is not null && ++changes > Math.Min(remembered, Limits.BatchChanges)) break;
             if (!next.Add(proposal)) changes--;
         }
+        if (_steps > 0) AddTrims(next);
         // If a group has taken the room of waiting changes, the next lock waits for them: or they would never get any.
         var isCrowdedOut = released > 0 && changes > Math.Min(remembered, Limits.BatchChanges);
         if (_steps > 0 && !isCrowdedOut) AddLocks(next);
@@ -401,6 +402,13 @@ public sealed class Proposer(
     {
         foreach (var proposal in _queue)
             if (proposal.Step is LockStep.Release)
+                batch.Add(proposal);
+    }
+
+    private void AddTrims(Batch batch)
+    {
+        foreach (var proposal in _queue)
+            if (proposal.Step is LockStep.Trim)
                 batch.Add(proposal);
     }
 

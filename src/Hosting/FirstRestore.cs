@@ -51,7 +51,7 @@ internal sealed class FirstRestore(NodeOptions options, ILogger log, Action<int>
                 throw new FormatException("its revision floor is out of range");
             Log.Restoring(log, options.Node, reader.Header.Totals.Keys, file, reader.Header.Started);
             progress(0);
-            folder.Load(options.Node, reader.Header, Entries(reader));
+            folder.Load(options.Node, reader.Header, Entries(reader), reader.Policies());
             progress(100);
             Log.Restored(log, options.Node, folder.Found!.Origin!.Rows, file);
         }
@@ -73,6 +73,7 @@ internal sealed class FirstRestore(NodeOptions options, ILogger log, Action<int>
             stop.ThrowIfCancellationRequested();
             if (Application is not null && Applications.NameOf(entry.Key) is { } name) names.Add(name);
             yield return entry;
+            if (entry.IsDeleted) continue;
             var now = (int)Math.Min(99, 100 * ++done / Math.Max(1, reader.Header.Totals.Keys));
             if (now > percent) progress(percent = now);
         }

@@ -52,7 +52,7 @@ internal sealed class LocalNode(
         if (replica.Store.Level < FeatureLevel.ForgottenOutcomes) reply = ForOlderPeers(reply);
         if (RefusalOf(request) is { } refusal) reply(refusal);
         else if (request is PeerRequest.GrainRead get) operations.Reads.Answer(get, reply);
-        else if (request is PeerRequest.Ping) reply(new PeerReply.Pong(health.OwnStatus));
+        else if (request is PeerRequest.Ping) reply(Pong());
         else if (request is PeerRequest.News announced) Answer(announced, reply);
         else if (request is PeerRequest.ForOwner forward) _ = operations.Forwarded.AnswerAsync(forward, reply);
         else if (request is PeerRequest.Reconfigure) reply(UpgradeFirst);
@@ -65,6 +65,12 @@ internal sealed class LocalNode(
         else if (request is PeerRequest.Protocol) ReplicaRequestHandler.Answer(replica, request, reply);
         else Offload(request, reply);
     }
+
+    /// <summary>A replica that holds history policies has entered their feature level (rule R132).</summary>
+    private PeerReply.Pong Pong() => new(health.OwnStatus with
+    {
+        StoredPolicies = replica.Store.Level >= FeatureLevel.Histories ? replica.PolicyVersion : 0,
+    });
 
     private static Action<PeerReply> ForOlderPeers(Action<PeerReply> reply) => answer => reply(answer.ForOlderPeer());
 

@@ -31,6 +31,7 @@ internal sealed class ReplicaHealth(
     {
         IsFilling = own.IsFilling || IsAwaited,
         ActiveSilos = disk.Level >= FeatureLevel.SiloOwners ? local.Grains?.ActiveSilos ?? default : default,
+        UsedPolicies = disk.Level >= FeatureLevel.Histories ? cluster.Policies.Last.Version : 0,
     };
 
     /// <summary>For GET /_/cluster.</summary>

@@ -198,13 +198,14 @@ public static class StoreExtensions
 /// <summary>A key whose row was stored under a change number.</summary>
 /// <param name="Accepted">None when the register was only promised.</param>
 /// <param name="ExpiresAt">
-/// When the value expires; 0: never; 1: the row is locked (rule R100). Not transmitted between nodes: always 0 there.
+/// When the value expires; 0: never; 1: the row must be looked at, since it is locked (rule R100) or has a history
+/// (rule R134). Not transmitted between nodes: always 0 there.
 /// </param>
 public readonly record struct ChangedKey(long Change, Key Key, Ballot Accepted, long ExpiresAt = 0)
 {
     internal static ChangedKey Of(long change, Key key, Register register) => new(
         change, key, register.Accepted,
-        register.Entry is { Lock: not null } ? 1
+        register.Entry is { Lock: not null } or { HasPast: true } ? 1
         : register.Entry is { IsTombstone: false, ExpiresAt: var expires } ? expires
         : 0);
 }

@@ -73,7 +73,8 @@ internal sealed class BackupEndpoint(StoreEngine engine)
         var limit = ListRequest.LimitOf(query.Find("limit"));
         if ((prefix.Problem ?? cursor.Problem ?? limit.Problem) is { } problem) return problem;
         var page = await engine.ReadSnapshotAsync(
-            request.Caller, prefix.Value ?? "", cursor.Value is "" ? null : cursor.Value, limit.Value, withHistories: false, request.Aborted);
+            request.Caller, prefix.Value ?? "", cursor.Value is "" ? null : cursor.Value, limit.Value,
+            withHistories: false, request.Aborted);
         if (page.Refusal is { } refusal) return Problems.Of(refusal);
         var bytes = page.Value.Entries.Sum(entry => RecordBytes + entry.Key.Text.Length + entry.Value.Bytes.Length);
         var records = new ArrayBufferWriter<byte>(RecordBytes + bytes);

@@ -15,6 +15,9 @@ public static class ChangeCodec
     /// <summary>In the byte of the kind, and only with a fence, whose feature level it shares.</summary>
     private const byte IsBulk = 0x20;
 
+    /// <summary>In the byte of the kind: the change ends with what it does to the history of its key.</summary>
+    private const byte ConcernsHistory = 0x10;
+
     private const int LongestTag = 128;
 
     public static void Write(ByteWriter to, Change change)
@@ -23,7 +26,8 @@ public static class ChangeCodec
         to.Number(change.Id.Low);
         var isRepeat = !change.FirstSentAfter.IsNone;
         var fenced = change.Fence is null ? 0 : IsFenced | (change.IsBulk ? IsBulk : 0);
-        to.Byte((byte)((byte)change.Kind | (isRepeat ? IsRetry : 0) | fenced));
+        var history = change.ConcernsHistory ? ConcernsHistory : 0;
+        to.Byte((byte)((byte)change.Kind | (isRepeat ? IsRetry : 0) | fenced | history));
         if (isRepeat) to.Number(change.FirstSentAfter.Milliseconds);
         if (change.Fence is { } fence) Write(to, fence);
         to.Byte((byte)change.Condition.Kind);
@@ -35,6 +39,9 @@ public static class ChangeCodec
         to.Number(change.TimeToLive.WholeMilliseconds());
         to.Flag(change.Value is not null);
         if (change.Value is { } value) to.Value(value);
+        if (!change.ConcernsHistory) return;
+        to.Flag(change.DropsHistory == HistoryCut.Taken);
+        to.Bytes(change.SavedHistory.Span);
     }
 
     public static Change Read(ref ByteReader from)
@@ -42,7 +49,7 @@ public static class ChangeCodec
         var id = new OperationId(from.UnsignedNumber(), from.UnsignedNumber());
         var first = from.Byte();
         var isBulk = (first & (IsFenced | IsBulk)) == (IsFenced | IsBulk);
-        var kind = (ChangeKind)(first & ~(IsRetry | IsFenced | (isBulk ? IsBulk : 0)));
+        var kind = (ChangeKind)(first & ~(IsRetry | IsFenced | ConcernsHistory | (isBulk ? IsBulk : 0)));
         var operation = OperationTable.Find(kind, hasValue: false)
             ?? throw new CodecException($"Change kind {(byte)kind} is unknown.");
         var sentAfter = (first & IsRetry) != 0 ? from.Number() : 0;
@@ -63,7 +70,18 @@ public static class ChangeCodec
             FirstSentAfter = new(sentAfter),
             Fence = fence,
             IsBulk = isBulk,
+            DropsHistory = (first & ConcernsHistory) != 0 && from.Flag() ? HistoryCut.Taken : HistoryCut.None,
+            SavedHistory = (first & ConcernsHistory) != 0 ? ReadSavedHistory(ref from) : default,
         };
+    }
+
+    /// <summary>It is checked here, because a proposer must not fail on it.</summary>
+    private static ReadOnlyMemory<byte> ReadSavedHistory(ref ByteReader from)
+    {
+        var saved = from.Bytes(2 * Limits.ValueBytes);
+        if (saved.IsEmpty) return default;
+        _ = EntryHistory.FromBackup(saved);
+        return saved.ToArray();
     }
 
     private static void Write(ByteWriter to, Fence fence)

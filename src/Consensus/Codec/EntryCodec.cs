@@ -9,6 +9,7 @@ public static class EntryCodec
     private const byte HasSinceTime = 2;
     private const byte HasLock = 4;
     private const byte HasLogRevision = 8;
+    private const byte HasHistory = 16;
 
     public static void Write(ByteWriter to, Key key) => to.Text(key.Text);
 
@@ -65,19 +66,21 @@ public static class EntryCodec
         to.Byte((byte)((entry.Value is null ? 0 : HasValue)
             | (entry.SinceTime == 0 ? 0 : HasSinceTime)
             | (entry.Lock is null ? 0 : HasLock)
+            | (entry.History is null ? 0 : HasHistory)
             | (entry.LogRevision == 0 ? 0 : HasLogRevision)));
         if (entry.SinceTime != 0) to.Number(entry.SinceTime);
         if (entry.Lock is { } held) LockCodec.Write(to, held);
         if (entry.LogRevision != 0) to.Number(entry.LogRevision);
         if (entry.Value is { } value) to.Value(value);
         entry.Applied.Write(to);
+        entry.History?.Write(to);
     }
 
     public static Entry Read(ref ByteReader from)
     {
         var (epoch, revision, expires, since) = (from.Number(), from.Number(), from.Number(), from.Number());
         var flags = from.Byte();
-        if (flags >= 2 * HasLogRevision) throw new CodecException("An entry has unknown flags.");
+        if (flags >= 2 * HasHistory) throw new CodecException("An entry has unknown flags.");
         var sinceTime = (flags & HasSinceTime) != 0 ? from.Number() : 0;
         var held = (flags & HasLock) != 0 ? LockCodec.ReadLock(ref from) : null;
         var logRevision = (flags & HasLogRevision) != 0 ? from.Number() : 0;
@@ -87,6 +90,7 @@ public static class EntryCodec
             SinceTime = sinceTime,
             Lock = held,
             LogRevision = logRevision,
+            History = (flags & HasHistory) != 0 ? EntryHistory.Read(ref from) : null,
         };
     }
 }

@@ -8,6 +8,7 @@ public static class LockCodec
     private const byte HasValue = 1;
     private const byte HasLogRevision = 2;
     private const byte HasBefore = 4;
+    private const byte HasPolicy = 8;
 
     /// <summary>In the byte of the slot, in a lock.</summary>
     private const byte HasSpan = 0x80;
@@ -17,6 +18,7 @@ public static class LockCodec
         Read = 0,
         Take = 1,
         Release = 2,
+        Purge = 3,
     }
 
     public static void Write(ByteWriter to, SlotExecution execution)
@@ -56,7 +58,14 @@ public static class LockCodec
     /// <param name="step">Null: a read.</param>
     public static void WriteStep(ByteWriter to, LockStep? step)
     {
-        to.Byte((byte)(step is null ? Kind.Read : step is LockStep.Take ? Kind.Take : Kind.Release));
+        to.Byte((byte)(step switch
+        {
+            null => Kind.Read,
+            LockStep.Take => Kind.Take,
+            LockStep.Release => Kind.Release,
+            LockStep.Trim { Purges: true } => Kind.Purge,
+            _ => throw new InvalidOperationException($"{step} is never forwarded."),
+        }));
         if (step is LockStep.Take take) Write(to, take.Lock);
         if (step is not LockStep.Release release) return;
         Write(to, release.Execution);
@@ -69,6 +78,7 @@ public static class LockCodec
         Kind.Read => null,
         Kind.Take => new LockStep.Take(ReadLock(ref from)),
         Kind.Release => new LockStep.Release(ReadExecution(ref from), from.Flag() ? ReadWrite(ref from) : null),
+        Kind.Purge => new LockStep.Trim(Purges: true),
         var other => throw new CodecException($"Step {(byte)other} of a transaction is unknown."),
     };
 
@@ -98,25 +108,49 @@ public static class LockCodec
     private static void Write(ByteWriter to, LockedWrite write)
     {
         to.Byte((byte)((write.Value is null ? 0 : HasValue) | (write.LogRevision == 0 ? 0 : HasLogRevision)
-            | (write.Before.Count == 0 ? 0 : HasBefore)));
+            | (write.Before.Count == 0 ? 0 : HasBefore) | (write.Policy is null ? 0 : HasPolicy)));
         if (write.LogRevision != 0) to.Number(write.LogRevision);
         if (write.Before.Count > 0) write.Before.Write(to);
         if (write.Value is { } value) to.Value(value);
         to.Number(write.ExpiresAt);
         AppliedChanges.WriteOne(to, write.Change);
+        if (write.Policy is null) return;
+        EntryHistory.WriteRule(to, write.Policy);
+        to.Flag(write.IsTaken);
+        foreach (var earlier in write.ValuesBefore)
+        {
+            to.Flag(earlier.Value is not null);
+            if (earlier.Value is not null) to.Value(earlier.Value);
+            to.Number(earlier.ExpiresAt);
+            to.Flag(earlier.Drops == HistoryCut.Taken);
+        }
     }
 
     private static LockedWrite ReadWrite(ref ByteReader from)
     {
         var flags = from.Byte();
-        if (flags >= 2 * HasBefore) throw new CodecException("The write of a transaction has unknown flags.");
+        if (flags >= 2 * HasPolicy) throw new CodecException("The write of a transaction has unknown flags.");
         var logRevision = (flags & HasLogRevision) != 0 ? from.Number() : 0;
         var before = (flags & HasBefore) != 0 ? AppliedChanges.Read(ref from) : [];
         var value = (flags & HasValue) != 0 ? from.Value() : null;
-        return new(value, from.Number(), AppliedChanges.ReadOne(ref from, withValue: true))
+        var write = new LockedWrite(value, from.Number(), AppliedChanges.ReadOne(ref from, withValue: true))
         {
             LogRevision = logRevision,
             Before = before,
         };
+        return (flags & HasPolicy) != 0 ? WithPolicy(write, ref from) : write;
+    }
+
+    private static LockedWrite WithPolicy(LockedWrite write, ref ByteReader from)
+    {
+        var (policy, isTaken) = (EntryHistory.ReadRule(ref from), from.Flag());
+        var values = new WrittenValue[write.Before.Count];
+        for (var i = 0; i < values.Length; i++)
+        {
+            var (value, expiresAt) = (from.Flag() ? from.Value() : null, from.Number());
+            if (expiresAt > RevisionStamp.LastTime) throw new CodecException("An expiry is out of range.");
+            values[i] = new(value, expiresAt, from.Flag() ? HistoryCut.Taken : HistoryCut.None);
+        }
+        return write with { Policy = policy, IsTaken = isTaken, ValuesBefore = values.Length == 0 ? [] : values };
     }
 }

@@ -93,8 +93,14 @@ public sealed partial record Change
     /// <summary>If not none, it drops the history of its key, for this reason (rule R135).</summary>
     internal HistoryCut DropsHistory { get; init; }
 
+    /// <summary><see cref="DropsHistory"/>, which a getdel need not say.</summary>
+    internal HistoryCut HistoryLoss => Kind == ChangeKind.GetAndDelete ? HistoryCut.Taken : DropsHistory;
+
     /// <summary>The encoded history that a backup has for the key (rule R138); empty: none.</summary>
     internal ReadOnlyMemory<byte> SavedHistory { get; init; }
+
+    /// <summary>Whether it can be forwarded only to a program that knows histories.</summary>
+    internal bool ConcernsHistory => DropsHistory != HistoryCut.None || !SavedHistory.IsEmpty;
 
     /// <summary>A <see cref="FirstSentAfter"/> that says no more than that it was long ago.</summary>
     internal static UnixTime SentLongAgo => new(1);

@@ -10,13 +10,19 @@ internal sealed class KeyStates(IReadOnlyList<KeyState> found, UnixTime now)
 {
     private readonly KeyState[] _current = [.. found];
 
+    /// <summary>The indexes of the keys whose values were taken; null: none.</summary>
+    private HashSet<int>? _taken;
+
     public KeyState this[int index] => _current[index];
 
     /// <summary>However often a key was changed, it takes one revision.</summary>
     public List<KeyUpdate> Updates =>
     [
         .. _current.Index().Where(key => !ReferenceEquals(key.Item, found[key.Index]))
-            .Select(key => new KeyUpdate(key.Index, key.Item.Value, key.Item.Expiry)),
+            .Select(key => new KeyUpdate(key.Index, key.Item.Value, key.Item.Expiry)
+            {
+                IsTaken = _taken?.Contains(key.Index) is true,
+            }),
     ];
 
     /// <summary>By the rules that a proposer has for the change.</summary>
@@ -29,6 +35,7 @@ internal sealed class KeyStates(IReadOnlyList<KeyState> found, UnixTime now)
             return new WriteResult.ConditionFailed(found[index].Value is null ? null : found[index].Revision);
         var update = ChangeRules.Apply(change.ExpiringFrom(now), entry);
         if (update.Refusal is { } refusal) return refusal;
+        if (change.HistoryLoss == HistoryCut.Taken) (_taken ??= []).Add(index);
         var revision = found[index].Revision + 1;
         _current[index] = before with { Value = update.Value, Revision = revision, Expiry = update.Expiry };
         return new WriteResult.Committed(revision, entry.IsTombstone, update.Number) { Value = update.Returned };

@@ -41,6 +41,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     /// <summary>Parsed from the value when it is needed; once it is altered, there is no value.</summary>
     private object? _collection;
     private bool _isRewritten;
+    private HistoryCut _dropsHistory;
 
     /// <summary>About the most memory that edits have made it take.</summary>
     private long _peakBytes;
@@ -97,6 +98,13 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         Expiry = default;
     }
 
+    /// <summary>Deletes it as a getdel does, which leaves no value in the history of the key.</summary>
+    public void Take()
+    {
+        Delete();
+        _dropsHistory = HistoryCut.Taken;
+    }
+
     /// <returns>What the same change would return from the store, without a revision.</returns>
     public WriteResult Increment(long by) =>
         Compute(OperationTable.Increment.NewChange(by: by), String, value => value);
@@ -129,8 +137,8 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     /// <returns>Undoes all later edits. It may be called once.</returns>
     public Action Checkpoint()
     {
-        var saved = (Kind, _value, CopyOfCollection(), _isRewritten, Edits, Expiry);
-        return () => (Kind, _value, _collection, _isRewritten, Edits, Expiry) = saved;
+        var saved = (Kind, _value, CopyOfCollection(), _isRewritten, _dropsHistory, Edits, Expiry);
+        return () => (Kind, _value, _collection, _isRewritten, _dropsHistory, Edits, Expiry) = saved;
     }
 
     public void Expire(KeyExpiry expiry)
@@ -145,12 +153,15 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         if (Edits == 0) return (Change?)null;
         var unchanged = found is null ? Condition.Absent : Condition.At(found.Revision);
         // Even a key that was created and deleted again gets a revision, or a WATCH would miss that it has existed.
-        if (!Exists) return new Change(engine.Ids.Next(), null, unchanged);
+        if (!Exists) return new Change(engine.Ids.Next(), null, unchanged) { DropsHistory = _dropsHistory };
         if (!_isRewritten) return Expiry.On(Change.Touch(engine.Ids.Next(), 0, found!.Revision));
         var (bytes, type) = Encoded;
         if (engine.MaxValueBytes(caller) is var limit && bytes.Length > limit)
             return new Refusal.CollectionTooLong(Kind, bytes.Length, limit);
-        return Expiry.On(Change.Set(engine.Ids.Next(), new(bytes, type), unchanged));
+        return Expiry.On(Change.Set(engine.Ids.Next(), new(bytes, type), unchanged)) with
+        {
+            DropsHistory = _dropsHistory,
+        };
     }
 
     /// <summary>By the rule that a proposer has for the change.</summary>

@@ -66,7 +66,7 @@ public static class Queues
     private static async ValueTask<Result<Taken?>> DeleteAsync(
         StoreEngine engine, Caller caller, ListedKey listed, CancellationToken cancellation)
     {
-        var delete = Change.Delete(engine.Ids.Next(), listed.Entry.Revision);
+        var delete = Change.Delete(engine.Ids.Next(), listed.Entry.Revision) with { DropsHistory = HistoryCut.Taken };
         var ended = await engine.ChangeAsync(caller, listed.Key, delete, cancellation);
         if (ended.Value is WriteResult.Unknown)
         {
@@ -93,7 +93,7 @@ public static class Queues
             isGone = listed is { } wanted ? states[1].Found?.Revision != wanted.Entry.Revision : onlyIfRepeat;
             return new(isGone
                 ? TransactionDecision.None
-                : new([.. keys.Select((_, i) => new KeyUpdate(i, null))], ReceiptOf(listed)));
+                : new([.. keys.Select((_, i) => new KeyUpdate(i, null) { IsTaken = true })], ReceiptOf(listed)));
         })
         {
             Identity = (idempotency with { Text = Receipts + hash }).IdentifyTransaction(1),

@@ -1,4 +1,6 @@
 using OrleansKv.Backups;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Engine;
 
@@ -19,7 +21,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         engine.Audit.Record(caller, "restore", comesInRuns: true);
         var unlimited = caller with { Rules = DoorRules.Default };
         foreach (var entry in entries)
-            if (engine.RefusalOf(unlimited, entry.Key, mustExist: true) is { } refusal)
+            if ((engine.RefusalOf(unlimited, entry.Key, mustExist: true) ?? RefusalOfHistory(entry)) is { } refusal)
                 return refusal;
         var fates = await engine.Admission.InBulkAsync(concurrent => BatchSchedule.RunAsync(
             entries, entry => entry.Key, EngineLimits.BatchTime, engine.Time,
@@ -33,12 +35,18 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
     private async ValueTask<Fate> RestoreAsync(BackupItem.Entry entry, CancellationToken cancellation)
     {
         if (Volatile.Read(ref _failure) is not null) return Fate.Failed;
-        if (entry.ExpiresAt != 0 && entry.ExpiresAt <= engine.Time.GetUtcNow().ToUnixTimeMilliseconds())
-            return Fate.Expired;
-        var create = idempotency.Identify(
-            entry.Key, Change.Set(default, entry.Value, Condition.Absent, entry.ExpiresAt) with { IsBulk = true });
+        var isOverdue = entry.ExpiresAt != 0 && entry.ExpiresAt <= engine.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        // An overdue value that has a history is stored for that, and expires again.
+        if (isOverdue && entry.History.IsEmpty) return Fate.Expired;
+        var create = idempotency.Identify(entry.Key, new(default, entry.IsDeleted ? null : entry.Value, Condition.Absent)
+        {
+            Expiry = new(entry.ExpiresAt),
+            SavedHistory = entry.History,
+            IsBulk = true,
+        });
         var key = StoreEngine.Stored(caller, entry.Key);
         var fate = FateOf(await engine.Store.ChangeAsync(key, create, cancellation));
+        if (fate != Fate.Failed && (entry.IsDeleted || isOverdue)) return entry.IsDeleted ? Fate.Deleted : Fate.Expired;
         return fate == Fate.Existing && SequenceKeys.PrefixOfHead(entry.Key.Text) is not null
             ? await AdvanceAsync(entry, cancellation)
             : fate;
@@ -56,6 +64,19 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         var ended = await engine.TransactAsync(caller with { Rules = DoorRules.Default }, plan, cancellation);
         if (ended.Refusal is { } refusal) return Fail(new WriteResult.Unknown(refusal.Message));
         return ended.Value is WriteResult.Committed ? Fate.Existing : FateOf(ended.Value);
+    }
+
+    private static Refusal.Invalid? RefusalOfHistory(BackupItem.Entry entry)
+    {
+        try
+        {
+            if (!entry.History.IsEmpty) _ = EntryHistory.FromBackup(entry.History.Span);
+            return null;
+        }
+        catch (CodecException e)
+        {
+            return new($"The history of '{entry.Key}' is not valid. {e.Message}");
+        }
     }
 
     private Fate FateOf(WriteResult result) => result switch
@@ -78,6 +99,9 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         Created,
         Existing,
         Expired,
+
+        /// <summary>The key was saved for its history alone, and is not counted.</summary>
+        Deleted,
         Failed,
     }
 }

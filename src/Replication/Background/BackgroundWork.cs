@@ -128,6 +128,7 @@ internal sealed class BackgroundWork
             _commits.Report();
             CatchUp.Tick();
             _cluster.RecordClears();
+            _cluster.RefreshPolicies();
             _replica.Snapshots.Tick();
             Clocks.Report();
             if (storing.IsCompleted) storing = StoreSeenAsync(); // on a disk that hangs it does not complete

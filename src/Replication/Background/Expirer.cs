@@ -9,8 +9,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Deletes expired keys that are not read, through consensus (rule R25), and ends the locks of transactions that stay
-/// (rule R100). Every node knows the keys that expire next.
+/// Deletes expired keys that are not read, through consensus (rule R25), ends the locks of transactions that stay
+/// (rule R100), and trims histories (rule R134). Every node knows the keys that expire next.
 /// For each key the reachable nodes take turns in the order of a rendezvous hash: the first one owns the key, and the
 /// others leave it alone for as long as that node is seen to delete keys.
 /// </summary>
@@ -52,6 +52,9 @@ internal sealed class Expirer(
     private readonly ConcurrentDictionary<Key, KeyLock> _stuck = new();
 
     private bool _isWalked;
+
+    /// <summary>The version of the history policies at the last walk, and when it was first seen here.</summary>
+    private (long Version, long Since) _policies;
     private long _busyUntil;
 
     /// <summary>
@@ -105,6 +108,8 @@ internal sealed class Expirer(
     {
         foreach (var (key, row) in committed.Rows)
             if (row?.Entry is { Lock: not null }) _announced.Enqueue((key, Now + cluster.Timing.Suspicion));
+            else if (row?.Entry is { HasPast: true } entry && DueAt(key, entry) is > 0 and var due)
+                _announced.Enqueue((key, due));
             else if (row?.Entry is { ExpiresAt: > 0 and var at, Value: not null })
                 _announced.Enqueue((key, at));
     }
@@ -113,6 +118,8 @@ internal sealed class Expirer(
     internal async Task RunOnceAsync(CancellationToken cancellation)
     {
         TakeAnnounced();
+        if (cluster.Policies.Last.Version is var version && version != _policies.Version)
+            (_policies, _isWalked) = ((version, Now), false);
         if (!_isWalked || _expiries.Horizon <= Now + TakeoverDelay) await WalkAsync(cancellation);
         await ExpireDueAsync(cancellation);
     }
@@ -140,8 +147,8 @@ internal sealed class Expirer(
     }
 
     /// <summary>
-    /// Walks the store once after a start; later only when more keys expire than fit into memory. What is due is
-    /// deleted meanwhile: with millions of keys a walk takes minutes.
+    /// Walks the store after a start, after a change of the history policies, and when more keys expire than fit into
+    /// memory. What is due is deleted meanwhile: with millions of keys a walk takes minutes.
     /// </summary>
     private async Task WalkAsync(CancellationToken cancellation)
     {
@@ -168,12 +175,11 @@ internal sealed class Expirer(
     {
         var entry = replica.ReadLocal(key);
         if (entry?.Lock is null) _stuck.TryRemove(key, out _);
-        if (entry is null or { Lock: null, ExpiresAt: 0 }) return null;
+        if (entry is null or { Lock: null, ExpiresAt: 0, HasPast: false }) return null;
         var before = NodesBefore(key);
         if (entry.IsExpiry && before.Count > 0) _working[before[0]] = now;
         var at = entry.Lock is { } held ? Math.Min(held.ArrivedAt + cluster.Timing.Suspicion, now)
-            : entry is { IsTombstone: false } ? entry.ExpiresAt
-            : 0;
+            : DueAt(key, entry);
         if (at == 0) return null;
         var turn = at;
         if (before.Count > 0)
@@ -187,11 +193,31 @@ internal sealed class Expirer(
         return null;
     }
 
+    /// <summary>
+    /// When its value expires or its history must be trimmed; 0: never. What new policies make due is due from their
+    /// arrival, so that the nodes still take turns.
+    /// </summary>
+    private long DueAt(Key key, Entry entry)
+    {
+        var expiresAt = entry.IsTombstone ? 0 : entry.ExpiresAt;
+        if (!entry.HasPast || HistoryRules.TrimAt(entry, cluster.Policies.Last.RuleOf(key)) is not { } trimAt)
+            return expiresAt;
+        return Math.Min(Math.Max(trimAt, _policies.Since), expiresAt == 0 ? long.MaxValue : expiresAt);
+    }
+
     /// <summary>The delete is on the revision, so it is harmless if the key has changed meanwhile.</summary>
     private async Task ExpireAsync(Key key, Entry overdue)
     {
         if (overdue.Lock is { } held) await EndLockAsync(key, held);
+        else if (overdue.HasPast && !cluster.StoreTime.IsDue(overdue)) await TrimAsync(key, overdue);
         else if (await store.ExpireAsync(key, overdue) is not WriteResult.Committed) Requeue(key, Now + RetryAfter);
+    }
+
+    /// <summary>The key is looked at again, since the trim may have failed, or followed newer policies.</summary>
+    private async Task TrimAsync(Key key, Entry held)
+    {
+        await store.TrimAsync(key, held);
+        Requeue(key, Now + RetryAfter);
     }
 
     /// <summary>The key is looked at again in any case: this replica may not have stored the release.</summary>

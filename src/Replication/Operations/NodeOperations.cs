@@ -17,6 +17,7 @@ internal sealed class NodeOperations
         Transactions = new(cluster, replica, Forwarding, quorum);
         Lister = new(cluster, Reads.ReadListedAsync);
         Next = new(cluster, replica, Lister, Reads.ReadListedAsync);
+        Histories = new(cluster, quorum, Forwarding, Reads, Lister.Scan);
         Snapshots = new(cluster, replica);
         Messages = new(cluster);
         Gate = new(cluster);
@@ -37,6 +38,8 @@ internal sealed class NodeOperations
     public KeyLister Lister { get; }
 
     public NextKeys Next { get; }
+
+    public KeyHistories Histories { get; }
 
     public SnapshotReader Snapshots { get; }
 

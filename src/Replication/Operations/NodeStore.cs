@@ -26,6 +26,8 @@ public sealed class NodeStore : INodeStore
 
     public TimeSpan Grace => TimeSpan.FromMilliseconds(_cluster.Timing.Grace);
 
+    public IHistoryStore Histories => _parts.Histories;
+
     /// <summary>Set before the first operation; null: nothing is measured.</summary>
     internal OperationMetrics? Metrics { get; set; }
 

@@ -26,6 +26,9 @@ public interface IReplicaLink : IVoterClock
     /// <summary>Whether the disk of the peer is new, and has not caught up yet.</summary>
     bool IsFilling => false;
 
+    /// <summary>What was last seen of the history policies there, while it had a vote; null: nothing.</summary>
+    PolicyReport? Policies => null;
+
     /// <summary>
     /// Sends a request and calls back exactly once: with the reply, or with Unreachable when no reply will arrive.
     /// Never blocks. The callback may run before this method returns, on any thread, and must not block.

@@ -34,6 +34,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     /// <summary>A request other than a ping was sent since the last ping.</summary>
     private volatile bool _isBusy;
     private volatile bool _hasLeft;
+    private volatile PolicyReport? _policies;
     private Task _running = Task.CompletedTask;
 
     /// <param name="address">The address of the peer, for the log.</param>
@@ -90,6 +91,8 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     public bool TakesPages => Level >= FeatureLevel.Pages;
 
     public bool TakesHandovers => Level >= FeatureLevel.Handovers;
+
+    public PolicyReport? Policies => _policies;
 
     public ClockReading? Clock => _clock.Read(IsReachable);
 
@@ -213,12 +216,14 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     private void Ping()
     {
         var (sent, news) = (_clock.Start(), _reports.Announcements);
+        var ping = new PolicyReport.SentPing(_time.GetTimestamp(), _stream?.Sender.Identity.ConfigurationEpoch ?? 0);
         Post(PeerRequest.Ping.Instance, new(OnPong), MaxWait);
 
         void OnPong(PeerReply reply)
         {
             if (reply is not PeerReply.Pong { Status: var status }) return;
             _reports.Answer(status, news);
+            if (status.HasVote) _policies = new(status.StoredPolicies) { Used = status.UsedPolicies, Ping = ping };
             _clock.Measure(sent, status.UnixTime);
         }
     }

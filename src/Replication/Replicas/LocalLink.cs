@@ -16,6 +16,8 @@ internal sealed class LocalLink(NodeId node, Replica replica, Func<bool> hasVote
 
     public bool HasRoom => replica.Store.Room == DiskRoom.Ample;
 
+    public PolicyReport? Policies => hasVote() ? new(replica.PolicyVersion) : null;
+
     public void Send(PeerRequest request, Action<PeerReply> reply)
     {
         if (!hasVote()) reply(NoVote);

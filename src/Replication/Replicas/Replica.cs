@@ -38,6 +38,7 @@ public sealed class Replica : IDisposable
     /// <summary>Those that begin after the current commit. For the thread of the writer.</summary>
     private readonly Queue<CommitHold> _holds = new();
     private long _commitsBegun;
+    private long _policyVersion;
     private int _failed;
     private int _disposed;
 
@@ -58,6 +59,7 @@ public sealed class Replica : IDisposable
         (Node, _isLost) = (store.Identity.Node, store.Loss is not null);
         _writer = newThread($"store {Node}");
         (_queue, Snapshots) = (new(_writer), new(this));
+        if (!_isLost && TryReadRow(PolicyTable.Key, out var policies)) _policyVersion = VersionOf(policies);
         _writer.Start(Run);
     }
 
@@ -89,6 +91,9 @@ public sealed class Replica : IDisposable
 
     /// <summary>It grows before anything of a commit is visible.</summary>
     internal long CommitsBegun => Interlocked.Read(ref _commitsBegun);
+
+    /// <summary>The version of the history policies that it has accepted last, in memory for pongs (rule R132).</summary>
+    internal long PolicyVersion => Volatile.Read(ref _policyVersion);
 
     /// <summary>Requests that wait for the next commit.</summary>
     internal int Waiting => _queue.Length;
@@ -305,6 +310,7 @@ public sealed class Replica : IDisposable
         if (state != _store.State) batch.State = state;
         if (!state.Seal.IsNone && _store.Level < FeatureLevel.Handovers)
             batch.Level = Math.Max(batch.Level, FeatureLevel.Handovers);
+        if (batch.Rows.TryGetValue(PolicyTable.Key, out var policies)) NotePolicies(batch, VersionOf(policies));
         if (!batch.IsEmpty) Committing?.Invoke(batch);
         var sweep = Sweep.Plan(_store, batch);
         if (!batch.IsEmpty) Commit(batch);
@@ -341,6 +347,16 @@ public sealed class Replica : IDisposable
         request is Request.PrepareShare { CoversApplications: true }
             ? FeatureLevel.ApplicationShares
             : step.Row?.Entry?.Level;
+
+    private static long VersionOf(Register? policies) => policies?.Entry?.RevisionOfValue ?? 0;
+
+    /// <summary>An older program would ignore the policies, so it must not open this disk any more.</summary>
+    private void NotePolicies(StoreBatch batch, long version)
+    {
+        if (version > 0 && _store.Level < FeatureLevel.Histories)
+            batch.Level = Math.Max(batch.Level, FeatureLevel.Histories);
+        Volatile.Write(ref _policyVersion, version);
+    }
 
     private void Commit(StoreBatch batch)
     {

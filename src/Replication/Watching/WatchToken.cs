@@ -14,14 +14,18 @@ internal sealed record WatchToken(
     Guid Cluster, long ConfigurationEpoch, long Epoch, VersionVector Positions, string? After = null)
 {
     private const byte Version = 1;
+    private const byte VersionWithTrail = 2;
 
     /// <summary>More than a token with the longest key needs; a longer text is not a token.</summary>
     private const int LongestText = 3 * Limits.KeyBytes;
 
+    /// <summary>Null in the token of an ordinary watch, which older programs can read.</summary>
+    public TrailPosition? Trail { get; init; }
+
     public string Encode()
     {
         var to = new ByteWriter(96);
-        to.Byte(Version);
+        to.Byte(Trail is null ? Version : VersionWithTrail);
         to.Guid(Cluster);
         to.Number(ConfigurationEpoch);
         to.Number(Epoch);
@@ -33,6 +37,7 @@ internal sealed record WatchToken(
         }
         to.Flag(After is not null);
         if (After is not null) to.Text(After);
+        Trail?.Write(to);
         to.UInt32(Crc32C.Of(to.Written));
         return Base64Url.EncodeToString(to.Written);
     }
@@ -58,12 +63,14 @@ internal sealed record WatchToken(
         if (new ByteReader(bytes[^sizeof(uint)..]).UInt32() != Crc32C.Of(body))
             throw new CodecException("A token's checksum does not match.");
         var from = new ByteReader(body);
-        if (from.Byte() != Version) throw new CodecException("A token has an unknown version.");
+        var version = from.Byte();
+        if (version is not (Version or VersionWithTrail)) throw new CodecException("A token has an unknown version.");
         var cluster = from.Guid();
         var (configuration, epoch, positions) = (from.Number(), from.Number(), ReadPositions(ref from));
         var after = from.Flag() ? from.Text(Limits.KeyBytes) : null;
+        var trail = version == VersionWithTrail ? TrailPosition.Read(ref from) : null;
         from.ExpectEnd();
-        return new(cluster, configuration, epoch, positions, after);
+        return new(cluster, configuration, epoch, positions, after) { Trail = trail };
     }
 
     private static VersionVector ReadPositions(ref ByteReader from)

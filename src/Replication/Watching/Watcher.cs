@@ -46,6 +46,9 @@ internal sealed class Watcher
     private long _lastEventAt;
     private int _readAhead = ReadAhead;
     private string? _resync;
+
+    /// <summary>Null in an ordinary watch.</summary>
+    private RevisionTrail? _trail;
     private WatchToken _token;
 
     /// <summary>Watermarks up to this number are not valid for this watch; MaxValue while it is behind.</summary>
@@ -60,6 +63,8 @@ internal sealed class Watcher
         _lastEventAt = context.Cluster.Clock.Now;
         _staleUpTo = context.Reads.Ticket;
         _isNew = query.Token is null;
+        // The token of an ordinary watch does not say when that began.
+        if (query.History) _trail = _isNew ? TrailFromNow() : new(start.Trail ?? new(From: 0, []));
         _watermarksAfter = _isNew ? context.Feed.WatermarkNumber : long.MaxValue;
     }
 
@@ -102,7 +107,9 @@ internal sealed class Watcher
         foreach (var chunk in newest.Chunk(ReadAhead))
         {
             foreach (var key in chunk) _context.Reads.Prefetch(key, Position, -1);
-            foreach (var key in chunk) await _context.Reads.ReadAsync(key, Position, -1, cancellation);
+            foreach (var key in chunk)
+                if (await _context.Reads.ReadAsync(key, Position, -1, cancellation) is { } entry && _token.After is null)
+                    _trail?.Skip(key, entry.Revision);
         }
     }
 
@@ -110,6 +117,7 @@ internal sealed class Watcher
     {
         _resync = null;
         _delivered.Clear();
+        if (_trail is not null) _trail = TrailFromNow();
         _watermarksAfter = _context.Feed.WatermarkNumber;
         _token = _token with
         {
@@ -147,9 +155,11 @@ internal sealed class Watcher
                     var key = candidate.Key;
                     var entry = candidate.Chosen ?? await _context.Reads.ReadAsync(key, 0, ticket, cancellation);
                     if (entry is { Lock: not null }) entry = await CaughtUpAsync(key, entry, cancellation);
+                    var done = _token.After;
                     _token = _token with { After = key.Text };
                     if (entry is null or { IsTombstone: true } || Cluster.StoreTime.IsDue(entry)) continue;
                     if (await ClearBeforeAsync(entry.Epoch, cancellation) is { } clear) yield return clear;
+                    foreach (var revision in RevisionsOf(key, entry, done)) yield return revision;
                     if (MustDeliver(key, entry)) yield return NewEvent(key, entry);
                 }
             }
@@ -244,6 +254,7 @@ internal sealed class Watcher
             if (entry is null && MayHaveMissed(change.Change - 1, isErased)) yield break;
             if (entry is not null && await ClearBeforeAsync(entry.Epoch, cancellation) is { } before)
                 yield return before;
+            foreach (var revision in RevisionsOf(change.Key, entry, _token.After)) yield return revision;
             Advance(change.Change);
             if (entry is not null && MustDeliver(change.Key, entry)) yield return NewEvent(change.Key, entry);
         }
@@ -268,7 +279,23 @@ internal sealed class Watcher
 
     /// <summary>Whether the entry must be delivered. An entry from before the delivered clear must not.</summary>
     private bool MustDeliver(Key key, Entry entry) =>
-        entry.Epoch >= ClearEpochs.Of(key, _token.Epoch) && _delivered.TryAdd(key, entry.Revision);
+        _trail is null && entry.Epoch >= ClearEpochs.Of(key, _token.Epoch) && _delivered.TryAdd(key, entry.Revision);
+
+    /// <summary>
+    /// The events of an entry in a watch of histories. Their tokens have not passed the key, so a watch that resumes
+    /// between them reads it again (rule R139).
+    /// </summary>
+    /// <param name="after">The key of the snapshot before this one.</param>
+    private IEnumerable<WatchEvent> RevisionsOf(Key key, Entry? entry, string? after)
+    {
+        if (_trail is null || entry is null || entry.Epoch < ClearEpochs.Of(key, _token.Epoch)) return [];
+        var history = HistoryRules.Visible(entry, Cluster.Policies.Last.RuleOf(key), Cluster.StoreTime.Median.Earliest);
+        return history is null ? [] : _trail.EventsOf(key, entry, history).Select(WithToken);
+
+        WatchEvent WithToken(WatchEvent revision) => revision with { Token = NextToken(_token with { After = after }) };
+    }
+
+    private RevisionTrail TrailFromNow() => new(new(Cluster.StoreTime.Median.Earliest, []));
 
     /// <summary>Everything up to this change number has been delivered.</summary>
     private void Advance(long change)
@@ -301,10 +328,13 @@ internal sealed class Watcher
         return NewEvent(kind, entry.Revision) with { Key = key, Value = entry.Value, ExpiresAt = expires };
     }
 
-    private WatchEvent NewEvent(WatchKind kind, long revision = 0, string? reason = null)
+    private WatchEvent NewEvent(WatchKind kind, long revision = 0, string? reason = null) =>
+        new(kind, NextToken(_token), Revision: revision, Reason: reason);
+
+    private string NextToken(WatchToken token)
     {
         _lastEventAt = Cluster.Clock.Now;
-        return new(kind, _token.Encode(), Revision: revision, Reason: reason);
+        return (token.Trail == _trail?.Position ? token : token with { Trail = _trail?.Position }).Encode();
     }
 
     private Task PauseAsync(CancellationToken cancellation) =>

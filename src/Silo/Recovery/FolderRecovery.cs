@@ -46,11 +46,17 @@ internal static class FolderRecovery
         var loss = OtherVoters.IsRemoved(store) ? null : store.Loss; // the mark of a removed disk is no damage
         var report = new RecoveryReport(0, store.Count, Loss: loss, Warning: warning);
         var (part, version) = (new ArrayBufferWriter<byte>(), 1);
+        if (store.Policies() is { Policies.Count: > 0 } policies)
+        {
+            BackupCodec.Write(part, new BackupItem.Policies(policies));
+            version = BackupHeader.WithHistories;
+        }
         foreach (var (key, entry) in store.Entries())
         {
-            if (key.IsOfApplication) version = BackupHeader.WithApplications;
-            BackupCodec.Write(part, new BackupItem.Entry(key, entry.Value!, entry.Revision, entry.ExpiresAt));
-            report = report with { Keys = report.Keys + 1 };
+            if (entry.History is not null) version = BackupHeader.WithHistories;
+            else if (key.IsOfApplication) version = Math.Max(version, BackupHeader.WithApplications);
+            BackupCodec.Write(part, entry.ToBackup(key)!);
+            if (!entry.IsTombstone) report = report with { Keys = report.Keys + 1 };
             if (part.WrittenCount < PartBytes) continue;
             await writer.WriteAsync(part.WrittenMemory, stop);
             part.ResetWrittenCount();

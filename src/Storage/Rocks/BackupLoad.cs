@@ -20,7 +20,8 @@ public static class BackupLoad
 
     /// <param name="entries">All entries of the file. If they throw, the folder is left without a store.</param>
     internal static void Run(
-        string folder, NodeId node, StoreOptions options, BackupHeader header, IEnumerable<BackupItem.Entry> entries) =>
+        string folder, NodeId node, StoreOptions options, BackupHeader header, IEnumerable<BackupItem.Entry> entries,
+        PolicyTable policies) =>
         StoreOpening.Create(folder, options, (database, writer) =>
         {
             var floor = header.Totals.HighestRevision;
@@ -36,6 +37,12 @@ public static class BackupLoad
                 batch.Clear();
                 bytes = 0;
             }
+            if (policies.Policies.Count > 0)
+            {
+                var table = new BackupItem.Entry(PolicyTable.Key, new(policies.ToBytes(), Value.Binary), floor, 0);
+                batch.Add(new(table.Key, RegisterOf(table, floor + 1), ++rows));
+                keys.AddLoaded(batch[^1]);
+            }
             writer.Load(batch);
             if (!isSorted && CountRegisters(database) != rows) throw new FormatException("it has a key twice");
             var state = CommittedState.Nothing with
@@ -43,7 +50,7 @@ public static class BackupLoad
                 State = ReplicaState.Initial with { Floor = new(Ballot.None, floor) },
                 LastChange = rows,
                 Count = rows,
-                Level = FeatureLevel.LoadedStores,
+                Level = header.HasHistories ? FeatureLevel.Histories : FeatureLevel.LoadedStores,
                 Origin = new(DigestOf(header), rows),
             };
             writer.LoadMeta(state);
@@ -56,7 +63,7 @@ public static class BackupLoad
     private static Register RegisterOf(BackupItem.Entry entry, long revision)
     {
         var epoch = ClearEpochs.Of(entry.Key, ReplicaState.Initial.Epoch);
-        return new(Loaded, Loaded, new(epoch, revision, entry.Value, entry.ExpiresAt, Since: revision, []));
+        return new(Loaded, Loaded, entry.ToEntry(epoch, revision));
     }
 
     /// <summary>The order of a backup, in which no key can come twice.</summary>

@@ -68,12 +68,13 @@ public sealed class LockedStore : IDisposable
 
     /// <summary>Creates the store from a backup, in place of a <see cref="StorePeek.IsUnused"/> one.</summary>
     /// <param name="entries">All entries of the file. If they throw, the folder is left without a store.</param>
-    /// <exception cref="FormatException">The backup has a key twice.</exception>
+    /// <exception cref="FormatException">The backup has a key twice, or a damaged history.</exception>
     /// <exception cref="StoreException">The store cannot be written.</exception>
-    public void Load(NodeId node, BackupHeader header, IEnumerable<BackupItem.Entry> entries)
+    public void Load(
+        NodeId node, BackupHeader header, IEnumerable<BackupItem.Entry> entries, PolicyTable? policies = null)
     {
         Discard();
-        BackupLoad.Run(_folder!.Path, node, _options, header, entries);
+        BackupLoad.Run(_folder!.Path, node, _options, header, entries, policies ?? PolicyTable.Empty);
         Inspect();
     }
 

@@ -77,8 +77,8 @@ public sealed class StoreSalvage : IDisposable
     }
 
     /// <summary>
-    /// The values of this replica in its clear epoch, in byte order of the keys, with those of applications and
-    /// without the store's own. Some may never have been chosen.
+    /// The values and histories of this replica in its clear epoch, in byte order of the keys, with those of
+    /// applications and without the store's own. Some may never have been chosen.
     /// </summary>
     public IEnumerable<KeyValuePair<Key, Entry>> Entries()
     {
@@ -92,10 +92,14 @@ public sealed class StoreSalvage : IDisposable
             if (Read(key) is not { } entry || key.IsVital) continue;
             HighestRevision = Math.Max(HighestRevision, entry.HighestRevision);
             if (entry.Epoch != ClearEpochs.Of(key, epoch)) continue;
-            if (Resolved(key, entry) is { IsTombstone: false } value) yield return new(key, value);
+            if (Resolved(key, entry) is { IsVacant: false } value) yield return new(key, value);
         }
         _failed += Math.Max(0, Count - _rows);
     }
+
+    /// <summary>The history policies that this replica has accepted last; none if they cannot be read.</summary>
+    public PolicyTable Policies() =>
+        Read(PolicyTable.Key)?.Value is { } table ? PolicyTable.Read(table.Bytes.Span) : PolicyTable.Empty;
 
     public void Dispose()
     {

@@ -99,6 +99,8 @@ internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
 
     private sealed class Link(NodeId node) : IReplicaLink
     {
+        public PolicyReport? Policies => new(Stored: 0);
+
         public Replica Replica { get; } = new(new MemoryStore(node, Guid.NewGuid()), e => throw e);
 
         public NodeId Node => node;

@@ -31,6 +31,8 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
 
     public ClockReading? Clock => Shows?.Invoke();
 
+    public PolicyReport? Policies => new(Stored: 0);
+
     public bool HasRoom => Store.Room == DiskRoom.Ample;
 
     /// <summary>Keeps what is sent, unanswered, until <see cref="Release"/>.</summary>

@@ -16,6 +16,9 @@ internal sealed class ChosenKey(ChosenLog log, Key key)
     /// <summary>The entry chosen under the highest ballot; null if none is chosen.</summary>
     public Entry? Latest => _chosen.Count == 0 ? null : _chosen.Values[^1];
 
+    /// <summary>Every change that has taken effect, oldest first.</summary>
+    public IEnumerable<AppliedChange> Changes => _changes.DistinctBy(one => one.Revision).OrderBy(one => one.Revision);
+
     public IReadOnlyList<long> Revisions(OperationId id) =>
         _applied.TryGetValue(id, out var seen) ? [.. seen.Keys] : [];
 
@@ -61,8 +64,9 @@ internal sealed class ChosenKey(ChosenLog log, Key key)
         CheckChanges(ballot, proposed);
     }
 
-    /// <summary>A lock keeps the revision (rule R89).</summary>
-    private static bool IsSame(Entry a, Entry b) => a with { Lock = null } == b with { Lock = null };
+    /// <summary>A lock keeps the revision (rule R89), and so does a trim of the history (rule R134).</summary>
+    private static bool IsSame(Entry a, Entry b) =>
+        a with { Lock = null, History = null } == b with { Lock = null, History = null };
 
     private void CheckFollows(Entry before, Entry after)
     {

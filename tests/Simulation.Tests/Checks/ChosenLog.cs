@@ -80,6 +80,9 @@ internal sealed class ChosenLog(int voters)
     /// <summary>Where the change took effect: once, or never, or again after its window.</summary>
     public IReadOnlyList<long> Revisions(Key key, OperationId id) => Of(key).Revisions(id);
 
+    /// <inheritdoc cref="ChosenKey.Changes"/>
+    public IEnumerable<AppliedChange> Changes(Key key) => Of(key).Changes;
+
     /// <inheritdoc cref="ChosenKey.Latest"/>
     public Entry? Latest(Key key) => Of(key).Latest;
 

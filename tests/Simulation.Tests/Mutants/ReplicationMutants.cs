@@ -20,6 +20,7 @@ internal static class ReplicationMutants
         .. VoterChangeMutants.All,
         .. RetryMutants.All,
         .. GroupMutants.All,
+        .. HistoryMutants.All,
         .. GrainMutants.All,
         Rare("the age of a repeat has no slack", "ARepeatIsSlow",
             new(typeof(RetryLogCopy), "WithSentAfter", "+ AgeSlack", "")),

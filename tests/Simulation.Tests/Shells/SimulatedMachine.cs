@@ -37,6 +37,8 @@ internal sealed class SimulatedMachine(ShellWorld world, ShellNode node, Process
 
         public bool HasRoom => link.HasRoom;
 
+        public PolicyReport? Policies => link.Policies;
+
         public void Send(PeerRequest request, Action<PeerReply> reply) => link.Send(request, answer =>
         {
             if ((request, answer) is (PeerRequest.Protocol { Request: Request.Accept } asked, PeerReply.Protocol told))

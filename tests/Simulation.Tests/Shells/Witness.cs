@@ -90,6 +90,9 @@ internal sealed class Witness(ShellWorld world)
     public IEnumerable<Entry> Accepted(Key key) =>
         _seen.Where(same => same.Key.Item1 == key).SelectMany(same => same.Value);
 
+    /// <inheritdoc cref="ChosenKey.Changes"/>
+    public IEnumerable<AppliedChange> Changes(Key key) => _chosen.Changes(key);
+
     public void JudgeTheRest()
     {
         foreach (var judge in _atTheEnd) judge();

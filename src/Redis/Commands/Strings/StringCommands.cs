@@ -68,7 +68,7 @@ internal static class StringCommands
     private static RespReply GetAndDelete(RedisCall call, KeyDraft key)
     {
         var value = call.Afford(RespReply.Bulk(key.String));
-        if (key.Exists) key.Delete();
+        if (key.Exists) key.Take();
         return value;
     }
 

@@ -19,6 +19,7 @@ public sealed record ClusterContext
         Replicas = new(links, terms, node, Clock);
         StoreTime = new(time, Replicas);
         Refusals = new(Self, node, Replicas);
+        Policies = new(Replicas, time);
         RetryLog = new(node, terms, Clock, StoreTime, Pauses, timing);
     }
 
@@ -59,6 +60,8 @@ public sealed record ClusterContext
     public WaitingOperations Waiting { get; } = new();
 
     public RoundCounts Rounds { get; } = new();
+
+    internal PolicyCopy Policies { get; }
 
     internal OpenExecutions Transactions { get; } = new();
 

@@ -40,7 +40,7 @@ internal sealed class ForwardedOperations(ClusterContext cluster, QuorumOperatio
     }
 
     private static PeerReply.Stepped Stepped(LockStep? step, Proposed proposed) =>
-        new(proposed.Result, step is LockStep.Release ? null : proposed.Entry);
+        new(proposed.Result, step is LockStep.Release or LockStep.Trim ? null : proposed.Entry);
 
     private static PeerReply Refusal(PeerRequest.ForOwner request, WriteResult.NotApplied why) => request switch
     {

@@ -40,7 +40,8 @@ internal sealed class KeyReads(
             cluster.Replicas.Links[0].Send(request.WithoutGrain(), reply);
     }
 
-    private Task<ProvenEntry?> AskAsync(Key key, Deadline deadline)
+    /// <summary>The round of a get: the chosen entry, whatever its lock and its expiry; null without proof.</summary>
+    public Task<ProvenEntry?> AskAsync(Key key, Deadline deadline)
     {
         if (cluster.Node.Level < FeatureLevel.GrainReads || owners.ActiveSilos.IsEmpty)
             return QuorumRead.RunAsync(cluster, key, deadline);

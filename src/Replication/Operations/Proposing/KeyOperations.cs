@@ -23,6 +23,8 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
                 return cluster.Refusals.Explain(ClocksUnknown);
             change = Stamped(change, now).ExpiringFrom(new(now));
         }
+        if (await cluster.WithPolicyAsync(key, change, deadline) is not { } covered) return cluster.Refusals.Unanswered;
+        change = covered;
         var usesLog = UsesLog(key, change);
         for (Entry[] seen = []; ;)
         {
@@ -160,7 +162,8 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             : null;
 
     private async Task<WriteResult> ExpireAsync(Key key, Entry overdue, Deadline deadline) =>
-        await WaitForClocksAsync(deadline) is { } now
-            ? (await proposer.ProposeAsync(key, Stamped(Expiry(cluster, overdue), now), deadline)).Result
-            : ClocksUnknown;
+        await WaitForClocksAsync(deadline) is not { } now ? ClocksUnknown
+        : await cluster.WithPolicyAsync(key, Stamped(Expiry(cluster, overdue), now), deadline) is { } expiry
+            ? (await proposer.ProposeAsync(key, expiry, deadline)).Result
+            : cluster.Refusals.Unanswered;
 }

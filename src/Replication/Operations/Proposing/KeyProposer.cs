@@ -109,7 +109,8 @@ public sealed class KeyProposer : IProposer, IDisposable
     {
         if (_cluster.Refusals.NoVote is { } noVote) return noVote;
         if (FeatureLevel.Hides(_cluster.Node.Level, _key)) return NoLegacyKeys;
-        var needsRoom = call.Change is { IsDelete: false } || call.Step is LockStep.Take;
+        var needsRoom = call.Change is { IsDelete: false } or { SavedHistory.IsEmpty: false }
+            || call.Step is LockStep.Take;
         return needsRoom && !_key.IsVital ? _cluster.Refusals.NoRoom : null;
     }
 

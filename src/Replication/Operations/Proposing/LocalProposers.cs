@@ -39,7 +39,7 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
         // The membership table is among the vital keys, so the silo depends on them.
         var grains = key.IsVital ? null : _grains;
         // An activation would cost more than such an operation, and evict a key that is in use.
-        var isPassing = call.Change is { IsBulk: true } || call.Step is LockStep.Release;
+        var isPassing = call.Change is { IsBulk: true } || call.Step is LockStep.Release or LockStep.Trim;
         var home = cache.Rent(key, keeps: grains is null && !isPassing);
         try
         {

@@ -17,7 +17,8 @@ public sealed class ProposerCall(Change? change, Deadline deadline) : Proposal(c
 
     internal bool IsBegun => Volatile.Read(ref _isBegun) != 0;
 
-    internal int ValueBytes => (Change?.Value ?? (Step as LockStep.Release)?.Write?.Value)?.Bytes.Length ?? 0;
+    internal int ValueBytes => ((Change?.Value ?? (Step as LockStep.Release)?.Write?.Value)?.Bytes.Length ?? 0)
+        + (Change?.SavedHistory.Length ?? 0);
 
     /// <summary>True only once: a grain that gets the call after the node has taken it back ignores it.</summary>
     internal bool TryBegin() => Interlocked.Exchange(ref _isBegun, 1) == 0;

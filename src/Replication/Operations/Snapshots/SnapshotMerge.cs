@@ -41,7 +41,7 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
         {
             var entry = row.Entry!.Lock is null ? row.Entry : await ResolveAsync(row.Key, row.Entry);
             if (entry is null) return null;
-            if (entry.Value is { } value) entries.Add(new(row.Key, value, entry.Revision, entry.ExpiresAt));
+            if (entry.ToBackup(row.Key) is { } saved) entries.Add(saved);
             if (_slotBytes < PeerRequest.Page.MaxBytes) continue;
             rest = After(keys, row.Key);
             break;

@@ -82,8 +82,8 @@ internal sealed class Coordinator(ClusterContext cluster, Replica replica, Forwa
             .NotBefore(members.MinBy(one => one.Deadline.Milliseconds)!.Deadline)
             .NotAfter(members.MaxBy(one => one.Deadline.Milliseconds)!.Deadline);
         if (await quorum.Operations.WaitForClocksAsync(deadline) is not null && !cluster.Clock.IsPast(deadline)
-            && await Slots.TakeAsync(deadline) is { } slot)
-            await new GroupExecution(cluster, owners, Slots, slot, group).RunAsync(deadline);
+            && await cluster.GetPoliciesAsync(deadline) is { } policies && await Slots.TakeAsync(deadline) is { } slot)
+            await new GroupExecution(cluster, owners, Slots, slot, group, policies).RunAsync(deadline);
         else
             members.FindAll(member => member.Deadline.Milliseconds <= deadline.Milliseconds)
                 .ForEach(member => member.SetResult(OutOfTime()));

@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Operations;
 /// record (rules R113 and R114). A member that is neither decided nor answered here returns to the queue.
 /// </summary>
 /// <param name="locked">The entry of each key of the group.</param>
-internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup group, Entry[] locked)
+internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup group, Entry[] locked, PolicyTable policies)
 {
     private readonly int _level = cluster.Node.Level;
 
@@ -68,7 +68,8 @@ internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup gro
         // The clocks are measured again after a pause: another attempt waits for that.
         if (cluster.StoreTime.Median is not { IsKnown: true, Latest: var now }) return null;
 
-        var writes = TransactionRules.Writes(plan, stamp, entries, await plan.Decide(states, new(now)), _level);
+        var decision = await plan.Decide(states, new(now));
+        var writes = TransactionRules.Writes(plan, stamp, entries, decision, _level, PolicyOf);
         if (LockCodec.WriteRecord(writes, _level) is not { } record)
             return Writes.Count > 0 ? null : TransactionPlan.TooMuchWritten;
         if (Writes.Count > 0 && _bytes + record.Bytes.Length > Limits.ValueBytes) return null;
@@ -84,9 +85,19 @@ internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup gro
         ? new(entry.Epoch, write.Change.Revision, write.Value, write.ExpiresAt, entry.Since, [write.Change])
         : entry;
 
+    /// <summary>The history of a locked key cannot change, so its policy is the one that the release will meet.</summary>
+    /// <returns>Null if the key has no history, and gets none.</returns>
+    private HistoryRule? PolicyOf(Key key)
+    {
+        var entry = locked[group.IndexOf(key)];
+        var policy = HistoryRules.RuleOf(entry, policies.RuleOf(key))!;
+        return policy.Keeps || entry.History is not null ? policy : null;
+    }
+
     private static LockedWrite Joined(LockedWrite first, LockedWrite next) => next with
     {
         Before = first.Before.Add(first.Change),
+        ValuesBefore = next.Policy is null ? [] : [.. first.ValuesBefore, first.Written],
         LogRevision = Math.Max(first.LogRevision, next.LogRevision),
     };
 }

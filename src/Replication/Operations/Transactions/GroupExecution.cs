@@ -5,7 +5,8 @@ namespace OrleansKv.Replication.Operations;
 
 /// <summary>One attempt at a group of transactions: lock, decide, commit, release (rules R89 to R94).</summary>
 internal sealed class GroupExecution(
-    ClusterContext cluster, Forwarding owners, SlotPool slots, SlotLease slot, TransactionGroup group)
+    ClusterContext cluster, Forwarding owners, SlotPool slots, SlotLease slot, TransactionGroup group,
+    PolicyTable policies)
 {
     private static readonly Dictionary<Key, LockedWrite> NoWrites = [];
 
@@ -41,7 +42,7 @@ internal sealed class GroupExecution(
                 return;
             }
             if (_entries.Any(entry => entry.Epoch != _entries[0].Epoch)) return; // rule R90
-            var decision = new GroupDecision(cluster, group, _entries);
+            var decision = new GroupDecision(cluster, group, _entries, policies);
             await decision.RunAsync(extended);
             if ((decided = decision.Decided).Count > 0)
                 result = await CommitAsync(decision.Writes, decision.Record, deadline);
@@ -94,7 +95,9 @@ internal sealed class GroupExecution(
             _locked.TrySetResult(new(TransactionRules.TooMuchRead(First), ExecutionEnd.Aborted));
         else
         {
-            _entries[index] = entry;
+            // A decision needs only the policy, and a thousand histories could take a gigabyte.
+            _entries[index] =
+                entry.HasPast ? entry with { History = entry.History! with { Past = PastRevisions.None } } : entry;
             if (Interlocked.Decrement(ref _missing) == 0) _locked.TrySetResult(null);
         }
         return proposed with { Entry = null };

@@ -75,8 +75,10 @@ public static class TransactionRules
     /// <summary>
     /// The record of the transaction. If the receipt does not fit into it, a repeat ends as forgotten.
     /// </summary>
-    public static Dictionary<Key, LockedWrite> Writes(
-        TransactionPlan plan, Change stamp, Entry[] entries, TransactionDecision decision, int level)
+    /// <param name="policyOf">The history policy that the write of a key carries, if any (rule R137).</param>
+    internal static Dictionary<Key, LockedWrite> Writes(
+        TransactionPlan plan, Change stamp, Entry[] entries, TransactionDecision decision, int level,
+        Func<Key, HistoryRule?>? policyOf = null)
     {
         var updates = decision.Updates;
         if (updates.Any(update => !plan.MayWrite.Contains(update.Index)))
@@ -102,6 +104,8 @@ public static class TransactionRules
             })
             {
                 LogRevision = stamp.NotedBy(),
+                Policy = policyOf?.Invoke(plan.Keys[update.Index]),
+                IsTaken = update.IsTaken,
             });
     }
 }

@@ -70,6 +70,17 @@ public sealed class QuorumOperations
     internal Task<WriteResult> ExpireAsync(Key key, Entry overdue) =>
         ChangeAsync(key, KeyOperations.Expiry(_cluster, overdue), _cluster.Clock.Deadline);
 
+    /// <summary>Removes the revisions that the policy of the key no longer allows (rule R134).</summary>
+    /// <param name="held">The entry of this replica. Nothing is proposed if the current policy takes nothing from it.</param>
+    internal async Task TrimAsync(Key key, Entry held)
+    {
+        var deadline = _cluster.Clock.Deadline;
+        if ((await _cluster.GetPoliciesAsync(deadline))?.RuleOf(key) is not { } policy) return;
+        var now = _cluster.StoreTime.Median.Earliest;
+        if (HistoryRules.TrimAt(held, policy) <= now)
+            await StepAsync(key, new LockStep.Trim(Purges: false, now) { Policy = policy }, deadline);
+    }
+
     /// <summary>Ends a lock that has stayed, although no operation waits for it (rule R100).</summary>
     /// <returns>Whether it is gone.</returns>
     internal Task<bool> EndLockAsync(Key key, KeyLock held, bool mustEnd) =>

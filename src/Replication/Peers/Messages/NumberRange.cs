@@ -113,6 +113,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
             ?? Revision(entry.Revision)
             ?? Revision(entry.LogRevision)
             ?? Check("revision", Math.Max(entry.Since, entry.Applied.HighestRevision), entry.Revision)
+            ?? Check("revision", entry.History?.Current.Revision ?? 0, entry.Revision)
             ?? Check("expiry", entry.ExpiresAt, LastTime)
             ?? ProblemOf(entry.Lock);
 

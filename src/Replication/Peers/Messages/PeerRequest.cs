@@ -157,14 +157,18 @@ public abstract record PeerRequest
     /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
     public sealed record Forward(Key Key, Change? Change, long Deadline) : ForOwner(Key, Deadline)
     {
-        public override int Level => Change?.Fence is null ? base.Level : FeatureLevel.Fences;
+        public override int Level => Change is { ConcernsHistory: true } ? FeatureLevel.Histories
+            : Change?.Fence is null ? base.Level
+            : FeatureLevel.Fences;
     }
 
     /// <summary>Forwards a step of a transaction to the owner of its key.</summary>
     /// <param name="Step">Null: reads the chosen entry.</param>
     public sealed record ForwardStep(Key Key, LockStep? Step, long Deadline) : ForOwner(Key, Deadline)
     {
-        public override int Level => FeatureLevel.Transactions;
+        public override int Level => Step is LockStep.Trim or LockStep.Release { Write.Policy: not null }
+            ? FeatureLevel.Histories
+            : FeatureLevel.Transactions;
     }
 
     /// <summary>An operation on its way to the owner of its key.</summary>

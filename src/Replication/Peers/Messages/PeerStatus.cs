@@ -19,4 +19,10 @@ public sealed record PeerStatus(
 
     /// <summary>The silos that are active in the view of its own silo; empty if that is down (rule R110).</summary>
     public NodeSet ActiveSilos { get; init; }
+
+    /// <summary>The version of the history policies in its replica, chosen or not; 0: none (rule R132).</summary>
+    public long StoredPolicies { get; init; }
+
+    /// <summary>The version that its changes use at least; 0: none.</summary>
+    public long UsedPolicies { get; init; }
 }

@@ -1,0 +1,82 @@
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Consensus;
+
+/// <summary>
+/// The recent past of a key, which its entry carries (rule R130): an unbroken tail of its changes.
+/// <see cref="HistoryRules"/> says how it grows and shrinks.
+/// </summary>
+/// <param name="Current">The last change. Its revision is that of the entry, unless a tombstone was lifted.</param>
+public sealed record EntryHistory(RevisionStamp Current, PastRevisions Past)
+{
+    private static readonly HistoryRule NoRule = new(0, 0, 0);
+
+    /// <summary>The change before the oldest one that is kept; revision 0: none is known.</summary>
+    public RevisionStamp Dropped { get; init; }
+
+    /// <summary>Why that one is not kept.</summary>
+    public HistoryCut Cut { get; init; }
+
+    /// <summary>The newest policy that a change of the key has brought (rule R131).</summary>
+    internal HistoryRule Rule { get; init; } = NoRule;
+
+    /// <summary>When the oldest revision was replaced, in Unix milliseconds. Only if there is one.</summary>
+    internal long OldestReplacedAt => Past.SecondTime() ?? Current.Time;
+
+    /// <summary>Reads the history that a backup holds. Versions of policies mean nothing in another cluster.</summary>
+    /// <exception cref="CodecException">The bytes are not a history.</exception>
+    public static EntryHistory FromBackup(ReadOnlySpan<byte> saved)
+    {
+        var from = new ByteReader(saved);
+        var history = Read(ref from);
+        from.ExpectEnd();
+        return history.Current.Revision <= 2 * Limits.RevisionFloor
+            ? history with { Rule = history.Rule with { Version = 0 } }
+            : throw new CodecException("The revision of a history is out of range.");
+    }
+
+    public ReadOnlyMemory<byte> ToBackup()
+    {
+        var to = new ByteWriter(Past.Bytes + 64);
+        Write(to);
+        return to.WrittenMemory;
+    }
+
+    /// <summary>A restore gives the last change a new revision, and keeps its time (rule R138).</summary>
+    public EntryHistory RestoredAt(long revision) => this with { Current = Current with { Revision = revision } };
+
+    internal EntryHistory WithoutOldest(HistoryCut why) =>
+        this with { Past = Past.WithoutOldest(), Dropped = Past.Oldest, Cut = why };
+
+    internal void Write(ByteWriter to)
+    {
+        WriteRule(to, Rule);
+        to.Byte((byte)Cut);
+        Dropped.Write(to);
+        Current.Write(to);
+        Past.Write(to);
+    }
+
+    internal static EntryHistory Read(ref ByteReader from)
+    {
+        var (rule, cut) = (ReadRule(ref from), (HistoryCut)from.Byte());
+        if (cut > HistoryCut.FullDisk) throw new CodecException($"{(int)cut} is no reason to cut a history.");
+        var (dropped, current) = (RevisionStamp.Read(ref from), RevisionStamp.Read(ref from));
+        return new(current, PastRevisions.Read(ref from, current.Revision)) { Dropped = dropped, Cut = cut, Rule = rule };
+    }
+
+    internal static void WriteRule(ByteWriter to, HistoryRule rule)
+    {
+        to.Number(rule.Version);
+        to.Number(rule.Count);
+        to.Number(rule.Age);
+    }
+
+    internal static HistoryRule ReadRule(ref ByteReader from)
+    {
+        var (version, count, age) = (from.Number(), from.Number(), from.Number());
+        return count <= Limits.HistoryRevisions && age <= Limits.TimeToLive.TotalMilliseconds
+            ? new(version, (int)count, age)
+            : throw new CodecException("The count or the age of a history is out of range.");
+    }
+}

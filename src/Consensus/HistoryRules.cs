@@ -1,0 +1,98 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>What changes, policies and time do to the history of an entry: docs/internals/protocol.md, History.</summary>
+internal static class HistoryRules
+{
+    /// <summary>A stale node must not trim by a policy that the entry has seen replaced (rule R131).</summary>
+    public static HistoryRule? RuleOf(Entry entry, HistoryRule? offered) =>
+        entry.History?.Rule is { } met && !(offered?.Version >= met.Version) ? met : offered;
+
+    /// <summary>The history after a change, which adds what it replaces (rule R130).</summary>
+    /// <param name="drops">If not none, the change keeps nothing, for this reason (rule R135).</param>
+    /// <param name="room">The bytes that the value and the ids leave.</param>
+    /// <returns>Null if no policy covers the key.</returns>
+    public static EntryHistory? Next(Entry before, AppliedChange change, HistoryRule? offered, HistoryCut drops, int room)
+    {
+        if (RuleOf(before, offered) is not { Keeps: true } rule) return null;
+        var stamp = RevisionStamp.Of(change);
+        if (Of(before) is not { } old) return new(stamp, PastRevisions.None) { Rule = rule };
+        stamp = stamp with { Time = Math.Max(stamp.Time, old.Current.Time) };
+        if (drops != HistoryCut.None)
+            return new(stamp, PastRevisions.None) { Rule = rule, Dropped = old.Current, Cut = drops };
+        var past = old.Past.Add(new(old.Current, before.Value, before.ExpiresAt));
+        return Within(old with { Current = stamp, Past = past, Rule = rule }, rule.Count, room);
+    }
+
+    /// <summary>The saved history that a restore brings, unless the key has its own or no policy (rule R138).</summary>
+    public static EntryHistory? Restored(Entry entry, Change change) =>
+        !change.SavedHistory.IsEmpty && !entry.HasPast && RuleOf(entry, change.Policy) is { Keeps: true } rule
+            ? EntryHistory.FromBackup(change.SavedHistory.Span) with { Rule = rule }
+            : null;
+
+    /// <summary>The history without the revisions that its policy no longer allows (rule R134).</summary>
+    /// <param name="now">The earliest time of the store, in Unix milliseconds.</param>
+    /// <returns>The history of the entry itself if it loses nothing; null if no policy covers the key.</returns>
+    public static EntryHistory? Trimmed(Entry entry, HistoryRule? offered, long now)
+    {
+        if (entry.History is not { } history || RuleOf(entry, offered) is not { Keeps: true } rule) return null;
+        history = Within(history, rule.Count, int.MaxValue);
+        while (OverdueAt(history, rule, entry.IsTombstone) <= now) history = history.WithoutOldest(HistoryCut.Age);
+        return history;
+    }
+
+    /// <summary>The history without any earlier revision (rule R135).</summary>
+    public static EntryHistory? Purged(Entry entry)
+    {
+        var history = entry.History;
+        while (history?.Past.Count > 0) history = history.WithoutOldest(HistoryCut.Purge);
+        return history;
+    }
+
+    /// <summary>
+    /// When the entry should be trimmed: an eighth of the age after its oldest revision is overdue, and at most an hour,
+    /// so that a busy key is not trimmed for each revision.
+    /// </summary>
+    /// <returns>Unix milliseconds; 1: now; null: never.</returns>
+    public static long? TrimAt(Entry entry, HistoryRule? offered)
+    {
+        const long Hour = 3_600_000;
+        if (entry.History is not { Past.Count: > 0 } history) return null;
+        var rule = RuleOf(entry, offered)!;
+        if (history.Past.Count > rule.Count) return 1;
+        return OverdueAt(history, rule, entry.IsTombstone) + Math.Min(rule.Age / 8, Hour);
+    }
+
+    /// <summary>What a reader may see of a chosen entry (rule R133).</summary>
+    /// <returns>Null if no change of the key is known.</returns>
+    public static EntryHistory? Visible(Entry entry, HistoryRule? offered, long now) =>
+        Trimmed(entry, offered, now) ?? OfIds(entry);
+
+    public static EntryHistory Within(EntryHistory history, int count, int bytes)
+    {
+        while (history.Past.Count > count) history = history.WithoutOldest(HistoryCut.Count);
+        while (history.Past.Bytes > Math.Max(bytes, 0)) history = history.WithoutOldest(HistoryCut.Size);
+        return history;
+    }
+
+    private static EntryHistory? Of(Entry entry) => entry.History ?? OfIds(entry);
+
+    /// <summary>An entry without a history still has its last change, and its ids name the one before.</summary>
+    private static EntryHistory? OfIds(Entry entry) => entry.IsBlank ? null : entry.Applied.ToList() switch
+    {
+        [.., var before, var last] => Uncovered(RevisionStamp.Of(last), RevisionStamp.Of(before)),
+        [{ Created: true } first] => new(RevisionStamp.Of(first), PastRevisions.None),
+        [var last] => Uncovered(RevisionStamp.Of(last), new(entry.Since, 0)),
+        _ => Uncovered(new(entry.Revision, 0), default), // it was loaded from a backup
+    };
+
+    private static EntryHistory Uncovered(RevisionStamp current, RevisionStamp dropped) =>
+        new(current, PastRevisions.None) { Dropped = dropped, Cut = HistoryCut.NoPolicy };
+
+    /// <summary>A revision ages from when it was replaced: the value of last year may be needed today.</summary>
+    /// <returns>When the oldest revision is overdue; null: never.</returns>
+    private static long? OverdueAt(EntryHistory history, HistoryRule rule, bool isDeleted) =>
+        history.Past.Count == 0 ? null
+        : rule.Age > 0 ? history.OldestReplacedAt + rule.Age
+        : isDeleted ? history.Current.Time + Limits.DeletedHistoryAge.WholeMilliseconds()
+        : null;
+}

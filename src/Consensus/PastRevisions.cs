@@ -1,0 +1,198 @@
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Consensus;
+
+/// <summary>
+/// The revisions that an entry keeps besides its own, oldest first (rule R130). They are kept encoded, as on the wire
+/// and on disk. Successive lists share one buffer, so adding a revision and dropping the oldest copy nothing.
+/// </summary>
+public sealed class PastRevisions : IEquatable<PastRevisions>
+{
+    public static readonly PastRevisions None = new(new([], 0), 0, 0, 0);
+
+    /// <summary>The first byte of a revision: one of these two, or the usual media types in their order.</summary>
+    private const byte NoValue = 0;
+    private const byte OtherType = 1;
+    private const byte FirstUsualType = 2;
+
+    /// <summary>The first byte, three numbers and two lengths.</summary>
+    private const int LongestHead = 40;
+
+    private static readonly string[] UsualTypes = [Value.Json, Value.PlainText, Value.Binary];
+
+    private readonly Buffer _buffer;
+    private readonly int _start;
+
+    private PastRevisions(Buffer buffer, int start, int bytes, int count) =>
+        (_buffer, _start, Bytes, Count) = (buffer, start, bytes, count);
+
+    public int Count { get; }
+
+    /// <summary>The size of the encoded revisions.</summary>
+    public int Bytes { get; }
+
+    /// <summary>Only if there is one.</summary>
+    public RevisionStamp Oldest
+    {
+        get
+        {
+            var from = new ByteReader(Encoded);
+            return Skip(ref from);
+        }
+    }
+
+    private ReadOnlySpan<byte> Encoded => _buffer.Bytes.AsSpan(_start, Bytes);
+
+    /// <param name="newest">Newer than all others.</param>
+    public PastRevisions Add(PastRevision newest)
+    {
+        var to = new ByteWriter(LongestHead + (newest.Value?.Bytes.Length ?? 0));
+        WriteOne(to, newest);
+        var (end, bytes) = (_start + Bytes, Bytes + to.Length);
+        if (_buffer.TryAppend(end, to.Written)) return new(_buffer, _start, bytes, Count + 1);
+        var larger = new byte[bytes + (bytes / 4)];
+        Encoded.CopyTo(larger);
+        to.Written.CopyTo(larger.AsSpan(Bytes));
+        return new(new(larger, bytes), 0, bytes, Count + 1);
+    }
+
+    /// <summary>A buffer that is mostly unused is left behind: the caches count only <see cref="Bytes"/>.</summary>
+    public PastRevisions WithoutOldest()
+    {
+        var from = new ByteReader(Encoded);
+        Skip(ref from);
+        var left = from.Remaining;
+        return left == 0 ? None
+            : left < _buffer.Bytes.Length / 2 ? new(new(from.Take(left).ToArray(), left), 0, left, Count - 1)
+            : new(_buffer, _start + Bytes - left, left, Count - 1);
+    }
+
+    /// <summary>The time of the revision after the oldest; null if that is the entry's own.</summary>
+    public long? SecondTime()
+    {
+        if (Count < 2) return null;
+        var from = new ByteReader(Encoded);
+        Skip(ref from);
+        return Skip(ref from).Time;
+    }
+
+    /// <summary>Decodes the revisions from the first that is wanted, and says which one precedes them.</summary>
+    /// <param name="isWanted">Once it holds for a revision, it must hold for all later ones.</param>
+    public (RevisionStamp? Before, List<PastRevision> Wanted) From(Func<RevisionStamp, bool> isWanted)
+    {
+        var (before, wanted) = ((RevisionStamp?)null, new List<PastRevision>());
+        for (var from = new ByteReader(Encoded); from.Remaining > 0;)
+        {
+            var start = from;
+            var stamp = Skip(ref from);
+            if (isWanted(stamp)) wanted.Add(ReadOne(ref start));
+            else before = stamp;
+        }
+        return (before, wanted);
+    }
+
+    public void Write(ByteWriter to) => to.Bytes(Encoded);
+
+    /// <summary>Checks each revision, and decodes none.</summary>
+    /// <param name="below">The revision that follows them.</param>
+    /// <exception cref="CodecException">They are not in the format, or not in order.</exception>
+    public static PastRevisions Read(ref ByteReader from, long below)
+    {
+        var all = from.Bytes(Batch.EntryBytes);
+        var (count, last) = (0, 0L);
+        for (var rest = new ByteReader(all); rest.Remaining > 0; count++)
+        {
+            var revision = Skip(ref rest).Revision;
+            if (revision <= last || revision >= below || count == Limits.HistoryRevisions)
+                throw new CodecException("The revisions of a history are too many, or not in order.");
+            last = revision;
+        }
+        return count == 0 ? None : new(new(all.ToArray(), all.Length), 0, all.Length, count);
+    }
+
+    public bool Equals(PastRevisions? other) => other is not null && Encoded.SequenceEqual(other.Encoded);
+
+    public override bool Equals(object? obj) => Equals(obj as PastRevisions);
+
+    public override int GetHashCode() => HashCode.Combine(Count, Bytes);
+
+    private static void WriteOne(ByteWriter to, PastRevision past)
+    {
+        var usual = Array.IndexOf(UsualTypes, past.Value?.ContentType);
+        to.Byte(past.Value is null ? NoValue : usual < 0 ? OtherType : (byte)(FirstUsualType + usual));
+        past.Stamp.Write(to);
+        to.Number(past.ExpiresAt);
+        if (past.Value is not { } value) return;
+        if (usual < 0) to.Text(value.ContentType);
+        to.Bytes(value.Bytes.Span);
+    }
+
+    private static PastRevision ReadOne(ref ByteReader from)
+    {
+        var (kind, stamp, expiresAt) = (from.Byte(), RevisionStamp.Read(ref from), from.Number());
+        if (kind == NoValue) return new(stamp, null, expiresAt);
+        var type = kind == OtherType ? from.Text(Limits.ContentTypeBytes) : UsualTypes[kind - FirstUsualType];
+        return new(stamp, new(from.Bytes(Limits.ValueBytes).ToArray(), type), expiresAt);
+    }
+
+    private static RevisionStamp Skip(ref ByteReader from)
+    {
+        var (kind, stamp, expiresAt) = (from.Byte(), RevisionStamp.Read(ref from), from.Number());
+        if (kind >= FirstUsualType + UsualTypes.Length || expiresAt > RevisionStamp.LastTime)
+            throw new CodecException("A revision of a history has an unknown kind, or an expiry that is out of range.");
+        if (kind == OtherType && !System.Text.Unicode.Utf8.IsValid(from.Bytes(Limits.ContentTypeBytes)))
+            throw new CodecException("A text is not UTF-8.");
+        if (kind != NoValue) from.Bytes(Limits.ValueBytes);
+        return stamp;
+    }
+
+    /// <summary>Bytes that are only appended to, so that no list sees its own change.</summary>
+    private sealed class Buffer(byte[] bytes, int used)
+    {
+        private int _used = used;
+
+        public byte[] Bytes => bytes;
+
+        /// <returns>False if there is no room, or another list has already continued from this end.</returns>
+        public bool TryAppend(int end, ReadOnlySpan<byte> more)
+        {
+            if (end + more.Length > bytes.Length) return false;
+            if (Interlocked.CompareExchange(ref _used, end + more.Length, end) != end) return false;
+            more.CopyTo(bytes.AsSpan(end));
+            return true;
+        }
+    }
+}
+
+/// <summary>A key as one change left it.</summary>
+/// <param name="Value">Null: the key was deleted, or with an expiry it expired (rule R26).</param>
+public readonly record struct PastRevision(RevisionStamp Stamp, Value? Value, long ExpiresAt)
+{
+    public KeyRevision ToKeyRevision() => new(
+        Stamp.Revision, Value is not null ? RevisionKind.Put : ExpiresAt == 0 ? RevisionKind.Delete : RevisionKind.Expire,
+        DateOf(Stamp.Time), Value, DateOf(ExpiresAt));
+
+    private static DateTimeOffset? DateOf(long time) => time == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(time);
+}
+
+/// <summary>The revision that a change gave its key, and when.</summary>
+/// <param name="Time">Unix milliseconds; 0: not recorded.</param>
+public readonly record struct RevisionStamp(long Revision, long Time)
+{
+    internal static readonly long LastTime = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
+
+    /// <summary>An id whose time was not known has the highest number.</summary>
+    internal static RevisionStamp Of(AppliedChange change) =>
+        new(change.Revision, change.SentBy > LastTime ? 0 : change.SentBy);
+
+    internal static RevisionStamp Read(ref ByteReader from) =>
+        new RevisionStamp(from.Number(), from.Number()) is var stamp && stamp.Time <= LastTime
+            ? stamp
+            : throw new CodecException("The time of a revision is out of range.");
+
+    internal void Write(ByteWriter to)
+    {
+        to.Number(Revision);
+        to.Number(Time);
+    }
+}

@@ -1,0 +1,81 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// This node's copy of the history policies (rule R132). It may be used for a lease after a moment at which nothing
+/// newer was chosen. The pongs of a majority renew that lease, so while the policies stay as they are, nothing is read.
+/// </summary>
+internal sealed class PolicyCopy(ReplicaSet replicas, TimeProvider time)
+{
+    /// <summary>
+    /// A change of the policies waits so long for a node that does not answer. It is no option, because all nodes must
+    /// agree on it.
+    /// </summary>
+    public static readonly TimeSpan Lease = TimeSpan.FromSeconds(5);
+
+    private readonly Lock _gate = new();
+    private volatile Copy _copy = new(PolicyTable.Empty, time.GetTimestamp(), ConfirmedAt: null);
+
+    /// <summary>The newest policies that are known to be chosen, however old the lease is.</summary>
+    public PolicyTable Last => _copy.Table;
+
+    /// <summary>For how long this node has known that <see cref="Last"/> is chosen.</summary>
+    public TimeSpan KnownFor => time.GetElapsedTime(_copy.LearnedAt);
+
+    /// <summary>Null if the lease has run out: the policies must be read.</summary>
+    public PolicyTable? Current => Leased() ?? Renew();
+
+    /// <summary>Whether a replica has reported a newer version, which may be chosen.</summary>
+    public bool IsOutdated => replicas.Links.Any(link => link.Policies?.Stored > Last.Version);
+
+    /// <summary>The operations that wait for the next read.</summary>
+    public Lanes<Key, Waiter> Waiting { get; } = new();
+
+    /// <summary>An older version never replaces a newer one, but it confirms that one as well.</summary>
+    /// <param name="confirmedAt">A timestamp at which no newer version was chosen.</param>
+    public void Keep(PolicyTable chosen, long confirmedAt)
+    {
+        lock (_gate)
+        {
+            var old = _copy;
+            var newest = chosen.Version > old.Table.Version ? new(chosen, time.GetTimestamp(), null) : old;
+            _copy = newest with { ConfirmedAt = Math.Max(confirmedAt, old.ConfirmedAt ?? long.MinValue) };
+        }
+    }
+
+    /// <summary>Extends the lease to the latest moment after which a majority was seen without newer policies.</summary>
+    /// <returns><see cref="Current"/>.</returns>
+    public PolicyTable? Renew()
+    {
+        var (table, quorum, now) = (Last, replicas.Quorum, time.GetTimestamp());
+        var agreeing = replicas.LinksOf(quorum)
+            .Select(link => (link.Node, At: SeenAt(link.Policies, table.Version, quorum, now)))
+            .Where(seen => seen.At is not null).OrderByDescending(seen => seen.At);
+        var nodes = default(NodeSet);
+        foreach (var (node, at) in agreeing)
+        {
+            if (!quorum.IsMet(nodes = nodes.With(node))) continue;
+            Keep(table, at!.Value);
+            break;
+        }
+        return Leased();
+    }
+
+    /// <summary>A pong of another configuration may be that of a new disk before its handover (rule R75).</summary>
+    /// <returns>Null if the report confirms nothing.</returns>
+    private static long? SeenAt(PolicyReport? report, long version, Quorum quorum, long now) =>
+        report is null || report.Stored > version ? null
+        : report.Ping is not { } ping ? now
+        : ping.ConfigurationEpoch == quorum.ConfigurationEpoch ? ping.Timestamp
+        : null;
+
+    private PolicyTable? Leased() =>
+        _copy is { ConfirmedAt: { } at } copy && time.GetElapsedTime(at) < Lease ? copy.Table : null;
+
+    public sealed class Waiter()
+        : TaskCompletionSource<PolicyTable?>(TaskCreationOptions.RunContinuationsAsynchronously), IWaiter;
+
+    private sealed record Copy(PolicyTable Table, long LearnedAt, long? ConfirmedAt);
+}

@@ -1,0 +1,116 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Reads, lists and purges histories. Only chosen entries are read (rule R133).</summary>
+internal sealed class KeyHistories(
+    ClusterContext cluster, QuorumOperations here, Forwarding forwarding, KeyReads reads, QuorumScan scan)
+    : IHistoryStore
+{
+    /// <summary>Keys of a page that are read by themselves at a time; each may have 1 MiB.</summary>
+    private const int Parallel = 8;
+
+    private static readonly KeyHistory Unknown = new([], HistoryCut.None);
+
+    private readonly PolicyEdits _edits = new(cluster, here);
+
+    public async Task<KeyHistory?> ReadAsync(Key key, CancellationToken cancellationToken)
+    {
+        var deadline = cluster.Clock.Deadline;
+        if (await cluster.GetPoliciesAsync(deadline) is not { } policies) return null;
+        var read = await VisibleAsync(key, deadline).WaitAsync(cancellationToken);
+        return read is null ? null : HistoryOf(key, read.Entry, policies, isListed: false);
+    }
+
+    public async Task<HistoryPage?> ListAsync(ListQuery query, CancellationToken cancellationToken)
+    {
+        var deadline = cluster.Clock.Deadline;
+        if (await cluster.GetPoliciesAsync(deadline) is not { } policies) return null;
+        for (var rest = KeySelection.Of(query); !cluster.Clock.IsPast(deadline);)
+        {
+            var scanning = scan.NextPresentAsync(rest, query.Limit, PeerRequest.Page.MaxBytes);
+            if (await scanning.WaitAsync(cancellationToken) is not { } candidates) break;
+            // A page of deleted keys that were skipped names no key that a cursor could.
+            if (candidates is { Last: null, Rest: { } more }) rest = more;
+            else return await PageAsync(candidates, query.Limit, policies).WaitAsync(cancellationToken);
+        }
+        return null;
+    }
+
+    /// <summary>The purge goes to the owner: a busy proposer would take the key back from any other node.</summary>
+    public async Task<bool?> PurgeAsync(Key key, CancellationToken cancellationToken)
+    {
+        var deadline = cluster.Clock.Deadline;
+        if (await VisibleAsync(key, deadline).WaitAsync(cancellationToken) is not { } read) return null;
+        if (read.Entry is not { HasPast: true }) return false;
+        var purging = forwarding.StepAsync(key, new LockStep.Trim(Purges: true), deadline);
+        return (await purging.WaitAsync(cancellationToken)).Result is WriteResult.Committed ? true : null;
+    }
+
+    public Task<PolicyTable?> ReadPoliciesAsync(CancellationToken cancellationToken) =>
+        cluster.ReadPoliciesAsync(cluster.Clock.Deadline).WaitAsync(cancellationToken);
+
+    public Task<WriteResult> EditPoliciesAsync(
+        Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken) =>
+        _edits.RunAsync(edit).WaitAsync(cancellationToken);
+
+    /// <summary>It ends early when it is large, or has taken half the time of an operation.</summary>
+    private async Task<HistoryPage?> PageAsync(CandidatePage candidates, int limit, PolicyTable policies)
+    {
+        var (found, bytes) = (new List<ListedHistory>(), 0L);
+        var enough = new Deadline(cluster.Clock.Now + (cluster.Timing.Operation / 2));
+        foreach (var chunk in candidates.Keys.Chunk(Parallel))
+        {
+            var entries = await Task.WhenAll(chunk.Select(EntryOfAsync));
+            foreach (var (candidate, read) in chunk.Zip(entries))
+            {
+                if (read is null) return null;
+                var history = HistoryOf(candidate.Key, read.Entry, policies, isListed: true);
+                if (history.Revisions is not ([{ Value: not null }] or [_, _, ..])) continue;
+                found.Add(new(candidate.Key, history));
+                bytes += read.Entry!.Bytes;
+                if (found.Count == limit || bytes >= Limits.PageBytes) return new(found, candidate.Key.Text);
+            }
+            if (cluster.Clock.IsPast(enough)) return new(found, chunk[^1].Key.Text);
+        }
+        return new(found, candidates.Rest is null ? null : candidates.Last);
+    }
+
+    private Task<ProvenEntry?> EntryOfAsync(Candidate candidate) => candidate.Chosen is { } chosen
+        ? Task.FromResult<ProvenEntry?>(new(chosen))
+        : VisibleAsync(candidate.Key, cluster.Clock.Deadline);
+
+    /// <summary>The entry that a get would show: it sees through a lock, and an overdue value expires first.</summary>
+    /// <returns>Null if no majority answered in time.</returns>
+    private async Task<ProvenEntry?> VisibleAsync(Key key, Deadline deadline)
+    {
+        while (!cluster.Clock.IsPast(deadline) && !FeatureLevel.Hides(cluster.Node.Level, key))
+        {
+            var read = await ChosenAsync();
+            if (read?.Entry is { Lock: not null } locked)
+                read = await ForeignExecutions.VisibleAsync(cluster, key, locked, deadline, ChosenAsync);
+            if (read?.Entry is not { } entry || !cluster.StoreTime.IsDue(entry)) return read;
+            if (await here.Operations.ResultOrExpireAsync(key, entry, deadline) is ReadResult.Unavailable) break;
+        }
+        return null;
+
+        async Task<ProvenEntry?> ChosenAsync() =>
+            await reads.AskAsync(key, deadline).OffScheduler() ?? (await forwarding.StepAsync(key, null, deadline)).Proven;
+    }
+
+    /// <param name="isListed">The page may be one of a backup, which needs the encoded history.</param>
+    private KeyHistory HistoryOf(Key key, Entry? entry, PolicyTable policies, bool isListed)
+    {
+        var (policy, now) = (policies.RuleOf(key), cluster.StoreTime.Median.Earliest);
+        if (entry is null || HistoryRules.Visible(entry, policy, now) is not { } history) return Unknown;
+        var revisions = history.Past.From(_ => true).Wanted;
+        revisions.Add(new(history.Current, entry.Value, entry.ExpiresAt));
+        revisions.Reverse();
+        return new(revisions.ConvertAll(kept => kept.ToKeyRevision()), history.Cut)
+        {
+            Bytes = history.Past.Bytes,
+            Encoded = isListed && history.Rule.Keeps ? history.ToBackup() : default,
+        };
+    }
+}

@@ -1,0 +1,65 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Changes the history policies, and waits until no node can use older ones (rule R132).</summary>
+internal sealed class PolicyEdits(ClusterContext cluster, QuorumOperations here)
+{
+    /// <summary>Milliseconds between two looks at the feature level, or at the reports of the peers.</summary>
+    private const int Pause = 20;
+
+    /// <summary>The monotonic clocks of two machines may run at different speeds.</summary>
+    private static readonly TimeSpan LongestLease = PolicyCopy.Lease * 1.1;
+
+    private static readonly WriteResult OlderProgram = new WriteResult.NotApplied(
+        "Histories need feature level 5, which begins once all nodes are up and run 0.6 or later: finish the upgrade.");
+
+    private static readonly WriteResult TooMany = new WriteResult.TooLong(
+        $"A cluster has at most {Limits.HistoryPolicies} history policies: end some, or use a shorter prefix.");
+
+    /// <inheritdoc cref="IHistoryStore.EditPoliciesAsync"/>
+    public async Task<WriteResult> RunAsync(Func<PolicyTable, PolicyTable?> edit)
+    {
+        if (cluster.Refusals.NoVote is { } noVote) return noVote;
+        // A new cluster raises its level within moments.
+        for (var end = cluster.Clock.Deadline; cluster.Node.Level < FeatureLevel.Histories;)
+        {
+            if (cluster.Clock.IsPast(end)) return OlderProgram;
+            await cluster.Clock.PauseAsync(Pause, CancellationToken.None);
+        }
+        var configuration = cluster.Terms.ConfigurationEpoch;
+        var result = await WriteAsync(edit, cluster.Clock.Deadline);
+        if (result is not WriteResult.Committed { Revision: > 0 and var version }) return result;
+        while (cluster.Policies.KnownFor < LongestLease && !IsUsedByAll(version, configuration))
+            await cluster.Clock.PauseAsync(Pause, CancellationToken.None);
+        return result;
+    }
+
+    /// <returns>If committed, with the version that has the edit.</returns>
+    private async Task<WriteResult> WriteAsync(Func<PolicyTable, PolicyTable?> edit, Deadline deadline)
+    {
+        WriteResult? doubt = null;
+        while (!cluster.Clock.IsPast(deadline) && await cluster.ReadPoliciesAsync(deadline) is { } table)
+        {
+            if (edit(table)?.ToBytes() is not { } bytes) return doubt ?? TooMany;
+            if (bytes.AsSpan().SequenceEqual(table.ToBytes())) return new WriteResult.Committed(table.Version, false);
+            var unchanged = table.Version == 0 ? Condition.Absent : Condition.At(table.Version);
+            var change = Change.Set(cluster.Ids.Next(), new(bytes, Value.Binary), unchanged);
+            var sentAt = cluster.Time.GetTimestamp();
+            var result = await here.ChangeAsync(PolicyTable.Key, change, deadline);
+            if (result is WriteResult.Committed committed)
+            {
+                cluster.Policies.Keep(PolicyTable.Read(bytes, committed.Revision), sentAt);
+                return result;
+            }
+            if (result is WriteResult.Unknown) doubt = result;
+            else if (result is not WriteResult.ConditionFailed) return doubt ?? result;
+        }
+        return doubt ?? cluster.Refusals.Unanswered;
+    }
+
+    /// <summary>If the voters have changed meanwhile, a node that has left may still hold a lease.</summary>
+    private bool IsUsedByAll(long version, long configuration) =>
+        cluster.Replicas.Quorum is var quorum && quorum.ConfigurationEpoch == configuration
+        && cluster.Replicas.LinksOf(quorum).Skip(1).All(link => link.Policies?.Used >= version);
+}

@@ -1,0 +1,75 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Reads the history policies when this node's copy is not enough (rule R132).</summary>
+internal static class PolicyRounds
+{
+    /// <summary>The change with the policy of its key (rule R131).</summary>
+    /// <returns>Null if no majority answered in time.</returns>
+    public static ValueTask<Change?> WithPolicyAsync(this ClusterContext cluster, Key key, Change change, Deadline deadline)
+    {
+        if (key.IsVital) return new(change);
+        return cluster.Policies.Current is { } table ? new(Covered(cluster, table, key, change)) : ReadFirstAsync();
+
+        async ValueTask<Change?> ReadFirstAsync() =>
+            await cluster.GetPoliciesAsync(deadline) is { } read ? Covered(cluster, read, key, change) : null;
+    }
+
+    /// <summary>Policies that include all whose change was acknowledged before this call.</summary>
+    /// <returns>Null if no majority answered in time.</returns>
+    public static async ValueTask<PolicyTable?> GetPoliciesAsync(this ClusterContext cluster, Deadline deadline)
+    {
+        if (cluster.Policies.Current is { } table) return table;
+        if (!cluster.Node.HasVote) return null;
+        if (!cluster.Replicas.ReachesMajority && !await cluster.Replicas.AwaitMajorityAsync(deadline).OffScheduler())
+            return null;
+        return cluster.Policies.Current ?? await cluster.ReadPoliciesAsync(deadline);
+    }
+
+    /// <summary>Reads them linearizably. All callers that wait share the next read.</summary>
+    /// <returns>Null if no majority answered in time.</returns>
+    public static async Task<PolicyTable?> ReadPoliciesAsync(this ClusterContext cluster, Deadline deadline)
+    {
+        var (lane, waiter) = (cluster.Policies.Waiting, new PolicyCopy.Waiter());
+        using var limit = cluster.Clock.At(deadline, () => waiter.TrySetResult(null));
+        if (lane.Add(PolicyTable.Key, waiter)) _ = lane.RunAsync(PolicyTable.Key, group => ReadAsync(cluster, group));
+        return await waiter.Task.OffScheduler();
+    }
+
+    /// <summary>Called once a second, so that an idle node learns of new policies, and a busy one never waits.</summary>
+    public static void RefreshPolicies(this ClusterContext cluster)
+    {
+        cluster.Policies.Renew();
+        if (cluster.Policies.IsOutdated && cluster.Node.HasVote) _ = cluster.ReadPoliciesAsync(cluster.Clock.Deadline);
+    }
+
+    /// <summary>A delete must free space on full disks, so there it keeps nothing (rule R135).</summary>
+    private static Change Covered(ClusterContext cluster, PolicyTable table, Key key, Change change)
+    {
+        if (table.Version == 0) return change;
+        var policy = table.RuleOf(key);
+        var needsRoom = policy.Keeps && change is { IsDelete: true, ConcernsHistory: false };
+        return needsRoom && cluster.Refusals.NoRoom is not null
+            ? change with { Policy = policy, DropsHistory = HistoryCut.FullDisk }
+            : change with { Policy = policy };
+    }
+
+    private static async Task ReadAsync(ClusterContext cluster, List<PolicyCopy.Waiter> group)
+    {
+        var (began, deadline) = (cluster.Time.GetTimestamp(), cluster.Clock.Deadline);
+        var read = await QuorumRead.RunAsync(cluster, PolicyTable.Key, deadline).OffScheduler()
+            ?? await ReadByProposingAsync(cluster, deadline).OffScheduler();
+        if (read is not null) cluster.Policies.Keep(TableOf(read.Entry), began);
+        foreach (var waiter in group) waiter.TrySetResult(read is null ? null : cluster.Policies.Last);
+    }
+
+    private static async Task<ProvenEntry?> ReadByProposingAsync(ClusterContext cluster, Deadline deadline)
+    {
+        using var proposer = new KeyProposer(PolicyTable.Key, cluster);
+        return (await proposer.ProposeAsync(null, deadline).OffScheduler()).Proven;
+    }
+
+    private static PolicyTable TableOf(Entry? chosen) =>
+        chosen?.Value is { } value ? PolicyTable.Read(value.Bytes.Span, chosen.Revision) : PolicyTable.Empty;
+}

@@ -1,0 +1,36 @@
+using System.Collections.Immutable;
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Replication.Watching;
+
+/// <summary>The part of a token that only a watch of histories has (rule R139).</summary>
+/// <param name="From">The earliest time of the store when the watch began, in Unix milliseconds.</param>
+/// <param name="Marks">The revisions that were delivered last, by the hashes of their keys; the newest is last.</param>
+internal sealed record TrailPosition(long From, ImmutableArray<(ulong Key, long Revision)> Marks)
+{
+    /// <summary>Each takes about 16 characters in the token of every event.</summary>
+    private const int MaxMarks = 8;
+
+    public TrailPosition With(ulong key, long revision) =>
+        this with { Marks = [.. Marks.Where(mark => mark.Key != key).TakeLast(MaxMarks - 1), (key, revision)] };
+
+    public void Write(ByteWriter to)
+    {
+        to.Number(From);
+        to.Byte((byte)Marks.Length);
+        foreach (var (key, revision) in Marks)
+        {
+            to.UInt64(key);
+            to.Number(revision);
+        }
+    }
+
+    public static TrailPosition Read(ref ByteReader from)
+    {
+        var (start, count) = (from.Number(), from.Byte());
+        if (count > MaxMarks) throw new CodecException("A token has too many revisions.");
+        var marks = new (ulong, long)[count];
+        for (var i = 0; i < count; i++) marks[i] = (from.UInt64(), from.Number());
+        return new(start, [.. marks]);
+    }
+}

@@ -1,0 +1,40 @@
+using OrleansKv.Backups;
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Storage;
+
+/// <summary>Converts between the entries of a replica and those of a backup, with their histories (rule R138).</summary>
+public static class BackupEntries
+{
+    /// <param name="entry">Its lock has been resolved.</param>
+    /// <returns>Null for a deleted key that has no earlier revisions.</returns>
+    public static BackupItem.Entry? ToBackup(this Entry entry, Key key) => entry is { IsTombstone: true, HasPast: false }
+        ? null
+        : BackupItem.Entry.Of(key, entry.Value, entry.Revision, entry.ExpiresAt, entry.History?.ToBackup() ?? default);
+
+    /// <summary>A deleted key gets an id that no change has: a tombstone without ids stands for no entry.</summary>
+    /// <exception cref="FormatException">Its history is damaged.</exception>
+    internal static Entry ToEntry(this BackupItem.Entry saved, long epoch, long revision)
+    {
+        Entry entry = saved.IsDeleted
+            ? new(epoch, revision, null, saved.ExpiresAt, Since: revision - 1, [new(default, revision, false, 0)])
+            : new(epoch, revision, saved.Value, saved.ExpiresAt, Since: revision, []);
+        return saved.History.IsEmpty ? entry : entry with { History = HistoryOf(saved, revision) };
+    }
+
+    private static EntryHistory HistoryOf(BackupItem.Entry saved, long revision)
+    {
+        try
+        {
+            var history = EntryHistory.FromBackup(saved.History.Span);
+            return history.Current.Revision < revision
+                ? history.RestoredAt(revision)
+                : throw new CodecException("It is above the revision floor.");
+        }
+        catch (CodecException e)
+        {
+            throw new FormatException($"the history of '{saved.Key}' is not valid", e);
+        }
+    }
+}

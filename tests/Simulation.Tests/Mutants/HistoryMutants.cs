@@ -1,0 +1,86 @@
+using OrleansKv.Consensus;
+using OrleansKv.Engine;
+using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Watching;
+using OrleansKv.Simulation.Shells;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Simulation.Mutants;
+
+/// <summary>Wrong readings of histories and their policies (rules R130 to R139).</summary>
+internal static class HistoryMutants
+{
+    private static readonly Edit ForgetsEarlierMembers =
+        new(typeof(Batch), "Written", "write.ValuesBefore.ElementAtOrDefault(index++)", "write.Written");
+
+    private static readonly Edit ReadsItsOwnReplica = new(
+        typeof(KeyHistories), "VisibleAsync", "var read = await ChosenAsync();",
+        """
+        var own = await cluster.Replicas.Links[0].AskAsync(new Request.Read(key, cluster.Terms.Epoch, default), cluster);
+        var read = own is Reply.ReadAnswer answer ? new ProvenEntry(answer.Entry) : null;
+        """);
+
+    private static readonly Edit ReportsNoGap =
+        new(typeof(RevisionTrail), "EventsOf", "previous > 0 &&", "previous < 0 &&");
+
+    public static IEnumerable<Mutant> All =>
+    [
+        AtRandom("a history has only the last change of an accept", new(
+            typeof(Batch), "Next", "before, applied, policy", "_start, applied, policy")),
+        AtRandom("among random changes, a history has the last value of a group for each member", ForgetsEarlierMembers),
+        AtRandom("among random changes, a history is read from one replica", ReadsItsOwnReplica),
+        AtRandom("among random changes, a watch skips what a history lacks", ReportsNoGap) with
+        {
+            Theme = HistoryRun.Watched,
+        },
+        Wrong("a stale policy trims a history", "AStaleChangeTrimsNothing",
+            new(typeof(HistoryRules), "RuleOf", "!(offered?.Version >= met.Version)", "offered is null")),
+        Wrong("a policy is acknowledged before the other nodes have it", "EveryNodeKnowsAnAcknowledgedPolicy",
+            new(typeof(PolicyEdits), "IsUsedByAll", ">= version", ">= 0")),
+        Wrong("a policy does not wait for the lease of a silent node", "ANodeThatWasCutOffKnowsIt",
+            new(typeof(PolicyEdits), "IsUsedByAll", "link => link", "link => !link.IsReachable || link")),
+        Wrong("a copy of the policies never runs out", "ANodeThatWasCutOffKnowsIt",
+            new(typeof(PolicyCopy), "Leased", "< Lease", "< Lease * 100")),
+        Wrong("a pong with newer policies renews the lease", "ANodeThatWasCutOffKnowsIt",
+            new(typeof(PolicyCopy), "SeenAt", "|| report.Stored > version", "")),
+        Wrong("a node starts with a lease", "ARestartedNodeKnowsIt",
+            new(typeof(PolicyCopy), "_copy", "ConfirmedAt: null", "time.GetTimestamp()")),
+        Wrong("a history is read from one replica", "AReadShowsNothingThatOnlyOneReplicaHas", ReadsItsOwnReplica),
+        Wrong("a history ignores a committed write", "AReadSeesThroughALock",
+            new(typeof(KeyHistories), "VisibleAsync", "{ Lock: not null }", "{ Lock.Span: 0 }")),
+        Wrong("an overdue revision is shown", "OverdueRevisionsAreHiddenAndTrimmed",
+            new(typeof(HistoryRules), "Visible", "offered, now)", "offered, 0)")),
+        Wrong("a revision ages from when it was written", "OverdueRevisionsAreHiddenAndTrimmed",
+            new(typeof(HistoryRules), "OverdueAt", "history.OldestReplacedAt", "history.Past.Oldest.Time")),
+        Wrong("a history is not trimmed after a restart", "OverdueRevisionsAreHiddenAndTrimmed",
+            new(typeof(ChangedKey), "Of", "or { HasPast: true }", "")),
+        Wrong("new policies trim no idle key", "AnEndedPolicyTakesItsHistories",
+            new(typeof(Expirer), "RunOnceAsync", "((version, Now), false)", "((version, Now), _isWalked)")),
+        Wrong("a purge does not wait for a lock", "APurgeWaitsForALock",
+            new(typeof(Batch), "Trim", "Entry.Lock is not null", "trim.Now < 0")),
+        Wrong("a getdel keeps its value", "TakesKeepNoValue",
+            new(typeof(Batch), "Write", "change.HistoryLoss", "change.DropsHistory")),
+        Wrong("a getdel in a transaction keeps its value", "TakesKeepNoValue",
+            new(typeof(KeyStates), "Apply", "change.HistoryLoss", "change.DropsHistory")),
+        Wrong("a delete keeps its value on full disks", "AFullDiskTakesADeleteAndAPurge",
+            new(typeof(PolicyRounds), "Covered", "HistoryCut.FullDisk", "HistoryCut.None")),
+        Wrong("a deleted key is erased with its history", "ADeletedKeyIsErasedAfterItsHistory",
+            new(typeof(Entry), "IsVacant", "&& !HasPast", "")),
+        Wrong("a record brings no policy", "AGroupKeepsEachMember",
+            new(typeof(GroupDecision), "PolicyOf", "policy.Keeps ||", "")),
+        Wrong("a history has the last value of a group for each member", "AGroupKeepsEachMember", ForgetsEarlierMembers),
+        Wrong("a backup leaves out the histories of deleted keys", "ABackupRestoresHistories",
+            new(typeof(BackupEntries), "ToBackup", ", HasPast: false", "")),
+        Wrong("a restore replaces the history of a deleted key", "ARestoreLeavesALivingHistory",
+            new(typeof(HistoryRules), "Restored", "&& !entry.HasPast", "")),
+        Wrong("a watch skips what a history lacks", HistoryScenarios.Watching, ReportsNoGap),
+        Wrong("a token passes a key before its last revision", HistoryScenarios.Watching, new(
+            typeof(Watcher), "NextAsync", "foreach (var revision in", "Advance(change.Change); foreach (var revision in")),
+    ];
+
+    private static Mutant AtRandom(string name, Edit edit) => new(name, 20, edit) { Check = typeof(HistoryRun).FullName! };
+
+    private static Mutant Wrong(string name, string scenario, Edit edit) =>
+        new(name, 1, edit) { Check = typeof(HistoryScenarios).FullName!, Theme = scenario };
+}
