@@ -53,7 +53,10 @@ internal sealed class PreparedTransaction
 
     public (Key Key, Condition Condition)[] If { get; }
 
-    /// <summary>With copies of the values. A delete has the condition that its caller gave, if any.</summary>
+    /// <summary>
+    /// The operations of the first branch, with copies of the values. A delete has the condition that its caller gave,
+    /// if any.
+    /// </summary>
     public PreparedOperation[] Then { get; }
 
     /// <inheritdoc cref="Then"/>
@@ -61,7 +64,7 @@ internal sealed class PreparedTransaction
 
     public IEnumerable<Key> Keys => If.Select(test => test.Key).Concat(Then.Concat(Else).Select(step => step.Key));
 
-    /// <summary>The same in all attempts; null if it only reads.</summary>
+    /// <summary>The key that all attempts share; null if the transaction only reads.</summary>
     public string? IdempotencyKey { get; }
 
     public TimeSpan? Deadline => _given.Deadline;
@@ -75,7 +78,7 @@ internal sealed class PreparedTransaction
     public static bool LeavesOpen(bool hasWritten, bool succeeded, bool comparesOnlyRevisions) =>
         !hasWritten && (succeeded || !comparesOnlyRevisions);
 
-    /// <summary>The result of one operation. A get has none in the answer to a repeat.</summary>
+    /// <summary>The result of one operation. A get has none in the answer to a retry.</summary>
     public static BatchResult ResultOf(ReadResult? read = null, WriteResult? written = null) => written is null
         ? new BatchResult.Read(read ?? new ReadResult.Unavailable(NotKept))
         : new BatchResult.Written(written);

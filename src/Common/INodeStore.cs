@@ -10,6 +10,12 @@ public interface INodeStore : IKeyValueStore
     /// </param>
     ValueTask<WriteResult> ChangeAsync(Key key, Change change, UnixTime deadline, CancellationToken cancellationToken);
 
+    /// <summary>
+    /// Records the retries of a batch in one write, which spares each of them a wait of its own (rule R104). It only
+    /// saves time: a retry that it leaves out is recorded when it is carried out.
+    /// </summary>
+    ValueTask NoteRetriesAsync(IEnumerable<Change> changes, CancellationToken cancellationToken) => default;
+
     /// <summary>False until all nodes run a program that knows them.</summary>
     bool HasTransactions { get; }
 
@@ -35,7 +41,7 @@ public interface INodeStore : IKeyValueStore
     /// </summary>
     Task<WriteResult> BeginClearAsync(CancellationToken cancellationToken);
 
-    /// <summary>A clear that may be repeated at any node: it deletes what was written until the epoch ended.</summary>
+    /// <summary>A clear that may be retried at any node: it deletes what was written until the epoch ended.</summary>
     ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken);
 
     /// <summary>
@@ -47,16 +53,17 @@ public interface INodeStore : IKeyValueStore
 
     /// <summary>
     /// One step of raising the revision floor. After the last one, a key that has had no value since the first begins
-    /// above the floor. No value is changed, and every step may be repeated.
+    /// above the floor. No value is changed, and every step may be retried.
     /// </summary>
-    /// <param name="prefix">That of an application; empty: the ordinary keys.</param>
+    /// <param name="prefix">The prefix of an application; empty: the ordinary keys.</param>
     /// <param name="cursor">From the previous step; null for the first.</param>
-    /// <returns>A page without keys; that of the last step has no cursor.</returns>
-    ValueTask<ListResult> RaiseFloorAsync(
+    ValueTask<FloorStep> RaiseFloorAsync(
         long floor, string prefix, string? cursor, CancellationToken cancellationToken);
 
     /// <summary>A page of the store as it was at one instant (rules R79 to R85).</summary>
-    /// <param name="prefix">Of stored keys; empty: all ordinary keys, and then those of all applications.</param>
+    /// <param name="prefix">
+    /// A prefix of stored keys; empty: all ordinary keys, and then those of all applications.
+    /// </param>
     /// <param name="cursor">From the previous page; null: the instant is now.</param>
     ValueTask<SnapshotPage> ReadSnapshotAsync(
         string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken) =>

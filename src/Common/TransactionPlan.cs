@@ -16,13 +16,13 @@ public sealed record TransactionPlan(
         + "Nothing was changed.");
 
     /// <summary>
-    /// Has the id of the transaction, and of a client's request also its fingerprint and the age of a repeat. Nothing
+    /// Has the id of the transaction, and of a client's request also its fingerprint and the age of a retry. Nothing
     /// else in it counts.
     /// </summary>
     public Change Identity { get; init; } = new(default, null, default);
 
     /// <summary>
-    /// The identities of requests that share the transaction, and whose repeats the decision recognizes by itself, from
+    /// The identities of requests that share the transaction, and whose retries the decision recognizes by itself, from
     /// <see cref="KeyState.Receipt"/> and <see cref="KeyState.MayHaveLost"/>.
     /// </summary>
     public IReadOnlyList<Change> Requests { get; init; } = [];
@@ -63,7 +63,7 @@ public enum Sharing
     /// <summary>It joins a group, and is tried until its deadline.</summary>
     Usual,
 
-    /// <summary>Its decision takes long, so it joins no group.</summary>
+    /// <summary>The transaction's decision takes long, so it joins no group.</summary>
     Alone,
 
     /// <summary>
@@ -77,15 +77,13 @@ public enum Sharing
 /// <param name="Revision">An update gives the key the next one.</param>
 public sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, KeyVersion Version)
 {
-    /// <summary>
-    /// Of a key without a value: what its last change has left for a repeat, until the key is erased.
-    /// </summary>
+    /// <summary>What the last change of a key without a value has left for a retry, until the key is erased.</summary>
     public Value? Receipt { get; init; }
 
     /// <summary>The <see cref="TransactionPlan.Requests"/> whose receipt may have been cleared or erased.</summary>
     public IReadOnlyList<OperationId> MayHaveLost { get; init; } = [];
 
-    /// <summary>As a get shows it; null if it has no value.</summary>
+    /// <summary>The key as a get shows it; null if it has no value.</summary>
     public ReadResult.Found? Found => Value is null
         ? null
         : new(Value, Revision, Expiry.IsNone ? null : DateTimeOffset.FromUnixTimeMilliseconds(Expiry.Milliseconds));
@@ -99,13 +97,13 @@ public sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, KeyV
 public readonly record struct KeyVersion(long Epoch, long Revision);
 
 /// <param name="Updates">At most one for each key.</param>
-/// <param name="Receipt">What a repeat of the request gets, if it has a fingerprint and there are updates.</param>
+/// <param name="Receipt">What a retry of the request gets, if it has a fingerprint and there are updates.</param>
 public sealed record TransactionDecision(IReadOnlyList<KeyUpdate> Updates, ReadOnlyMemory<byte> Receipt = default)
 {
     public static readonly TransactionDecision None = new([]);
 }
 
-/// <param name="Index">Of the key in the plan.</param>
+/// <param name="Index">The index of the key in the plan.</param>
 /// <param name="Value">Null: the key is deleted.</param>
 public readonly record struct KeyUpdate(int Index, Value? Value, UnixTime Expiry = default)
 {

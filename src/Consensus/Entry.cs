@@ -25,13 +25,13 @@ public sealed record Entry(
     AppliedChanges Applied)
 {
     /// <summary>
-    /// In Unix milliseconds. Every change that was sent after this time has its id in <see cref="Applied"/> (rule R60).
+    /// A time in Unix milliseconds: every change that was sent after it has its id in <see cref="Applied"/> (rule R60).
     /// 0: no id was dropped since the cluster records times.
     /// </summary>
     public long SinceTime { get; init; }
 
     /// <summary>
-    /// A revision of the repeat log by which every repeat that was applied to this entry had been noted (rule R105).
+    /// A revision of the retry log by which every retry that was applied to this entry had been noted (rule R105).
     /// 0: there was none.
     /// </summary>
     public long LogRevision { get; init; }

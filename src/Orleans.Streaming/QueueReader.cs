@@ -26,7 +26,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
     /// </summary>
     private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(5);
 
-    /// <summary>After a failure. If the reader threw, Orleans would pause for 10 s or more.</summary>
+    /// <summary>The pause after a failure. If the reader threw, Orleans would pause for 10 s or more.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
 
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(10);
@@ -75,7 +75,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
 
     public ILogger Log { get; }
 
-    /// <summary>As of the last tick. Any thread may read it.</summary>
+    /// <summary>The backlog as of the last tick. Any thread may read it.</summary>
     public Backlog Backlog { get; private set; } = new(0, 0, 0);
 
     public CancellationToken Stopping => _stopping.Token;
@@ -188,7 +188,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
             Backlog = Backlog.Of(lags, Cache, head, _readUntil);
             if (!Cache.HasStarted) continue;
             Cache.Trim(Store.Checkpoint.Oldest);
-            // Or the agent would drop them after its StreamInactivityPeriod, and never repeat a failed lookup.
+            // Or the agent would drop them after its StreamInactivityPeriod, and never retry a failed lookup.
             foreach (var stream in Cache.Subscriptions.StreamsBehind) Cache.Wake(stream);
             // A large checkpoint is written less often.
             if (_saving.IsCompleted && tick % (1 + (Store.Checkpoint.Lagging?.Length ?? 0) / 1000) == 0)

@@ -24,7 +24,7 @@ internal sealed class ReplicaHealth(
     public bool HasMajority =>
         voters.HasVote && cluster.Replicas.Quorum.IsMet(cluster.Replicas.Where(link => link.IsVoting));
 
-    /// <summary>For the answer to a ping.</summary>
+    /// <summary>This node's status, for the answer to a ping.</summary>
     public PeerStatus OwnStatus => new(
         voters.HasVote, disk.LastChange, disk.Keys ?? disk.Count, background.DiskBytes, cluster.StoreTime.OwnUnixNow,
         disk.State.Epoch, IsFull: disk.Room != DiskRoom.Ample, own.IsYielding)
@@ -34,7 +34,7 @@ internal sealed class ReplicaHealth(
         UsedPolicies = disk.Level >= FeatureLevel.Histories ? cluster.Policies.Last.Version : 0,
     };
 
-    /// <summary>For GET /_/cluster.</summary>
+    /// <summary>The status that GET /_/cluster returns.</summary>
     public ClusterStatus Status =>
         background.Clocks.AddTo(WithDisk(Report(IsReady, own.IsStopping, commits.HangsFor)));
 
@@ -106,7 +106,8 @@ internal sealed class ReplicaHealth(
         return status.OrProblem(ProblemCodes.DisksFull, cluster.Refusals.NoRoom?.Reason)
             .OrProblem(ProblemCodes.VoterChangeWaiting, Waiting(change))
             .OrProblem(ProblemCodes.NoAddress, Unlisted)
-            .OrProblem(ProblemCodes.ReplicasDiffer, background.Verifier.Alarm);
+            .OrProblem(ProblemCodes.ReplicasDiffer, background.Verifier.Alarm)
+            .OrProblem(ProblemCodes.ManyRetries, cluster.RetryLog.Problem);
     }
 
     private (string Code, string Text)? WhyNotReady(bool isReady, bool isStopping, TimeSpan? hangsFor)

@@ -14,13 +14,19 @@ internal sealed partial class Examination(
     /// <summary>Below this share of free space a disk is nearly full.</summary>
     private const double LittleSpace = 0.1;
 
-    /// <summary>Of a minute. A healthy disk has a slow commit now and then, which no client notices.</summary>
+    /// <summary>
+    /// The number of slow commits in a minute that is reported. A healthy disk has a slow commit now and then, which no
+    /// client notices.
+    /// </summary>
     private const int ManySlowCommits = 10;
 
-    /// <summary>In seconds. After such a commit the other nodes own the keys of the node for a moment.</summary>
+    /// <summary>
+    /// Seconds from which a commit is very slow. After such a commit the other nodes own the keys of the node for a
+    /// moment.
+    /// </summary>
     private const double VerySlow = 1;
 
-    /// <summary>In seconds. A node needs some of them to join the others.</summary>
+    /// <summary>Seconds of uptime below which a node is new. A node needs some of them to join the others.</summary>
     private const double NewNode = 60;
 
     private static readonly TimeSpan CertificateWarning = TimeSpan.FromDays(30);
@@ -266,6 +272,8 @@ internal sealed partial class Examination(
         { Disk.HangsForSeconds: not null } =>
             "The other nodes serve in the meantime. Look for errors of the disk with 'dmesg'; a broken disk is replaced"
             + " with 'kv node replace'.",
+        { ProblemCode: ProblemCodes.ManyRetries } =>
+            "Look for a client that sends Idempotency-Age with its first attempts, or whose timeout is too short.",
         { Ready: true } or { Fill: not null } or { Removed: true } => null,
         // An emptied disk belongs to no cluster either, but its problem says what to do.
         { ProblemCode: ProblemCodes.NoVote } => null,

@@ -16,7 +16,9 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
 
     private readonly Lock _gate = new();
 
-    /// <summary>Without a request in progress; the one that has been idle longest comes first.</summary>
+    /// <summary>
+    /// The connections without a request in progress; the one that has been idle longest comes first.
+    /// </summary>
     private readonly LinkedList<Use> _idle = new();
     private int _open;
 
@@ -55,7 +57,7 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
         }
     };
 
-    /// <summary>For every request.</summary>
+    /// <summary>The middleware that runs before every request.</summary>
     public RequestDelegate Before(RequestDelegate next) => async context =>
     {
         var use = context.Features.Get<Use>();

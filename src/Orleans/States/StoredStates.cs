@@ -37,7 +37,7 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
         await OpenAsync(key, await store.GetAsync(key, cancellation), cancellation);
 
     /// <param name="found">What the key held when it was read or listed.</param>
-    /// <returns>That state, or a later one if it has been replaced; null if there is none.</returns>
+    /// <returns>The state that was found, or a later one if it has been replaced; null if there is none.</returns>
     public async ValueTask<StoredState?> OpenAsync(string key, ReadResult.Found? found, CancellationToken cancellation)
     {
         while (found is not null && !StateHead.IsPlaceholder(found.Value))
@@ -96,7 +96,7 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
 
     /// <summary>
     /// Ends every write that builds on this revision, by a change that keeps the state. Its id depends on nothing but
-    /// the revision, so a repeat tells whether the next revision came about in this way.
+    /// the revision, so a retry tells whether the next revision came about in this way.
     /// </summary>
     /// <returns>Committed if the next revision is the fence.</returns>
     public static Task<WriteResult> FenceAsync(

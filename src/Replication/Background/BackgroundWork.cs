@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Background;
 /// <summary>Everything that a replica does without being asked: one loop each, from its start until it stops.</summary>
 internal sealed class BackgroundWork
 {
-    /// <summary>In milliseconds.</summary>
+    /// <summary>Milliseconds between two ticks.</summary>
     private const int TickInterval = 1000;
 
     private readonly Replica _replica;
@@ -25,6 +25,7 @@ internal sealed class BackgroundWork
     private readonly Expirer _expirer;
     private readonly Eraser _eraser;
     private readonly SlotPool _slots;
+    private readonly RetryLogUpkeep _retries;
     private readonly CancellationToken _stop;
     private long _diskBytes;
 
@@ -40,6 +41,7 @@ internal sealed class BackgroundWork
         _sharePreparer = new(cluster, links, CatchUp);
         Driver = new(cluster, voters, links, replica, operations, CatchUp, log);
         _levels = new(links, replica, cluster, voters, log);
+        _retries = new(cluster, log);
         _slots = operations.Transactions.Slots;
         _expirer = new(replica, operations.Quorum, cluster, log);
         if (replica.Store is RocksStore rocks && options.ScrubBytes is > 0 and var rate)
@@ -127,7 +129,7 @@ internal sealed class BackgroundWork
             await _cluster.Clock.PauseAsync(TickInterval, _stop);
             _commits.Report();
             CatchUp.Tick();
-            _cluster.RecordClears();
+            _retries.Tick();
             _cluster.RefreshPolicies();
             _replica.Snapshots.Tick();
             Clocks.Report();

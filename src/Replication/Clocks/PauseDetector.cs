@@ -2,7 +2,7 @@ namespace OrleansKv.Replication.Clocks;
 
 /// <summary>
 /// Notices that this process did not run for a while: it was stopped by a signal, or its container was paused. The
-/// changes that waited in its sockets may be as old, and their senders may have repeated them elsewhere (rule R17).
+/// changes that waited in its sockets may be as old, and their senders may have retried them elsewhere (rule R17).
 /// </summary>
 public sealed class PauseDetector(TimeProvider time)
 {
@@ -12,7 +12,7 @@ public sealed class PauseDetector(TimeProvider time)
     /// <summary>Two ticks that are further apart had a pause between them.</summary>
     private static readonly TimeSpan Usual = TimeSpan.FromSeconds(1.2);
 
-    /// <summary>After it, the sockets have been read.</summary>
+    /// <summary>The time after a pause by which the sockets have been read.</summary>
     private static readonly TimeSpan Aftermath = TimeSpan.FromSeconds(2);
 
     private long _ticked;

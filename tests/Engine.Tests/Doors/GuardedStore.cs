@@ -9,6 +9,8 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
 
     public TimeSpan Grace => inner.Grace;
 
+    public IHistoryStore? Histories => inner.Histories;
+
     /// <summary>While it is set, reads and changes wait for what it returns, and then fail.</summary>
     public Func<Key, Change?, Task>? Outage { get; set; }
 
@@ -52,7 +54,7 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
     public ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
         inner.ClearEpochAsync(epoch, cancellationToken);
 
-    public ValueTask<ListResult> RaiseFloorAsync(
+    public ValueTask<FloorStep> RaiseFloorAsync(
         long floor, string prefix, string? cursor, CancellationToken cancellationToken) =>
         inner.RaiseFloorAsync(floor, prefix, cursor, cancellationToken);
 

@@ -62,7 +62,7 @@ internal abstract class SimulatedWorld
 
     public OperationId NewId() => new(1UL << 63, ++_ids);
 
-    /// <summary>Of a value that no client writes.</summary>
+    /// <summary>A put of a value that no client writes.</summary>
     public Change NewPut() => Change.Set(NewId(), Attempt.ValueOf(100_000 + (int)Stamp()));
 
     /// <summary>Makes trouble at random times, until the world is calm.</summary>
@@ -112,6 +112,8 @@ internal abstract class SimulatedWorld
 internal sealed class Dice(int seed)
 {
     /// <summary>For what takes a <see cref="System.Random"/> itself.</summary>
+    public int Seed => seed;
+
     public Random Random { get; } = new(seed);
 
     public bool Chance(double share) => share > 0 && Random.NextDouble() < share;

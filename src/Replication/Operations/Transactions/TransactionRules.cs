@@ -73,7 +73,7 @@ public static class TransactionRules
     }
 
     /// <summary>
-    /// The record of the transaction. If the receipt does not fit into it, a repeat ends as forgotten.
+    /// The record of the transaction. If the receipt does not fit into it, a retry ends as forgotten.
     /// </summary>
     /// <param name="policyOf">The history policy that the write of a key carries, if any (rule R137).</param>
     internal static Dictionary<Key, LockedWrite> Writes(
