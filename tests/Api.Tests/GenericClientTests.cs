@@ -9,8 +9,6 @@ namespace OrleansKv.Api.Tests;
 /// </summary>
 public sealed class GenericClientTests : ApiTest
 {
-    protected override IHistoryStore HistoryStore { get; } = new ScriptedHistories();
-
     [Fact]
     public async Task Every_request_that_the_document_describes_is_understood()
     {
@@ -21,7 +19,8 @@ public sealed class GenericClientTests : ApiTest
         settings.Add(("admin", Role.Admin, []));
         var token = ("Authorization", "Bearer admin");
         await using var node = await Node.StartAsync(
-            new MemoryStore(Clock), View, Clock, watches: watch, system: settings, metrics: new FixedMetrics());
+            new MemoryStore(Clock), View, Clock, watches: watch, system: settings, metrics: new FixedMetrics(),
+            histories: new ScriptedHistories());
         var count = 0;
         foreach (var call in GenericCall.All(document.RootElement))
         {
@@ -34,6 +33,9 @@ public sealed class GenericClientTests : ApiTest
                 && query is not (["add=D%2CE"] or ["add=D,E"] or ["remove=A"] or ["replace=C"]))
                 ends = [204, 400];
             if (call.Target.StartsWith("/_/delete", StringComparison.Ordinal) && !call.Target.Contains("prefix="))
+                ends = [400];
+            if (call.Method == "DELETE" && call.Target.StartsWith("/_/histories", StringComparison.Ordinal)
+                && call.Target.Contains("prefix=") == call.Target.Contains("all=true"))
                 ends = [400];
             Assert.True(ends.Contains(answer.Status), $"{call}: {answer.Status} {answer.Text}");
             count++;

@@ -85,8 +85,8 @@ internal sealed class Coordinator(
             .NotBefore(members.MinBy(one => one.Deadline.Milliseconds)!.Deadline)
             .NotAfter(members.MaxBy(one => one.Deadline.Milliseconds)!.Deadline);
         if (await cluster.WaitForClocksAsync(deadline) is not null && !cluster.Clock.IsPast(deadline)
-            && await Slots.TakeAsync(deadline) is { } slot)
-            await new GroupExecution(cluster, owners, Slots, slot, group).RunAsync(deadline);
+            && await cluster.GetPoliciesAsync(deadline) is { } policies && await Slots.TakeAsync(deadline) is { } slot)
+            await new GroupExecution(cluster, owners, Slots, slot, group, policies).RunAsync(deadline);
         else
             members.FindAll(member => member.Deadline.Milliseconds <= deadline.Milliseconds)
                 .ForEach(member => member.SetResult(OutOfTime()));

@@ -1,0 +1,201 @@
+using Microsoft.Extensions.Logging;
+using OrleansKv.Backups;
+using OrleansKv.Consensus;
+using OrleansKv.Engine;
+using OrleansKv.Replication.Support;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Hosts;
+
+/// <summary>Histories through the engines of three real hosts: rights, applications, sizes, backups, watches.</summary>
+/// <remarks>docs/internals/protocol.md, History.</remarks>
+public sealed class HistoryTests : IAsyncLifetime
+{
+    private static readonly Caller Admin = new(Grant.Everything("an admin"), DoorRules.Default);
+    private static readonly Caller Shop = Admin with { Application = "shop" };
+
+    private readonly TempFolder _folder = new();
+    private readonly AuditLines _audit = new();
+    private HostCluster _cluster = null!;
+    private StoreEngine _engine = null!;
+
+    public async Task InitializeAsync()
+    {
+        _cluster = await HostCluster.AtLevelAsync(FeatureLevel.Latest);
+        _engine = EngineOf(_cluster["A"]);
+    }
+
+    public async Task DisposeAsync()
+    {
+        _engine.Dispose();
+        await _cluster.DisposeAsync();
+        _folder.Dispose();
+    }
+
+    [Fact]
+    public async Task No_policy_is_set_while_a_node_runs_the_previous_release()
+    {
+        await using var older = await HostCluster.AtLevelAsync(FeatureLevel.Histories - 1);
+        using var engine = EngineOf(older["A"]);
+        var refused = (await engine.SetPolicyAsync(Admin, new("", 3), default)).Value;
+        Assert.Contains("finish the upgrade", Assert.IsType<WriteResult.NotApplied>(refused).Reason);
+        Assert.Empty((await engine.ListPoliciesAsync(Admin, default)).Value);
+    }
+
+    [Fact]
+    public async Task Only_an_admin_of_the_prefix_changes_what_is_kept_and_is_audited()
+    {
+        var (writer, tenant) = (Caller(Role.Write), Caller(Role.Admin, "b/"));
+        foreach (var caller in new[] { writer, tenant })
+        {
+            Assert.IsType<Refusal.Forbidden>((await _engine.SetPolicyAsync(caller, new("a/", 3), default)).Refusal);
+            Assert.IsType<Refusal.Forbidden>((await _engine.EndPolicyAsync(caller, "a/", default)).Refusal);
+            Assert.IsType<Refusal.Forbidden>((await _engine.PurgeHistoriesAsync(caller, "a/", null, default)).Refusal);
+            Assert.IsType<Refusal.Forbidden>((await _engine.PurgeHistoryAsync(caller, Key.From("a/k"), default)).Refusal);
+        }
+        Assert.IsType<Refusal.Forbidden>((await _engine.GetHistoryAsync(tenant, Key.From("a/k"), default)).Refusal);
+        Assert.IsType<Refusal.Invalid>((await _engine.SetPolicyAsync(Admin, new("a/", 1001), default)).Refusal);
+        Assert.IsType<Refusal.NotAPrefix>((await _engine.SetPolicyAsync(Admin, new("_/apps/", 1), default)).Refusal);
+        await KeepAsync(Admin, "a/");
+        Assert.Empty((await _engine.ListPoliciesAsync(tenant, default)).Value);
+        Assert.IsType<WriteResult.ConditionFailed>((await _engine.EndPolicyAsync(Admin, "a", default)).Value);
+        await _engine.PurgeHistoriesAsync(Shop, "a/", null, default);
+        Assert.Equal(
+            ["keep the history of prefix=a%2F count=5", "end the history of prefix=a",
+                "purge the histories of prefix=a%2F application=shop"],
+            _audit.Lines.Select(line => line.Replace("Requested by an admin: ", "")));
+    }
+
+    [Fact]
+    public async Task The_sizes_of_an_application_count_its_histories_until_they_are_purged()
+    {
+        await KeepAsync(Shop, "f/");
+        var large = new string('x', 1000);
+        await PutAsync(Shop, "f/deleted", large, null);
+        await PutAsync(Shop, "f/living", large, "1");
+        await PutAsync(Admin, "f/living", large, "1");
+        var folder = await FolderAsync(Shop);
+        Assert.Equal((1, "f/living1".Length), (folder.Keys, folder.Bytes - folder.HistoryBytes));
+        Assert.InRange(folder.HistoryBytes, 2000, 2050);
+        Assert.Equal(0, (await FolderAsync(Admin)).HistoryBytes);
+
+        var first = (await _engine.ListHistoriesAsync(Shop, new("", null, 1), default)).Value;
+        var second = (await _engine.ListHistoriesAsync(Shop, new("", first.Cursor, 1), default)).Value;
+        Assert.Equal(["f/deleted", "f/living"], first.Keys.Concat(second.Keys).Select(listed => listed.Key.Text));
+        Assert.Equal((2, null), (await _engine.PurgeHistoriesAsync(Shop, "f/", null, default)).Value);
+        Assert.Equal(new("f/", true, 1, "f/living1".Length), await FolderAsync(Shop));
+
+        async Task<FolderEntry> FolderAsync(Caller caller) => Assert.Single(
+            (await _engine.ReadFolderAsync(caller, new() { Sizes = true }, null, 9, default)).Value.Entries);
+    }
+
+    [Fact]
+    public async Task A_backup_has_the_policies_and_histories_and_so_do_its_restores()
+    {
+        await PutAsync(Admin, "plain", "old", "new");
+        Assert.Equal(BackupHeader.OfOneInstant, (await BackupAsync()).Version);
+        await KeepAsync(Admin, "h/");
+        await PutAsync(Admin, "h/deleted", "a", null);
+        await PutAsync(Admin, "h/living", "a", "b", "c");
+        var before = await HistoriesAsync();
+        var header = await BackupAsync();
+        Assert.Equal((BackupHeader.OfOneInstantWithHistories, 2), (header.Version, header.Totals.Keys));
+        var forOlder = (await _engine.ReadSnapshotAsync(Admin, "h/", null, 9, withHistories: false, default)).Value;
+        Assert.True(Assert.Single(forOlder.Entries).History.IsEmpty);
+
+        using var reader = await BackupReader.OpenAsync(_folder["backup"], null, _folder.Path, default);
+        Assert.Equal((await _engine.ListPoliciesAsync(Admin, default)).Value, reader.Policies().Policies);
+        await _engine.ClearAsync(Admin, 0, default);
+        var restored = await new RestoreRun(_engine, Admin, new("restore")).RunAsync([.. reader.Entries()], default);
+        Assert.Equal(new(Created: 2, 0, 0, null), restored.Value);
+        Assert.Equal(before, await HistoriesAsync());
+
+        using (var locked = LockedStore.Lock(_folder["A"]))
+            locked.Load(NodeId.Parse("A"), reader.Header, reader.Entries(), reader.Policies());
+        using var salvage = StoreSalvage.Open(_folder["A"]);
+        Assert.Equal(reader.Policies().Policies, salvage.Policies().Policies);
+        Assert.Equal([1, 2, null], salvage.Entries().Select(found => found.Value.History?.Past.Count));
+        Assert.DoesNotContain(salvage.Entries(), found => found.Value.IsBlank);
+
+        // A restore gives the current revision a new number.
+        async Task<KeyRevision[]> HistoriesAsync() =>
+        [
+            .. (await _engine.ListHistoriesAsync(Admin, new("h/", null, 9), default)).Value.Keys.SelectMany(
+                listed => listed.History.Revisions.Select((one, i) => i == 0 ? one with { Revision = 0 } : one)),
+        ];
+    }
+
+    [Fact]
+    public async Task A_restore_refuses_a_damaged_history()
+    {
+        var entry = new BackupItem.Entry(Key.From("k"), Bench.Text("v"), 1, 0) { History = new byte[] { 1, 2 } };
+        Assert.IsType<Refusal.Invalid>((await new RestoreRun(_engine, Admin, new("r")).RunAsync([entry], default)).Refusal);
+    }
+
+    [Fact]
+    public async Task A_watch_of_a_busy_key_receives_every_revision_although_its_node_stops()
+    {
+        const int Changes = 600;
+        await KeepAsync(Admin, "", Limits.HistoryRevisions);
+        var (key, sums) = (HostCluster.KeyOwnedBy("A"), new List<string>());
+        var token = (await (await WatchAsync("B", null)).FirstAsync()).Token;
+        var writing = Task.WhenAll(Enumerable.Range(0, 6).Select(async _ =>
+        {
+            for (var i = 0; i < Changes / 6; i++)
+                Assert.IsType<WriteResult.Committed>(
+                    (await _engine.ChangeAsync(Admin, key, Change.Increment(default, 1), default)).Value);
+        }));
+        await ReceiveAsync("B", Changes / 3).Soon();
+        await _cluster.StopAsync("B");
+        await ReceiveAsync("C", Changes).Soon();
+        await writing.Soon();
+        Assert.Equal(Enumerable.Range(1, Changes).Select(sum => $"{sum}"), sums);
+
+        async Task ReceiveAsync(string node, int until)
+        {
+            await foreach (var one in await WatchAsync(node, token))
+            {
+                token = one.Token;
+                if (one.Kind != WatchKind.Idle) sums.Add(System.Text.Encoding.UTF8.GetString(one.Value!.Bytes.Span));
+                if (sums.Count == until) return;
+            }
+        }
+    }
+
+    private static Caller Caller(Role role, params string[] prefixes) => new(new("a token", role, prefixes), new());
+
+    private StoreEngine EngineOf(ReplicaHost host) =>
+        new(host.Store, host.Watches, host.Ids, new(), host.Cluster.StoreTime, audit: _audit);
+
+    private async Task KeepAsync(Caller caller, string prefix, int count = 5) =>
+        Assert.IsType<WriteResult.Committed>((await _engine.SetPolicyAsync(caller, new(prefix, count), default)).Value);
+
+    private async Task PutAsync(Caller caller, string key, params string?[] texts)
+    {
+        foreach (var change in texts.Select(text => new Change(default, text is null ? null : Bench.Text(text), default)))
+            Assert.IsType<WriteResult.Committed>((await _engine.ChangeAsync(caller, Key.From(key), change, default)).Value);
+    }
+
+    private async Task<BackupHeader> BackupAsync()
+    {
+        using var writer = new BackupWriter(_folder["backup"]);
+        return await _engine.BackupAsync(Admin, writer, Guid.NewGuid(), replace: true, default);
+    }
+
+    private async Task<IAsyncEnumerable<WatchEvent>> WatchAsync(string node, string? token) => Assert
+        .IsType<WatchOpening.Opened>(await _cluster[node].Watches.WatchAsync(new("", token) { History = true }, default))
+        .Events;
+
+    private sealed class AuditLines : ILogger
+    {
+        public List<string> Lines { get; } = [];
+
+        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+            Func<TState, Exception?, string> formatter) => Lines.Add(formatter(state, exception));
+    }
+}
