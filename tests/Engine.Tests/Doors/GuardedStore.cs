@@ -9,8 +9,6 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
 
     public TimeSpan Grace => inner.Grace;
 
-    public IHistoryStore? Histories => inner.Histories;
-
     /// <summary>While it is set, reads and changes wait for what it returns, and then fail.</summary>
     public Func<Key, Change?, Task>? Outage { get; set; }
 

@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Engine;
 using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Watching;
@@ -62,7 +61,7 @@ internal static class HistoryMutants
         Wrong("a getdel keeps its value", "TakesKeepNoValue",
             new(typeof(Batch), "Write", "change.HistoryLoss", "change.DropsHistory")),
         Wrong("a getdel in a transaction keeps its value", "TakesKeepNoValue",
-            new(typeof(KeyStates), "Apply", "change.HistoryLoss", "change.DropsHistory")),
+            new(typeof(TransactionRules), "Writes", "update.IsTaken", "false")),
         Wrong("a delete keeps its value on full disks", "AFullDiskTakesADeleteAndAPurge",
             new(typeof(PolicyRounds), "Covered", "HistoryCut.FullDisk", "HistoryCut.None")),
         Wrong("a deleted key is erased with its history", "ADeletedKeyIsErasedAfterItsHistory",

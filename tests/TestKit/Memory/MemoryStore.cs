@@ -148,7 +148,7 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
             || (key.Text.StartsWith("_/apps/", StringComparison.Ordinal) && (prefix == "" || IsSystem(prefix))))
         .OrderBy(key => IsSystem(key.Text)).ThenBy(key => key.Text, KeyOrder.Instance)
         .Where(key => !Current(key).IsTombstone)
-        .Select(key => BackupItem.Entry.Of(new(key, Read(key, Consistency.Linearizable)!)));
+        .Select(key => BackupItem.Entry.Of(new ListedKey(key, Read(key, Consistency.Linearizable)!)));
 
     private ReadResult.Found? Read(Key key, Consistency consistency) =>
         Current(key) is { Value: { } value } entry
