@@ -51,7 +51,9 @@ internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLin
             return $"  kv {command.Name} {string.Join(' ', own)} [options] [{Program}]";
         }
         var text = new StringBuilder(line);
-        foreach (var argument in command.Arguments) Reformat(text, argument);
+        if (!command.Subcommands.Any(sub => IsAbout(line, sub)))
+            foreach (var argument in command.Arguments)
+                Reformat(text, argument);
         foreach (var sub in command.Subcommands.Where(s => IsAbout(line, s)))
             foreach (var argument in sub.Arguments)
             {
@@ -60,7 +62,7 @@ internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLin
                 if (argument.Arity.MaximumNumberOfValues > 1)
                     text.Replace($"<{argument.Name}>   ", $"<{argument.Name}>...");
             }
-        return text.ToString();
+        return NestedOptional().Replace(text.ToString(), "$1");
     }
 
     private static void Reformat(StringBuilder text, Argument argument)
@@ -72,6 +74,10 @@ internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLin
 
     [GeneratedRegex(@" \[default: [^\]]*\]$")]
     private static partial Regex DefaultAtEnd();
+
+    /// <summary>Two optional arguments, around which the library has put another pair of brackets.</summary>
+    [GeneratedRegex(@"\[(\[\w+\] \[\w+\])\]")]
+    private static partial Regex NestedOptional();
 
     private static bool IsAbout(string line, Command sub) =>
         line.StartsWith($"  {sub.Name} ", StringComparison.Ordinal);

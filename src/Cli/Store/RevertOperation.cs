@@ -38,7 +38,7 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
 
     public async Task RunAsync(CancellationToken cancellation)
     {
-        if (command.Before is not null)
+        if (command.To is null)
         {
             var all = await _calls.PoliciesAsync(cancellation) ?? throw CliException.Usage(HistoryJson.Unsupported);
             _policies = [.. all.Where(policy => policy.Application == context.Client.Access.Application)];
@@ -152,7 +152,7 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
     {
         { Before: { } time } => RevertTarget.Before(time, history, CoverageOf(key.Text)),
         { To: { } revision } => new RevertTarget.Kept(HistoryOperations.Find(key.Text, history, revision)),
-        _ => RevertTarget.BeforeLast(history),
+        _ => RevertTarget.BeforeLast(history, _policies.Any(policy => PolicyCoverage.Covers(policy, key.Text))),
     };
 
     private PolicyCoverage CoverageOf(string keys) => PolicyCoverage.Of(keys, _policies, command.Before!.Value, Now);

@@ -13,17 +13,20 @@ internal abstract record RevertTarget
     public sealed record Unknown(string Why) : RevertTarget;
 
     /// <summary>Finds the state before the last change.</summary>
-    public static RevertTarget BeforeLast(KeyHistory history) => history switch
+    /// <param name="isCovered">Whether a policy covers the key, so that a delete could be undone in turn.</param>
+    public static RevertTarget BeforeLast(KeyHistory history, bool isCovered) => history switch
     {
         { Revisions: [_, var previous, ..] } => new Kept(previous),
-        { Cut: HistoryCut.None, Revisions: [{ Kind: RevisionKind.Put }] } => new NotCreated(),
+        { Cut: HistoryCut.None, Revisions: [{ Kind: RevisionKind.Put }] } => isCovered
+            ? new NotCreated()
+            : new Unknown("Its only change created it, and no history policy would keep its value: use 'kv del'."),
         _ => new Unknown(history.Cut.Detail()),
     };
 
     /// <summary>Finds the state before the first change at or after a time.</summary>
     public static RevertTarget Before(DateTimeOffset time, KeyHistory history, PolicyCoverage coverage)
     {
-        // A revision without a time was written before the policy was set, but may be newer than a time before that.
+        // A revision without a time is older than the policy, but may be newer than a time before the policy.
         if (history.Revisions.FirstOrDefault(one => one.Time is null || one.Time < time) is { } found)
             return found.Time is null && coverage.Unrecorded is { } why ? new Unknown(why) : new Kept(found);
         if (history.Cut != HistoryCut.None) return new Unknown(history.Cut.Detail());
@@ -37,10 +40,13 @@ internal abstract record RevertTarget
 /// <param name="Traceless">Why a deletion since then may have left no history; null if it has.</param>
 internal sealed record PolicyCoverage(string? Unrecorded, string? Traceless)
 {
+    public static bool Covers(HistoryPolicy policy, string keys) =>
+        keys.StartsWith(policy.Prefix, StringComparison.Ordinal);
+
     public static PolicyCoverage Of(
         string keys, IEnumerable<HistoryPolicy> policies, DateTimeOffset time, DateTimeOffset now)
     {
-        var covering = policies.Where(policy => keys.StartsWith(policy.Prefix, StringComparison.Ordinal)).ToList();
+        var covering = policies.Where(policy => Covers(policy, keys)).ToList();
         var unrecorded = covering.Min(policy => policy.Since) switch
         {
             null => "No history policy covers it.",

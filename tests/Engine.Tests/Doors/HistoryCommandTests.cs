@@ -59,9 +59,12 @@ public sealed class HistoryCommandTests(DoorNode node) : IClassFixture<DoorNode>
         await OkAsync("set h/brief x --ttl 0.05");
         await Poll.UntilAsync("it expires", async () => (await RunAsync("get h/brief")).Code == 2);
         await FailsAsync("revert h/brief", 3, "expired at");
-        await OkAsync("set plain 1");
-        await FailsAsync("revert plain", 2, "no history policy");
-        Assert.Equal("1", await OkAsync("get plain"));
+        foreach (var value in new[] { "1", "2" })
+        {
+            await OkAsync($"set plain {value}");
+            await FailsAsync("revert plain", 2, "no history policy");
+            Assert.Equal(value, await OkAsync("get plain"));
+        }
     }
 
     [Fact]
