@@ -107,7 +107,7 @@ internal static class TransactionMutants
         Wrong("a locked row counts with its own revision", "ALockedRowCountsOneRevisionMore",
             new Edit(typeof(Entry), "HighestRevision", "Revision + Lock.Span", "Revision")),
         Wrong("locks are left to the next client", "ALockDoesNotStay",
-            new Edit(typeof(ChangedKey), "Of", "{ Lock: not null } ? 1", "{ Lock: not null } ? 0")),
+            new Edit(typeof(ChangedKey), "Of", "{ Lock: not null } or", "")),
         Wrong("keys are read once", "KeysAreReadTwice",
             new Edit(typeof(InstantRead), "TryAsync", "states.Length == 1", "states.Length > 0")),
         Wrong("a transaction that seems outdated is never locked", "AnOutdatedTransactionOnlyReads",

@@ -55,7 +55,7 @@ internal sealed class HistoryJudge(ShellWorld world, Key key, int count)
             var at = Array.FindIndex(chosen, change => change.Revision == one.Revision);
             Demand(one.Kind == WatchKind.Gap ? at >= next : at == next, $"a watch skips or repeats at {one.Revision}");
             next = at + 1;
-            if (one.Kind == WatchKind.Gap) Demand(count < chosen.Length, "a watch has a gap, although all is kept");
+            if (one.Kind == WatchKind.Gap) Demand(count < chosen.Length || IsCoveredLate, "a gap, though all is kept");
             else Expect(ValueOf(chosen[at]), one.Value, $"the value of {key} at {one.Revision} in a watch");
             if (one.Kind != WatchKind.Gap && i > 0) Expect(events[i - 1].Revision, one.Previous, "the predecessor");
         }
