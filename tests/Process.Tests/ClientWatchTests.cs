@@ -35,6 +35,32 @@ public sealed class ClientWatchTests(SharedCluster shared, ITestOutputHelper out
     }
 
     [Fact]
+    public async Task With_histories_it_delivers_every_change_of_a_busy_key_although_its_node_is_killed()
+    {
+        const int Writers = 8, Each = 100;
+        var cluster = await WholeAsync(shared);
+        using var http = new HttpClient();
+        var policy = new Uri($"http://{cluster.A.Http}/_/history/policies?prefix=busy/&count=1000");
+        (await http.PutAsync(policy, null)).EnsureSuccessStatusCode();
+        using var client = Client(cluster);
+        await using var watch = Watch(client, new() { History = true }, "busy/");
+        Assert.IsType<StoreEvent.Ready>(await NextAsync(watch));
+        await IncrementAsync();
+        var killing = cluster.A.KillAsync();
+        await IncrementAsync();
+        await killing;
+        for (var count = 1; count <= Writers * Each; count++)
+            Assert.Equal($"{count}", TextOf(Assert.IsType<StoreEvent.Put>(await NextAsync(watch))));
+        await cluster.BringBackAsync(cluster.A);
+        (await http.DeleteAsync(new Uri(policy, "?prefix=busy/"))).EnsureSuccessStatusCode();
+
+        Task IncrementAsync() => Task.WhenAll(Enumerable.Range(0, Writers).Select(async _ =>
+        {
+            for (var i = 0; i < Each / 2; i++) await client.IncrementAsync("busy/k");
+        }));
+    }
+
+    [Fact]
     public async Task It_resumes_after_a_token_and_starts_over_without_one()
     {
         var cluster = await WholeAsync(shared);
