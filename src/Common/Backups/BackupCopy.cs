@@ -17,7 +17,9 @@ public interface IBackupSource
     /// <summary>The applications that have keys.</summary>
     Task<IReadOnlyList<string>> ApplicationsAsync(CancellationToken cancellation);
 
-    /// <summary>The history policies of the ordinary keys and of all applications, as far as they may be read.</summary>
+    /// <summary>
+    /// The history policies of the ordinary keys and of all applications, as far as they may be read.
+    /// </summary>
     Task<IReadOnlyList<HistoryPolicy>> PoliciesAsync(CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyList<HistoryPolicy>>([]);
 

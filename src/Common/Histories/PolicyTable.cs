@@ -68,7 +68,9 @@ public sealed class PolicyTable
         return bytes.ToArray();
     }
 
-    /// <summary>Adds a policy, or replaces that of its prefix, which keeps the time at which it was first set.</summary>
+    /// <summary>
+    /// Adds a policy, or replaces that of its prefix, which keeps the time at which it was first set.
+    /// </summary>
     /// <returns>Null if there would be too many.</returns>
     public PolicyTable? With(HistoryPolicy policy)
     {

@@ -1,6 +1,8 @@
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>What a voter has of the history policies, as its pong or this node's own replica shows (rule R132).</summary>
+/// <summary>
+/// What a voter has of the history policies, as its pong or this node's own replica shows (rule R132).
+/// </summary>
 /// <param name="Stored">The version in its replica, which may not be chosen; 0: none.</param>
 public sealed record PolicyReport(long Stored)
 {

@@ -92,7 +92,9 @@ public sealed class Replica : IDisposable
     /// <summary>It grows before anything of a commit is visible.</summary>
     internal long CommitsBegun => Interlocked.Read(ref _commitsBegun);
 
-    /// <summary>The version of the history policies that it has accepted last, in memory for pongs (rule R132).</summary>
+    /// <summary>
+    /// The version of the history policies that it has accepted last, in memory for pongs (rule R132).
+    /// </summary>
     internal long PolicyVersion => Volatile.Read(ref _policyVersion);
 
     /// <summary>Requests that wait for the next commit.</summary>

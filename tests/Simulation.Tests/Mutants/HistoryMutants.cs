@@ -16,7 +16,8 @@ internal static class HistoryMutants
     private static readonly Edit ReadsItsOwnReplica = new(
         typeof(KeyHistories), "VisibleAsync", "var read = await ChosenAsync();",
         """
-        var own = await cluster.Replicas.Links[0].AskAsync(new Request.Read(key, cluster.Terms.Epoch, default), cluster);
+        var request = new Request.Read(key, cluster.Terms.Epoch, default);
+        var own = await cluster.Replicas.Links[0].AskAsync(request, cluster);
         var read = own is Reply.ReadAnswer answer ? new ProvenEntry(answer.Entry) : null;
         """);
 
@@ -27,7 +28,7 @@ internal static class HistoryMutants
     [
         AtRandom("a history has only the last change of an accept", new(
             typeof(Batch), "Next", "before, applied, policy", "_start, applied, policy")),
-        AtRandom("among random changes, a history has the last value of a group for each member", ForgetsEarlierMembers),
+        AtRandom("among random changes, a history lacks the earlier values of a group", ForgetsEarlierMembers),
         AtRandom("among random changes, a history is read from one replica", ReadsItsOwnReplica),
         AtRandom("among random changes, a watch skips what a history lacks", ReportsNoGap) with
         {
@@ -68,17 +69,19 @@ internal static class HistoryMutants
             new(typeof(Entry), "IsVacant", "&& !HasPast", "")),
         Wrong("a record brings no policy", "AGroupKeepsEachMember",
             new(typeof(GroupDecision), "PolicyOf", "policy.Keeps ||", "")),
-        Wrong("a history has the last value of a group for each member", "AGroupKeepsEachMember", ForgetsEarlierMembers),
+        Wrong("a history lacks the earlier values of a group", "AGroupKeepsEachMember", ForgetsEarlierMembers),
         Wrong("a backup leaves out the histories of deleted keys", "ABackupRestoresHistories",
             new(typeof(BackupEntries), "ToBackup", ", HasPast: false", "")),
         Wrong("a restore replaces the history of a deleted key", "ARestoreLeavesALivingHistory",
             new(typeof(HistoryRules), "Restored", "&& !entry.HasPast", "")),
         Wrong("a watch skips what a history lacks", HistoryScenarios.Watching, ReportsNoGap),
         Wrong("a token passes a key before its last revision", HistoryScenarios.Watching, new(
-            typeof(Watcher), "NextAsync", "foreach (var revision in", "Advance(change.Change); foreach (var revision in")),
+            typeof(Watcher), "NextAsync", "foreach (var revision in",
+            "Advance(change.Change); foreach (var revision in")),
     ];
 
-    private static Mutant AtRandom(string name, Edit edit) => new(name, 20, edit) { Check = typeof(HistoryRun).FullName! };
+    private static Mutant AtRandom(string name, Edit edit) =>
+        new(name, 20, edit) { Check = typeof(HistoryRun).FullName! };
 
     private static Mutant Wrong(string name, string scenario, Edit edit) =>
         new(name, 1, edit) { Check = typeof(HistoryScenarios).FullName!, Theme = scenario };

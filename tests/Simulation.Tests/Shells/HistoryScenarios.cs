@@ -32,7 +32,9 @@ internal static class HistoryScenarios
         Calm with
         {
             Seed = seed,
-            Timing = name is nameof(ADeletedKeyIsErasedAfterItsHistory) ? Calm.Timing with { Grace = 500 } : Calm.Timing,
+            Timing = name is nameof(ADeletedKeyIsErasedAfterItsHistory)
+                ? Calm.Timing with { Grace = 500 }
+                : Calm.Timing,
         },
         name == Watching ? AWatchResumesBetweenRevisions : All[name]);
 
@@ -193,7 +195,9 @@ internal static class HistoryScenarios
         s.UntilDisksKeep(s.Y, 1);
     }
 
-    /// <summary>A committed transaction has replaced the secret, and its release will add that to the history.</summary>
+    /// <summary>
+    /// A committed transaction has replaced the secret, and its release will add that to the history.
+    /// </summary>
     private static void APurgeWaitsForALock(TransactionScript s)
     {
         s.Keep("", 5);
@@ -227,7 +231,9 @@ internal static class HistoryScenarios
         s.UntilDisksKeep(s.Y, 0);
     }
 
-    /// <summary>With an idempotency key a take is a transaction, and without one a delete that may be forwarded.</summary>
+    /// <summary>
+    /// With an idempotency key a take is a transaction, and without one a delete that may be forwarded.
+    /// </summary>
     private static void TakesKeepNoValue(TransactionScript s)
     {
         s.Keep("", 5);
@@ -235,8 +241,9 @@ internal static class HistoryScenarios
         foreach (var key in s.World.Keys)
         {
             var range = new ListQuery(key.Text, null, 1);
+            var transaction = new TransactionRequest([], [new(key, getdel)], []);
             Check(() => s.Call(engine => engine.ChangeAsync(Admin, key, getdel, default)));
-            Check(() => s.Call(engine => engine.TransactAsync(Admin, new([], [new(key, getdel)], []), _ => 0, default)));
+            Check(() => s.Call(engine => engine.TransactAsync(Admin, transaction, _ => 0, default)));
             Check(() => s.Call(engine => engine.TakeAsync(Admin, range, null, _ => 0, default)));
             Check(() => s.Call(engine => engine.TakeAsync(Admin, range, new(key.Text), _ => 0, default)));
             Check(() => s.Call(engine => new KeyEditor(engine).EditAsync(Admin, key, draft => draft.Take())));
@@ -324,7 +331,9 @@ internal static class HistoryScenarios
         Expect(deleted, s.HistoryOf(s.X).Revisions[1].Revision, "the revision of the deletion");
     }
 
-    /// <summary>The client is away during five changes, of which three are kept, and leaves after every event.</summary>
+    /// <summary>
+    /// The client is away during five changes, of which three are kept, and leaves after every event.
+    /// </summary>
     private static void AWatchResumesBetweenRevisions(TransactionScript s)
     {
         s.Keep("", 2);

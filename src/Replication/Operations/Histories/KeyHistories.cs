@@ -95,8 +95,8 @@ internal sealed class KeyHistories(
         }
         return null;
 
-        async Task<ProvenEntry?> ChosenAsync() =>
-            await reads.AskAsync(key, deadline).OffScheduler() ?? (await forwarding.StepAsync(key, null, deadline)).Proven;
+        async Task<ProvenEntry?> ChosenAsync() => await reads.AskAsync(key, deadline).OffScheduler()
+            ?? (await forwarding.StepAsync(key, null, deadline)).Proven;
     }
 
     /// <param name="isListed">The page may be one of a backup, which needs the encoded history.</param>
