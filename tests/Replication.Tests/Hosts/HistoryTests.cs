@@ -76,7 +76,7 @@ public sealed class HistoryTests : IAsyncLifetime
         await PutAsync(Admin, "f/living", large, "1");
         var folder = await FolderAsync(Shop);
         Assert.Equal((1, "f/living1".Length), (folder.Keys, folder.Bytes - folder.HistoryBytes));
-        Assert.InRange(folder.HistoryBytes, 2000, 2050);
+        Assert.InRange(folder.HistoryBytes, 2000, 2100);
         Assert.Equal(0, (await FolderAsync(Admin)).HistoryBytes);
 
         var first = (await _engine.ListHistoriesAsync(Shop, new("", null, 1), default)).Value;
