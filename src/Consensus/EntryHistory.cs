@@ -62,7 +62,8 @@ public sealed record EntryHistory(RevisionStamp Current, PastRevisions Past)
         var (rule, cut) = (ReadRule(ref from), (HistoryCut)from.Byte());
         if (cut > HistoryCut.FullDisk) throw new CodecException($"{(int)cut} is no reason to cut a history.");
         var (dropped, current) = (RevisionStamp.Read(ref from), RevisionStamp.Read(ref from));
-        return new(current, PastRevisions.Read(ref from, current.Revision)) { Dropped = dropped, Cut = cut, Rule = rule };
+        var past = PastRevisions.Read(ref from, current.Revision);
+        return new(current, past) { Dropped = dropped, Cut = cut, Rule = rule };
     }
 
     internal static void WriteRule(ByteWriter to, HistoryRule rule)

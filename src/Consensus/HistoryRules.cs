@@ -1,6 +1,8 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>What changes, policies and time do to the history of an entry: docs/internals/protocol.md, History.</summary>
+/// <summary>
+/// What changes, policies and time do to the history of an entry: docs/internals/protocol.md, History.
+/// </summary>
 internal static class HistoryRules
 {
     /// <summary>A stale node must not trim by a policy that the entry has seen replaced (rule R131).</summary>
@@ -11,7 +13,8 @@ internal static class HistoryRules
     /// <param name="drops">If not none, the change keeps nothing, for this reason (rule R135).</param>
     /// <param name="room">The bytes that the value and the ids leave.</param>
     /// <returns>Null if no policy covers the key.</returns>
-    public static EntryHistory? Next(Entry before, AppliedChange change, HistoryRule? offered, HistoryCut drops, int room)
+    public static EntryHistory? Next(
+        Entry before, AppliedChange change, HistoryRule? offered, HistoryCut drops, int room)
     {
         if (RuleOf(before, offered) is not { Keeps: true } rule) return null;
         var stamp = RevisionStamp.Of(change);
@@ -49,8 +52,8 @@ internal static class HistoryRules
     }
 
     /// <summary>
-    /// When the entry should be trimmed: an eighth of the age after its oldest revision is overdue, and at most an hour,
-    /// so that a busy key is not trimmed for each revision.
+    /// When the entry should be trimmed: an eighth of the age after its oldest revision is overdue, and at most an
+    /// hour, so that a busy key is not trimmed for each revision.
     /// </summary>
     /// <returns>Unix milliseconds; 1: now; null: never.</returns>
     public static long? TrimAt(Entry entry, HistoryRule? offered)

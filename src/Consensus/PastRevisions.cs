@@ -169,10 +169,12 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
 public readonly record struct PastRevision(RevisionStamp Stamp, Value? Value, long ExpiresAt)
 {
     public KeyRevision ToKeyRevision() => new(
-        Stamp.Revision, Value is not null ? RevisionKind.Put : ExpiresAt == 0 ? RevisionKind.Delete : RevisionKind.Expire,
+        Stamp.Revision,
+        Value is not null ? RevisionKind.Put : ExpiresAt == 0 ? RevisionKind.Delete : RevisionKind.Expire,
         DateOf(Stamp.Time), Value, DateOf(ExpiresAt));
 
-    private static DateTimeOffset? DateOf(long time) => time == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(time);
+    private static DateTimeOffset? DateOf(long time) =>
+        time == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(time);
 }
 
 /// <summary>The revision that a change gave its key, and when.</summary>

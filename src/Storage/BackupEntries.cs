@@ -4,14 +4,19 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Storage;
 
-/// <summary>Converts between the entries of a replica and those of a backup, with their histories (rule R138).</summary>
+/// <summary>
+/// Converts between the entries of a replica and those of a backup, with their histories (rule R138).
+/// </summary>
 public static class BackupEntries
 {
     /// <param name="entry">Its lock has been resolved.</param>
     /// <returns>Null for a deleted key that has no earlier revisions.</returns>
-    public static BackupItem.Entry? ToBackup(this Entry entry, Key key) => entry is { IsTombstone: true, HasPast: false }
-        ? null
-        : BackupItem.Entry.Of(key, entry.Value, entry.Revision, entry.ExpiresAt, entry.History?.ToBackup() ?? default);
+    public static BackupItem.Entry? ToBackup(this Entry entry, Key key)
+    {
+        if (entry is { IsTombstone: true, HasPast: false }) return null;
+        var history = entry.History?.ToBackup() ?? default;
+        return BackupItem.Entry.Of(key, entry.Value, entry.Revision, entry.ExpiresAt, history);
+    }
 
     /// <summary>A deleted key gets an id that no change has: a tombstone without ids stands for no entry.</summary>
     /// <exception cref="FormatException">Its history is damaged.</exception>

@@ -54,7 +54,9 @@ public static class Histories
         return await store.PurgeAsync(StoreEngine.Stored(caller, key), cancellation) is { } had ? had : NoAnswer;
     }
 
-    /// <summary>One step of purging the keys with a prefix. Any node can take the next step, or retry this one.</summary>
+    /// <summary>
+    /// One step of purging the keys with a prefix. Any node can take the next step, or retry this one.
+    /// </summary>
     /// <param name="cursor">From the previous step; null for the first.</param>
     /// <returns>How many keys had earlier revisions, and the cursor of the next step; null after the last.</returns>
     public static async ValueTask<Result<(int Purged, string? Cursor)>> PurgeHistoriesAsync(

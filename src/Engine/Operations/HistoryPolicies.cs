@@ -32,7 +32,8 @@ public static class HistoryPolicies
         if (policy.Problem is { } problem) return new Refusal.Invalid(problem);
         if (engine.Store.Histories is not { } store) return Histories.NotKept;
         var limits = $" count={policy.Count}" + (policy.Age is { } age ? $" age={age}" : "");
-        engine.Audit.Record(caller, "keep the history of" + AuditLog.Describe(caller, "prefix", policy.Prefix) + limits);
+        var keys = AuditLog.Describe(caller, "prefix", policy.Prefix);
+        engine.Audit.Record(caller, "keep the history of" + keys + limits);
         var stored = policy with { Application = caller.Application, Since = engine.Time.GetUtcNow() };
         var result = await store.EditPoliciesAsync(table => table.With(stored), cancellation);
         return result is WriteResult.TooLong(var reason) ? new Refusal.Invalid(reason) : result;

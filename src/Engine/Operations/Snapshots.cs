@@ -11,7 +11,7 @@ public static class Snapshots
     /// stored names.
     /// </summary>
     /// <param name="cursor">From the previous page; null: the instant is now.</param>
-    /// <param name="withHistories">Only for a client that asks for them: an older one cannot read their records.</param>
+    /// <param name="withHistories">Only if the client asks for them: an older one cannot read them.</param>
     public static async ValueTask<Result<SnapshotPage.Read>> ReadSnapshotAsync(
         this StoreEngine engine, Caller caller, string prefix, string? cursor, int limit, bool withHistories,
         CancellationToken cancellation)
@@ -94,7 +94,8 @@ public static class Snapshots
                 return (histories.Select(BackupItem.Entry.Of), cursor);
             }
             var page = Checked(await engine.ListAsync(owner, query, cancellation));
-            return page.Error is { } error ? throw Failure(error) : (page.Keys.Select(BackupItem.Entry.Of), page.Cursor);
+            if (page.Error is { } error) throw Failure(error);
+            return (page.Keys.Select(BackupItem.Entry.Of), page.Cursor);
         }
 
         private static T Checked<T>(Result<T> result) =>

@@ -52,7 +52,8 @@ internal sealed class RevisionTrail
             previous = revision;
         }
 
-        bool IsNew(RevisionStamp stamp) => delivered is { } known ? stamp.Revision > known : stamp.Time >= Position.From;
+        bool IsNew(RevisionStamp stamp) =>
+            delivered is { } known ? stamp.Revision > known : stamp.Time >= Position.From;
     }
 
     private void Mark(ulong key, long revision)

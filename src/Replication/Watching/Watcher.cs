@@ -111,8 +111,11 @@ internal sealed class Watcher
         {
             foreach (var key in chunk) _context.Reads.Prefetch(key, Position, -1);
             foreach (var key in chunk)
-                if (await _context.Reads.ReadAsync(key, Position, -1, cancellation) is { } entry && _token.After is null)
-                    _trail?.Skip(key, entry.Revision);
+            {
+                var entry = await _context.Reads.ReadAsync(key, Position, -1, cancellation);
+                // A snapshot has yet to deliver it.
+                if (entry is not null && _token.After is null) _trail?.Skip(key, entry.Revision);
+            }
         }
     }
 

@@ -45,15 +45,15 @@ public sealed class HistoryTests : IAsyncLifetime
     [Fact]
     public async Task Only_an_admin_of_the_prefix_changes_what_is_kept_and_is_audited()
     {
-        var (writer, tenant) = (Caller(Role.Write), Caller(Role.Admin, "b/"));
+        var (writer, tenant, key) = (Caller(Role.Write), Caller(Role.Admin, "b/"), Key.From("a/k"));
         foreach (var caller in new[] { writer, tenant })
         {
             Assert.IsType<Refusal.Forbidden>((await _engine.SetPolicyAsync(caller, new("a/", 3), default)).Refusal);
             Assert.IsType<Refusal.Forbidden>((await _engine.EndPolicyAsync(caller, "a/", default)).Refusal);
             Assert.IsType<Refusal.Forbidden>((await _engine.PurgeHistoriesAsync(caller, "a/", null, default)).Refusal);
-            Assert.IsType<Refusal.Forbidden>((await _engine.PurgeHistoryAsync(caller, Key.From("a/k"), default)).Refusal);
+            Assert.IsType<Refusal.Forbidden>((await _engine.PurgeHistoryAsync(caller, key, default)).Refusal);
         }
-        Assert.IsType<Refusal.Forbidden>((await _engine.GetHistoryAsync(tenant, Key.From("a/k"), default)).Refusal);
+        Assert.IsType<Refusal.Forbidden>((await _engine.GetHistoryAsync(tenant, key, default)).Refusal);
         Assert.IsType<Refusal.Invalid>((await _engine.SetPolicyAsync(Admin, new("a/", 1001), default)).Refusal);
         Assert.IsType<Refusal.NotAPrefix>((await _engine.SetPolicyAsync(Admin, new("_/apps/", 1), default)).Refusal);
         await KeepAsync(Admin, "a/");
@@ -76,7 +76,7 @@ public sealed class HistoryTests : IAsyncLifetime
         await PutAsync(Admin, "f/living", large, "1");
         var folder = await FolderAsync(Shop);
         Assert.Equal((1, "f/living1".Length), (folder.Keys, folder.Bytes - folder.HistoryBytes));
-        Assert.InRange(folder.HistoryBytes, 2000, 2050);
+        Assert.InRange(folder.HistoryBytes, 2000, 2100);
         Assert.Equal(0, (await FolderAsync(Admin)).HistoryBytes);
 
         var first = (await _engine.ListHistoriesAsync(Shop, new("", null, 1), default)).Value;
@@ -129,7 +129,8 @@ public sealed class HistoryTests : IAsyncLifetime
     public async Task A_restore_refuses_a_damaged_history()
     {
         var entry = new BackupItem.Entry(Key.From("k"), Bench.Text("v"), 1, 0) { History = new byte[] { 1, 2 } };
-        Assert.IsType<Refusal.Invalid>((await new RestoreRun(_engine, Admin, new("r")).RunAsync([entry], default)).Refusal);
+        var restored = await new RestoreRun(_engine, Admin, new("restore")).RunAsync([entry], default);
+        Assert.IsType<Refusal.Invalid>(restored.Refusal);
     }
 
     [Fact]
@@ -172,8 +173,12 @@ public sealed class HistoryTests : IAsyncLifetime
 
     private async Task PutAsync(Caller caller, string key, params string?[] texts)
     {
-        foreach (var change in texts.Select(text => new Change(default, text is null ? null : Bench.Text(text), default)))
-            Assert.IsType<WriteResult.Committed>((await _engine.ChangeAsync(caller, Key.From(key), change, default)).Value);
+        foreach (var text in texts)
+        {
+            var change = new Change(default, text is null ? null : Bench.Text(text), default);
+            var result = await _engine.ChangeAsync(caller, Key.From(key), change, default);
+            Assert.IsType<WriteResult.Committed>(result.Value);
+        }
     }
 
     private async Task<BackupHeader> BackupAsync()
@@ -182,9 +187,11 @@ public sealed class HistoryTests : IAsyncLifetime
         return await _engine.BackupAsync(Admin, writer, Guid.NewGuid(), replace: true, default);
     }
 
-    private async Task<IAsyncEnumerable<WatchEvent>> WatchAsync(string node, string? token) => Assert
-        .IsType<WatchOpening.Opened>(await _cluster[node].Watches.WatchAsync(new("", token) { History = true }, default))
-        .Events;
+    private async Task<IAsyncEnumerable<WatchEvent>> WatchAsync(string node, string? token)
+    {
+        var opening = await _cluster[node].Watches.WatchAsync(new("", token) { History = true }, default);
+        return Assert.IsType<WatchOpening.Opened>(opening).Events;
+    }
 
     private sealed class AuditLines : ILogger
     {

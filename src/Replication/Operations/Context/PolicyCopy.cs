@@ -45,7 +45,9 @@ internal sealed class PolicyCopy(ReplicaSet replicas, TimeProvider time)
         }
     }
 
-    /// <summary>Extends the lease to the latest moment after which a majority was seen without newer policies.</summary>
+    /// <summary>
+    /// Extends the lease to the latest moment after which a majority was seen without newer policies.
+    /// </summary>
     /// <returns><see cref="Current"/>.</returns>
     public PolicyTable? Renew()
     {

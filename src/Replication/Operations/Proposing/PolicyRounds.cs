@@ -7,7 +7,8 @@ internal static class PolicyRounds
 {
     /// <summary>The change with the policy of its key (rule R131).</summary>
     /// <returns>Null if no majority answered in time.</returns>
-    public static ValueTask<Change?> WithPolicyAsync(this ClusterContext cluster, Key key, Change change, Deadline deadline)
+    public static ValueTask<Change?> WithPolicyAsync(
+        this ClusterContext cluster, Key key, Change change, Deadline deadline)
     {
         if (key.IsVital) return new(change);
         return cluster.Policies.Current is { } table ? new(Covered(cluster, table, key, change)) : ReadFirstAsync();
@@ -37,7 +38,9 @@ internal static class PolicyRounds
         return await waiter.Task.OffScheduler();
     }
 
-    /// <summary>Called once a second, so that an idle node learns of new policies, and a busy one never waits.</summary>
+    /// <summary>
+    /// Called once a second, so that an idle node learns of new policies, and a busy one never waits.
+    /// </summary>
     public static void RefreshPolicies(this ClusterContext cluster)
     {
         cluster.Policies.Renew();

@@ -9,7 +9,8 @@ namespace OrleansKv.Replication.Operations;
 /// record (rules R113 and R114). A member that is neither decided nor answered here returns to the queue.
 /// </summary>
 /// <param name="locked">The entry of each key of the group.</param>
-internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup group, Entry[] locked, PolicyTable policies)
+internal sealed class GroupDecision(
+    ClusterContext cluster, TransactionGroup group, Entry[] locked, PolicyTable policies)
 {
     private readonly int _level = cluster.Node.Level;
 
@@ -85,7 +86,9 @@ internal sealed class GroupDecision(ClusterContext cluster, TransactionGroup gro
         ? new(entry.Epoch, write.Change.Revision, write.Value, write.ExpiresAt, entry.Since, [write.Change])
         : entry;
 
-    /// <summary>The history of a locked key cannot change, so its policy is the one that the release will meet.</summary>
+    /// <summary>
+    /// The history of a locked key cannot change, so its policy is the one that the release will meet.
+    /// </summary>
     /// <returns>Null if the key has no history, and gets none.</returns>
     private HistoryRule? PolicyOf(Key key)
     {

@@ -71,7 +71,7 @@ public sealed class QuorumOperations
         ChangeAsync(key, KeyOperations.Expiry(_cluster, overdue), _cluster.Clock.Deadline);
 
     /// <summary>Removes the revisions that the policy of the key no longer allows (rule R134).</summary>
-    /// <param name="held">The entry of this replica. Nothing is proposed if the current policy takes nothing from it.</param>
+    /// <param name="held">The entry of this replica. Nothing is proposed unless it is due for a trim.</param>
     internal async Task TrimAsync(Key key, Entry held)
     {
         var deadline = _cluster.Clock.Deadline;
