@@ -8,7 +8,7 @@ internal static class HistoryJson
     /// <summary>What a client says about a node that lacks histories.</summary>
     public const string Unsupported = "The node runs a release before 0.6, which keeps no histories: upgrade it.";
 
-    /// <summary>These names are part of the API, in the order of the numbers of their enums.</summary>
+    /// <summary>These names are part of the API. Each stands at the number of its kind or cut.</summary>
     private static readonly string[]
         Kinds = ["put", "delete", "expire"],
         Cuts = ["none", "no-policy", "count", "age", "size", "purge", "taken", "full-disk"];

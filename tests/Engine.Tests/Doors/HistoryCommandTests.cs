@@ -101,7 +101,7 @@ public sealed class HistoryCommandTests(DoorNode node) : IClassFixture<DoorNode>
     }
 
     [Fact]
-    public async Task Histories_are_counted_by_du_and_removed_by_a_purge_or_the_end_of_their_policy()
+    public async Task Histories_are_measured_and_removed_by_a_purge_or_the_end_of_their_policy()
     {
         await OkAsync("history keep gone/ --count 2 --age 30d");
         Assert.Contains("gone/* keeps 2 earlier revisions for 30d", await OkAsync("history policies"));
