@@ -14,7 +14,7 @@ public class HelpPages
     {
         foreach (var command in Commands)
         {
-            var page = await HelpAsync(command);
+            var page = (await HelpAsync(command)).Split("Commands:")[0];
             foreach (var argument in command.Arguments)
             {
                 var isOptional = argument.Arity.MinimumNumberOfValues == 0;
