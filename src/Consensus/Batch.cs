@@ -199,7 +199,7 @@ public sealed class Batch
         // A deleted key is restored only for its history.
         if (saved is null && update.Value is null && !change.SavedHistory.IsEmpty)
             return (new WriteResult.ConditionFailed(null), null);
-        var revision = Math.Max(Entry.Revision, saved?.Current.Revision ?? 0) + 1;
+        var revision = Entry.Revision + 1;
         var time = Math.Max(change.LastSentBy.Milliseconds, change.Fence?.Mark.Milliseconds ?? 0); // rule R68
         var applied = new AppliedChange(change.Id, revision, Entry.IsTombstone, change.Fingerprint, update.Number, time)
         {
@@ -208,7 +208,7 @@ public sealed class Batch
         };
         var written = new WrittenValue(update.Value, update.Expiry.Milliseconds, change.HistoryLoss);
         var after = Next(Entry, applied, written, change.NotedBy(), change.Policy);
-        if (saved is null) return (applied.Result!, after);
+        if (saved is null) return (applied.Result!, change.IsRestore ? HistoryRules.WithUnknownPast(after) : after);
         var room = EntryBytes - (after with { History = null }).Bytes;
         var restored = HistoryRules.Within(saved.RestoredAt(revision), saved.Rule.Count, room);
         return (applied.Result!, after with { History = restored });

@@ -30,9 +30,7 @@ public sealed record EntryHistory(RevisionStamp Current, PastRevisions Past)
         var from = new ByteReader(saved);
         var history = Read(ref from);
         from.ExpectEnd();
-        return history.Current.Revision <= 2 * Limits.RevisionFloor
-            ? history with { Rule = history.Rule with { Version = 0 } }
-            : throw new CodecException("The revision of a history is out of range.");
+        return history with { Rule = history.Rule with { Version = 0 } };
     }
 
     public ReadOnlyMemory<byte> ToBackup()

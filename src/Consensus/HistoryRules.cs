@@ -26,11 +26,20 @@ internal static class HistoryRules
         return Within(old with { Current = stamp, Past = past, Rule = rule }, rule.Count, room);
     }
 
-    /// <summary>The saved history that a restore brings, unless the key has its own or no policy (rule R138).</summary>
+    /// <summary>
+    /// The saved history that a restore brings, unless the key has its own or no policy (rule R138). It must lie below
+    /// the next revision of the key: a file must not choose that.
+    /// </summary>
     public static EntryHistory? Restored(Entry entry, Change change) =>
         !change.SavedHistory.IsEmpty && !entry.HasPast && RuleOf(entry, change.Policy) is { Keeps: true } rule
-            ? EntryHistory.FromBackup(change.SavedHistory.Span) with { Rule = rule }
+        && EntryHistory.FromBackup(change.SavedHistory.Span) is var saved && saved.Current.Revision <= entry.Revision
+            ? saved with { Rule = rule }
             : null;
+
+    /// <summary>A restored key existed before, so its history must not say that the restore created it.</summary>
+    public static Entry WithUnknownPast(Entry restored) => restored.History is { Cut: HistoryCut.None } history
+        ? restored with { History = history with { Cut = HistoryCut.NoPolicy } }
+        : restored;
 
     /// <summary>The history without the revisions that its policy no longer allows (rule R134).</summary>
     /// <param name="now">The earliest time of the store, in Unix milliseconds.</param>

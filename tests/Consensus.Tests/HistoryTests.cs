@@ -103,13 +103,15 @@ public sealed class HistoryTests
     }
 
     [Fact]
-    public void A_restored_history_follows_the_policies_of_its_new_cluster_and_stays_below_its_revision()
+    public void A_restored_history_follows_the_policies_of_its_new_cluster_and_never_raises_a_revision()
     {
         var saved = Apply(Entry.Unwritten(1, 70), Put("a"), Put("b"), Put("c")).History!.ToBackup();
-        var restore = Put("c") with { SavedHistory = saved, Policy = new(Version: 1, Count: 1, Age: 0) };
-        var entry = Apply(New, RoundTrip(restore) with { Policy = restore.Policy });
+        var restore = Put("c") with { IsRestore = true, SavedHistory = saved, Policy = new(1, Count: 1, Age: 0) };
+        var entry = Apply(Entry.Unwritten(1, 73), RoundTrip(restore) with { Policy = restore.Policy });
         Assert.Equal(["b"], Past(entry));
         Assert.Equal((74, 74), (entry.Revision, entry.History!.Current.Revision));
+        var below = Apply(Entry.Unwritten(1, 72), RoundTrip(restore) with { Policy = restore.Policy });
+        Assert.Equal((73, false, HistoryCut.NoPolicy), (below.Revision, below.HasPast, below.History!.Cut));
         Assert.Null(Apply(New, restore with { Policy = null }).History);
     }
 

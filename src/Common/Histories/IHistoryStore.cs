@@ -14,6 +14,9 @@ public interface IHistoryStore
     /// <returns>Whether the key had any.</returns>
     Task<bool?> PurgeAsync(Key key, CancellationToken cancellationToken);
 
+    /// <summary>False only if no policy that is acknowledged by now covers the key. It asks no peer.</summary>
+    bool MayCover(Key key) => true;
+
     Task<PolicyTable?> ReadPoliciesAsync(CancellationToken cancellationToken);
 
     /// <summary>Changes the policies, and waits until they cover every change that begins afterward.</summary>

@@ -41,6 +41,7 @@ public static class ChangeCodec
         if (change.Value is { } value) to.Value(value);
         if (!change.ConcernsHistory) return;
         to.Flag(change.DropsHistory == HistoryCut.Taken);
+        to.Flag(change.IsRestore);
         to.Bytes(change.SavedHistory.Span);
     }
 
@@ -71,6 +72,7 @@ public static class ChangeCodec
             Fence = fence,
             IsBulk = isBulk,
             DropsHistory = (first & ConcernsHistory) != 0 && from.Flag() ? HistoryCut.Taken : HistoryCut.None,
+            IsRestore = (first & ConcernsHistory) != 0 && from.Flag(),
             SavedHistory = (first & ConcernsHistory) != 0 ? ReadSavedHistory(ref from) : default,
         };
     }

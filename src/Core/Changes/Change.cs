@@ -96,11 +96,14 @@ public sealed partial record Change
     /// <summary><see cref="DropsHistory"/>, which a getdel need not say.</summary>
     internal HistoryCut HistoryLoss => Kind == ChangeKind.GetAndDelete ? HistoryCut.Taken : DropsHistory;
 
+    /// <summary>It restores a key from a backup (rule R138).</summary>
+    internal bool IsRestore { get; init; }
+
     /// <summary>The encoded history that a backup has for the key (rule R138); empty: none.</summary>
     internal ReadOnlyMemory<byte> SavedHistory { get; init; }
 
     /// <summary>Whether it can be forwarded only to a program that knows histories.</summary>
-    internal bool ConcernsHistory => DropsHistory != HistoryCut.None || !SavedHistory.IsEmpty;
+    internal bool ConcernsHistory => DropsHistory != HistoryCut.None || IsRestore || !SavedHistory.IsEmpty;
 
     /// <summary>A <see cref="FirstSentAfter"/> that says no more than that it was long ago.</summary>
     internal static UnixTime SentLongAgo => new(1);

@@ -14,7 +14,7 @@ public sealed record HistoryPolicy(string Prefix, int Count, TimeSpan? Age = nul
     /// <summary>In a list of policies: the application whose keys it covers; null: the ordinary keys.</summary>
     public string? Application { get; init; }
 
-    /// <summary>In a list of policies: when a policy for this prefix was first set.</summary>
+    /// <summary>In a list of policies: when the prefix first got one, or the last clear if that was later.</summary>
     public DateTimeOffset? Since { get; init; }
 
     /// <summary>Why it cannot be set, apart from its prefix; null if it can.</summary>

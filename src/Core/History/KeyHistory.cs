@@ -10,6 +10,9 @@ public sealed record KeyHistory(IReadOnlyList<KeyRevision> Revisions, HistoryCut
     /// <summary>The stored size of the revisions before the current one, without compression.</summary>
     public long Bytes { get; init; }
 
+    /// <summary>Whether earlier revisions are stored, including those that are hidden until they are trimmed.</summary>
+    internal bool HasStoredPast { get; init; }
+
     /// <summary>The history as a backup holds it; empty if the key has none.</summary>
     internal ReadOnlyMemory<byte> Encoded { get; init; }
 

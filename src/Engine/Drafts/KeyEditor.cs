@@ -65,7 +65,7 @@ public sealed class KeyEditor(StoreEngine engine)
         public async Task RunAsync(List<Edit> edits)
         {
             var (together, mayLock, hasLost) = (EngineLimits.EditsTogether, engine.HasTransactions, false);
-            while ((_attempt = [.. edits.Where(IsWaiting).Take(together)]) is [{ Caller: var caller }, ..])
+            while ((_attempt = [.. edits.Where(IsWaiting).Take(Room(edits, together))]) is [{ Caller: var caller }, ..])
             {
                 var locks = hasLost && mayLock;
                 var ended = await (locks ? LockAsync(caller) : CompareAndSetAsync(engine, caller, key, Apply));
@@ -90,6 +90,12 @@ public sealed class KeyEditor(StoreEngine engine)
             if (engine.Time.GetElapsedTime(edit.Since) > EngineLimits.EditTimeout) edit.TrySetResult(Starved);
             return !edit.Task.IsCompleted;
         }
+
+        /// <summary>Edits that share a draft make one revision, but a history must have the value of each.</summary>
+        private int Room(List<Edit> edits, int together) =>
+            edits.Count > 1 && engine.Store.Histories?.MayCover(StoreEngine.Stored(edits[0].Caller, key)) is true
+                ? 1
+                : together;
 
         private ValueTask<Result<WriteResult>> LockAsync(Caller caller) =>
             engine.EditTogetherAsync(caller, [key], OnlyKey, (drafts, _) =>

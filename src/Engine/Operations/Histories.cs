@@ -68,7 +68,7 @@ public static class Histories
         var action = "purge the histories of" + AuditLog.Describe(caller, "prefix", prefix);
         engine.Audit.Record(caller, action, comesInRuns: cursor is not null);
         var (store, purged) = (engine.Store.Histories!, 0);
-        foreach (var chunk in listed.Value.Keys.Where(one => one.History.Bytes > 0).Chunk(Parallel))
+        foreach (var chunk in listed.Value.Keys.Where(one => one.History.HasStoredPast).Chunk(Parallel))
         {
             var results = await Task.WhenAll(
                 chunk.Select(one => store.PurgeAsync(StoreEngine.Stored(caller, one.Key), cancellation)));

@@ -7,8 +7,8 @@ namespace OrleansKv.Engine;
 public static class HistoryPolicies
 {
     /// <summary>
-    /// The policies whose keys the caller may read: those of its application, or without one those of the ordinary keys
-    /// and of all applications.
+    /// The policies that cover keys which the caller may read: those of its application, or without one those of the
+    /// ordinary keys and of all applications.
     /// </summary>
     public static async ValueTask<Result<IReadOnlyList<HistoryPolicy>>> ListPoliciesAsync(
         this StoreEngine engine, Caller caller, CancellationToken cancellation)
@@ -18,7 +18,7 @@ public static class HistoryPolicies
         if (await store.ReadPoliciesAsync(cancellation) is not { } table) return Histories.NoAnswer;
         return table.Policies
             .Where(policy => caller.Application is null || policy.Application == caller.Application)
-            .Where(policy => caller.Grant.Allows(new(Role.Read, policy.Prefix, policy.Application))).ToArray();
+            .Where(policy => Concerns(policy, caller.Grant)).ToArray();
     }
 
     /// <summary>Sets the policy of a prefix, among the keys of the caller's application if it has one.</summary>
@@ -60,6 +60,13 @@ public static class HistoryPolicies
             return table.Without(policy);
         }
     }
+
+    private static bool Concerns(HistoryPolicy policy, Grant grant) =>
+        grant.Allows(new(Role.Read, policy.Prefix, policy.Application)) || grant.Prefixes.Any(granted =>
+        {
+            _ = Applications.TrySplit(granted, out var application, out var keys);
+            return application == policy.Application && keys.StartsWith(policy.Prefix, StringComparison.Ordinal);
+        });
 
     private static Refusal? RefusalOf(Caller caller, string prefix) =>
         caller.Lacks(Role.Admin, prefix) ?? StoreEngine.RefusalOfPrefix(caller, prefix);

@@ -38,6 +38,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         entry.Key, new(default, entry.IsDeleted ? null : entry.Value, Condition.Absent)
         {
             Expiry = new(entry.ExpiresAt),
+            IsRestore = true,
             SavedHistory = entry.History,
             IsBulk = true,
         });

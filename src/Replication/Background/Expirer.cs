@@ -177,7 +177,7 @@ internal sealed class Expirer(
         if (entry?.Lock is null) _stuck.TryRemove(key, out _);
         if (entry is null or { Lock: null, ExpiresAt: 0, HasPast: false }) return null;
         var before = NodesBefore(key);
-        if (entry.IsExpiry && before.Count > 0) _working[before[0]] = now;
+        if (entry is { IsExpiry: true, HasPast: false } && before.Count > 0) _working[before[0]] = now;
         var at = entry.Lock is { } held ? Math.Min(held.ArrivedAt + cluster.Timing.Suspicion, now)
             : DueAt(key, entry);
         if (at == 0) return null;

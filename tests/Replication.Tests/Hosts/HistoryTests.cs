@@ -58,6 +58,7 @@ public sealed class HistoryTests : IAsyncLifetime
         Assert.IsType<Refusal.NotAPrefix>((await _engine.SetPolicyAsync(Admin, new("_/apps/", 1), default)).Refusal);
         await KeepAsync(Admin, "a/");
         Assert.Empty((await _engine.ListPoliciesAsync(tenant, default)).Value);
+        Assert.Single((await _engine.ListPoliciesAsync(Caller(Role.Read, "a/team/"), default)).Value);
         Assert.IsType<WriteResult.ConditionFailed>((await _engine.EndPolicyAsync(Admin, "a", default)).Value);
         await _engine.PurgeHistoriesAsync(Shop, "a/", null, default);
         Assert.Equal(
@@ -105,7 +106,7 @@ public sealed class HistoryTests : IAsyncLifetime
 
         using var reader = await BackupReader.OpenAsync(_folder["backup"], null, _folder.Path, default);
         Assert.Equal((await _engine.ListPoliciesAsync(Admin, default)).Value, reader.Policies().Policies);
-        await _engine.ClearAsync(Admin, 0, default);
+        await _engine.ClearAsync(Admin, header.Totals.HighestRevision, default);
         var restored = await new RestoreRun(_engine, Admin, new("restore")).RunAsync([.. reader.Entries()], default);
         Assert.Equal(new(Created: 2, 0, 0, null), restored.Value);
         Assert.Equal(before, await HistoriesAsync());
@@ -123,6 +124,28 @@ public sealed class HistoryTests : IAsyncLifetime
             .. (await _engine.ListHistoriesAsync(Admin, new("h/", null, 9), default)).Value.Keys.SelectMany(
                 listed => listed.History.Revisions.Select((one, i) => i == 0 ? one with { Revision = 0 } : one)),
         ];
+    }
+
+    [Fact]
+    public async Task Neither_a_clear_nor_a_restore_makes_a_key_look_newer_than_it_is()
+    {
+        await KeepAsync(Admin, "");
+        var since = (await _engine.ListPoliciesAsync(Admin, default)).Value[0].Since;
+        await _engine.ClearAsync(Admin, 0, default);
+        Assert.True((await _engine.ListPoliciesAsync(Admin, default)).Value[0].Since > since);
+        var key = HostCluster.KeyOwnedBy("B");
+        await new RestoreRun(_engine, Admin, new("restore")).RunAsync([new(key, Bench.Text("v"), 1, 0)], default);
+        Assert.Equal(HistoryCut.NoPolicy, (await _engine.GetHistoryAsync(Admin, key, default)).Value.Cut);
+    }
+
+    [Fact]
+    public async Task Edits_that_wait_for_each_other_get_a_revision_each()
+    {
+        await KeepAsync(Admin, "", count: 50);
+        var (editor, key) = (new KeyEditor(_engine), Key.From("k"));
+        await Task.WhenAll(
+            Enumerable.Range(0, 20).Select(_ => editor.EditAsync(Admin, key, draft => draft.Increment(1)).AsTask()));
+        Assert.Equal(20, (await _engine.GetHistoryAsync(Admin, key, default)).Value.Revisions.Count);
     }
 
     [Fact]

@@ -20,6 +20,7 @@ internal static class HistoryScenarios
         OverdueRevisionsAreHiddenAndTrimmed, AnEndedPolicyTakesItsHistories, APurgeWaitsForALock,
         ADeletedKeyIsErasedAfterItsHistory, AFullDiskTakesADeleteAndAPurge, TakesKeepNoValue, AClearDeletesHistories,
         AGroupKeepsEachMember, ABackupRestoresHistories, ARestoreLeavesALivingHistory, ALiftAddsNoRevision,
+        APurgeTakesHiddenRevisions,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <summary>It runs only where <see cref="WatchRun"/> does.</summary>
@@ -207,6 +208,17 @@ internal static class HistoryScenarios
         s.Shows(s.X, "2 Purge");
     }
 
+    /// <summary>They are overdue and not trimmed yet, so a longer age would show them again.</summary>
+    private static void APurgeTakesHiddenRevisions(TransactionScript s)
+    {
+        s.Keep("", 5, age: 8000);
+        s.PutAll(s.X, 1, 2);
+        s.PutAll(s.Y, 1, null);
+        s.Pass(8100);
+        s.Shows(s.Y, "- Age");
+        Expect((2, null), s.Call(engine => engine.PurgeHistoriesAsync(Admin, "", null, default)), "a purge");
+    }
+
     private static void ADeletedKeyIsErasedAfterItsHistory(TransactionScript s)
     {
         s.Keep("", 5, age: 6000);
@@ -301,7 +313,7 @@ internal static class HistoryScenarios
         s.PutAll(s.X, 1, 2, 3, 4);
         s.PutAll(s.Y, 1, null);
         var backup = s.Backup();
-        s.Clear();
+        s.Do(s.A, host => host.Store.ClearAsync(backup.Max(entry => entry.Revision), default).AsTask());
         s.Restore(backup);
         s.Shows(s.X, "4 3 2 Count");
         s.Put(s.Y, 2);

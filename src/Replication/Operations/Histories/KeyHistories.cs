@@ -48,8 +48,22 @@ internal sealed class KeyHistories(
         return (await purging.WaitAsync(cancellationToken)).Result is WriteResult.Committed ? true : null;
     }
 
-    public Task<PolicyTable?> ReadPoliciesAsync(CancellationToken cancellationToken) =>
-        cluster.ReadPoliciesAsync(cluster.Clock.Deadline).WaitAsync(cancellationToken);
+    public bool MayCover(Key key) => cluster.Policies.Current is not { } table || table.RuleOf(key).Keeps;
+
+    /// <summary>A clear takes the histories of the ordinary keys, so their policies count from the last one.</summary>
+    public async Task<PolicyTable?> ReadPoliciesAsync(CancellationToken cancellationToken)
+    {
+        var deadline = cluster.Clock.Deadline;
+        var table = await cluster.ReadPoliciesAsync(deadline).WaitAsync(cancellationToken);
+        if (table is not { Policies.Count: > 0 }) return table;
+        if (await here.BeginClearAsync(deadline) is not WriteResult.Committed { Revision: var epoch }) return null;
+        if (epoch == ReplicaState.Initial.Epoch) return table;
+        var log = await cluster.GetRetryLogAsync([], [Entry.Unwritten(epoch, 0)], deadline);
+        if (log is null) return null;
+        var cleared = DateTimeOffset.FromUnixTimeMilliseconds(log.Version.ClearedBy.Milliseconds);
+        return PolicyTable.Of(table.Policies.Select(policy =>
+            policy.Application is null && !(policy.Since > cleared) ? policy with { Since = cleared } : policy));
+    }
 
     public Task<WriteResult> EditPoliciesAsync(
         Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken) =>
@@ -66,10 +80,9 @@ internal sealed class KeyHistories(
             foreach (var (candidate, read) in chunk.Zip(entries))
             {
                 if (read is null) return null;
-                var history = HistoryOf(candidate.Key, read.Entry, policies, isListed: true);
-                if (history.Revisions is not ([{ Value: not null }] or [_, _, ..])) continue;
-                found.Add(new(candidate.Key, history));
-                bytes += read.Entry!.Bytes;
+                if (read.Entry is null or { IsTombstone: true, HasPast: false }) continue;
+                found.Add(new(candidate.Key, HistoryOf(candidate.Key, read.Entry, policies, isListed: true)));
+                bytes += read.Entry.Bytes;
                 if (found.Count == limit || bytes >= Limits.PageBytes) return new(found, candidate.Key.Text);
             }
             if (cluster.Clock.IsPast(enough)) return new(found, chunk[^1].Key.Text);
@@ -110,7 +123,8 @@ internal sealed class KeyHistories(
         return new(revisions.ConvertAll(kept => kept.ToKeyRevision()), history.Cut)
         {
             Bytes = history.Past.Bytes,
-            Encoded = isListed && history.Rule.Keeps ? history.ToBackup() : default,
+            HasStoredPast = entry.HasPast,
+            Encoded = isListed && (history.Rule.Keeps || entry.IsTombstone) ? history.ToBackup() : default,
         };
     }
 }
