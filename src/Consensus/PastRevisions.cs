@@ -171,17 +171,15 @@ public readonly record struct PastRevision(RevisionStamp Stamp, Value? Value, lo
     public KeyRevision ToKeyRevision() => new(
         Stamp.Revision,
         Value is not null ? RevisionKind.Put : ExpiresAt == 0 ? RevisionKind.Delete : RevisionKind.Expire,
-        DateOf(Stamp.Time), Value, DateOf(ExpiresAt));
-
-    private static DateTimeOffset? DateOf(long time) =>
-        time == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(time);
+        new UnixTime(Stamp.Time).Date, Value, new UnixTime(ExpiresAt).Date);
 }
 
 /// <summary>The revision that a change gave its key, and when.</summary>
 /// <param name="Time">Unix milliseconds; 0: not recorded.</param>
 public readonly record struct RevisionStamp(long Revision, long Time)
 {
-    internal static readonly long LastTime = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
+    /// <summary>The end of the year 9999.</summary>
+    internal const long LastTime = 253_402_300_799_999;
 
     /// <summary>An id whose time was not known has the highest number.</summary>
     internal static RevisionStamp Of(AppliedChange change) =>
