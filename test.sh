@@ -8,7 +8,7 @@ usage='./test.sh [options]     without options, the first tier: it needs only th
   --tier 1|2            only this tier; the second has the slow tests, and those that need root or other programs
   --long                all three tiers, with more seeds, rounds and cases
   --filter NAME         the first two tiers of one project, for example Core.Tests or core
-  --in-turn             one project at a time, apart from the simulation in the second tier
+  --in-turn             one project at a time
   --seed S              repeat one simulation, or with --faults one sequence of faults
   --soak [MINUTES]      simulate new seeds (default 10)
   --faults [MINUTES]    real nodes under random faults (default 30)
@@ -37,7 +37,7 @@ while (($#)); do
   shift
 done
 [[ $requested != *faults* && $requested != *etcd* ]] || project=Faults
-if [[ -z $project$coverage ]] && [[ $tier == 2 || (-n ${KV_LONG:-} && $jobs != 1) ]]; then overlap=1; fi
+[[ -z ${KV_LONG:-} || -n $project || $jobs == 1 ]] || overlap=1
 [[ -z ${KV_LONG:-}${KV_SEEDS:-} ]] || minutes=$((24 * 60)) jobs=1 # one long test fills a small machine
 
 if [[ -n $requested ]]; then filter=${requested#|}

@@ -34,7 +34,7 @@ internal sealed class GrainWatch(
                 .GetAsyncEnumerator(cancellation);
             await using (events.ConfigureAwait(false))
                 while (await NextAsync(events).ConfigureAwait(false) is { } found)
-                    if (IsNew(found))
+                    if (_revisions?.IsNew(found) is not false)
                         yield return found;
             _revisions?.Clear();
             yield return new StoreEvent.Resync("The token is from another cluster, or too old.", null);
@@ -59,20 +59,6 @@ internal sealed class GrainWatch(
         }
         _token = steps.Current.Event!.Token;
         return Form(steps.Current.Event) with { Time = steps.Current.Event.Time };
-    }
-
-    private bool IsNew(StoreEvent e)
-    {
-        if (_revisions is null) return true;
-        if (e is StoreEvent.Resync) _revisions.Clear();
-        return e switch
-        {
-            StoreEvent.Put put => _revisions.TryAdd(put.Key, put.Revision),
-            StoreEvent.Deleted deleted => _revisions.TryAdd(deleted.Key, deleted.Revision),
-            StoreEvent.Expired expired => _revisions.TryAdd(expired.Key, expired.Revision),
-            StoreEvent.Gap gap => _revisions.TryAdd(gap.Key, gap.Revision),
-            _ => true,
-        };
     }
 
     private static StoreEvent Form(KeyEvent e) => e.Kind switch

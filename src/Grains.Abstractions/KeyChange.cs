@@ -113,7 +113,7 @@ public sealed class KeyChange
         if (Ttl < 0 || Ttl > Limits.TimeToLive.TotalMilliseconds)
             throw new ArgumentException(
                 $"The time to live must be 0 to {Limits.TimeToLive.TotalMilliseconds} milliseconds.");
-        if (Age < 0) throw new ArgumentException("The age of a repeat is negative.");
+        if (Age < 0) throw new ArgumentException("The age of a retry is negative.");
         if (IdHigh == 0 && IdLow == 0) // otherwise every such change would count as a retry of the first
             throw new ArgumentException("The change has no id: use a random one, and the same for its retries.");
         if (System.Text.Encoding.UTF8.GetByteCount(ContentType ?? "") > Limits.ContentTypeBytes)

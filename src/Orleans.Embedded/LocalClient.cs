@@ -211,17 +211,19 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
     private async IAsyncEnumerable<StoreEvent> EventsAsync(
         string prefix, WatchOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        var delivered = options.History ? new DeliveredRevisions() : null;
         for (var query = new WatchQuery(prefix, options.ResumeAfter, options.Snapshot) { History = options.History }; ;)
         {
             switch ((await node.Engine.WatchAsync(_caller, query, cancellationToken).ConfigureAwait(false)).OrThrow())
             {
                 case WatchOpening.Opened(var events):
                     await foreach (var e in events.WithCancellation(cancellationToken).ConfigureAwait(false))
-                        if (EventOf(e, options.Values) is { } found)
+                        if (EventOf(e, options.Values) is { } found && delivered?.IsNew(found) is not false)
                             yield return options.History ? found with { Time = e.Time } : found;
                     throw new StoreUnavailableException("The replica of this silo has stopped.");
                 case WatchOpening.Gone(var reason):
                     query = query with { Token = null, Snapshot = true };
+                    delivered?.Clear();
                     yield return new StoreEvent.Resync(reason, null);
                     break;
                 default:

@@ -39,6 +39,15 @@ public sealed class Reverts
         });
     }
 
+    [Fact]
+    public void A_prefix_has_lost_deleted_keys_once_the_shortest_age_below_it_has_passed()
+    {
+        HistoryPolicy[] policies = [new("a/", 5) { Since = Noon }, new("a/tmp/", 5, TimeSpan.FromHours(1))];
+        var (time, now) = (Noon.AddHours(1), Noon.AddHours(3));
+        Assert.Null(PolicyCoverage.Of("a/t", policies, time, now).Traceless);
+        Assert.Contains("only 1h", PolicyCoverage.Of("a/", policies, time, now, isPrefix: true).Traceless);
+    }
+
     [Theory]
     [InlineData("2030-01-31T11:45:00Z"), InlineData("2030-01-31T11:45:00.000Z"), InlineData("2030-01-31 12:45+01:00")]
     [InlineData("15m"), InlineData("900s")]

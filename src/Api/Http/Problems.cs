@@ -88,7 +88,7 @@ internal static class Problems
             {
                 Detail = $"'{key}' {(kind == RevisionKind.Expire ? "expired" : "was deleted")} at revision {revision}.",
             };
-        if (revision > oldest.Revision)
+        if (revision > oldest.Revision || history.Cut == HistoryCut.None)
             return new(
                 StatusCodes.Status404NotFound, "no-such-revision", "There is no such revision",
                 $"'{key}' has had no revision {revision}; its newest is {history.Revisions[0].Revision}.");

@@ -178,17 +178,28 @@ internal sealed class Restore(
     private async Task RestorePoliciesAsync(CancellationToken cancellation)
     {
         var calls = new HistoryCalls(client, servers);
-        var existing = PolicyTable.Of(await calls.PoliciesAsync(cancellation) ?? throw CliException.Usage(
-            $"Nothing was restored, because the backup has histories. {HistoryJson.Unsupported}"));
-        foreach (var saved in reader.Policies().Policies)
+        var existing = await calls.PoliciesAsync(cancellation) ?? throw CliException.Usage(
+            $"Nothing was restored, because the backup has histories. {HistoryJson.Unsupported}");
+        var table = reader.Policies();
+        foreach (var saved in table.Policies)
         {
             var isWanted = Named is null
                 ? saved.Application is not { } owner || _progress!.Present?.Contains(owner) != true
                 : saved.Application == options.Application;
             var policy = saved with { Application = Named ?? saved.Application };
-            if (isWanted && existing.Find(policy.Application, policy.Prefix) is null)
+            if (isWanted && !existing.Any(present => Covers(present, policy)))
                 await calls.SetPolicyAsync(policy, cancellation);
         }
+
+        // A narrower policy would win over one that the cluster has, and could trim the histories of live keys. Those
+        // that a restore has set before it was interrupted are the saved ones, and do not count.
+        bool Covers(HistoryPolicy present, HistoryPolicy policy) => present.Application == policy.Application
+            && (present.Prefix == policy.Prefix
+                || (PolicyCoverage.Covers(present, policy.Prefix) && !IsSaved(present)));
+
+        bool IsSaved(HistoryPolicy present) =>
+            table.Find(Named is null ? present.Application : options.Application, present.Prefix) is { } same
+            && (same.Count, same.Age) == (present.Count, present.Age);
     }
 
     private RestoreProgress? Saved(ClusterIdentity cluster) =>

@@ -24,7 +24,8 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
     public static KeyRevision Find(string key, KeyHistory history, long revision)
     {
         var (newest, oldest) = (history.Revisions[0].Revision, history.Revisions[^1].Revision);
-        return history.Find(revision) ?? throw new CliException(ExitCode.NotFound, revision < oldest
+        var isGone = revision < oldest && history.Cut != HistoryCut.None;
+        return history.Find(revision) ?? throw new CliException(ExitCode.NotFound, isGone
             ? $"Revision {revision} of '{key}' is not kept; the oldest is {oldest}. {history.Cut.Detail()}"
             : $"'{key}' has had no revision {revision}; its newest is {newest}.");
     }

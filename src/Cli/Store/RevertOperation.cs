@@ -11,6 +11,8 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
     /// <summary>Keys that are reverted together; with the longest history, this bounds memory.</summary>
     private const int Together = 32;
 
+    private const string Locks = Client.LockKeys.Prefix;
+
     private readonly HistoryCalls _calls = new(context.Client, servers);
     private readonly Dictionary<Fate, long> _counts = Enum.GetValues<Fate>().ToDictionary(fate => fate, _ => 0L);
     private IReadOnlyList<HistoryPolicy> _policies = [];
@@ -80,7 +82,7 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
     {
         const string Again = "Run the command again, with --before";
         var before = TimeArguments.Text(command.Before!.Value);
-        if (CoverageOf(command.Text).Traceless is { } why)
+        if (PolicyCoverage.Of(command.Text, _policies, command.Before.Value, Now, isPrefix: true).Traceless is { } why)
             Print.Warning(
                 context.Terminal, $"Keys that were deleted under this prefix may not be found. {why}", context.Json);
         try
@@ -110,6 +112,11 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
     /// <summary>A sequence whose head went back would issue its positions again.</summary>
     private bool IsIncluded(ListedHistory listed) =>
         SequenceKeys.PrefixOfHead(listed.Key.Text) is null || SequenceKeys.PrefixOfHead(command.Text) is not null;
+
+    /// <summary>A wide prefix must neither take a lock from its holder nor give it back to an earlier one.</summary>
+    private bool IsForeignLock(Key key) => key.Text.StartsWith(Locks, StringComparison.Ordinal)
+        && key.Text.EndsWith("/holder", StringComparison.Ordinal)
+        && !command.Text.StartsWith(Locks, StringComparison.Ordinal);
 
     /// <summary>Shows the keys that were reverted even if the request of another one fails.</summary>
     private async Task RevertAllAsync(ListedHistory[] keys, CancellationToken cancellation)
@@ -163,6 +170,8 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
         if (target is RevertTarget.Unknown(var why)) return new(key, Fate.Unknown) { Why = why };
         var old = (target as RevertTarget.Kept)?.Revision;
         var outcome = Compare(key, current, old);
+        if (outcome.Fate < Fate.Same && IsForeignLock(key))
+            return outcome with { Fate = Fate.Refused, Why = "It holds a lock, whose owner may be running." };
         return outcome.Fate >= Fate.Same || command.IsDryRun
             ? outcome
             : await WriteAsync(outcome, current, old, cancellation);
@@ -264,8 +273,8 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
             return;
         }
         var counts = _counts.Where(count => count.Value > 0).Select(count => $"{count.Value:N0} {Word(count.Key)}");
-        context.Terminal.Error.WriteLine(
-            $"{string.Join(", ", counts)}.{(command.IsDryRun ? " Nothing was written." : "")}");
+        var next = $" Nothing was written. To revert, use --before {TimeArguments.Text(command.Before!.Value)}.";
+        context.Terminal.Error.WriteLine($"{string.Join(", ", counts)}.{(command.IsDryRun ? next : "")}");
     }
 
     private sealed record Outcome(Key Key, Fate Fate)

@@ -43,8 +43,10 @@ internal sealed record PolicyCoverage(string? Unrecorded, string? Traceless)
     public static bool Covers(HistoryPolicy policy, string keys) =>
         keys.StartsWith(policy.Prefix, StringComparison.Ordinal);
 
+    /// <param name="isPrefix">The policies of longer prefixes count too.</param>
     public static PolicyCoverage Of(
-        string keys, IEnumerable<HistoryPolicy> policies, DateTimeOffset time, DateTimeOffset now)
+        string keys, IReadOnlyList<HistoryPolicy> policies, DateTimeOffset time, DateTimeOffset now,
+        bool isPrefix = false)
     {
         var covering = policies.Where(policy => Covers(policy, keys)).ToList();
         var unrecorded = covering.Min(policy => policy.Since) switch
@@ -54,7 +56,9 @@ internal sealed record PolicyCoverage(string? Unrecorded, string? Traceless)
             _ => null,
         };
         if (unrecorded is not null) return new(unrecorded, unrecorded);
-        var age = covering.MaxBy(policy => policy.Prefix.Length)!.Age ?? Limits.DeletedHistoryAge;
+        var age = policies.Where(policy => isPrefix && policy.Prefix.StartsWith(keys, StringComparison.Ordinal))
+            .Append(covering.MaxBy(policy => policy.Prefix.Length)!)
+            .Min(policy => policy.Age ?? Limits.DeletedHistoryAge);
         if (now - time <= age) return new(null, null);
         return new(null, $"Deleted keys keep their history for only {TimeArguments.Text(age)}.");
     }

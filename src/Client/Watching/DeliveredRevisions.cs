@@ -23,6 +23,21 @@ internal sealed class DeliveredRevisions
         return true;
     }
 
+    /// <summary>Records an event.</summary>
+    /// <returns>False if it must be left out, because this revision or a later one was delivered before.</returns>
+    public bool IsNew(StoreEvent e)
+    {
+        if (e is StoreEvent.Resync) Clear();
+        return e switch
+        {
+            StoreEvent.Put put => TryAdd(put.Key, put.Revision),
+            StoreEvent.Deleted deleted => TryAdd(deleted.Key, deleted.Revision),
+            StoreEvent.Expired expired => TryAdd(expired.Key, expired.Revision),
+            StoreEvent.Gap gap => TryAdd(gap.Key, gap.Revision),
+            _ => true,
+        };
+    }
+
     /// <summary>Forgets everything, because the receiver discards what it knows.</summary>
     public void Clear() => (_older, _recent) = ([], []);
 }

@@ -73,7 +73,7 @@ internal static class OutcomeTable
     private static readonly OutcomeInfo OfUnknown = new(
         Wire: 5, Grain: 4, Status: 504, "outcome-unknown", Carries.Reason,
         "The change may or may not have taken effect",
-        o => o.Reason + " Repeat it with the same Idempotency-Key, or read the key, to find out.",
+        o => o.Reason + " Retry it with the same Idempotency-Key, or read the key, to find out.",
         o => new Unknown(o.Reason),
         (o, _) => new OutcomeUnknownException(o.Reason),
         Metric: "unknown");
@@ -84,9 +84,9 @@ internal static class OutcomeTable
     /// </summary>
     private static readonly OutcomeInfo OfForgotten = new(
         Wire: 17, Grain: 4, Status: 500, "outcome-forgotten", Carries.Reason,
-        "The change may have taken effect, and a repeat would not be recognized",
+        "The change may have taken effect, and a retry would not be recognized",
         _ => "The key no longer records whether the change was applied: it had many changes meanwhile, or the store was"
-            + " cleared. Read the key to find out; do not repeat the change.",
+            + " cleared. Read the key to find out; do not retry the change.",
         o => new Unknown(o.Reason) { IsForgotten = true },
         (o, _) => new OutcomeUnknownException(o.Reason) { IsForgotten = true },
         Metric: "unknown");

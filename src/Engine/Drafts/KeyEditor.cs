@@ -93,9 +93,7 @@ public sealed class KeyEditor(StoreEngine engine)
 
         /// <summary>Edits that share a draft make one revision, but a history must have the value of each.</summary>
         private int Room(List<Edit> edits, int together) =>
-            edits.Count > 1 && engine.Store.Histories?.MayCover(StoreEngine.Stored(edits[0].Caller, key)) is true
-                ? 1
-                : together;
+            edits.Count > 1 && engine.MayKeepHistory(edits[0].Caller, key) ? 1 : together;
 
         private ValueTask<Result<WriteResult>> LockAsync(Caller caller) =>
             engine.EditTogetherAsync(caller, [key], OnlyKey, (drafts, _) =>

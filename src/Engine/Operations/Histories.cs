@@ -14,6 +14,10 @@ public static class Histories
     /// <summary>Keys that are purged at a time; each may have 1 MiB.</summary>
     private const int Parallel = 32;
 
+    /// <summary>Whether each change of the key must be a revision of its own. In doubt, it must.</summary>
+    public static bool MayKeepHistory(this StoreEngine engine, Caller caller, Key key) =>
+        engine.Store.Histories?.MayCover(StoreEngine.Stored(caller, key)) is true;
+
     /// <summary>The kept revisions of a key, read linearizably. A key without a policy has its current one.</summary>
     public static async ValueTask<Result<KeyHistory>> GetHistoryAsync(
         this StoreEngine engine, Caller caller, Key key, CancellationToken cancellation)

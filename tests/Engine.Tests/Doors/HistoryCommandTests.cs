@@ -91,6 +91,17 @@ public sealed class HistoryCommandTests(DoorNode node) : IClassFixture<DoorNode>
     }
 
     [Fact]
+    public async Task A_revert_of_a_wide_prefix_leaves_the_holder_of_a_lock_alone()
+    {
+        const string Own = "--application locking";
+        await OkAsync($"history keep * --count 3 {Own}");
+        await OkAsync($"set locks/job/holder me {Own}");
+        var time = JsonElement.Parse(await OkAsync($"history locks/job/holder --json {Own}")).GetProperty("time");
+        Assert.StartsWith("refused", await FailsAsync($"revert --prefix * --before {time} {Own}", 3, "1 refused"));
+        Assert.Equal("me", await OkAsync($"get locks/job/holder {Own}"));
+    }
+
+    [Fact]
     public async Task A_revert_does_not_overwrite_a_write_that_it_has_not_seen()
     {
         await OkAsync("set h/race 1");

@@ -102,15 +102,26 @@ internal sealed class OrderedCommands(
         }
     }
 
+    /// <summary>A run makes one revision of each key, but a history must have the value of each command.</summary>
+    /// <param name="written">The keys that the run writes so far; those of the call are added.</param>
+    private static bool HidesRevision(RedisCall call, HashSet<Key> written)
+    {
+        if (!call.Writes) return false;
+        if (call.Keys.Any(key => written.Contains(key) && call.Node.Engine.MayKeepHistory(call.Caller, key)))
+            return true;
+        written.UnionWith(call.Keys);
+        return false;
+    }
+
     private int LengthOfRun()
     {
-        var (keys, bytes, reads) = (new HashSet<Key>(), 0L, 0);
+        var (keys, written, bytes, reads) = (new HashSet<Key>(), new HashSet<Key>(), 0L, 0);
         foreach (var (i, call) in _waiting.Index())
         {
             keys.UnionWith(call.Keys);
             bytes += call.Writes ? call.Bytes : 0;
             if (!MayJoin(call, _waiting[0]) || keys.Count > Limits.TransactionKeys || bytes > Limits.ValueBytes / 2
-                || (call.Writes && reads >= ManyReads) || i == RedisLimits.Window)
+                || (call.Writes && reads >= ManyReads) || i == RedisLimits.Window || HidesRevision(call, written))
                 return i;
             reads = call.Writes ? 0 : reads + 1;
             if (reads == ManyReads && reads <= i) return i + 1 - reads;
