@@ -158,6 +158,15 @@ public sealed class RedisDoor(string address, string caFile, string token) : Doo
         }
     }
 
+    /// <summary>Sends a SET for each value, all in one pipeline.</summary>
+    public async Task SetAllAsync(string key, params string[] values)
+    {
+        var batch = (_connection ??= await ConnectAsync()).GetDatabase().CreateBatch();
+        var replies = Array.ConvertAll(values, value => batch.StringSetAsync(key, value));
+        batch.Execute();
+        await Task.WhenAll(replies);
+    }
+
     public override void Dispose()
     {
         _connection?.Dispose();

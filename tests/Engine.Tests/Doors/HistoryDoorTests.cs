@@ -52,6 +52,16 @@ public sealed class HistoryDoorTests(DoorNode node) : IClassFixture<DoorNode>
     }
 
     [Fact]
+    public async Task Each_command_of_a_Redis_pipeline_is_a_revision()
+    {
+        var client = await KeepAsync("HTTP", 9);
+        using var redis = (RedisDoor)node.Open("Redis");
+        await redis.SetAllAsync("HTTP/pipelined", "1", "2", "3", "4", "5", "6");
+        var history = await client.GetHistoryAsync("HTTP/pipelined");
+        Assert.Equal("654321", string.Concat(history.Revisions.Select(kept => (char)kept.Value!.Bytes.Span[0])));
+    }
+
+    [Fact]
     public async Task A_token_reads_the_histories_of_its_own_keys_only()
     {
         var limited = ((ClientDoor)node.Open("HTTP", DoorNode.Limited)).Client;
