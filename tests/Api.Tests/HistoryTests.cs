@@ -18,7 +18,7 @@ public sealed class HistoryTests : ApiTest
             new(4, RevisionKind.Put, null, Value.FromText("old")),
         ],
         HistoryCut.Size)
-    { Bytes = 40 };
+    { Bytes = 40, HasStoredPast = true };
 
     protected override IHistoryStore HistoryStore => Histories;
 
