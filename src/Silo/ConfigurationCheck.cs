@@ -140,7 +140,7 @@ internal static class OptionWarnings
         else if (file.Nodes.Count % 2 == 0)
             yield return $"{file.Nodes.Count} nodes tolerate no more failures than {file.Nodes.Count - 1} nodes do";
         if (file.Timing.Grace < ShortGrace)
-            yield return $"{given.Where("timing.grace")} is {file.Timing.Grace} ms: a request that a client repeats"
+            yield return $"{given.Where("timing.grace")} is {file.Timing.Grace} ms: a request that a client retries"
                 + " later may be applied twice";
         if (file.Backup.Folder is null && (given["backup.intervalSeconds"] ?? given["backup.keep"]) is { } unused)
             yield return $"{unused.Where} has no effect: a node makes backups only if it has backup.folder";

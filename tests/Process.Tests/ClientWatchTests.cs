@@ -54,9 +54,12 @@ public sealed class ClientWatchTests(SharedCluster shared, ITestOutputHelper out
         await cluster.BringBackAsync(cluster.A);
         (await http.DeleteAsync(new Uri(policy, "?prefix=busy/"))).EnsureSuccessStatusCode();
 
-        Task IncrementAsync() => Task.WhenAll(Enumerable.Range(0, Writers).Select(async _ =>
+        // They write at the other nodes: so soon after the clear of the shared cluster, a retry would be forgotten.
+        Task IncrementAsync() => Task.WhenAll(Enumerable.Range(0, Writers).Select(async writer =>
         {
-            for (var i = 0; i < Each / 2; i++) await client.IncrementAsync("busy/k");
+            var node = cluster.Nodes[1 + (writer % 2)];
+            for (var i = 0; i < Each / 2; i++)
+                (await node.Client.IncrementAsync("busy/k", Guid.NewGuid())).MustSucceed();
         }));
     }
 

@@ -8,7 +8,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>
-/// Who votes, as this node knows it: the configuration, its own vote, and the disks of its peers.
+/// The configuration as this node knows it, and its own vote. <see cref="MetPeers"/> judges the disks of its peers.
 /// </summary>
 internal sealed class Voters : ILocalIdentity, INodeState
 {
@@ -18,7 +18,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
     private readonly Action<Exception> _fatal;
     private readonly Formation _formation;
     private readonly Lock _gate = new();
-    private readonly Dictionary<NodeId, Hello> _met = [];
+    private readonly MetPeers _met;
     private readonly TimeProvider _time;
     private readonly LogThrottle _refused;
     private readonly VoteCheck _check;
@@ -44,6 +44,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
     {
         (_options, _replica, _log, _fatal, _time) = (options, replica, log, fatal, time);
         (Seen, _refused, _nodes) = (new(replica), new(time), options.Nodes);
+        _met = new(Seen);
         var identity = replica.Store.Identity;
         _formation = new(options.Node, identity.DiskId, options.Names)
         {
@@ -130,7 +131,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
     {
         get
         {
-            lock (_gate) return RestoredDisks.Disagreement(Hello, _met.Values);
+            lock (_gate) return RestoredDisks.Disagreement(Hello, _met.Hellos);
         }
     }
 
@@ -167,22 +168,16 @@ internal sealed class Voters : ILocalIdentity, INodeState
 
     public Hello HelloTo(NodeId peer) => Hello with { Seen = Seen.Of(peer) };
 
-    /// <summary>
-    /// The disk of the peer; null when it is unknown, or is not the one in the configuration.
-    /// </summary>
+    /// <inheritdoc cref="MetPeers.VotingDisk"/>
     public Guid? VotingDisk(NodeId peer)
     {
-        lock (_gate)
-            return IsCounted(peer) ? _met[peer].DiskId : null;
+        lock (_gate) return _met.VotingDisk(peer, _configuration);
     }
 
-    /// <summary>The peer was met, and its disk is known to have no vote.</summary>
+    /// <inheritdoc cref="MetPeers.IsRefused"/>
     public bool IsRefused(NodeId peer)
     {
-        lock (_gate)
-            return _met.TryGetValue(peer, out var hello)
-                && (hello.IsLost || _configuration?.HasMember(peer, hello.DiskId) == false
-                    || Contradiction(hello) is not null);
+        lock (_gate) return _met.IsRefused(peer, _configuration);
     }
 
     /// <summary>The configuration of the cluster, also of one that gives this disk no vote; null if unknown.</summary>
@@ -216,13 +211,13 @@ internal sealed class Voters : ILocalIdentity, INodeState
     {
         lock (_gate)
         {
-            if (Contradiction(theirs) is { } reason)
+            if (_met.Contradiction(theirs) is { } reason)
             {
                 if (!isAnswer) return; // it may come from a copy elsewhere, or from a process that has ended
                 if (_refused.IsDue($"{theirs.Node} {reason}"))
                     Log.PeerWentBackward(_log, _options.Node, theirs.Node, reason);
             }
-            _met[theirs.Node] = theirs;
+            _met.Add(theirs);
             if (theirs.Seen is { } seen) Compare(theirs.Node, seen);
             if (theirs.Configuration is { } known) Learn(known);
             else Apply(_formation.On(theirs, _configuration, IsServing));
@@ -248,15 +243,12 @@ internal sealed class Voters : ILocalIdentity, INodeState
     {
         lock (_gate)
         {
-            if (!_met.TryGetValue(peer, out var hello) || hello.Configuration is not { } theirs) return null;
-            if (!theirs.HasMember(peer, hello.DiskId) || !IsCounted(hello)) return null;
+            if (_met.Counted(peer) is not { Configuration: { } theirs } hello) return null;
+            if (!theirs.HasMember(peer, hello.DiskId)) return null;
             if (NoVoteReason is not null) return theirs.Find(_options.Node) is null ? null : FrameIdentity.Of(theirs);
             return theirs.Equals(_configuration) ? FrameIdentity.Of(theirs) : null;
         }
     }
-
-    /// <summary>The disk is whole as far as is known, and its start is on disk here (rules R37 and R38).</summary>
-    private bool IsCounted(Hello hello) => !hello.IsLost && Seen.IsKnown(hello.Node, hello.DiskId, hello.Starts);
 
     /// <summary>This disk as a voter; null if it is not one.</summary>
     private Voter? Mine => _configuration?.Find(_options.Node) is { } voter && IsMine(voter) ? voter : null;
@@ -267,8 +259,6 @@ internal sealed class Voters : ILocalIdentity, INodeState
     /// <summary>The disk of the sender is one that the configuration names.</summary>
     private bool IsMember(Hello theirs) =>
         !theirs.IsLost && Known?.HasMember(theirs.Node, theirs.DiskId) == true;
-
-    private string? Contradiction(Hello theirs) => Seen.Contradiction(theirs.Node, theirs.DiskId, theirs.Starts);
 
     /// <summary>
     /// A peer remembers more of this disk than it holds: it went backward and never votes again (rule R40). A peer
@@ -424,9 +414,6 @@ internal sealed class Voters : ILocalIdentity, INodeState
         if (isMember) LogVoters(configuration);
         Switched?.Invoke();
     }
-
-    private bool IsCounted(NodeId peer) => _met.TryGetValue(peer, out var hello)
-        && _configuration?.Find(peer)?.DiskId == hello.DiskId && IsCounted(hello);
 
     private void LogVoters(ClusterConfiguration configuration)
     {

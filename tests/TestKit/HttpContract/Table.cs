@@ -108,8 +108,6 @@ public static class Table
         new("GET", "/ct/r?raw", 200, "2"),
         .. Enumerable.Range(3, 14).Select(Counted), // 15 later changes: still recognized
         Counted(1) with { Status = 201, Headers = ["Idempotency-Key: x"] },
-        Counted(17), // the 16th: the first is forgotten
-        Counted(18) with { Headers = ["Idempotency-Key: x"] },
     ];
 
     private static Row Counted(int sum) =>

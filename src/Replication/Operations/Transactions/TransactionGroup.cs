@@ -21,10 +21,7 @@ internal sealed class TransactionGroup
 
     /// <summary>The lock of a key. The group is as old as its oldest member.</summary>
     public KeyLock LockOf(int index, SlotExecution execution) =>
-        new(execution, Members[0].Stamp.LastSentBy.Milliseconds)
-        {
-            Span = Math.Max(1, _writers.GetAt(index).Value),
-        };
+        new(execution, Members[0].Stamp.LastSentBy.Milliseconds) { Span = Math.Max(1, _writers.GetAt(index).Value) };
 
     public bool TryAdd(GroupMember next)
     {

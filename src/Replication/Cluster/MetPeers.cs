@@ -1,0 +1,33 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Cluster;
+
+/// <summary>The last hello of each peer, and whether its disk counts (rules R36 to R38).</summary>
+/// <remarks>Not thread-safe: <see cref="Voters"/> calls it under its lock.</remarks>
+internal sealed class MetPeers(SeenDisks seen)
+{
+    private readonly Dictionary<NodeId, Hello> _hellos = [];
+
+    public IEnumerable<Hello> Hellos => _hellos.Values;
+
+    public void Add(Hello hello) => _hellos[hello.Node] = hello;
+
+    /// <summary>Why the disk of the sender has gone backward; null if nothing says so.</summary>
+    public string? Contradiction(Hello hello) => seen.Contradiction(hello.Node, hello.DiskId, hello.Starts);
+
+    /// <summary>The peer's last hello if its disk is whole as far as is known, and its start is on disk here.</summary>
+    public Hello? Counted(NodeId peer) =>
+        _hellos.GetValueOrDefault(peer) is { IsLost: false } hello && seen.IsKnown(peer, hello.DiskId, hello.Starts)
+            ? hello
+            : null;
+
+    /// <summary>The disk of the peer; null when it is unknown, or is not the one in the configuration.</summary>
+    public Guid? VotingDisk(NodeId peer, ClusterConfiguration? configuration) =>
+        Counted(peer)?.DiskId is { } disk && configuration?.Find(peer)?.DiskId == disk ? disk : null;
+
+    /// <summary>The peer was met, and its disk is known to have no vote.</summary>
+    public bool IsRefused(NodeId peer, ClusterConfiguration? configuration) =>
+        _hellos.TryGetValue(peer, out var hello)
+        && (hello.IsLost || configuration?.HasMember(peer, hello.DiskId) == false || Contradiction(hello) is not null);
+}
