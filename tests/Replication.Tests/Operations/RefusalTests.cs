@@ -99,10 +99,11 @@ public sealed class RefusalTests : IDisposable
     private Task<Proposed> ProposeAsync() => _proposer.ProposeAsync(
         Change.Set(_bench.Cluster.Ids.Next(), Bench.Text("x")), _bench.Cluster.Clock.Deadline);
 
-    /// <summary>Lets the clock run on and the waiting code run, if it is to.</summary>
+    /// <summary>Ends one pause of the change, and waits until it has begun the next one or has ended.</summary>
     private async Task PassAsync(Task pending)
     {
+        var timers = _bench.Time.Pending;
         _bench.Pass(10);
-        for (var i = 0; i < 100 && !pending.IsCompleted; i++) await Task.Yield();
+        await Poll.UntilAsync("it waits again", () => pending.IsCompleted || _bench.Time.Pending >= timers);
     }
 }
