@@ -13,7 +13,7 @@ public static class RetryChecks
 
     /// <summary>
     /// Whether it may be among the changes that the horizon does not cover (rule R60). An erased entry leaves no time,
-    /// but only one that is older than any retry whose time is known.
+    /// but an entry is erased only when it is older than any retry with a known time.
     /// </summary>
     internal static bool MayBeBelow(this Change change, IdHorizon horizon) => change.IsRetry
         && (!horizon.Covers(change.FirstSentAfter)

@@ -10,7 +10,7 @@ public readonly record struct UnixTime(long Milliseconds)
     /// <summary>Whether it is <see cref="None"/>.</summary>
     public bool IsNone => Milliseconds == 0;
 
-    /// <summary>Null if it is none.</summary>
+    /// <summary>The time as a date; null for <see cref="None"/>.</summary>
     internal DateTimeOffset? Date => IsNone ? null : DateTimeOffset.FromUnixTimeMilliseconds(Milliseconds);
 
     /// <summary>The time so much later, rounded up to a millisecond.</summary>
