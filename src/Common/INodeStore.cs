@@ -55,7 +55,7 @@ public interface INodeStore : IKeyValueStore
     /// One step of raising the revision floor. After the last one, a key that has had no value since the first begins
     /// above the floor. No value is changed, and every step may be retried.
     /// </summary>
-    /// <param name="prefix">The prefix of an application; empty: the ordinary keys.</param>
+    /// <param name="prefix">The stored keys for which that holds; empty: all ordinary keys.</param>
     /// <param name="cursor">From the previous step; null for the first.</param>
     ValueTask<FloorStep> RaiseFloorAsync(
         long floor, string prefix, string? cursor, CancellationToken cancellationToken);

@@ -6,8 +6,8 @@ public readonly record struct Step(ReplicaState State, Register? Row, Reply Repl
 
 /// <summary>
 /// The acceptor of CASPaxos (D. Rystsov, 2018) with term ballots, clear epochs and a floor for erased rows: a
-/// pure function of the durable state and a request. Rules R2 to R4, R10, R22, R23, R27, R30, R42, R50, R56, R74
-/// and R78.
+/// pure function of the durable state and a request. Rules R2 to R4, R10, R22, R23, R27, R30, R42, R50, R56, R74,
+/// R78 and R126.
 /// </summary>
 public static class Acceptor
 {
@@ -125,8 +125,10 @@ public static class Acceptor
         var state = Divided(before, m.Voters);
         var promised = Ballot.Max(Ballot.Max(state.Floor.Ballot, state.Seal), state.Shares.Of(m.Ballot.Node));
         if (m.Ballot < promised) return new(before, row, new Reply.Rejected(promised));
-        var shares = state.Shares.With(m.Voters, m.Ballot);
-        return new(state with { Shares = shares }, row, new Reply.CurrentEpoch(state.Epoch));
+        // A repeated request must not move the term among the others: that would be a change, and cost a commit.
+        var isRepeated = m.Ballot == state.Shares.Of(m.Ballot.Node);
+        var next = isRepeated ? state : state with { Shares = state.Shares.With(m) };
+        return new(next, row, new Reply.CurrentEpoch(state.Epoch));
     }
 
     private static Step OnPrepare(ReplicaState state, Register? row, Request.Prepare m)
@@ -164,15 +166,14 @@ public static class Acceptor
     }
 
     /// <summary>
-    /// A key that has no value here is also promised to the owner of its share (rule R56): whether it is absent, only
-    /// promised, a tombstone, or of an older epoch. The seal is promised for every key (rule R74).
+    /// The promise of the row or the floor, the seal (rule R74), or that to the owner of the key's share (rules R56 and
+    /// R126). A key has no value if it is absent, only promised, a tombstone, or of an older epoch.
     /// </summary>
-    private static Ballot Promised(ReplicaState state, Register? row, Key key)
+    public static Ballot Promised(ReplicaState state, Register? row, Key key)
     {
         var promised = Ballot.Max(row?.Promised ?? state.Floor.Ballot, state.Seal);
-        return row?.Entry is { IsVacant: false } entry && entry.Epoch == state.Epoch
-            ? promised
-            : Ballot.Max(promised, state.Shares.Of(key));
+        var hasValue = row?.Entry is { IsVacant: false } entry && entry.Epoch == ClearEpochs.Of(key, state.Epoch);
+        return Ballot.Max(promised, state.Shares.Of(key, hasValue));
     }
 
     /// <summary>

@@ -5,7 +5,8 @@ namespace OrleansKv.Consensus;
 /// </summary>
 public sealed class AdoptedEntry
 {
-    private Ballot _accepted;
+    /// <summary>The ballot of <see cref="Entry"/>.</summary>
+    public Ballot Accepted { get; private set; }
 
     /// <summary>The entry with the highest accepted ballot; null when no promise had an entry.</summary>
     public Entry? Entry { get; private set; }
@@ -18,7 +19,7 @@ public sealed class AdoptedEntry
 
     public void Clear()
     {
-        _accepted = Ballot.None;
+        Accepted = Ballot.None;
         Entry = null;
         HighestRevision = 0;
     }
@@ -26,8 +27,8 @@ public sealed class AdoptedEntry
     public void Add(Reply.Promise promise)
     {
         HighestRevision = Math.Max(HighestRevision, promise.Revision);
-        if (promise.Accepted <= _accepted) return;
-        _accepted = promise.Accepted;
+        if (promise.Accepted <= Accepted) return;
+        Accepted = promise.Accepted;
         Entry = promise.Entry;
     }
 }

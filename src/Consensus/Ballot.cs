@@ -6,8 +6,8 @@ namespace OrleansKv.Consensus;
 /// </summary>
 /// <param name="Boot">Incremented and synced at every start of the node.</param>
 /// <param name="Seq">
-/// 0 for the prepare, 1 and up for the accepts of the term. A share term (rule R56) is divided among the keys that it
-/// creates: each gets the next <see cref="TermLength"/> numbers as a term of its own.
+/// 0 for the prepare, 1 and up for the accepts of the term. A share term (rule R56) is divided among the claims of its
+/// keys: each gets the next <see cref="TermLength"/> numbers as a term of its own.
 /// </param>
 public readonly record struct Ballot(long Counter, NodeId Node, long Boot, long Seq) : IComparable<Ballot>
 {
@@ -26,7 +26,10 @@ public readonly record struct Ballot(long Counter, NodeId Node, long Boot, long 
     public bool IsLastOfTerm => Seq % TermLength == TermLength - 1;
 
     /// <summary>Whether the term is a part of a share term, and something was sent under it.</summary>
-    public bool IsOfNewKey => Seq > TermLength && Seq % TermLength > 0;
+    public bool IsClaimed => Seq > TermLength && Seq % TermLength > 0;
+
+    /// <summary>Whether it is above this share term with all its parts.</summary>
+    public bool Outranks(Ballot share) => this > share with { Seq = long.MaxValue };
 
     public Ballot Next() => this with { Seq = Seq + 1 };
 
@@ -35,7 +38,7 @@ public readonly record struct Ballot(long Counter, NodeId Node, long Boot, long 
 
     public Ballot Previous() => this with { Seq = Seq - 1 };
 
-    /// <summary>The term that new key number n gets under this share term; n counts from 1.</summary>
+    /// <summary>The term that claim number n gets under this share term; n counts from 1.</summary>
     public Ballot TermOfKey(long n) => this with { Seq = n * TermLength };
 
     public int CompareTo(Ballot other)

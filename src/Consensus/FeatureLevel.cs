@@ -86,6 +86,18 @@ public static class FeatureLevel
     /// <summary>Entries keep histories, and pongs name the version of their policies (rules R130 to R138).</summary>
     public const int Histories = 5;
 
+    /// <summary>Share terms cover keys that have a value (rules R126 and R127).</summary>
+    public const int WholeShares = 5;
+
+    /// <summary>An accept may name the ballot that it replaces (rule R67), or wait for a commit (rule R128).</summary>
+    public const int AcceptHints = 5;
+
+    /// <summary>Every commit stores a census of the keys, by which replicas are compared (rule R129).</summary>
+    public const int Censuses = 5;
+
+    /// <summary>The snapshots of a backup are compared by digests (rule R140).</summary>
+    public const int BackupBlocks = 5;
+
     /// <summary>The highest level that this program knows.</summary>
     public const int Latest = 5;
 

@@ -22,7 +22,11 @@ public abstract record LockStep
 
     /// <summary>Rule R93. Only for an execution that is decided, or that its own node will never commit.</summary>
     /// <param name="Write">What the execution has committed for this key; null: nothing.</param>
-    public sealed record Release(SlotExecution Execution, LockedWrite? Write) : LockStep;
+    public sealed record Release(SlotExecution Execution, LockedWrite? Write) : LockStep
+    {
+        /// <summary>No other transaction is likely to ask for the key soon (rule R128).</summary>
+        public bool CanWait { get; init; }
+    }
 
     /// <summary>Removes revisions from the history of the key (rules R134 and R135).</summary>
     /// <param name="Purges">All but the current one; otherwise those that the policy no longer allows.</param>

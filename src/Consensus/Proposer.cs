@@ -63,7 +63,15 @@ public sealed class Proposer(
     /// <summary>The reads that wait for the accept in flight; null until one has.</summary>
     private List<ChosenQuery>? _queries;
 
-    private Entry? _accepting;
+    /// <summary>The claim with which it began, if any. It still gets replies after its term has ended.</summary>
+    private ShareClaim? _claim;
+
+    /// <summary>
+    /// The held term is claimed and unused: it stands for a prepare that has found the adopted entry.
+    /// </summary>
+    private bool _isPrepared;
+
+    private Request.Accept? _accepting;
     private Batch? _batch;
 
     private enum Phase
@@ -91,10 +99,13 @@ public sealed class Proposer(
     public bool IsBetweenRounds => _phase == Phase.Idle;
 
     /// <summary>Bytes of the entry that the held term keeps in memory.</summary>
-    public int HeldBytes => (_chosen ?? _accepting)?.Bytes ?? 0;
+    public int HeldBytes => (_chosen ?? _accepting?.Entry)?.Bytes ?? 0;
 
     /// <summary>The number of operations without a result.</summary>
     public int Pending => _queue.Count;
+
+    /// <summary>The claim of the held term; null if that is not claimed.</summary>
+    private ShareClaim? Claim => _claim?.Term == _ballot.Term ? _claim : null;
 
     /// <summary>The effect that the shell carries out next; null if there is none.</summary>
     public Effect? TakeEffect() => _effects.TryDequeue(out var effect) ? effect : null;
@@ -120,6 +131,9 @@ public sealed class Proposer(
         _queue.AddLast(proposal);
         _earliestDeadline = Math.Min(_earliestDeadline, proposal.Deadline);
         if (_phase == Phase.Idle) Begin(now);
+        else if (_accepting is { CanWait: true } waiting) // an accept may be sent twice (rule R4)
+            _effects.Enqueue(
+                new Effect.Broadcast(_round, _accepting = waiting with { CanWait = false }, _tally.Quorum));
     }
 
     /// <summary>
@@ -132,32 +146,51 @@ public sealed class Proposer(
         else Offer(query);
     }
 
-    /// <summary>Gives up the term, so that another proposer of this process can resume it (rule R12).</summary>
+    /// <summary>
+    /// Gives up the term, so that another proposer of this process can resume it (rule R12) or claim the key again.
+    /// </summary>
     /// <returns>
     /// The ballot of the entry chosen last, if nothing was sent above it; None when no term can be parked. The
     /// configuration epoch of the term.
     /// </returns>
     public (Ballot Last, long ConfigurationEpoch) Park()
     {
-        if (!IsIdle || _isContested || _chosen is null || _chosen.Epoch != _epoch || _chosen.IsUnwritten)
-            return default;
-        var last = _ballot;
-        DropTerm();
-        return (last, _configuration);
+        var isResumable = IsIdle && !_isContested && _chosen?.Epoch == _epoch;
+        var last = isResumable && Claim is not { IsRepeatable: true } ? (_ballot, _configuration) : default;
+        // Under a new term, the first accept of a busy key would be the identity (rule R70).
+        if (isResumable && Claim is { IsRepeatable: true } claim && DroppedIds.IsBusy(_chosen!)) claim.Park(_ballot);
+        if (isResumable) DropTerm();
+        _isContested = true; // operations that still wait need a prepare
+        _claim?.GiveUp();
+        return last;
     }
 
-    /// <summary>
-    /// Starts with a term: a parked one (rule R12), or that of a new key (rule R57). Called before any other method.
-    /// </summary>
+    /// <summary>Starts with a parked term (rule R12). Called before any other method.</summary>
     /// <param name="last">The last ballot used under the term. No other proposer may get it.</param>
-    /// <param name="chosen">
-    /// The entry that was accepted under that ballot; for a new key its starting state.
-    /// </param>
+    /// <param name="chosen">The entry that was accepted under that ballot.</param>
     /// <param name="configuration">The configuration epoch of the term.</param>
     public void Resume(Ballot last, Entry chosen, long configuration)
     {
         Invariant.Check(IsIdle && _ballot.IsNone, "only a proposer without a term resumes one (R12)");
         (_ballot, _chosen, _epoch, _configuration) = (last, chosen, chosen.Epoch, configuration);
+    }
+
+    /// <summary>
+    /// Starts with a claim, as if its prepare had been answered (rules R57 and R127). Called before any other method.
+    /// </summary>
+    /// <param name="own">From <see cref="ShareClaim.PromiseOf"/>. Its entry may never have been chosen.</param>
+    public void Adopt(ShareClaim claim, Reply.Promise own)
+    {
+        Invariant.Check(IsIdle && _ballot.IsNone && _claim is null, "only a new proposer takes a claim (R57)");
+        _claim = claim;
+        if (claim.TryResume(own))
+        {
+            Resume(own.Accepted, own.Entry!, claim.ConfigurationEpoch);
+            return;
+        }
+        (_ballot, _epoch, _configuration) = (claim.Term, claim.Epoch, claim.ConfigurationEpoch);
+        _adopted.Add(own);
+        _isPrepared = true;
     }
 
     /// <summary>A replica has promised this ballot: above the held term, the next round is a prepare (R11).</summary>
@@ -170,6 +203,7 @@ public sealed class Proposer(
     public void Receive(NodeId from, long round, Reply reply, long now)
     {
         Learn(reply); // also from a reply that comes after its round was decided
+        _claim?.Answered(from, round, reply);
         if (round == _refused?.Round) _refused.Add(from, reply);
         if (round != _round || _phase is Phase.Idle or Phase.BackingOff) return;
         var yes = IsYes(reply);
@@ -235,10 +269,11 @@ public sealed class Proposer(
         if (_queue.Count == 0) return;
         var epoch = ClearEpochs.Of(key, Math.Max(terms.Epoch, _newerEpoch));
         _tally.Restart(terms.Quorum);
-        var isVoid = _chosen is null || _epoch != epoch || _configuration != _tally.Quorum.ConfigurationEpoch
-            || _ballot.IsLastOfTerm || (_ballot.IsOfNewKey && _chosen.IsVacant);
-        if (isVoid || _isContested) Prepare(epoch, now);
-        else Propose(_chosen!, now);
+        var isVoid = _epoch != epoch || _configuration != _tally.Quorum.ConfigurationEpoch || _ballot.IsLastOfTerm
+            || (_ballot.IsClaimed && _chosen is { IsVacant: true } && Claim is not { IsRepeatable: true });
+        if (isVoid || _isContested || (_chosen is null && !_isPrepared)) Prepare(epoch, now);
+        else if (_chosen is null) WriteAfterPrepare(now);
+        else Propose(_chosen, now);
     }
 
     private void Prepare(long epoch, long now)
@@ -251,23 +286,19 @@ public sealed class Proposer(
         Start(Phase.Preparing, new Request.Prepare(key, epoch, _ballot), now);
     }
 
-    /// <summary>
-    /// Under a held term: an accept if something is altered (rule R7), otherwise a confirm (rule R10). Of a new key,
-    /// nothing is chosen that could be confirmed (rule R57).
-    /// </summary>
+    /// <summary>Under a held term: an accept if something is altered (rule R7), otherwise a confirm (R10).</summary>
     private void Propose(Entry start, long now)
     {
         _batch = NextBatch(start, now);
-        _beginsKey = start.IsUnwritten;
+        _beginsKey = false;
         if (_batch.IsAltered) Accept(_batch.Entry, now);
         else if (_batch.Items.Count == 0) _batch = null; // all wait for a lock
-        else if (start.IsUnwritten) Prepare(_epoch, now);
         else Start(Phase.Confirming, new Request.Confirm(key, _epoch, _ballot.Term), now);
     }
 
     private void Accept(Entry entry, long now)
     {
-        Invariant.Check(_chosen is not null || (_phase == Phase.Preparing && _tally.IsWon),
+        Invariant.Check(_chosen is not null || _isPrepared || (_phase == Phase.Preparing && _tally.IsWon),
             "an accept follows a chosen entry or a majority of promises (R6, R9)");
         Invariant.Check(!_ballot.IsNone && !_ballot.IsLastOfTerm, "an accept stays within its term (R1)");
         Invariant.Check(entry.Epoch == _epoch, "an entry has the clear epoch of its term (R23)");
@@ -279,9 +310,16 @@ public sealed class Proposer(
         _batch!.MarkSent();
         _replaced = _chosen;
         _chosen = null; // until this accept is resolved, nothing is known to be chosen under the term
-        _accepting = entry;
         _ballot = _ballot.Next();
-        Start(Phase.Accepting, new Request.Accept(key, _epoch, _ballot, entry), now);
+        _accepting = new(key, _epoch, _ballot, entry)
+        {
+            Replaces = _isPrepared ? _adopted.Accepted : Ballot.None,
+            CanWait = _queue is { Count: 1, First.Value.Step: LockStep.Release { CanWait: true } },
+        };
+        _isPrepared = false;
+        _adopted.Clear();
+        Start(Phase.Accepting, _accepting, now);
+        Claim?.Sent(_round);
     }
 
     private void Start(Phase phase, Request.OfKey request, long now)
@@ -301,7 +339,7 @@ public sealed class Proposer(
             WriteAfterPrepare(now);
             return;
         }
-        if (_phase == Phase.Accepting) _chosen = _accepting;
+        if (_phase == Phase.Accepting) _chosen = _accepting!.Entry;
         // The next batch may need the dropped ids sooner than a slow replica keeps them (rules R108 and R125).
         if (_replaced is not null) DroppedIds?.Add(key, _replaced, _chosen!);
         (_accepting, _replaced) = (null, null);
@@ -364,14 +402,14 @@ public sealed class Proposer(
     private void Offer(ChosenQuery query)
     {
         var isCurrent = _epoch == query.Epoch && _configuration == query.ConfigurationEpoch;
-        var chosen = isCurrent && _chosen is { IsUnwritten: false } entry ? new ChosenEntry(_ballot, entry) : null;
+        var chosen = isCurrent && _chosen is { } entry ? new ChosenEntry(_ballot, entry) : null;
         _effects.Enqueue(new Effect.Offer(query, chosen));
     }
 
     private void DropTerm()
     {
-        _chosen = null;
-        _ballot = Ballot.None;
+        (_chosen, _ballot, _isPrepared) = (null, Ballot.None, false);
+        _claim?.GiveUp();
     }
 
     /// <summary>
@@ -417,8 +455,8 @@ public sealed class Proposer(
     private void AddLocks(Batch batch)
     {
         var takers = _queue.Where(proposal => proposal.Step is LockStep.Take);
-        foreach (var proposal in takers.OrderBy(proposal => ((LockStep.Take)proposal.Step!).Lock.Rank))
-            batch.Add(proposal);
+        if (_steps > 1) takers = takers.OrderBy(proposal => ((LockStep.Take)proposal.Step!).Lock.Rank);
+        foreach (var proposal in takers) batch.Add(proposal);
     }
 
     /// <summary>An execution that is over no longer waits for its lock.</summary>

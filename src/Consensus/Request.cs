@@ -15,13 +15,24 @@ public abstract record Request(long Epoch)
     /// <param name="Ballot">The prepare ballot of a new term: its seq is 0.</param>
     public sealed record Prepare(Key Key, long Epoch, Ballot Ballot) : OfKey(Key, Epoch);
 
-    public sealed record Accept(Key Key, long Epoch, Ballot Ballot, Entry Entry) : OfKey(Key, Epoch);
+    public sealed record Accept(Key Key, long Epoch, Ballot Ballot, Entry Entry) : OfKey(Key, Epoch)
+    {
+        /// <summary>
+        /// The accepted ballot of the entry that it builds on, if that is of another term (rule R67).
+        /// </summary>
+        public Ballot Replaces { get; init; }
+
+        /// <summary>No caller waits for it, so it may wait a moment to share a commit (rule R128).</summary>
+        public bool CanWait { get; init; }
+
+        public bool HasHints => CanWait || !Replaces.IsNone;
+    }
 
     /// <summary>Asks whether the term is still promised (rule R10).</summary>
     public sealed record Confirm(Key Key, long Epoch, Ballot Term) : OfKey(Key, Epoch);
 
     /// <param name="Known">
-    /// The ballot of an entry that the reader already has: the answer then omits the entry.
+    /// The ballot of an entry of this clear epoch that the reader already has: the answer then omits the entry.
     /// </param>
     public sealed record Read(Key Key, long Epoch, Ballot Known) : OfKey(Key, Epoch)
     {
@@ -45,13 +56,12 @@ public abstract record Request(long Epoch)
     /// </summary>
     public sealed record RaiseFloor(long Revision) : Request(0);
 
-    /// <summary>Prepares a term for all keys without a value in the share of a node (rule R56).</summary>
+    /// <summary>Prepares a term for the keys in the share of a node (rules R56 and R126).</summary>
     /// <param name="Ballot">The node of the ballot is the owner of the share; its seq is 0.</param>
     /// <param name="Voters">The nodes that share the keys.</param>
     public sealed record PrepareShare(long Epoch, Ballot Ballot, NodeSet Voters) : Request(Epoch)
     {
-        /// <summary>Its node will begin keys of applications under it too (rule R122).</summary>
-        public bool CoversApplications { get; init; }
+        public ShareScope Scope { get; init; } = ShareScope.NewKeys;
     }
 
     /// <summary>

@@ -3,28 +3,36 @@ using System.Collections.Immutable;
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// What a replica has promised for all keys that have no value there: to each voter the newest share term, for the keys
-/// that it owns by rendezvous hashing over all voters (rule R56).
+/// The newest share term that a replica has promised to each voter, for the keys which that voter owns by rendezvous
+/// hashing over all voters (rules R56 and R126).
 /// </summary>
 public sealed class SharePromises : IEquatable<SharePromises>
 {
-    public static readonly SharePromises None = new(default, []);
+    public static readonly SharePromises None = new(default, [], default);
 
     private readonly NodeId[] _nodes;
 
     /// <param name="terms">The terms promised, one for a node at most.</param>
-    public SharePromises(NodeSet voters, ImmutableArray<Ballot> terms) =>
-        (Voters, Terms, _nodes) = (voters, terms, voters.ToArray());
+    /// <param name="whole">See <see cref="Whole"/>.</param>
+    public SharePromises(NodeSet voters, ImmutableArray<Ballot> terms, NodeSet whole) =>
+        (Voters, Terms, Whole, _nodes) = (voters, terms, whole, voters.ToArray());
 
     public NodeSet Voters { get; }
 
     public ImmutableArray<Ballot> Terms { get; }
 
+    /// <summary>The nodes whose terms also cover the keys that have a value.</summary>
+    public NodeSet Whole { get; }
+
     public Ballot Highest => Terms.DefaultIfEmpty().Max();
 
-    /// <summary>The share term under which the key may be created. No vital key has one (rule R122).</summary>
-    public Ballot Of(Key key) =>
-        Terms.IsEmpty || key.IsVital || Rendezvous.Owner(key.Text, _nodes) is not { } owner ? Ballot.None : Of(owner);
+    /// <summary>The share term that is promised for the key. No vital key has one (rule R122).</summary>
+    /// <param name="hasValue">At this replica.</param>
+    public Ballot Of(Key key, bool hasValue) =>
+        Terms.IsEmpty || key.IsVital || Rendezvous.Owner(key.Text, _nodes) is not { } owner
+        || (hasValue && !Whole.Contains(owner))
+            ? Ballot.None
+            : Of(owner);
 
     /// <summary>The newest term that is promised to this owner; none at first.</summary>
     public Ballot Of(NodeId owner)
@@ -36,13 +44,15 @@ public sealed class SharePromises : IEquatable<SharePromises>
     }
 
     /// <summary>
-    /// With one more promise, which replaces the last one to that node. The voters are the same for all terms.
+    /// With one more promise, which replaces the last one to that node and covers no fewer keys. The voters are the
+    /// same for all terms.
     /// </summary>
-    public SharePromises With(NodeSet voters, Ballot term) =>
-        new(voters, Terms.RemoveAll(old => old.Node == term.Node).Add(term));
+    public SharePromises With(Request.PrepareShare next) => new(
+        next.Voters, Terms.RemoveAll(old => old.Node == next.Ballot.Node).Add(next.Ballot),
+        next.Scope == ShareScope.AllKeys ? Whole.With(next.Ballot.Node) : Whole);
 
-    public bool Equals(SharePromises? other) =>
-        ReferenceEquals(this, other) || (other?.Voters == Voters && other.Terms.AsSpan().SequenceEqual(Terms.AsSpan()));
+    public bool Equals(SharePromises? other) => ReferenceEquals(this, other)
+        || (other?.Voters == Voters && other.Whole == Whole && other.Terms.AsSpan().SequenceEqual(Terms.AsSpan()));
 
     public override bool Equals(object? obj) => Equals(obj as SharePromises);
 

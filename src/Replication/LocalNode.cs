@@ -88,7 +88,7 @@ internal sealed class LocalNode(
         _ when range.ProblemOf(request) is { } problem => new(problem),
         PeerRequest.Ping or PeerRequest.News or PeerRequest.Forward or PeerRequest.Reconfigure => null,
         _ when !voters.HasVote => NoVote,
-        PeerRequest.Protocol { Request: Request.PrepareShare } when !background.CatchUp.IsCaughtUp => CatchingUp,
+        PeerRequest.Protocol { Request: Request.PrepareShare } when !background.CatchUp.MayPromiseShare => CatchingUp,
         PeerRequest.HandOver or PeerRequest.Heads { Seal: not null } when background.CatchUp.IsBehind => CatchingUp,
         _ => null,
     };

@@ -62,8 +62,8 @@ public interface IAcceptorStore : IRows, IDisposable
     /// </summary>
     long? ApplicationKeys => null;
 
-    /// <summary>Counts some more of the rows that were there at the start.</summary>
-    /// <returns>False if all have been counted.</returns>
+    /// <summary>Counts some more of the rows that were there at the start, or loads their ballots.</summary>
+    /// <returns>False if nothing is left to do.</returns>
     bool CountKeys() => false;
 
     /// <summary>The size of the files of the store, in bytes. For status.</summary>
@@ -88,9 +88,13 @@ public interface IAcceptorStore : IRows, IDisposable
     Register? ReadToOverwrite(Key key, Ballot accepted, long epoch) => Read(key);
 
     /// <summary>
-    /// <see cref="Read"/>, for an accept from catch-up: no client is using the key, so its row is not cached.
+    /// <see cref="Read"/>, for catch-up: no client is using the key, so nothing is cached. Any thread.
     /// </summary>
-    Register? ReadToCopy(Key key) => Read(key);
+    Register? ReadOnce(Key key) => Read(key);
+
+    /// <summary><see cref="ReadOnce"/>, for an accept in the next commit. For the thread that commits.</summary>
+    /// <param name="isSorted">The keys that follow are just above this one, and most of them are absent too.</param>
+    Register? ReadToCopy(Key key, bool isSorted) => Read(key);
 
     /// <summary>
     /// Commits the batch atomically. When the method returns, the batch is synced to disk and visible to all
@@ -150,16 +154,10 @@ public interface IAcceptorStore : IRows, IDisposable
     Floor? HighestOfAll { get; }
 
     /// <summary>
-    /// <see cref="IRows.Visit"/> for a pass over all rows, which leaves the caches alone. Any thread; blocks while the
-    /// disk is read.
+    /// <see cref="KeyCensus.Heads"/> of the last commit. Null if it is not known without reading all rows; the store
+    /// then finds it out for later calls.
     /// </summary>
-    /// <param name="after">Null: from the first key.</param>
-    void VisitOnce(string? after, Func<Key, Register, bool> next) =>
-        Visit(KeySpan.AllAfter(after), descending: false, next);
-
-    /// <summary>Visits rows as <see cref="VisitOnce"/> does, but without their entries, which is faster.</summary>
-    void VisitHeads(string? after, Func<RowHead, bool> next) =>
-        VisitOnce(after, (key, row) => next(new(key, row.Accepted, row.Entry?.Epoch ?? 0, row.Entry?.Bytes ?? 0)));
+    UInt128? TryGetAllHeads() => null;
 
     /// <summary>
     /// Whether a pass in key order mostly reads the disk in sequence. Large records lie in the order of their changes.

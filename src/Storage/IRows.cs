@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Storage;
 
@@ -10,6 +11,15 @@ public interface IRows
 
     /// <summary>Passes the rows of a span to a function until it returns false. Any thread.</summary>
     void Visit(KeySpan span, bool descending, Func<Key, Register, bool> next);
+
+    /// <summary>
+    /// <see cref="Visit"/> for a pass over many rows in ascending order: it decodes little, and caches nothing.
+    /// </summary>
+    void VisitRecords(KeySpan span, Func<RecordView, bool> next)
+    {
+        var bytes = new ByteWriter();
+        Visit(span, descending: false, (key, row) => next(new(RecordCodec.Encode(bytes, new(key, row, Change: 0)))));
+    }
 }
 
 /// <summary>What a store held between two commits (rule R79). It keeps superseded records on the disk.</summary>
@@ -19,6 +29,11 @@ public interface IStoreSnapshot : IRows, IDisposable
     long ConfigurationEpoch { get; }
 
     bool IsOpen { get; }
+
+    /// <returns>
+    /// Null if it is not known without reading all rows. The store then finds it out for later calls.
+    /// </returns>
+    KeyCensus? TryGetCensus() => KeyCensus.Of(this);
 
     /// <summary>The disk is nearly full, and has less room than when the snapshot was taken.</summary>
     bool IsSpaceNeeded { get; }

@@ -13,10 +13,20 @@ public readonly record struct KeySpan(string From, string? To)
 
     public static readonly KeySpan All = new("", null);
 
+    public static readonly KeySpan None = new("", "");
+
     public bool IsEmpty => !IsBelow(From, To);
 
     /// <summary>The smallest text above a key.</summary>
     public static string Above(string key) => key + '\0';
+
+    /// <summary>A text below this one, of no more bytes than a key, with hardly any key between the two.</summary>
+    public static string JustBelow(string text)
+    {
+        Rune.DecodeLastFromUtf16(text, out var last, out var length);
+        var below = Rune.IsValid(last.Value - 1) ? $"{text[..^length]}{new Rune(last.Value - 1)}\U0010FFFF" : null;
+        return below is not null && Encoding.UTF8.GetByteCount(below) <= Limits.KeyBytes ? below : text[..^length];
+    }
 
     /// <param name="key">Null: all keys.</param>
     public static KeySpan AllAfter(string? key) => key is null ? All : new(Above(key), null);

@@ -67,6 +67,29 @@ public sealed class PartialRestores(ITestOutputHelper output) : IAsyncLifetime
         Assert.Equal((0, ""), await RestoreAsync("--prefix *"));
     }
 
+    [Theory]
+    [InlineData(0, 10)]
+    [InlineData(6, 300)]
+    public async Task Many_keys_are_compared_by_listings_unless_others_lie_between(int between, int mostGets)
+    {
+        var saved = new Value("{ }"u8.ToArray(), Value.Json);
+        for (var i = 0; i < 200; i++) await _cluster.SetAsync($"m/{i:d3}", saved, 4_000_000_000_123);
+        await _cluster.RunAsync("backup", File, "--force");
+        await ScriptAsync("DEL m/000\nDEL m/100\nDEL m/199\nSET m/150 new");
+        for (var i = 0; i < 200 * between; i++) await _cluster.SetAsync($"m/{i / between:d3}.{i}", saved);
+        var gets = 0;
+        _cluster.Fault = context =>
+        {
+            if (context.Request.Method == "GET") Interlocked.Increment(ref gets);
+            return Task.FromResult(false);
+        };
+        Assert.Equal(
+            (0, "created  m/000\ncreated  m/100\nreplaced m/150\ncreated  m/199\n"),
+            await RestoreAsync("--prefix m/ --replace"));
+        Assert.InRange(gets, between, mostGets);
+        Assert.Equal((0, ""), await RestoreAsync("--prefix m/"));
+    }
+
     [Fact]
     public async Task A_sequence_never_goes_back()
     {

@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>docs/internals/protocol.md, New keys: rules R56 and R57.</remarks>
+/// <remarks>docs/internals/protocol.md, Share terms: rules R56, R57, R126 and R127.</remarks>
 public sealed class ShareTermTests
 {
     private static readonly NodeSet Voters = NodeSet.Of([new(1), new(2), new(3)]);
@@ -68,15 +68,70 @@ public sealed class ShareTermTests
     }
 
     [Fact]
+    public void A_whole_share_is_promised_for_the_values_of_its_node_alone_and_stays_whole()
+    {
+        var held = new Register(Low, Low, Live());
+        var (theirs, whole) = (OwnedBy(new(2)), Term with { Node = new(2) });
+        var state = Acceptor.On(_state, null, Share(whole, ShareScope.AllKeys)).State;
+        Assert.Equal((Low, whole), (Acceptor.Promised(state, held, Mine), Acceptor.Promised(state, held, theirs)));
+        var standIn = Register.StandIn(Low, 1);
+        Assert.Equal(
+            new Reply.Rejected(whole),
+            Acceptor.On(state, standIn, new Request.Accept(theirs, 1, Low.Next(), Live())).Reply);
+        var later = whole with { Counter = 6 };
+        state = Acceptor.On(state, null, Share(later, ShareScope.NewKeys)).State;
+        Assert.Equal(later, Acceptor.Promised(state, held, theirs));
+    }
+
+    [Fact]
+    public void A_repeated_request_changes_nothing()
+    {
+        var state = Acceptor.On(_state, null, Share(Term with { Node = new(2) }, ShareScope.AllKeys)).State;
+        Assert.Equal(state, Acceptor.On(state, null, Share(Term, ShareScope.NewKeys)).State);
+    }
+
+    [Fact]
     public void A_key_is_claimed_once_at_a_time_and_each_time_with_a_term_of_its_own()
     {
         var (share, terms) = (NewShare(), new Terms());
         var first = share.TryClaim(Mine, terms)!;
         Assert.Null(share.TryClaim(Mine, terms));
-        first.Release();
+        first.GiveUp();
         var second = share.TryClaim(Mine, terms)!;
         Assert.True(second.Term > first.Term with { Seq = first.Term.Seq + Ballot.TermLength - 1 });
-        Assert.Equal((Term.TermOfKey(2), 7), (second.Term, second.Revision));
+        Assert.Equal((Term.TermOfKey(2), 7), (second.Term, second.PromiseOf(null, _state)!.Revision));
+    }
+
+    /// <summary>A floor may be a later part of the same term: the next claim would be above it.</summary>
+    [Fact]
+    public void A_claim_outlasts_a_refusal_by_its_own_replica_unless_that_is_above_the_whole_term()
+    {
+        var (share, terms) = (NewShare(), new Terms());
+        var claim = share.TryClaim(Mine, terms)!;
+        claim.Sent(round: 1);
+        claim.GiveUp();
+        claim.Answered(new(2), 1, Reply.Acceptance.Instance);
+        claim.Answered(Term.Node, 1, new Reply.Rejected(Term.TermOfKey(9)));
+        claim.Answered(Term.Node, 1, new Reply.Unreachable("Its disk is full."));
+        Assert.Null(share.TryClaim(Mine, terms));
+        claim.Answered(Term.Node, 1, new Reply.Rejected(Term with { Counter = 6 }));
+        Assert.NotNull(share.TryClaim(Mine, terms));
+    }
+
+    [Fact]
+    public void A_claim_finds_what_a_prepare_would()
+    {
+        var (share, high) = (NewShare(), Term with { Counter = 6 });
+        var claim = share.TryClaim(Mine, new Terms())!;
+        Assert.Equal(new(Low, Live(), 7), claim.PromiseOf(new(Low, Low, Live()), _state));
+        var cleared = Live(epoch: 0) with { Revision = 9 };
+        Assert.Equal(new(Ballot.None, null, 9), claim.PromiseOf(new(Low, Low, cleared), _state));
+        Assert.Null(claim.PromiseOf(new(Low, Low, Live(epoch: 2)), _state));
+        Assert.Null(claim.PromiseOf(null, _state with { Epoch = 2 }));
+        Assert.Null(claim.PromiseOf(new(high, Low, Live()), _state));
+        Assert.False(share.IsDoubted);
+        Assert.Null(claim.PromiseOf(null, _state with { Floor = new(high, 0) }));
+        Assert.True(share.IsDoubted);
     }
 
     [Fact]
@@ -87,12 +142,13 @@ public sealed class ShareTermTests
         Assert.Null(NewShare().TryClaim(system, new Terms()));
         Assert.Null(NewShare().TryClaim(Mine, new Terms { Epoch = 2 }));
         Assert.Null(NewShare().TryClaim(Mine, new Terms { ConfigurationEpoch = 2 }));
-        var refused = NewShare();
-        refused.TryClaim(Mine, new Terms())!.InvalidateShare();
-        Assert.False(refused.IsValid(new Terms()));
+        Assert.Null(NewShare(ShareScope.NewKeys).TryClaim(Mine, new Terms())!.PromiseOf(new(Low, Low, Live()), _state));
     }
 
-    private static ShareTerm NewShare() => new(Term, Voters, epoch: 1, configuration: 1, revision: 7);
+    private static Request.PrepareShare Share(Ballot term, ShareScope scope) => new(1, term, Voters) { Scope = scope };
+
+    private static ShareTerm NewShare(ShareScope scope = ShareScope.AllKeys) =>
+        new(Share(Term, scope), configuration: 1, revision: 7);
 
     private static Entry Live(long epoch = 1) => new(epoch, 3, new("v"u8.ToArray(), "text/plain"), 0, 0, []);
 

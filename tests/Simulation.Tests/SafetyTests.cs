@@ -73,7 +73,25 @@ public sealed class ScenarioTests
         Assert.Null(MixedEpochs.Check(1));
 }
 
-/// <summary>New keys that need no prepare (rules R56 to R58, and R122).</summary>
+/// <summary>Replicas that are compared by digests (rules R129 and R140).</summary>
+public sealed class DigestTests
+{
+    public static TheoryData<string> Scenarios => [.. Shells.DigestScenarios.All.Keys];
+
+    [Theory]
+    [MemberData(nameof(Scenarios))]
+    public void A_scenario_ends_as_the_rules_say(string name) =>
+        Assert.Null(Shells.DigestScenarios.CheckTheme(1, name));
+
+    /// <summary>Every third seed has disks that know the digest of all their rows.</summary>
+    [Theory]
+    [InlineData("same-keys")]
+    [InlineData("equal-digests")]
+    public void Voters_are_changed_by_the_digest_of_all_rows(string name) =>
+        Assert.Null(Shells.VoterChangeScenarios.CheckTheme(3, name));
+}
+
+/// <summary>Keys that need no prepare (rules R56 to R58, R122, R126 and R127).</summary>
 public sealed class ShareTests
 {
     public static TheoryData<string> Scenarios => [.. Shells.ShareScenarios.All.Keys];
@@ -84,18 +102,19 @@ public sealed class ShareTests
 
     [Theory]
     [InlineData(null)]
+    [InlineData(ShareWalk.NewKeys)]
     [InlineData(ShareWalk.Upgrade)]
     public void No_order_of_steps_loses_a_key_that_began_under_a_share_term(string? theme)
     {
         var (first, count) = Seeds.Asked(usually: 1000, inLongRuns: 100_000);
-        var claims = 0L;
+        var (claims, ofValues) = (0L, 0L);
         for (var seed = first; seed < first + count; seed++)
         {
             var walk = new ShareWalk(seed, theme);
             if (Record.Exception(walk.Run) is not null) Assert.Fail(ShareWalk.CheckTheme(seed, theme));
-            claims += walk.Claims;
+            (claims, ofValues) = (claims + walk.Claims.All, ofValues + walk.Claims.OfValues);
         }
-        Report.Line($"walks from seed {first}: {count} seeds, {claims} keys that began without a prepare");
-        Assert.True(claims > count / 2 || Seeds.AreChosen);
+        Report.Line($"walks from seed {first}: {count} seeds, {claims} claims, {ofValues} of them of a value");
+        Assert.True(Seeds.AreChosen || (claims > count / 2 && (theme is not null || ofValues > count / 10)));
     }
 }

@@ -35,7 +35,7 @@ public sealed class GoldenTests : IDisposable
         var before = CommittedState.Nothing with { Commits = 127, LastChange = 300, Count = 5, ErasedUpTo = 299 };
         writer.Start(new(Disk, A, new(300, [new(Other, 301), new(Disk, 0)])), before);
         var batch = BatchOfEverything();
-        writer.Write(writer.Prepare(before, batch, _ => null));
+        writer.Write(writer.Prepare(before, batch, _ => null, new()));
 
         Assert.Equal(
             [
@@ -90,7 +90,7 @@ public sealed class GoldenTests : IDisposable
     {
         var batch = new StoreBatch
         {
-            State = new(2, new(Second, 300)) { Shares = new(NodeSet.Of([A, B]), [Second]) },
+            State = new(2, new(Second, 300)) { Shares = new(NodeSet.Of([A, B]), [Second], default) },
             Configuration = new(Other, 1, [new(A, Disk), new(B, Other)]),
             Loss = "gone",
         };

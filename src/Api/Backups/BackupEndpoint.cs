@@ -11,9 +11,6 @@ namespace OrleansKv.Api.Backups;
 /// </summary>
 internal sealed class BackupEndpoint(StoreEngine engine)
 {
-    /// <summary>About what a record takes besides its key and value.</summary>
-    private const int RecordBytes = 64;
-
     /// <summary>A page of a snapshot or of a listing with values, as records; or the revision floor.</summary>
     public async ValueTask<Problem?> PageAsync(ApiRequest request)
     {
@@ -89,12 +86,9 @@ internal sealed class BackupEndpoint(StoreEngine engine)
             request.Caller, prefix.Value ?? "", cursor.Value is "" ? null : cursor.Value, limit.Value, withHistories,
             request.Aborted);
         if (page.Refusal is { } refusal) return Problems.Of(refusal);
-        var bytes = page.Value.Entries.Sum(entry =>
-            RecordBytes + entry.Key.Text.Length + entry.Value.Bytes.Length + entry.History.Length);
-        var records = new ArrayBufferWriter<byte>(RecordBytes + bytes);
-        foreach (var entry in page.Value.Entries) BackupCodec.Write(records, entry);
-        BackupCodec.Write(records, page.Value.End);
-        await SendAsync(request.Context, records);
+        var end = new ArrayBufferWriter<byte>();
+        BackupCodec.Write(end, page.Value.End);
+        await SendAsync(request.Context, end, before: page.Value.Records);
         return null;
     }
 
@@ -108,14 +102,18 @@ internal sealed class BackupEndpoint(StoreEngine engine)
         return null;
     }
 
-    private static async ValueTask SendAsync(HttpContext context, ArrayBufferWriter<byte> records)
+    /// <param name="before">Records that are sent first.</param>
+    private static async ValueTask SendAsync(
+        HttpContext context, ArrayBufferWriter<byte> records, BackupRecords? before = null)
     {
         var response = context.Response;
         response.Headers.CacheControl = "no-cache";
         response.Headers.XContentTypeOptions = "nosniff";
         response.ContentType = Value.Binary;
-        response.ContentLength = records.WrittenCount;
-        if (context.Request.Method == "GET") await SlowClients.SendAsync(context, records.WrittenMemory);
+        response.ContentLength = (before?.Bytes ?? 0) + records.WrittenCount;
+        if (context.Request.Method != "GET") return;
+        foreach (var piece in (before?.Pieces ?? []).Append(records.WrittenMemory))
+            await SlowClients.SendAsync(context, piece);
     }
 
     private static Parsed<List<BackupItem.Entry>> EntriesOf(ReadOnlySpan<byte> body)

@@ -66,13 +66,15 @@ internal sealed class WriteEndpoint(StoreEngine engine)
     /// <summary>POST /_/floor: one step of raising the revision floor without a clear.</summary>
     public async ValueTask<Problem?> RaiseFloorAsync(ApiRequest request)
     {
-        const string Usage = "POST /_/floor takes ?revision=N, the 'cursor' of the previous answer, and no body.";
+        const string Usage =
+            "POST /_/floor takes ?revision=N, a 'prefix', the 'cursor' of the previous answer, and no body.";
+        var prefix = request.Query.Find("prefix");
         var (floor, cursor) = (FloorOf(request.Query, "revision"), request.Query.Find("cursor"));
-        if ((floor.Problem ?? cursor.Problem) is { } problem) return problem;
+        if ((floor.Problem ?? cursor.Problem ?? prefix.Problem) is { } problem) return problem;
         if (floor.Value == 0) return Problems.BadRequest(Usage);
         if (await RequestBody.UnwantedAsync(request.Context, Usage) is { } unwanted) return unwanted;
         var next = await engine.RaiseFloorAsync(
-            request.Caller, floor.Value, cursor.Value is "" ? null : cursor.Value, request.Aborted);
+            request.Caller, floor.Value, cursor.Value is "" ? null : cursor.Value, request.Aborted, prefix.Value ?? "");
         if (next.Refusal is { } refusal) return Problems.Of(refusal);
         var answer = JsonBody.Rent();
         answer.Writer.WriteStartObject();

@@ -9,27 +9,47 @@ namespace OrleansKv.Cli.Backups;
 /// <param name="Names">The applications that have keys in the file.</param>
 internal sealed record BackupContents(BackupHeader Header, long Expired, long Selected, IReadOnlyList<string> Names)
 {
+    /// <summary>The most bytes of <see cref="Kept"/>.</summary>
+    private const int KeptBytes = 32 << 20;
+
+    /// <summary>About what an entry takes in memory besides its value.</summary>
+    private const int EntryBytes = 256;
+
     public bool HasSequences { get; private init; }
 
+    /// <summary>
+    /// The entries of the part, which spare it another pass over the file; null if they are too many.
+    /// </summary>
+    public IReadOnlyList<BackupItem.Entry>? Kept { get; private init; }
+
     /// <param name="application">The only one to restore; null: everything.</param>
+    /// <param name="part">The keys to restore; null: all.</param>
     /// <exception cref="CliException">The file is damaged, or has no keys of the application.</exception>
     public static BackupContents Verify(
-        BackupReader reader, string? application, DateTimeOffset now, CancellationToken cancellation)
+        BackupReader reader, string? application, RestoredPart? part, DateTimeOffset now,
+        CancellationToken cancellation)
     {
         var (expired, selected, limit) = (0L, 0L, now.ToUnixTimeMilliseconds());
         var (names, hasSequences) = (new SortedSet<string>(StringComparer.Ordinal), false);
+        var (kept, room) = (part is null ? null : new List<BackupItem.Entry>(), KeptBytes);
         foreach (var entry in reader.Entries())
         {
             cancellation.ThrowIfCancellationRequested();
             var owner = Applications.NameOf(entry.Key);
             if (owner is not null) names.Add(owner);
-            hasSequences |= SequenceKeys.PrefixOfHead(Applications.Plain(entry.Key).Text) is not null;
+            var key = Applications.Plain(entry.Key).Text;
+            hasSequences |= SequenceKeys.PrefixOfHead(key) is not null;
+            if (kept is not null && (part!.Contains(key) || part.NeedsHead(key)))
+            {
+                kept.Add(entry with { History = default });
+                if ((room -= EntryBytes + entry.Value.Bytes.Length) < 0) kept = null;
+            }
             if (entry.IsDeleted) continue;
             if (entry.ExpiresAt != 0 && entry.ExpiresAt <= limit) expired++;
             else if ((application ?? owner) == owner && !entry.IsTransient) selected++;
         }
         if (application is null || names.Contains(application))
-            return new(reader.Header, expired, selected, [.. names]) { HasSequences = hasSequences };
+            return new(reader.Header, expired, selected, [.. names]) { HasSequences = hasSequences, Kept = kept };
         throw CliException.Usage(
             $"'{reader.Name}' has no keys of the application {application}. "
             + (names.Count == 0 ? "It has no applications." : $"It has: {string.Join(", ", names)}."));

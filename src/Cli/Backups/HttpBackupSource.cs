@@ -41,11 +41,12 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
             return new SnapshotPage.Failed(ProblemText.Describe(reply));
         // A node of 0.3 ignores "snapshot": it answers with a page of a listing, and cannot read the cursor.
         if (reply.Status == 400 && cursor is not null) return new SnapshotPage.Failed(OldNodes);
-        var items = ItemsOf(reply.Succeeded ? reply : throw StoreClient.FailureOf(reply));
-        if (items[^1] is not BackupItem.SnapshotEnd end) return new SnapshotPage.Failed(OldNodes);
+        var (records, last) = PageOf(reply.Succeeded ? reply : throw StoreClient.FailureOf(reply));
+        if (last is not BackupItem.SnapshotEnd end) return new SnapshotPage.Failed(OldNodes);
         _reading = servers.StartingAt(reply.Server);
-        if (_snapshotPace is not null) await _snapshotPace.WaitAsync(items.Count - 1, reply.Body.Length, cancellation);
-        return new SnapshotPage.Read([.. items.OfType<BackupItem.Entry>()], end);
+        if (_snapshotPace is not null)
+            await _snapshotPace.WaitAsync((int)records.Totals.Keys, reply.Body.Length, cancellation);
+        return new SnapshotPage.Read(records, end);
     }
 
     public async IAsyncEnumerable<IEnumerable<BackupItem.Entry>> ListAsync(
@@ -89,13 +90,18 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
         return null;
     }
 
-    private static KvRequest Request(string target) => new(HttpMethod.Get, target) { IsAnswer = BackupCodec.IsPage };
+    internal static KvRequest Request(string target) =>
+        new(HttpMethod.Get, target) { IsAnswer = BackupCodec.IsPage };
 
-    private static List<BackupItem> ItemsOf(KvReply reply)
+    internal static List<BackupItem> ItemsOf(KvReply reply) => Read(reply, body => BackupCodec.ReadAll(body.Span));
+
+    private static (BackupRecords Entries, BackupItem End) PageOf(KvReply reply) => Read(reply, BackupRecords.OfPage);
+
+    private static T Read<T>(KvReply reply, Func<ReadOnlyMemory<byte>, T> read)
     {
         try
         {
-            return BackupCodec.ReadAll(reply.Body.Span);
+            return read(reply.Body);
         }
         catch (FormatException e)
         {

@@ -12,13 +12,17 @@ internal sealed class PartialRestore(
     Terminal terminal, StoreClient client, ServerChoice servers, BackupReader reader, RestoreOptions options,
     RestoredPart part)
 {
-    /// <summary>Keys that are read together; with the longest value, this bounds memory.</summary>
-    private const int Together = 64;
+    /// <summary>The most keys that are compared, and then written, together.</summary>
+    private const int Together = 512;
+
+    /// <summary>Bytes of values after which they are fewer.</summary>
+    private const int TogetherBytes = 16 << 20;
 
     /// <summary>Bytes of values after which a request ends early.</summary>
     private const int RequestBytes = 256 * 1024;
 
     private readonly Dictionary<Fate, long> _counts = Enum.GetValues<Fate>().ToDictionary(fate => fate, _ => 0L);
+    private readonly CurrentEntries _current = new(client, servers);
     private readonly LargeStateRestore _states = new(client, servers);
 
     /// <summary>States whose chunks another pass over the file has to find.</summary>
@@ -106,13 +110,13 @@ internal sealed class PartialRestore(
                 : $"in the application {application} (use --application {application})";
     }
 
-    private IEnumerable<BackupItem.Entry> Saved() =>
-        from entry in reader.Entries()
+    private IEnumerable<BackupItem.Entry> Saved(IEnumerable<BackupItem.Entry> entries) =>
+        from entry in entries
         where Applications.NameOf(entry.Key) == options.Application && !entry.IsTransient && !entry.IsDeleted
         select options.Application is null ? entry : entry with { Key = Applications.Plain(entry.Key) };
 
     private IEnumerable<ImportLine> Selected(bool heads) =>
-        from entry in Saved()
+        from entry in Saved(options.Contents.Kept ?? reader.Entries())
         let key = entry.Key.Text
         where part.Contains(key) || (heads && part.NeedsHead(key))
         let expiry = DateTimeOffset.FromUnixTimeMilliseconds(entry.ExpiresAt)
@@ -122,12 +126,13 @@ internal sealed class PartialRestore(
 
     private async Task RestoreAsync(IEnumerable<ImportLine> saved, CancellationToken cancellation)
     {
-        foreach (var lines in saved.Where(IsWritable).Chunk(Together))
+        foreach (var lines in Chunks(saved.Where(IsWritable)))
         {
-            var found = await Task.WhenAll(lines.Select(line => CompareAsync(line, cancellation)));
+            var found = await CompareAsync(lines, cancellation);
             var (writes, bytes) = (new List<Difference>(), 0);
-            foreach (var (line, (fate, unchanged)) in lines.Zip(found))
+            foreach (var line in lines)
             {
+                var (fate, unchanged) = found.GetValueOrDefault(line.Key, (Fate.Expired, default));
                 if (fate == Fate.Expired && !(_expired > line.Entry.ExpiresAt)) _expired = line.Entry.ExpiresAt;
                 if (part.IsDryRun || fate is Fate.Same or Fate.Expired || (fate is Fate.Changed && !part.Replaces))
                 {
@@ -144,10 +149,24 @@ internal sealed class PartialRestore(
         }
     }
 
+    private static IEnumerable<List<ImportLine>> Chunks(IEnumerable<ImportLine> lines)
+    {
+        var (chunk, bytes) = (new List<ImportLine>(), 0);
+        foreach (var line in lines)
+        {
+            chunk.Add(line);
+            if ((bytes += line.ValueBytes) < TogetherBytes && chunk.Count < Together) continue;
+            yield return chunk;
+            (chunk, bytes) = ([], 0);
+        }
+        yield return chunk;
+    }
+
     private async Task RestoreChunkedAsync(CancellationToken cancellation)
     {
         var left = _chunked.GroupBy(state => HeadOf(state).Generation).ToDictionary(same => same.Key);
-        foreach (var (generation, chunks) in LargeStateRestore.ChunksIn(Saved(), _chunked.Select(HeadOf)))
+        var saved = Saved(reader.Entries());
+        foreach (var (generation, chunks) in LargeStateRestore.ChunksIn(saved, _chunked.Select(HeadOf)))
         {
             if (!_hasFloor) await RaiseFloorAsync(cancellation);
             foreach (var state in left[generation])
@@ -172,17 +191,24 @@ internal sealed class PartialRestore(
         return why is null;
     }
 
-    private async Task<(Fate Fate, Condition Unchanged)> CompareAsync(ImportLine line, CancellationToken cancellation)
+    /// <returns>Nothing for the lines that have expired.</returns>
+    private async Task<Dictionary<string, (Fate, Condition)>> CompareAsync(
+        List<ImportLine> lines, CancellationToken cancellation)
     {
-        var (key, value, expiry) = line.Entry;
-        if (expiry <= terminal.Time.GetUtcNow()) return (Fate.Expired, default);
-        var reply = await client.SendAsync(servers, KeyRequests.Get(Key.From(key), raw: true), cancellation);
-        if (reply.Status == 404) return (Fate.Missing, Condition.Absent);
-        if (!reply.Succeeded) throw StoreClient.FailureOf(reply);
-        var unchanged = Condition.At(reply.Revision!.Value);
-        if (line.IsHead)
-            return (SequenceKeys.Advances(value, new(reply.Body, Value.Json)) ? Fate.Behind : Fate.Same, unchanged);
-        var current = new Value(reply.Body, reply.ContentType ?? Value.Binary);
+        var (now, fates) = (terminal.Time.GetUtcNow(), new Dictionary<string, (Fate, Condition)>());
+        var alive = lines.Where(line => !(line.Entry.ExpiresAt <= now)).DistinctBy(line => line.Key)
+            .ToDictionary(line => line.Key);
+        await foreach (var (key, found) in _current.ReadAsync(alive.Keys, part.Text, cancellation))
+            fates[key] = await CompareAsync(alive[key], found, cancellation);
+        return fates;
+    }
+
+    private async Task<(Fate Fate, Condition Unchanged)> CompareAsync(
+        ImportLine line, BackupItem.Entry? found, CancellationToken cancellation)
+    {
+        if (found is null) return (Fate.Missing, Condition.Absent);
+        var ((_, value, expiry), current, unchanged) = (line.Entry, found.Value, Condition.At(found.Revision));
+        if (line.IsHead) return (SequenceKeys.Advances(value, current) ? Fate.Behind : Fate.Same, unchanged);
         if (StateHead.IsPlaceholder(current)) return (Fate.Missing, unchanged);
         var isSame = current.Equals(value);
         if (LargeStateRestore.HeadOf(value) is { } saved && LargeStateRestore.HeadOf(current) is { } head
@@ -191,7 +217,8 @@ internal sealed class PartialRestore(
             if (!await _states.IsWholeAsync(head, cancellation)) return (Fate.Missing, unchanged);
             isSame = true; // whatever its generation
         }
-        return (isSame && reply.ExpiresAt == expiry ? Fate.Same : Fate.Changed, unchanged);
+        var expiresAlike = found.ExpiresAt == (expiry?.ToUnixTimeMilliseconds() ?? 0);
+        return (isSame && expiresAlike ? Fate.Same : Fate.Changed, unchanged);
     }
 
     private async Task WriteAsync(List<Difference> writes, CancellationToken cancellation)
@@ -208,9 +235,12 @@ internal sealed class PartialRestore(
     {
         var (target, named) = (new RestoreTarget(terminal, client, servers), client.Access.Application);
         var cluster = await target.IdentifyAsync(cancellation);
-        if ((cluster.Id != $"{reader.Header.ClusterId:N}" || options.Application != named)
-            && await target.RaiseFloorAsync(reader.Header.Totals.HighestRevision, named, cancellation) is { } why)
-            throw CliException.Usage($"Nothing was restored, because the revision floor cannot be raised: {why}.");
+        var isForeign = cluster.Id != $"{reader.Header.ClusterId:N}" || options.Application != named;
+        string[] prefixes = options.Contents.HasSequences ? [part.Text, SequenceKeys.Heads] : [part.Text];
+        foreach (var prefix in isForeign ? prefixes : [])
+            if (await target.RaiseFloorAsync(reader.Header.Totals.HighestRevision, named, prefix, cancellation)
+                is { } why)
+                throw CliException.Usage($"Nothing was restored, because the revision floor cannot be raised: {why}.");
         _hasFloor = true;
     }
 

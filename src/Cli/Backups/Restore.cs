@@ -160,7 +160,8 @@ internal sealed class Restore(
         var (floor, why) = (reader.Header.Totals.HighestRevision + options.Margin, (string?)null);
         if (floor == 0) return;
         string?[] restored = Named is null ? [null, .. options.Contents.Names.Except(present)] : [Named];
-        foreach (var application in restored) why ??= await _target.RaiseFloorAsync(floor, application, cancellation);
+        foreach (var application in restored)
+            why ??= await _target.RaiseFloorAsync(floor, application, "", cancellation);
         if (why is not null && options.Margin > 0)
             throw CliException.Usage($"Nothing was restored, because --margin needs a higher revision floor: {why}.");
         // Within one cluster, the revisions of a key never repeat.

@@ -26,12 +26,15 @@ internal sealed class RestoreTarget(Terminal terminal, StoreClient client, Serve
 
     /// <summary>Deletes nothing, so clients may be writing.</summary>
     /// <param name="application">Null: the ordinary keys.</param>
+    /// <param name="prefix">The keys that will be restored. Nodes of 0.5 ignore it, and go through all keys.</param>
     /// <returns>Why the floor cannot be raised; null if it was.</returns>
-    public async Task<string?> RaiseFloorAsync(long revision, string? application, CancellationToken cancellation)
+    public async Task<string?> RaiseFloorAsync(
+        long revision, string? application, string prefix, CancellationToken cancellation)
     {
         for (var (cursor, older) = ("", 0); older < servers.Servers.Count;)
         {
-            var path = $"/_/floor?revision={revision}&cursor={Uri.EscapeDataString(cursor)}";
+            var path = $"/_/floor?revision={revision}&cursor={Uri.EscapeDataString(cursor)}"
+                + (prefix == "" ? "" : $"&prefix={Uri.EscapeDataString(prefix)}");
             var reply = await client.SendAsync(
                 servers.StartingAt(servers.Servers[older]),
                 new(HttpMethod.Post, path) { Application = application, RepeatedAs = Repetition.Read }, cancellation);

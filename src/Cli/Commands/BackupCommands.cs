@@ -84,7 +84,7 @@ internal static class BackupCommands
                 throw CliException.Usage("--margin is for a whole restore: omit it, or --key and --prefix.");
             using var reader =
                 await BackupInput.OpenAsync(terminal, parsed.GetRequiredValue(file), "restore", cancellation);
-            var contents = BackupContents.Verify(reader, saved, terminal.Time.GetUtcNow(), cancellation);
+            var contents = BackupContents.Verify(reader, saved, part, terminal.Time.GetUtcNow(), cancellation);
             var chosen = new RestoreOptions(contents, saved, IsJson(parsed), parsed.GetValue(margin));
             if (part is not null)
             {

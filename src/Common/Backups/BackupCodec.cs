@@ -84,8 +84,7 @@ public static class BackupCodec
     /// <exception cref="FormatException">The record is damaged; the message says how it was noticed.</exception>
     public static BackupItem Read(ReadOnlySpan<byte> head, ReadOnlySpan<byte> content)
     {
-        if (BinaryPrimitives.ReadUInt32LittleEndian(head[4..]) != Crc32C.Of(content))
-            throw new FormatException("the checksum of a record is wrong");
+        Verify(head, content);
         try
         {
             return (Kind)content[0] switch
@@ -114,8 +113,7 @@ public static class BackupCodec
     {
         try
         {
-            var last = page[EndOf(page)..];
-            return Read(last[..HeadBytes], last[HeadBytes..]) is not BackupItem.Entry;
+            return Read(page[EndOf(page)..]) is not BackupItem.Entry;
         }
         catch (Exception e) when (e is FormatException or ArgumentOutOfRangeException)
         {
@@ -139,45 +137,65 @@ public static class BackupCodec
     public static List<BackupItem> ReadAll(ReadOnlySpan<byte> page)
     {
         var items = new List<BackupItem>();
-        while (!page.IsEmpty)
-        {
-            if (page.Length < HeadBytes) throw new FormatException("the last record is cut off");
-            var head = page[..HeadBytes];
-            var rest = page[HeadBytes..];
-            var length = LengthOf(head);
-            if (rest.Length < length) throw new FormatException("the last record is cut off");
-            items.Add(Read(head, rest[..length]));
-            page = rest[length..];
-        }
+        while (!page.IsEmpty) items.Add(Read(Take(ref page)));
         return items is [.. var entries, not BackupItem.Entry] && entries.TrueForAll(item => item is BackupItem.Entry)
             ? items
             : throw new FormatException("the records do not end with an end");
     }
 
-    private static void Write(IBufferWriter<byte> to, BackupItem.Entry entry)
+    /// <summary>Cuts off the first record, with its head.</summary>
+    internal static ReadOnlySpan<byte> Take(scoped ref ReadOnlySpan<byte> records)
     {
-        var (keyBytes, typeBytes) =
-            (Strict.GetByteCount(entry.Key.Text), Strict.GetByteCount(entry.Value.ContentType));
-        var value = entry.Value.Bytes.Span;
-        var length = 1 + 8 + 8 + 2 + keyBytes + 2 + typeBytes + value.Length;
-        var history = entry.History.Span;
+        var length = records.Length < HeadBytes ? int.MaxValue : HeadBytes + LengthOf(records);
+        if (length > records.Length) throw new FormatException("the last record is cut off");
+        var record = records[..length];
+        records = records[length..];
+        return record;
+    }
+
+    internal static BackupItem Read(ReadOnlySpan<byte> record) => Read(record[..HeadBytes], record[HeadBytes..]);
+
+    /// <summary>Verifies the checksum of an entry, and reads what the totals need.</summary>
+    internal static (long Revision, bool IsDeleted, bool HasHistory) Peek(ReadOnlySpan<byte> record)
+    {
+        var content = record[HeadBytes..];
+        Verify(record, content);
+        var kind = (Kind)content[0];
+        return kind is Kind.Entry or Kind.EntryWithHistory or Kind.DeletedWithHistory && content.Length >= ShortestEntry
+            ? (NumberAt(content, 1), kind == Kind.DeletedWithHistory, kind != Kind.Entry)
+            : throw new FormatException("the records do not end with an end");
+    }
+
+    private static void Verify(ReadOnlySpan<byte> head, ReadOnlySpan<byte> content)
+    {
+        if (BinaryPrimitives.ReadUInt32LittleEndian(head[4..]) != Crc32C.Of(content))
+            throw new FormatException("the checksum of a record is wrong");
+    }
+
+    private static void Write(IBufferWriter<byte> to, BackupItem.Entry entry) => WriteEntry(
+        to, Strict.GetBytes(entry.Key.Text), Strict.GetBytes(entry.Value.ContentType), entry.Value.Bytes.Span,
+        entry.Revision, entry.ExpiresAt, entry.History.Span, entry.IsDeleted);
+
+    internal static void WriteEntry(
+        IBufferWriter<byte> to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> type, ReadOnlySpan<byte> value,
+        long revision, long expiresAt, ReadOnlySpan<byte> history = default, bool isDeleted = false)
+    {
+        var length = 1 + 8 + 8 + 2 + key.Length + 2 + type.Length + value.Length;
         if (!history.IsEmpty) length += history.Length + sizeof(int);
         var record = to.GetSpan(HeadBytes + length)[..(HeadBytes + length)];
         var content = record[HeadBytes..];
-        content[0] = (byte)(history.IsEmpty ? Kind.Entry
-            : entry.IsDeleted ? Kind.DeletedWithHistory
-            : Kind.EntryWithHistory);
-        BinaryPrimitives.WriteInt64LittleEndian(content[1..], entry.Revision);
-        BinaryPrimitives.WriteInt64LittleEndian(content[9..], entry.ExpiresAt);
-        BinaryPrimitives.WriteUInt16LittleEndian(content[17..], (ushort)keyBytes);
-        Strict.GetBytes(entry.Key.Text, content[19..]);
-        var rest = content[(19 + keyBytes)..];
-        BinaryPrimitives.WriteUInt16LittleEndian(rest, (ushort)typeBytes);
-        Strict.GetBytes(entry.Value.ContentType, rest[2..]);
-        value.CopyTo(rest[(2 + typeBytes)..]);
+        content[0] = (byte)(history.IsEmpty ? Kind.Entry : isDeleted ? Kind.DeletedWithHistory : Kind.EntryWithHistory);
+        BinaryPrimitives.WriteInt64LittleEndian(content[1..], revision);
+        BinaryPrimitives.WriteInt64LittleEndian(content[9..], expiresAt);
+        BinaryPrimitives.WriteUInt16LittleEndian(content[17..], (ushort)key.Length);
+        key.CopyTo(content[19..]);
+        var rest = content[(19 + key.Length)..];
+        BinaryPrimitives.WriteUInt16LittleEndian(rest, (ushort)type.Length);
+        type.CopyTo(rest[2..]);
+        value.CopyTo(rest[(2 + type.Length)..]);
         if (!history.IsEmpty)
         {
-            history.CopyTo(rest[(2 + typeBytes + value.Length)..]);
+            history.CopyTo(rest[(2 + type.Length + value.Length)..]);
             BinaryPrimitives.WriteInt32LittleEndian(content[^sizeof(int)..], history.Length);
         }
         WriteHead(record, content);

@@ -34,7 +34,6 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
     /// <summary>Cuts that may fail or be lost: one at each of three nodes, and one more.</summary>
     private const int MaxCuts = 4;
 
-    private readonly ArrayBufferWriter<byte> _records = new();
     private readonly DateTimeOffset _started = time.GetUtcNow();
     private BackupTotals _totals;
     private bool _hasApplications;
@@ -87,9 +86,9 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
     {
         _hasHistories = policies.Policies.Count > 0;
         if (!_hasHistories) return;
-        _records.ResetWrittenCount();
-        BackupCodec.Write(_records, new BackupItem.Policies(policies));
-        await writer.WriteAsync(_records.WrittenMemory, cancellation);
+        var record = new ArrayBufferWriter<byte>();
+        BackupCodec.Write(record, new BackupItem.Policies(policies));
+        await writer.WriteAsync(record.WrittenMemory, cancellation);
     }
 
     /// <returns>Why it failed; null if it is complete.</returns>
@@ -98,10 +97,10 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
         for (var next = source.ReadSnapshotAsync(null, cancellation); ;)
         {
             var page = await next;
-            if (page is not SnapshotPage.Read(var entries, var end)) return ((SnapshotPage.Failed)page).Reason;
+            if (page is not SnapshotPage.Read(var records, var end)) return ((SnapshotPage.Failed)page).Reason;
             // The nodes read the next page while this one is compressed.
             if (end.Cursor is not null) next = source.ReadSnapshotAsync(end.Cursor, cancellation);
-            await WriteAsync(entries, application, cancellation);
+            await WriteAsync(application is null ? records : Stored(records.Decode(), application), cancellation);
             RaiseFloor(end.HighestRevision);
             Disputed += end.Disputed;
             if (end.Cursor is null) return null;
@@ -119,22 +118,19 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
             await foreach (var page in source.ListAsync(owner, cancellation))
             {
                 _hasApplications |= owner is not null && page.Any();
-                await WriteAsync(page, owner, cancellation);
+                await WriteAsync(Stored(page, owner), cancellation);
             }
         }
     }
 
-    private ValueTask WriteAsync(IEnumerable<BackupItem.Entry> entries, string? owner, CancellationToken cancellation)
+    private static BackupRecords Stored(IEnumerable<BackupItem.Entry> entries, string? owner) => BackupRecords.Of(
+        owner is null ? entries : entries.Select(entry => entry with { Key = Applications.Stored(owner, entry.Key) }));
+
+    private async Task WriteAsync(BackupRecords records, CancellationToken cancellation)
     {
-        _records.ResetWrittenCount();
-        foreach (var entry in entries)
-        {
-            BackupCodec.Write(
-                _records, owner is null ? entry : entry with { Key = Applications.Stored(owner, entry.Key) });
-            _totals = _totals.With(entry);
-            _hasHistories |= !entry.History.IsEmpty;
-        }
-        return writer.WriteAsync(_records.WrittenMemory, cancellation);
+        _totals += records.Totals;
+        _hasHistories |= records.HasHistories;
+        foreach (var piece in records.Pieces) await writer.WriteAsync(piece, cancellation);
     }
 
     private void RaiseFloor(long revision) =>

@@ -64,5 +64,8 @@ public abstract record BackupItem
 public readonly record struct BackupTotals(long Keys, long HighestRevision)
 {
     public BackupTotals With(BackupItem.Entry entry) =>
-        new(Keys + (entry.IsDeleted ? 0 : 1), Math.Max(HighestRevision, entry.Revision));
+        this + new BackupTotals(entry.IsDeleted ? 0 : 1, entry.Revision);
+
+    public static BackupTotals operator +(BackupTotals a, BackupTotals b) =>
+        new(a.Keys + b.Keys, Math.Max(a.HighestRevision, b.HighestRevision));
 }

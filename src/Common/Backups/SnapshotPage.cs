@@ -7,8 +7,8 @@ public abstract record SnapshotPage
     {
     }
 
-    /// <param name="Entries">In byte order: the ordinary keys, then those of applications. Some may be overdue.</param>
-    public sealed record Read(IReadOnlyList<BackupItem.Entry> Entries, BackupItem.SnapshotEnd End) : SnapshotPage;
+    /// <param name="Records">In byte order: the ordinary keys, then those of applications. Some may be overdue.</param>
+    public sealed record Read(BackupRecords Records, BackupItem.SnapshotEnd End) : SnapshotPage;
 
     /// <summary>No cut could be made, or one of its snapshots is lost: the backup must begin again.</summary>
     public sealed record Failed(string Reason) : SnapshotPage;

@@ -105,11 +105,13 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
     /// <summary>What <see cref="ByteWriter.Reason"/> has written.</summary>
     public string Reason() => Text(3 * ByteWriter.ReasonChars); // bytes of UTF-8
 
-    public string Text(int limit)
+    public string Text(int limit) => TextOf(Bytes(limit));
+
+    public static string TextOf(ReadOnlySpan<byte> utf8)
     {
         try
         {
-            return Strict.GetString(Bytes(limit));
+            return Strict.GetString(utf8);
         }
         catch (DecoderFallbackException)
         {

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Numerics;
 using System.Text;
 
 namespace OrleansKv.Consensus.Binary;
@@ -46,12 +47,9 @@ public sealed class ByteWriter(int capacity = 256)
 
     public void Number(ulong value)
     {
-        while (value >= 0x80)
-        {
-            Byte((byte)(value | 0x80));
-            value >>= 7;
-        }
-        Byte((byte)value);
+        var bytes = Reserve((BitOperations.Log2(value) / 7) + 1);
+        for (var i = 0; i < bytes.Length; i++, value >>= 7) bytes[i] = (byte)(value | 0x80);
+        bytes[^1] &= 0x7f;
     }
 
     /// <exception cref="ArgumentOutOfRangeException">

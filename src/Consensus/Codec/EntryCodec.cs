@@ -13,8 +13,10 @@ public static class EntryCodec
 
     public static void Write(ByteWriter to, Key key) => to.Text(key.Text);
 
-    public static Key ReadKey(ref ByteReader from) =>
-        Key.TryCreateAny(from.Text(Limits.KeyBytes), out var key, out var error)
+    public static Key ReadKey(ref ByteReader from) => KeyOf(from.Bytes(Limits.KeyBytes));
+
+    public static Key KeyOf(ReadOnlySpan<byte> utf8) =>
+        Key.TryCreateAny(ByteReader.TextOf(utf8), out var key, out var error)
             ? key
             : throw new CodecException(error.Message());
 
@@ -76,6 +78,27 @@ public static class EntryCodec
         entry.History?.Write(to);
     }
 
+    /// <summary>Reads an entry as far as its value, without copying anything.</summary>
+    /// <returns>False if it has a lock or a history.</returns>
+    public static bool TryReadPlain(ReadOnlySpan<byte> encoded, out PlainEntry entry)
+    {
+        var from = new ByteReader(encoded);
+        var (_, revision, expires, _, flags) =
+            (from.Number(), from.Number(), from.Number(), from.Number(), from.Byte());
+        entry = new() { Revision = revision, ExpiresAt = expires };
+        if ((flags & ~(HasValue | HasSinceTime | HasLogRevision)) != 0) return false;
+        if ((flags & HasValue) == 0) return true;
+        if ((flags & HasSinceTime) != 0) from.Number();
+        if ((flags & HasLogRevision) != 0) from.Number();
+        entry = entry with
+        {
+            HasValue = true,
+            ContentType = from.Bytes(Limits.ContentTypeBytes),
+            Value = from.Bytes(Limits.RecordBytes),
+        };
+        return true;
+    }
+
     public static Entry Read(ref ByteReader from)
     {
         var (epoch, revision, expires, since) = (from.Number(), from.Number(), from.Number(), from.Number());
@@ -93,4 +116,19 @@ public static class EntryCodec
             History = (flags & HasHistory) != 0 ? EntryHistory.Read(ref from) : null,
         };
     }
+}
+
+/// <summary>The parts of an encoded entry that a backup has.</summary>
+public readonly ref struct PlainEntry
+{
+    public long Revision { get; init; }
+
+    public long ExpiresAt { get; init; }
+
+    public bool HasValue { get; init; }
+
+    /// <summary>In UTF-8.</summary>
+    public ReadOnlySpan<byte> ContentType { get; init; }
+
+    public ReadOnlySpan<byte> Value { get; init; }
 }

@@ -19,6 +19,7 @@ public static class LockCodec
         Take = 1,
         Release = 2,
         Purge = 3,
+        ReleaseThatCanWait = 4,
     }
 
     public static void Write(ByteWriter to, SlotExecution execution)
@@ -62,6 +63,7 @@ public static class LockCodec
         {
             null => Kind.Read,
             LockStep.Take => Kind.Take,
+            LockStep.Release { CanWait: true } => Kind.ReleaseThatCanWait,
             LockStep.Release => Kind.Release,
             LockStep.Trim { Purges: true } => Kind.Purge,
             _ => throw new InvalidOperationException($"{step} is never forwarded."),
@@ -77,7 +79,8 @@ public static class LockCodec
     {
         Kind.Read => null,
         Kind.Take => new LockStep.Take(ReadLock(ref from)),
-        Kind.Release => new LockStep.Release(ReadExecution(ref from), from.Flag() ? ReadWrite(ref from) : null),
+        Kind.Release => ReadRelease(ref from),
+        Kind.ReleaseThatCanWait => ReadRelease(ref from) with { CanWait = true },
         Kind.Purge => new LockStep.Trim(Purges: true),
         var other => throw new CodecException($"Step {(byte)other} of a transaction is unknown."),
     };
@@ -104,6 +107,9 @@ public static class LockCodec
             writes[EntryCodec.ReadKey(ref from)] = ReadWrite(ref from);
         return writes;
     }
+
+    private static LockStep.Release ReadRelease(ref ByteReader from) =>
+        new(ReadExecution(ref from), from.Flag() ? ReadWrite(ref from) : null);
 
     private static void Write(ByteWriter to, LockedWrite write)
     {

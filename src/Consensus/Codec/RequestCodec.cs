@@ -16,8 +16,10 @@ public static class RequestCodec
         Erase = 7,
         RaiseFloor = 8,
         PrepareShare = 9,
-        PrepareWholeShare = 10,
+        PrepareApplicationShare = 10,
         ReadWithPromise = 11,
+        PrepareWholeShare = 12,
+        AcceptWithHints = 13,
     }
 
     public static void Write(ByteWriter to, Request request)
@@ -28,8 +30,11 @@ public static class RequestCodec
                 Head(to, Kind.Prepare, m, m.Ballot);
                 break;
             case Request.Accept m:
-                Head(to, Kind.Accept, m, m.Ballot);
+                Head(to, m.HasHints ? Kind.AcceptWithHints : Kind.Accept, m, m.Ballot);
                 EntryCodec.Write(to, m.Entry);
+                if (!m.HasHints) break;
+                EntryCodec.Write(to, m.Replaces);
+                to.Flag(m.CanWait);
                 break;
             case Request.Confirm m:
                 Head(to, Kind.Confirm, m, m.Term);
@@ -52,7 +57,7 @@ public static class RequestCodec
                 to.Number(m.Revision);
                 break;
             case Request.PrepareShare m:
-                to.Byte((byte)(m.CoversApplications ? Kind.PrepareWholeShare : Kind.PrepareShare));
+                to.Byte((byte)KindOf(m.Scope));
                 to.Number(m.Epoch);
                 EntryCodec.Write(to, m.Ballot);
                 to.UInt32(m.Voters.Bits);
@@ -68,8 +73,9 @@ public static class RequestCodec
         if (kind == Kind.AskEpoch) return new Request.AskEpoch();
         if (kind == Kind.InstallEpoch) return new Request.InstallEpoch(from.Number());
         if (kind == Kind.RaiseFloor) return new Request.RaiseFloor(ReadFloor(ref from));
-        if (kind == Kind.PrepareShare) return ReadPrepareShare(ref from);
-        if (kind == Kind.PrepareWholeShare) return ReadPrepareShare(ref from) with { CoversApplications = true };
+        if (kind == Kind.PrepareShare) return ReadPrepareShare(ref from, ShareScope.NewKeys);
+        if (kind == Kind.PrepareApplicationShare) return ReadPrepareShare(ref from, ShareScope.NewKeysOfApplications);
+        if (kind == Kind.PrepareWholeShare) return ReadPrepareShare(ref from, ShareScope.AllKeys);
         var (epoch, key) = (from.Number(), EntryCodec.ReadKey(ref from));
         var ballot = EntryCodec.ReadBallot(ref from);
         if (ballot.IsNone && kind is not (Kind.Read or Kind.ReadWithPromise or Kind.Erase))
@@ -78,6 +84,11 @@ public static class RequestCodec
         {
             Kind.Prepare => new Request.Prepare(key, epoch, ballot),
             Kind.Accept => ReadAccept(ref from, key, epoch, ballot),
+            Kind.AcceptWithHints => ReadAccept(ref from, key, epoch, ballot) with
+            {
+                Replaces = EntryCodec.ReadBallot(ref from),
+                CanWait = from.Flag(),
+            },
             Kind.Confirm => new Request.Confirm(key, epoch, ballot),
             Kind.Read => new Request.Read(key, epoch, ballot),
             Kind.ReadWithPromise => new Request.Read(key, epoch, ballot) { WithPromise = true },
@@ -86,12 +97,19 @@ public static class RequestCodec
         };
     }
 
-    private static Request.PrepareShare ReadPrepareShare(ref ByteReader from)
+    private static Kind KindOf(ShareScope scope) => scope switch
+    {
+        ShareScope.NewKeys => Kind.PrepareShare,
+        ShareScope.NewKeysOfApplications => Kind.PrepareApplicationShare,
+        _ => Kind.PrepareWholeShare,
+    };
+
+    private static Request.PrepareShare ReadPrepareShare(ref ByteReader from, ShareScope scope)
     {
         var (epoch, ballot) = (from.Number(), EntryCodec.ReadBallot(ref from));
         var voters = new NodeSet(from.UInt32());
         return !ballot.IsNone && voters.Contains(ballot.Node)
-            ? new(epoch, ballot, voters)
+            ? new(epoch, ballot, voters) { Scope = scope }
             : throw new CodecException("A share is prepared by a node that has none.");
     }
 

@@ -60,15 +60,19 @@ public static class Listings
     /// <inheritdoc cref="INodeStore.RaiseFloorAsync" path="/summary"/>
     /// <remarks>All keys share the floors of the replicas, so the caller needs the right to all of them.</remarks>
     public static async ValueTask<Result<FloorStep>> RaiseFloorAsync(
-        this StoreEngine engine, Caller caller, long floor, string? cursor, CancellationToken cancellation)
+        this StoreEngine engine, Caller caller, long floor, string? cursor, CancellationToken cancellation,
+        string prefix = "")
     {
         if ((caller with { Application = null }).Lacks(Role.Admin, "") is { } refusal) return refusal;
+        if (StoreEngine.RefusalOfPrefix(caller, prefix) is { } noPrefix) return noPrefix;
         engine.Audit.Record(caller, "raise the revision floor", comesInRuns: true);
-        var prefix = caller.Application is { } name ? Applications.PrefixOf(name) : "";
+        var range = caller.Application is { } name ? Applications.PrefixOf(name) : "";
         if (cursor is not null
-            && !(cursor.StartsWith(prefix, StringComparison.Ordinal) && Key.TryCreateAny(cursor, out _, out _)))
+            && !(cursor.StartsWith(range, StringComparison.Ordinal) && Key.TryCreateAny(cursor, out _, out _)))
             return new Refusal.Invalid("The cursor is not valid: send the one from the previous answer.");
         if (caller.Reservation?.TryList() == false) return new Refusal.Overloaded();
+        if (caller.Application is not null)
+            prefix = new ApplicationRange(caller.Application).Stored(new ListQuery(prefix, null, 1)).Prefix;
         var step = await engine.Store.RaiseFloorAsync(floor, prefix, cursor, cancellation);
         return step.Error is { } error ? new Refusal.Unavailable(error) : step;
     }

@@ -27,16 +27,15 @@ public static class Snapshots
         if (result is SnapshotPage.Failed failed) return new Refusal.NoSnapshot(failed.Reason);
         if (result is SnapshotPage.Unavailable lost) return new Refusal.Unavailable(lost.Reason);
         var page = (SnapshotPage.Read)result;
-        if (!withHistories && page.Entries.Any(entry => !entry.History.IsEmpty))
-            page = page with
-            {
-                Entries = [.. page.Entries.Where(e => !e.IsDeleted).Select(e => e with { History = default })],
-            };
-        // It is never refused: after the last page the snapshots are gone.
-        caller.Reservation?.Take(page.Entries.Sum(entry => (long)entry.Value.Bytes.Length + entry.History.Length));
-        return caller.Application is null
-            ? page
-            : page with { Entries = [.. page.Entries.Select(e => e with { Key = Applications.Plain(e.Key) })] };
+        if (!withHistories && page.Records.HasHistories)
+            Rewrite(entries => entries.Where(e => !e.IsDeleted).Select(e => e with { History = default }));
+        if (caller.Application is not null)
+            Rewrite(entries => entries.Select(e => e with { Key = Applications.Plain(e.Key) }));
+        caller.Reservation?.Take(page.Records.Bytes); // never refused: after the last page the snapshots are gone
+        return page;
+
+        void Rewrite(Func<List<BackupItem.Entry>, IEnumerable<BackupItem.Entry>> change) =>
+            page = page with { Records = BackupRecords.Of(change(page.Records.Decode())) };
     }
 
     /// <summary>Writes the file that 'kv backup' would: of the caller's application, or of the whole store.</summary>

@@ -38,7 +38,7 @@ internal sealed class BackgroundWork
         (_watches, _commits, _stop) = (watches, commits, stop);
         Clocks = new(cluster.Self, cluster.StoreTime, log);
         CatchUp = catchUp;
-        _sharePreparer = new(cluster, links, CatchUp);
+        _sharePreparer = new(cluster, replica.Store, links, CatchUp);
         Driver = new(cluster, voters, links, replica, operations, CatchUp, log);
         _levels = new(links, replica, cluster, voters, log);
         _retries = new(cluster, replica, log);

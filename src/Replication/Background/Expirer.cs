@@ -44,6 +44,12 @@ internal sealed class Expirer(
 
     private readonly ExpiryQueue _expiries = new(bound);
     private readonly ConcurrentQueue<(Key Key, long At)> _announced = new();
+
+    /// <summary>
+    /// The locked keys, with the time from which each lock has stayed. Nearly all are released long before, and are
+    /// never queued or read. It is its own lock.
+    /// </summary>
+    private readonly Dictionary<Key, long> _locked = [];
     private readonly LogThrottle _throttle = new(cluster.Time);
 
     /// <summary>For each other node, when a key that it owns was last found to have been deleted.</summary>
@@ -107,11 +113,21 @@ internal sealed class Expirer(
     private void Announce(StoreBatch committed)
     {
         foreach (var (key, row) in committed.Rows)
-            if (row?.Entry is { Lock: not null }) _announced.Enqueue((key, Now + cluster.Timing.Suspicion));
-            else if (row?.Entry is { HasPast: true } entry && DueAt(key, entry) is > 0 and var due)
+        {
+            if (NoteLock(key, row?.Entry?.Lock is not null)) continue;
+            if (row?.Entry is { HasPast: true } entry && DueAt(key, entry) is > 0 and var due)
                 _announced.Enqueue((key, due));
             else if (row?.Entry is { ExpiresAt: > 0 and var at, Value: not null })
                 _announced.Enqueue((key, at));
+        }
+    }
+
+    private bool NoteLock(Key key, bool isLocked)
+    {
+        lock (_locked)
+            if (isLocked) _locked[key] = Now + cluster.Timing.Suspicion;
+            else if (_locked.Count > 0) _locked.Remove(key);
+        return isLocked;
     }
 
     /// <summary>Deletes the keys that are due, and walks the store when the known keys run out.</summary>
@@ -144,6 +160,11 @@ internal sealed class Expirer(
     private void TakeAnnounced()
     {
         while (_announced.TryDequeue(out var announced)) _expiries.Set(announced.Key, announced.At);
+        var soon = Now + (cluster.Timing.Suspicion / 2);
+        lock (_locked)
+            foreach (var (key, at) in _locked)
+                if (at <= soon && _locked.Remove(key))
+                    _expiries.Set(key, at);
     }
 
     /// <summary>

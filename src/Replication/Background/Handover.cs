@@ -19,6 +19,7 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
     private Floor? _seal;
     private string? _after;
     private long _proven;
+    private int _triesOfAll = PeerRequest.Heads.TriesOfAll;
 
     /// <summary>The digest of the range that is being proven key by key, because the replicas differ in it.</summary>
     private HeadDigest? _disputed;
@@ -50,12 +51,13 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
         var request = new PeerRequest.Heads(_after, PeerRequest.Heads.Pages * PageRows, seal)
         {
             ConfigurationEpoch = joint.ConfigurationEpoch,
+            MayCoverAll = _after is null && cluster.Node.Level >= FeatureLevel.Censuses && _triesOfAll-- > 0,
         };
         var answers =
             await Majority.AskAsync(cluster, request, reply => reply as PeerReply.Heads, cluster.Clock.Deadline);
         if (answers is not [{ Of: var first }, ..]) return NoAnswer;
         if (answers.All(answer => answer.Of == first)) Advance(first.Rows, first.Last);
-        else _disputed = first;
+        else if (!request.MayCoverAll) _disputed = first;
         return null;
     }
 

@@ -18,6 +18,15 @@ internal sealed class PeerCatchUp(
 {
     private const int Page = Limits.PageKeys;
 
+    /// <summary>
+    /// The page of a replica that has missed little, and only checks that. Clients wait while a page is checked, and
+    /// what it has beyond the end of the pull is read for nothing.
+    /// </summary>
+    internal const int ShortPage = Page / 4;
+
+    /// <summary>Changes from which a pull takes whole pages.</summary>
+    private const int Backlog = 20 * Page;
+
     /// <summary>Entries fetched in parallel: bounds the memory here and the queue of the peer.</summary>
     private const int Parallel = 16;
 
@@ -40,6 +49,7 @@ internal sealed class PeerCatchUp(
     /// <summary>The last change of the peer when the current round of a copy began.</summary>
     private long _roundEnd;
     private double _speed = 1;
+    private long _pullingSince = long.MaxValue;
 
     /// <summary>The configuration epoch of the current pull: its records count in no other one (rule R45).</summary>
     private long _configuration;
@@ -48,7 +58,7 @@ internal sealed class PeerCatchUp(
     private int _copiesAsked;
     private volatile int _copiesDone;
 
-    /// <summary>False while another peer is to be copied first.</summary>
+    /// <summary>False while another peer is to be copied first. That one may have connected a moment later.</summary>
     public Func<bool> HasTurn { get; init; } = () => true;
 
     /// <summary>True while the peer only copies what others have.</summary>
@@ -63,10 +73,18 @@ internal sealed class PeerCatchUp(
     /// <summary>Whether everything that the peer had stored one interval ago has been examined.</summary>
     public bool IsCaughtUp { get; private set; }
 
+    /// <summary>Whether the present pull has taken so long that this replica must have missed much.</summary>
+    public bool HasBacklog => cluster.Clock.Now - Volatile.Read(ref _pullingSince) > 2 * cluster.Timing.CatchUp;
+
     /// <summary>Changes that the peer has stored and this replica has not examined; null when unknown.</summary>
     public long? Lag => status() is { } known && !IsPostponed()
         ? Math.Max(0, known.LastChange - Math.Max(Progress, _sorted?.Examined ?? 0))
         : null;
+
+    /// <summary>
+    /// All loops wake at the same tick. If they also pulled together, clients would wait for that once a second.
+    /// </summary>
+    private int Stagger => ((3 * cluster.Self.Number) + link.Node.Number) % 9 * cluster.Timing.CatchUp / 20;
 
     private long Position => _isSkipping ? Math.Max(_position, Progress) : Progress;
 
@@ -86,7 +104,9 @@ internal sealed class PeerCatchUp(
             {
                 // Only changes older than one pause: newer ones are probably being delivered normally.
                 if (until == 0) until = known.LastChange;
+                Volatile.Write(ref _pullingSince, cluster.Clock.Now);
                 IsCaughtUp = await TryAsync(known.Epoch, () => PullAsync(until, cancellation));
+                Volatile.Write(ref _pullingSince, long.MaxValue);
                 until = known.LastChange;
                 var asked = Volatile.Read(ref _copiesAsked);
                 if (IsCaughtUp && asked > _copiesDone && await TryCopyAsync(known.Epoch, cancellation) && isCurrent())
@@ -98,6 +118,7 @@ internal sealed class PeerCatchUp(
                 until = 0;
             }
             await cluster.Clock.PauseAsync(isWaiting ? cluster.Timing.Ping : cluster.Timing.CatchUp, cancellation);
+            if (until - _position > ShortPage) await WaitAsync(Stagger, cancellation);
         }
     }
 
@@ -156,14 +177,18 @@ internal sealed class PeerCatchUp(
             for (var since = Position; since < until;)
             {
                 var step = pace.Begin();
-                var asked = await AskAsync(new PeerRequest.Changes(since, Page)).WaitAsync(cancellation);
+                var limit = until - since < Backlog ? ShortPage : Page;
+                var asked = await AskAsync(new PeerRequest.Changes(since, limit)).WaitAsync(cancellation);
                 if (asked is not PeerReply.Changes page) return false;
                 if (!await earlier) return false;
-                var due = page.Keys.TakeWhile(changed => changed.Change <= until).ToList();
+                IReadOnlyList<ChangedKey> due = page.Keys is [.., var last] && last.Change > until
+                    ? [.. page.Keys.TakeWhile(changed => changed.Change <= until)]
+                    : page.Keys;
                 // Keys whose newest change is beyond are examined next time; all others up to it are done.
                 since = due.Count == page.Keys.Count && due.Count > 0 ? due[^1].Change : until;
                 (earlier, latest) = (latest, TakeAsync(due, since, latest, cancellation));
                 if (since >= until) continue;
+                if (!HasTurn()) return false;
                 if (pace.HasRate && !await latest) return false;
                 await WaitAsync(pace.After(step), cancellation);
             }
@@ -177,7 +202,7 @@ internal sealed class PeerCatchUp(
 
     private async Task<bool> CopySortedAsync(CancellationToken cancellation)
     {
-        _sorted ??= new(link, replica, cluster, pace, FetchWholeAsync) { PageRows = PageRows };
+        _sorted ??= new(link, replica, cluster, pace, FetchWholeAsync) { PageRows = PageRows, HasTurn = HasTurn };
         if (await _sorted.RunAsync(_configuration, cancellation) is not { } examined) return false;
         if (examined > 0) await AdvanceAsync(examined);
         return true;
@@ -191,7 +216,8 @@ internal sealed class PeerCatchUp(
     }
 
     /// <summary>Fetches a page, and advances to its end once the pages before it are done.</summary>
-    private async Task<bool> TakeAsync(List<ChangedKey> due, long end, Task<bool> before, CancellationToken stop)
+    private async Task<bool> TakeAsync(
+        IReadOnlyList<ChangedKey> due, long end, Task<bool> before, CancellationToken stop)
     {
         if ((await Task.WhenAll(before, FetchAsync(due, stop))).Contains(false)) return false;
         await AdvanceAsync(end);
@@ -274,7 +300,8 @@ internal sealed class PeerCatchUp(
 
     /// <summary>The accepted ballot of this replica. An entry of an older clear epoch does not count (R23).</summary>
     private Ballot Held(Key key) =>
-        replica.Store.Read(key) is { Entry: { } entry } row && entry.Epoch == ClearEpochs.Of(key, cluster.Terms.Epoch)
+        replica.Store.ReadOnce(key) is { Entry: { } entry } row
+        && entry.Epoch == ClearEpochs.Of(key, cluster.Terms.Epoch)
             ? row.Accepted
             : Ballot.None;
 

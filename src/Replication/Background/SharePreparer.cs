@@ -1,22 +1,32 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Prepares the share of this node whenever its share term is void (rules R56 and R58), so that a new key costs one
-/// round trip. Until it succeeds, new keys need a prepare each; so they do while the voters are changed (R78).
+/// Prepares the share of this node whenever its share term is void (rules R56, R58 and R126), so that the first write
+/// of a key costs one round trip. Until then, and while the voters are changed (R78), each key needs its own prepare.
 /// </summary>
-internal sealed class SharePreparer(ClusterContext cluster, PeerLinks peers, CatchUpService catchUp)
+internal sealed class SharePreparer(
+    ClusterContext cluster, IAcceptorStore store, PeerLinks peers, CatchUpService catchUp)
 {
     /// <summary>Catch-up intervals after which a peer has been caught up with, or is not waited for.</summary>
     private const int MaxWait = 10;
+
+    /// <summary>
+    /// The request of an attempt that has failed, unless it was rejected. It is sent again, because each new term ends
+    /// the terms that the keys of the share hold.
+    /// </summary>
+    private volatile Request.PrepareShare? _unfinished;
 
     public async Task RunAsync(CancellationToken cancellation)
     {
         while (!cancellation.IsCancellationRequested)
         {
+            if (cluster.Share is { IsDoubted: true } doubted && IsPrepared && await IsOutrankedAsync(doubted))
+                cluster.Share = null;
             if (cluster.Node.HasVote && IsPossible && catchUp.IsCaughtUp && !IsPrepared)
             {
                 cluster.Share = null; // the new promise ends a term that is still valid
@@ -26,36 +36,53 @@ internal sealed class SharePreparer(ClusterContext cluster, PeerLinks peers, Cat
         }
     }
 
-    private bool CoversApplications => cluster.Node.Level >= FeatureLevel.ApplicationShares;
+    private ShareScope Scope => Enum.GetValues<ShareScope>().Last(scope => (int)scope <= cluster.Node.Level);
 
     private bool IsPrepared =>
-        cluster.Share is { } share && share.IsValid(cluster.Terms) && share.CoversApplications == CoversApplications;
+        cluster.Share is { } share && share.IsValid(cluster.Terms) && share.Request.Scope == Scope;
 
-    /// <summary>Each attempt writes a promise to this disk.</summary>
     private bool IsPossible =>
         cluster.Replicas.Quorum.IsMet(
             NodeSet.Of(peers.All.Where(CanPromise).Select(link => link.Node)).With(cluster.Self));
 
-    private bool CanPromise(PeerLink link) =>
-        link.IsVoting && link.TakesShareTerms && (!CoversApplications || link.Level >= FeatureLevel.ApplicationShares);
+    private bool CanPromise(PeerLink link) => link.IsVoting && link.TakesShareTerms && link.Level >= (int)Scope;
 
+    /// <summary>
+    /// A refused accept may be about its key alone. The request itself is refused only by a floor, a seal or a share
+    /// promise, and changes nothing where it is promised already.
+    /// </summary>
+    private async Task<bool> IsOutrankedAsync(ShareTerm share)
+    {
+        IReplicaLink[] links = [cluster.Replicas.Links[0], .. peers.All.Where(CanPromise)];
+        var replies = await Task.WhenAll(links.Select(link => AskAsync(link, share.Request)));
+        if (replies.OfType<Reply.Rejected>().Any(one => one.Promised.Outranks(share.Request.Ballot))) return true;
+        share.IsDoubted = false;
+        return false;
+    }
+
+    /// <summary>This replica promises last: it would refuse the entries that it has yet to examine.</summary>
     private async Task<ShareTerm?> TryPrepareAsync(CancellationToken cancellation)
     {
-        var (epoch, quorum, links) = (cluster.Terms.Epoch, cluster.Replicas.Quorum, peers.All);
+        var (quorum, links) = (cluster.Replicas.Quorum, peers.All);
         if (quorum.IsJoint) return null;
-        var request = new Request.PrepareShare(epoch, cluster.Terms.NewTerm(), quorum.Members)
-        {
-            CoversApplications = CoversApplications,
-        };
-        if (!await PromisesAsync(cluster.Replicas.Links[0], request)) return null;
+        var request = _unfinished = NextRequest(quorum.Members);
         var floors = await Task.WhenAll(links.Select(link => SettleAsync(link, request, cancellation)));
         var settled = NodeSet.Of(links.Where((_, i) => floors[i] is not null).Select(link => link.Node));
-        return quorum.IsMet(settled.With(cluster.Self))
-            ? new(request.Ballot, quorum.Members, epoch, quorum.ConfigurationEpoch, floors.Max() ?? 0)
-            {
-                CoversApplications = request.CoversApplications,
-            }
-            : null;
+        if (!quorum.IsMet(settled.With(cluster.Self))) return null;
+        if (!await PromisesAsync(cluster.Replicas.Links[0], request)) return null;
+        _unfinished = null;
+        return new(request, quorum.ConfigurationEpoch, floors.Max() ?? 0);
+    }
+
+    /// <summary>A key whose row has a higher promise than the term would need a prepare.</summary>
+    private Request.PrepareShare NextRequest(NodeSet voters)
+    {
+        var state = store.State;
+        if (_unfinished is { } last && (last.Epoch, last.Voters, last.Scope) == (state.Epoch, voters, Scope))
+            return last;
+        cluster.Terms.Observe(Ballot.Max(state.Floor.Ballot, state.Shares.Highest));
+        cluster.Terms.Observe(store.HighestOfAll?.Ballot ?? Ballot.None);
+        return new(state.Epoch, cluster.Terms.NewTerm(), voters) { Scope = Scope };
     }
 
     /// <summary>
@@ -81,10 +108,15 @@ internal sealed class SharePreparer(ClusterContext cluster, PeerLinks peers, Cat
             : null;
     }
 
-    private async Task<bool> PromisesAsync(IReplicaLink link, Request.PrepareShare request)
+    private async Task<bool> PromisesAsync(IReplicaLink link, Request.PrepareShare request) =>
+        await AskAsync(link, request) is Reply.CurrentEpoch;
+
+    private async Task<Reply> AskAsync(IReplicaLink link, Request.PrepareShare request)
     {
         var reply = await link.AskAsync(request, cluster);
-        if (reply is Reply.Rejected rejected) cluster.Terms.Observe(rejected.Promised);
-        return reply is Reply.CurrentEpoch;
+        if (reply is not Reply.Rejected rejected) return reply;
+        cluster.Terms.Observe(rejected.Promised);
+        _unfinished = null;
+        return reply;
     }
 }

@@ -20,10 +20,14 @@ internal sealed class SortedCopy(
     private long? _began;
     private string? _after;
     private bool _isDone;
+    private int _triesOfAll = PeerRequest.Heads.TriesOfAll;
     private long _configuration;
 
     /// <summary>Rows in one page. The simulation uses fewer.</summary>
     public int PageRows { get; init; } = Limits.PageKeys;
+
+    /// <inheritdoc cref="PeerCatchUp.HasTurn"/>
+    public Func<bool> HasTurn { get; init; } = () => true;
 
     /// <summary>Rows of the peer so far.</summary>
     public long Examined { get; private set; }
@@ -37,14 +41,18 @@ internal sealed class SortedCopy(
     {
         for (_configuration = configuration; !_isDone; cancellation.ThrowIfCancellationRequested())
         {
-            var (step, request) = (pace.Begin(), new PeerRequest.Heads(_after, PeerRequest.Heads.Pages * PageRows));
+            var (step, request) = (pace.Begin(), new PeerRequest.Heads(_after, PeerRequest.Heads.Pages * PageRows)
+            {
+                MayCoverAll = _after is null && cluster.Node.Level >= FeatureLevel.Censuses && _triesOfAll-- > 0,
+            });
             var asking = AskAsync(request);
             var own = HandoverScan.Heads(replica.Store, request).Of;
             if (await asking.WaitAsync(cancellation) is not PeerReply.Heads theirs) return null;
             // At a lower level a new disk would store no totals, and count its rows after a crash (rule R59).
             if (theirs.Level > replica.Store.Level)
                 await replica.AmendAsync(batch => batch.Level = Math.Max(batch.Level, theirs.Level));
-            if (_began is null && !theirs.IsSorted) return 0;
+            if (request.MayCoverAll && theirs.Of != own) continue;
+            if (_began is null && !theirs.IsSorted && !(theirs.Of == own && own.Last is null)) return 0;
             _began ??= theirs.LastChange;
             await RestAsync(step, theirs.Of.Rows, [], cancellation);
             if (theirs.Of == own) Advance(own.Rows, own.Last);
@@ -59,6 +67,7 @@ internal sealed class SortedCopy(
         for (var asking = AskForPageAsync(_after); asking is not null;)
         {
             var step = pace.Begin();
+            if (!HasTurn()) return false;
             if (await asking.WaitAsync(cancellation) is not PeerReply.Copied(var held, var last)) return false;
             var missing = Missing(held);
             var continues = last is not null && (KeySpan.IsBelow(last, end) || 2 * missing.Count > held.Count);
@@ -71,11 +80,12 @@ internal sealed class SortedCopy(
     }
 
     /// <summary>It may leave a few rows that this replica has; the acceptor ignores those.</summary>
-    private List<Request.Accept> Missing(IReadOnlyList<Request.Accept> theirs)
+    private List<Request.Accept> Missing(IReadOnlyCollection<Request.Accept> theirs)
     {
         if (theirs.Count == 0) return [];
-        var own = new Dictionary<Key, RowHead>();
-        HandoverScan.VisitAccepted(replica.Store, _after, theirs.Count, head => own[head.Key] = head);
+        var own = new Dictionary<Key, (long Epoch, Ballot Accepted)>();
+        HandoverScan.VisitAccepted(
+            replica.Store, _after, theirs.Count, head => own[head.Key] = (head.Epoch, head.Accepted));
         return [.. theirs.Where(row =>
             !own.TryGetValue(row.Key, out var head) || head.Epoch != row.Epoch || head.Accepted < row.Ballot)];
     }

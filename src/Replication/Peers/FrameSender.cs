@@ -45,6 +45,9 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
 
     private ByteWriter _filling = new(FirstBuffer);
     private ByteWriter _sending = new(FirstBuffer);
+
+    /// <summary>The last large frame that was sent. A new one for each would bring a full collection nearer.</summary>
+    private ByteWriter? _spare;
     private int _frameStart = -1;
     private int _largeBytes;
 
@@ -116,7 +119,11 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
                 if (large is not null) await output.WriteAsync(large.WrittenMemory, cancellation);
                 await output.FlushAsync(cancellation);
                 Interlocked.Increment(ref _writes);
-                lock (_gate) Count(-_sending.Length - (large?.Length ?? 0));
+                lock (_gate)
+                {
+                    Count(-_sending.Length - (large?.Length ?? 0));
+                    _spare = large ?? _spare;
+                }
             }
             cancellation.ThrowIfCancellationRequested();
         }
@@ -156,7 +163,9 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
 
     private void SetApart(ReadOnlySpan<byte> message)
     {
-        var frame = new ByteWriter(message.Length + HeaderRoom);
+        var frame = _spare ?? new(message.Length + HeaderRoom);
+        _spare = null;
+        frame.Clear();
         OpenFrame(frame);
         frame.Raw(message);
         _large.Enqueue(frame);

@@ -61,7 +61,7 @@ internal sealed class DeletedRuns
             _storing.Clear();
             foreach (var (key, row) in batch.Rows)
             {
-                if (row?.Entry is not { IsTombstone: true }) continue;
+                if (row?.Entry is not { IsVacant: true }) continue;
                 _lastDeleted = key;
                 if (++_deleted % (2 * ShortestRun) == 0) Hint(key);
             }

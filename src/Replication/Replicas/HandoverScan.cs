@@ -23,7 +23,7 @@ internal static class HandoverScan
         var (held, bytes) = (new List<Reply.ReadAnswer>(keys.Count), 0);
         foreach (var key in keys.TakeWhile(_ => bytes < EntryBytes))
         {
-            var row = store.Read(key);
+            var row = store.ReadOnce(key);
             var isCurrent = row?.Entry?.Epoch >= ClearEpochs.Of(key, store.State.Epoch);
             held.Add(isCurrent ? new(row!.Accepted, row.Entry) : new(Ballot.None, null));
             bytes += held[^1].Entry?.Bytes ?? 0;
@@ -48,21 +48,23 @@ internal static class HandoverScan
         var held = new List<(Key, Ballot)>();
         var last = VisitAccepted(store, request.After, request.Limit, head =>
         {
-            if (head.Epoch >= ClearEpochs.Of(head.Key, request.Seal.Epoch)) held.Add((head.Key, head.Accepted));
+            if (head.Epoch >= head.EpochOfKey(request.Seal.Epoch)) held.Add((head.Key, head.Accepted));
         });
         return new(held, last);
     }
 
-    /// <summary>Rules R117 and R118.</summary>
+    /// <summary>Rules R117, R118 and R129.</summary>
     public static PeerReply.Heads Heads(IAcceptorStore store, PeerRequest.Heads request)
     {
         const int Piece = 8 * 1024;
         var (change, bytes, rows) = (store.LastChange, new ByteWriter(2 * Piece), 0);
+        if (request.MayCoverAll && store.TryGetAllHeads() is { } all)
+            return new(new(all, Rows: 0, Last: null), change, store.IsMostlySorted, store.Level);
         using var digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var last = VisitAccepted(store, request.After, request.Limit, head =>
         {
             rows++;
-            EntryCodec.Write(bytes, head.Key);
+            bytes.Bytes(head.Name);
             EntryCodec.Write(bytes, head.Accepted);
             bytes.Number(head.Epoch);
             if (bytes.Length < Piece) return;
@@ -77,14 +79,13 @@ internal static class HandoverScan
     /// <summary>What reads of the next keys would answer, as the accepts that store it (rule R117).</summary>
     public static PeerReply.Copied Copy(IAcceptorStore store, PeerRequest.Copy request)
     {
-        var (held, epoch) = (new List<Request.Accept>(request.Limit), store.State.Epoch);
+        var (held, epoch) = (new EncodedAccepts(), store.State.Epoch);
         var (rows, bytes, last) = (0, 0, (string?)null);
-        store.VisitOnce(request.After, (key, row) =>
+        store.VisitRecords(KeySpan.AllAfter(request.After), row =>
         {
-            if (row.Entry is { } entry && entry.Epoch >= ClearEpochs.Of(key, epoch))
-                held.Add(new(key, entry.Epoch, row.Accepted, entry));
-            bytes += (3 * key.Text.Length) + (row.Entry?.Bytes ?? 0);
-            if (++rows == request.Limit || bytes >= EntryBytes) last = key.Text;
+            if (!row.Accepted.IsNone && row.Epoch >= row.EpochOfKey(epoch)) held.Add(row);
+            bytes += row.Name.Length + row.Bytes;
+            if (++rows == request.Limit || bytes >= EntryBytes) last = row.Key.Text;
             return last is null;
         });
         return new(held, last);
@@ -92,10 +93,10 @@ internal static class HandoverScan
 
     /// <summary>Replicas with the same entries stop at the same key, unless one has many bare promises.</summary>
     /// <returns>The last key that was covered; null: all were.</returns>
-    public static string? VisitAccepted(IAcceptorStore store, string? after, int limit, Action<RowHead> take)
+    public static string? VisitAccepted(IAcceptorStore store, string? after, int limit, Action<RecordView> take)
     {
         var (accepted, promised, bytes, last) = (0, 0, 0, (string?)null);
-        store.VisitHeads(after, head =>
+        store.VisitRecords(KeySpan.AllAfter(after), head =>
         {
             if (!head.Accepted.IsNone) take(head);
             var rows = head.Accepted.IsNone ? ++promised : ++accepted;

@@ -6,7 +6,7 @@ internal interface IWriterThread : IDisposable
     void Start(Action run);
 
     /// <summary>Called by the thread itself. Returns immediately if it was woken since it last slept.</summary>
-    void Sleep();
+    void Sleep(int milliseconds = Timeout.Infinite);
 
     void Wake();
 
@@ -25,7 +25,7 @@ internal sealed class WriterThread(string name) : IWriterThread
         _thread.Start();
     }
 
-    public void Sleep() => _work.WaitOne();
+    public void Sleep(int milliseconds) => _work.WaitOne(milliseconds);
 
     public void Wake() => _work.Set();
 

@@ -216,7 +216,7 @@ public sealed class Replica : IDisposable
         return done.Task;
     }
 
-    /// <summary>Stores many accepts from catch-up, which share a commit.</summary>
+    /// <summary>Stores many accepts from catch-up, in the order of their keys. They share a commit.</summary>
     /// <returns>False if one was refused.</returns>
     internal Task<bool> AcceptAllAsync(IReadOnlyList<Request.Accept> accepts, long configuration)
     {
@@ -227,8 +227,8 @@ public sealed class Replica : IDisposable
             isWhole &= reply is Reply.Acceptance;
             if (--left == 0) done.SetResult(isWhole);
         });
-        ReplicaWork[] all =
-            [.. accepts.Select(m => new ReplicaWork(m, configuration, receiver, null) { IsCopy = true })];
+        var work = new ReplicaWork(null, configuration, receiver, null) { IsCopy = true, IsSorted = true };
+        ReplicaWork[] all = [.. accepts.Select(accept => work with { Request = accept })];
         return !HasFailed && _queue.TryAddAll(all) ? done.Task : Task.FromResult(false);
     }
 
@@ -330,7 +330,7 @@ public sealed class Replica : IDisposable
             var epoch = batch.Configuration?.ConfigurationEpoch ?? _store.ConfigurationEpoch;
             if (epoch != work.ConfigurationEpoch) return OtherConfiguration;
             var key = (request as Request.OfKey)?.Key;
-            var row = request is Request.OfKey ofKey ? RowOf(batch, ofKey, work.IsCopy) : null;
+            var row = request is Request.OfKey ofKey ? RowOf(batch, ofKey, work) : null;
             if (_store.Room >= DiskRoom.Full && _store.Room >= NeedsRoom(work, row)) return DiskFull;
             var step = Acceptor.On(state, row, request);
             state = step.State;
@@ -345,12 +345,12 @@ public sealed class Replica : IDisposable
     }
 
     /// <summary>
-    /// An older program would not keep a share promise for the keys of applications (rule R122), and would misread a
-    /// segmented retry log (rule R124).
+    /// An older program would not keep a share promise for all the keys that it covers (rules R122 and R126), and would
+    /// misread a segmented retry log (rule R124).
     /// </summary>
     private static int? LevelOf(Request request, Step step) => request switch
     {
-        Request.PrepareShare { CoversApplications: true } => FeatureLevel.ApplicationShares,
+        Request.PrepareShare prepare => (int)prepare.Scope,
         Request.Accept { Key.IsVital: true } when RetryLogPage.IsOfSegmentedLog(step.Row?.Entry?.Value) =>
             FeatureLevel.RetrySegments,
         _ => step.Row?.Entry?.Level,
@@ -392,12 +392,13 @@ public sealed class Replica : IDisposable
     /// On a full disk the revision of the row decides whether an accept is refused, so it is read. So is the row of a
     /// busy key, for its ids: it is in the cache.
     /// </summary>
-    private Register? RowOf(StoreBatch batch, Request.OfKey request, bool isCopy)
+    private Register? RowOf(StoreBatch batch, Request.OfKey request, ReplicaWork work)
     {
         if (batch.Rows.TryGetValue(request.Key, out var row)) return row;
-        if (isCopy) return _store.ReadToCopy(request.Key);
+        if (work.IsCopy) return _store.ReadToCopy(request.Key, work.IsSorted);
         return request is Request.Accept accept && _store.Room == DiskRoom.Ample && !DroppedIds.IsBusy(accept.Entry)
-            ? _store.ReadToOverwrite(accept.Key, accept.Ballot.Previous(), accept.Epoch)
+            ? _store.ReadToOverwrite(
+                accept.Key, accept.Replaces.IsNone ? accept.Ballot.Previous() : accept.Replaces, accept.Epoch)
             : _store.Read(request.Key);
     }
 

@@ -16,12 +16,20 @@ internal readonly record struct ReplicaWork(
     /// <summary>Whether the work is from catch-up: no proposer waits for it.</summary>
     public bool IsCopy { get; init; }
 
+    /// <summary>Whether it is one of many copies in the order of their keys.</summary>
+    public bool IsSorted { get; init; }
+
     public long Bytes => Envelope + ((Request as Request.Accept)?.Entry.Bytes ?? 0);
 }
 
 /// <summary>The queue of the writer thread of a replica, bounded in number and in bytes.</summary>
 internal sealed class ReplicaQueue(IWriterThread writer)
 {
+    /// <summary>
+    /// Milliseconds for which releases wait for other work (rule R128): a client's next request arrives within them.
+    /// </summary>
+    private const int Linger = 2;
+
     private readonly Lock _gate = new();
     private Queue<ReplicaWork> _waiting = new();
     private Queue<ReplicaWork> _taken = new();
@@ -29,6 +37,9 @@ internal sealed class ReplicaQueue(IWriterThread writer)
 
     /// <summary>Waking a thread that is already running would cost more than adding the work.</summary>
     private bool _isWriterAsleep;
+
+    /// <summary>Some of the waiting work must be committed without delay.</summary>
+    private bool _isUrgent;
 
     public bool IsClosed { get; private set; }
 
@@ -56,8 +67,9 @@ internal sealed class ReplicaQueue(IWriterThread writer)
             {
                 _waiting.Enqueue(work);
                 _bytes += work.Bytes;
+                _isUrgent |= work.Request is not Request.Accept { CanWait: true };
             }
-            WakeWriter();
+            if (_isUrgent || _waiting.Count == all.Length) WakeWriter();
             return true;
         }
     }
@@ -66,19 +78,19 @@ internal sealed class ReplicaQueue(IWriterThread writer)
     /// <returns>Null when the queue is closed and empty.</returns>
     public Queue<ReplicaWork>? Take()
     {
-        while (true)
+        for (var lingers = false; ;)
         {
             lock (_gate)
             {
-                if (_waiting.Count > 0)
+                if (_waiting.Count > 0 && (_isUrgent || lingers || IsClosed))
                 {
-                    (_waiting, _taken) = (_taken, _waiting);
+                    (_waiting, _taken, _isUrgent, _isWriterAsleep) = (_taken, _waiting, false, false);
                     return _taken;
                 }
                 if (IsClosed) return null;
-                _isWriterAsleep = true;
+                (lingers, _isWriterAsleep) = (_waiting.Count > 0, true);
             }
-            writer.Sleep();
+            writer.Sleep(lingers ? Linger : Timeout.Infinite);
         }
     }
 

@@ -63,8 +63,14 @@ internal static class ReplicaRequestHandler
             case PeerRequest.Page m:
                 reply(replica.Snapshots.Read(m));
                 break;
+            case PeerRequest.Block m:
+                reply(replica.Snapshots.Read(m));
+                break;
             case PeerRequest.Count m:
                 reply(Page(replica, m, store => ReplicaScan.Count(keys => Rows(store, replica.Runs, keys), m)));
+                break;
+            case PeerRequest.Census m:
+                reply(Page(replica, m, store => ReplicaScan.Census(store, m.Keys.Span)));
                 break;
             case PeerRequest.Release m:
                 replica.Snapshots.Release(m.Id);

@@ -80,6 +80,24 @@ internal static class ReplicaScan
         }
     }
 
+    /// <summary>That of the whole store, less the rows before and after the span if each side fits a page.</summary>
+    public static PeerReply.Census Census(IAcceptorStore store, KeySpan span)
+    {
+        using var snapshot = store.Snapshot();
+        var (epoch, outside) = (snapshot.State.Epoch, default(KeyCensus));
+        foreach (var side in (KeySpan[])[new("", span.From), span.To is null ? KeySpan.None : new(span.To, null)])
+        {
+            var keys = new KeySelection(side, Descending: false, ShowsSystem: false);
+            var request = new PeerRequest.Page(keys, Limits.PageKeys, PeerRequest.Page.MaxBytes) { WithEntries = true };
+            var page = ReplicaPage.Read(snapshot, store.Level, runs: null, request);
+            if (page.End is not null) return new(epoch, null);
+            foreach (var row in page.Keys)
+                if (!row.Accepted.IsNone)
+                    outside += KeyCensus.Of(row.Key, row.Accepted, row.Entry);
+        }
+        return new(epoch, snapshot.TryGetCensus() is { } all ? (all - outside) with { Heads = 0 } : null);
+    }
+
     /// <summary>What a read of each key would answer, without the entries. The clear epoch must not move.</summary>
     public static PeerReply.Ballots Ballots(IAcceptorStore store, IReadOnlyList<Key> keys)
     {

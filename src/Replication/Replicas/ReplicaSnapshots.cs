@@ -43,19 +43,26 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
             : $"{replica.Node} is in another configuration of the cluster.";
     }
 
-    public PeerReply Read(PeerRequest.Page request)
+    public PeerReply Read(PeerRequest.Page request) => Read(request.Snapshot, (snapshot, isBusy) =>
+        ReplicaPage.Read(snapshot, replica.Store.Level, runs: null, request) with { IsBusy = isBusy });
+
+    public PeerReply Read(PeerRequest.Block request) => Read(request.Snapshot, (snapshot, isBusy) =>
+        new SnapshotBlock(snapshot, request).Read() with { IsBusy = isBusy });
+
+    /// <param name="read">Also learns whether the replica has served clients since the last read.</param>
+    private PeerReply Read(long id, Func<IStoreSnapshot, bool, PeerReply> read)
     {
         Kept? kept;
         bool isBusy;
         lock (_gate)
         {
-            if (!_kept.TryGetValue(request.Snapshot, out kept)) return Lost;
+            if (!_kept.TryGetValue(id, out kept)) return Lost;
             isBusy = kept.Requests != replica.Requests;
             (kept.Requests, kept.Idle) = (replica.Requests, 0);
         }
-        if (kept.Snapshot.IsSpaceNeeded) Release(request.Snapshot);
-        var page = replica.TryRead(store => ReplicaPage.Read(kept.Snapshot, store.Level, runs: null, request));
-        return page is not null && kept.Snapshot.IsOpen ? page with { IsBusy = isBusy } : Lost;
+        if (kept.Snapshot.IsSpaceNeeded) Release(id);
+        var page = replica.TryRead(_ => read(kept.Snapshot, isBusy));
+        return page is not null && kept.Snapshot.IsOpen ? page : Lost;
     }
 
     public void Release(long id)

@@ -39,6 +39,18 @@ internal sealed class BallotFingerprints(int slots)
 
     public int Slots => _slots.Length;
 
+    /// <summary>The change number up to which the ballots of older rows were added.</summary>
+    public long LoadedUpTo { get; set; }
+
+    /// <summary>Adds a ballot without its row, unless the key has a slot or its bucket is full.</summary>
+    public void Add(Key key, Ballot accepted, long epoch)
+    {
+        var bucket = BucketOf(key, out var tag);
+        if (IndexOf(bucket, tag) >= 0 || IndexOf(bucket, 0) is not (>= 0 and var at)) return;
+        bucket[at].Details = tag;
+        Volatile.Write(ref bucket[at].Fingerprint, Hash(key, accepted, epoch));
+    }
+
     /// <summary>Replaces what is known of the key.</summary>
     /// <param name="row">Null: the key is absent.</param>
     public void Set(Key key, StoredRow? row)

@@ -25,12 +25,17 @@ internal sealed class RowCache(long capacity, int fingerprints)
     private const int LargestShare = 8; // no row takes more than this part of the capacity
     private const int ProbationShare = 4; // part of the capacity, in addition to it
     private const int ProbationRowBytes = 2048;
+
+    /// <summary>Each collection copies the rows that are in probation, and the node pauses meanwhile.</summary>
+    private const int MaxProbation = 1024;
     private const int SmallRow = 512;
     private const int MinBallots = 16 * 1024;
+    private const int LoadedAtOnce = 2000;
 
     private readonly ConcurrentDictionary<Key, Cached> _rows = new();
     private readonly LinkedList<Cached> _clock = new();
-    private readonly Cached?[] _probation = new Cached?[Places(capacity / ProbationShare / ProbationRowBytes)];
+    private readonly Cached?[] _probation =
+        new Cached?[Places(Math.Min(capacity / ProbationShare / ProbationRowBytes, MaxProbation))];
     private readonly GhostKeys _ghosts = new((int)(capacity / SmallRow));
     private readonly Lock _lock = new();
     private volatile BallotFingerprints _ballots = new(Math.Min(fingerprints, MinBallots));
@@ -38,6 +43,9 @@ internal sealed class RowCache(long capacity, int fingerprints)
     /// <summary>The misses of ballots since their table was last fitted. Not exact: threads may overwrite it.</summary>
     private long _misses;
     private long _bytes;
+
+    /// <summary>The keys that were committed since ballots began to be read; null while none are.</summary>
+    private HashSet<Key>? _replaced;
 
     public long Bytes => Volatile.Read(ref _bytes);
 
@@ -48,15 +56,35 @@ internal sealed class RowCache(long capacity, int fingerprints)
     /// Enlarges the table of ballots if the store has outgrown it. The new one begins empty, and takes its memory page
     /// by page. Not while a commit begins or ends.
     /// </summary>
-    /// <param name="areLarge">A forgotten ballot then costs much more than a slot, so the table grows rarely.</param>
-    public void Fit(long rows, bool areLarge)
+    public void Fit(long rows)
     {
         lock (_lock)
         {
             _misses = 0;
             if (_ballots.Slots < Math.Min(fingerprints, rows + (rows / 4)))
-                _ballots = new((int)Math.Min(fingerprints, (areLarge ? 32 : 3) * rows));
+                _ballots = new((int)Math.Min(fingerprints, 3 * rows));
         }
+    }
+
+    /// <summary>Adds the ballots of some more rows to the table, without their records. One call at a time.</summary>
+    /// <param name="epoch">
+    /// The present clear epoch. An older entry is then labeled wrongly, but readers name only ballots of this epoch.
+    /// </param>
+    /// <param name="changes">See <see cref="IAcceptorStore.Changes"/>.</param>
+    /// <returns>False if the table has those of all rows, as far as they fit.</returns>
+    public bool LoadBallots(long epoch, Func<long, int, IReadOnlyList<ChangedKey>> changes)
+    {
+        var table = _ballots;
+        if (table.LoadedUpTo == long.MaxValue) return false;
+        lock (_lock) _replaced = [];
+        var page = changes(table.LoadedUpTo, LoadedAtOnce);
+        foreach (var row in page)
+            lock (_lock)
+                if (!row.Accepted.IsNone && !_replaced.Contains(row.Key))
+                    table.Add(row.Key, row.Accepted, ClearEpochs.Of(row.Key, epoch));
+        lock (_lock) _replaced = null;
+        table.LoadedUpTo = page.Count < LoadedAtOnce ? long.MaxValue : page[^1].Change;
+        return true;
     }
 
     /// <param name="row">Null when the key is known to be absent.</param>
@@ -112,12 +140,14 @@ internal sealed class RowCache(long capacity, int fingerprints)
     }
 
     /// <summary>Replaces what is known of a key by the row that the writer committed.</summary>
-    public void Replace(Key key, StoredRow? row)
+    /// <param name="admits">False if no client has used the key.</param>
+    public void Replace(Key key, StoredRow? row, bool admits = true)
     {
         var bytes = RowSize.Of(key, row?.Register);
         lock (_lock)
         {
             _ballots.Set(key, row);
+            _replaced?.Add(key);
             ref var probation = ref Probation(key);
             var wasJustRead = probation?.Key == key;
             if (wasJustRead) Volatile.Write(ref probation, null);
@@ -125,7 +155,7 @@ internal sealed class RowCache(long capacity, int fingerprints)
             {
                 // A read and the write that follows it are one use.
                 if (wasJustRead && bytes <= ProbationRowBytes) Volatile.Write(ref probation, new(key, row, bytes));
-                else Admit(new(key, row, bytes));
+                else if (admits) Admit(new(key, row, bytes));
                 return;
             }
             _bytes += bytes - cached.Bytes;

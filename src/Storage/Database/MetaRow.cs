@@ -29,7 +29,10 @@ internal static class MetaRow
     /// The version of the envelope of <see cref="Last"/> with totals. Older programs read that row before the level,
     /// and would take its additional bytes for damage.
     /// </summary>
-    public const byte TotalsVersion = FeatureLevel.StoredTotals;
+    private const byte TotalsVersion = FeatureLevel.StoredTotals;
+
+    /// <summary>The version of the envelope of <see cref="Last"/> with a census.</summary>
+    private const byte CensusVersion = FeatureLevel.Censuses;
 
     /// <summary>Written by every commit: the numbers after it.</summary>
     public const string Last = "last";
@@ -42,12 +45,23 @@ internal static class MetaRow
 
     public static string Start(NodeId peer) => StartPrefix + peer;
 
+    /// <summary>The version of the envelope of <see cref="Last"/>.</summary>
+    public static byte VersionOf(CommittedState state) =>
+        state is { Level: >= FeatureLevel.Censuses, Census: not null } ? CensusVersion
+        : state.Totals is not null ? TotalsVersion
+        : RecordEnvelope.Version;
+
     public static void WriteLast(ByteWriter to, CommittedState state)
     {
         to.Number(state.Commits);
         to.Number(state.LastChange);
         to.Number(state.Count);
         to.Number(state.ErasedUpTo);
+        if (VersionOf(state) == CensusVersion && state.Census is var (sums, isWhole))
+        {
+            sums.Write(to);
+            to.Flag(isWhole);
+        }
         state.Totals?.Write(to);
     }
 
@@ -63,7 +77,7 @@ internal static class MetaRow
             var name = Encoding.UTF8.GetString(rows.Key);
             var from = RecordEnvelope.Open(rows.Value, VersionOf(name, rows.Value));
             if (name == Identity) identity = MetaCodec.ReadIdentity(ref from);
-            else if (name == Last) last = ReadLast(ref from);
+            else if (name == Last) last = ReadLast(ref from, rows.Value[0]);
             else state = Read(state, name, ref from);
             from.ExpectEnd();
         }
@@ -77,20 +91,22 @@ internal static class MetaRow
             Count = last.Count,
             ErasedUpTo = last.ErasedUpTo,
             Totals = last.Totals,
+            Census = last.Census,
         });
     }
 
     /// <summary>The version that the envelope of a row must have.</summary>
     private static byte VersionOf(string name, ReadOnlySpan<byte> row) => name == Level ? LevelVersion
-        : name == Last && row is [TotalsVersion, ..] ? TotalsVersion
+        : name == Last && row is [TotalsVersion or CensusVersion, ..] ? row[0]
         : RecordEnvelope.Version;
 
-    private static CommittedState ReadLast(ref ByteReader from) => CommittedState.Nothing with
+    private static CommittedState ReadLast(ref ByteReader from, byte version) => CommittedState.Nothing with
     {
         Commits = from.Number(),
         LastChange = from.Number(),
         Count = from.Number(),
         ErasedUpTo = from.Number(),
+        Census = version == CensusVersion ? new(KeyCensus.Read(ref from), from.Flag()) : null,
         Totals = from.Remaining > 0 ? KeyTotals.Read(ref from) : null,
     };
 
@@ -165,6 +181,7 @@ internal static class MetaCodec
         to.UInt32(shares.Voters.Bits);
         to.Number(shares.Terms.Length);
         foreach (var term in shares.Terms) EntryCodec.Write(to, term);
+        if (!shares.Whole.IsEmpty) to.UInt32(shares.Whole.Bits);
     }
 
     public static SharePromises ReadShares(ref ByteReader from)
@@ -172,7 +189,7 @@ internal static class MetaCodec
         var voters = new NodeSet(from.UInt32());
         var terms = new Ballot[Math.Min(from.Number(), NodeId.Last)];
         for (var i = 0; i < terms.Length; i++) terms[i] = EntryCodec.ReadBallot(ref from);
-        return new(voters, [.. terms]);
+        return new(voters, [.. terms], new(from.Remaining > 0 ? from.UInt32() : 0));
     }
 
     public static void Write(ByteWriter to, PeerProgress progress)

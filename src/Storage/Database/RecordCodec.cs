@@ -26,15 +26,6 @@ internal static class RecordCodec
         return row;
     }
 
-    /// <summary>Verifies the whole record, and reads it up to the first field of its entry.</summary>
-    public static RowHead DecodeHead(ReadOnlySpan<byte> bytes)
-    {
-        var from = RecordEnvelope.Open(bytes);
-        var (key, _, _) = (EntryCodec.ReadKey(ref from), from.Number(), from.Flag());
-        var (_, accepted) = (EntryCodec.ReadBallot(ref from), EntryCodec.ReadBallot(ref from));
-        return new(key, accepted, from.Flag() ? from.Number() : 0, from.Remaining);
-    }
-
     /// <summary>
     /// Checks a register before it is written, so that no start finds a record that it must refuse.
     /// </summary>

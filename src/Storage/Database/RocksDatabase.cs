@@ -309,11 +309,13 @@ internal sealed class RocksDatabase : IDisposable
         public nint Handle { get; } = handle;
 
         /// <returns>Null when there is no such row.</returns>
-        public StoredRow? Find(ReadOnlySpan<byte> key)
+        /// <param name="isOnce">What it reads does not displace blocks in memory.</param>
+        public StoredRow? Find(ReadOnlySpan<byte> key, bool isOnce = true)
         {
             using var use = owner.Use();
             nint error = 0;
-            var row = rocksdb_get_pinned_cf(owner._database, WithValues, Handle, key, (nuint)key.Length, ref error);
+            var options = isOnce ? Once : WithValues;
+            var row = rocksdb_get_pinned_cf(owner._database, options, Handle, key, (nuint)key.Length, ref error);
             owner.ThrowIf(error);
             if (row == 0) return null;
             try

@@ -22,13 +22,16 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
     private int _rows;
 
     /// <param name="read">The row of a key as it is now.</param>
-    public PreparedCommit Prepare(CommittedState state, StoreBatch batch, Func<Key, StoredRow?> read)
+    public PreparedCommit Prepare(
+        CommittedState state, StoreBatch batch, Func<Key, StoredRow?> read, CensusCompletion completion)
     {
         var before = batch.Rows.Keys.ToDictionary(key => key, read);
         var survivors = batch.Survivors?.Select(read).OfType<StoredRow>().ToList();
         survivors?.ForEach(row => RecordCodec.ThrowIfUnreadable(row.Key, row.Register));
         var (change, count, erased) = (batch.NumberBeforeRows(state.LastChange), state.Count, state.ErasedUpTo);
         var epoch = (batch.State ?? state.State).Epoch;
+        var (sums, isWhole) =
+            completion.Complete(state.Census ?? default, state.State.Epoch).Before(state, epoch, survivors);
         var after = new List<StoredRow>(batch.Rows.Count);
         foreach (var (key, register) in batch.Rows)
         {
@@ -37,8 +40,10 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
             var old = before[key];
             count += (register is null ? 0 : 1) - (old is null ? 0 : 1);
             if (old is not null && old.IsDeletionErasedBy(register, epoch)) erased = Math.Max(erased, old.Change);
+            sums = sums.After(key, old?.Register, register, epoch);
         }
-        return new(before, after, batch, state.After(batch, change, survivors?.Count ?? count, erased), survivors);
+        var next = state.After(batch, change, survivors?.Count ?? count, erased) with { Census = new(sums, isWhole) };
+        return new(before, after, batch, next, survivors);
     }
 
     /// <summary>When the method returns, the commit is synced.</summary>
@@ -128,8 +133,8 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
             Meta(MetaRow.Level, batch.Level, (to, level) => to.Number(level), MetaRow.LevelVersion);
     }
 
-    private void AddLast(CommittedState state) => Meta(
-        MetaRow.Last, state, MetaRow.WriteLast, state.Totals is null ? RecordEnvelope.Version : MetaRow.TotalsVersion);
+    private void AddLast(CommittedState state) =>
+        Meta(MetaRow.Last, state, MetaRow.WriteLast, MetaRow.VersionOf(state));
 
     private void Meta<T>(
         string name, T value, Action<ByteWriter, T> write, byte version = RecordEnvelope.Version)
@@ -180,6 +185,9 @@ internal sealed record CommittedState(
 
     /// <summary>Null below feature level 4, and if the rows had not been counted by the last commit.</summary>
     public KeyTotals? Totals { get; init; }
+
+    /// <summary>Null until the first commit of a process. From feature level 5 it is stored.</summary>
+    public RunningCensus? Census { get; init; }
 
     public CommittedState After(StoreBatch batch, long lastChange, long count, long erasedUpTo) => new(
         batch.State ?? State,

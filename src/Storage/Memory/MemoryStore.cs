@@ -164,6 +164,8 @@ public sealed class MemoryStore : IAcceptorStore
         return (descending ? keys.Reverse() : keys).Take(limit).ToList();
     });
 
+    public UInt128? TryGetAllHeads() => Locked(() => KeyCensus.Of(this)?.Heads);
+
     public IStoreSnapshot Snapshot() => new MemorySnapshot(this);
 
     public RangeDigest Digest(string? after, string? upTo) => Locked(() =>

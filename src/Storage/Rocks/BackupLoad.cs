@@ -26,12 +26,12 @@ public static class BackupLoad
         {
             var floor = header.Totals.HighestRevision;
             var (batch, bytes, rows, keys) = (new List<StoredRow>(), 0, 0L, new LiveKeys(isComplete: true));
-            var (previous, isSorted) = (default(Key), true);
+            var (previous, isSorted, census) = (default(Key), true, default(KeyCensus));
             foreach (var entry in entries.Where(entry => !entry.IsTransient))
             {
                 (isSorted, previous) = (isSorted && (rows == 0 || Precedes(previous, entry.Key)), entry.Key);
                 batch.Add(new(entry.Key, RegisterOf(entry, floor + 1), ++rows));
-                keys.AddLoaded(batch[^1]);
+                Count(batch[^1]);
                 if ((bytes += batch[^1].BytesOnDisk) < BatchBytes) continue;
                 writer.Load(batch);
                 batch.Clear();
@@ -41,7 +41,7 @@ public static class BackupLoad
             {
                 var table = new BackupItem.Entry(PolicyTable.Key, new(policies.ToBytes(), Value.Binary), floor, 0);
                 batch.Add(new(table.Key, RegisterOf(table, floor + 1), ++rows));
-                keys.AddLoaded(batch[^1]);
+                Count(batch[^1]);
             }
             writer.Load(batch);
             if (!isSorted && CountRegisters(database) != rows) throw new FormatException("it has a key twice");
@@ -50,13 +50,20 @@ public static class BackupLoad
                 State = ReplicaState.Initial with { Floor = new(Ballot.None, floor) },
                 LastChange = rows,
                 Count = rows,
-                Level = header.HasHistories ? FeatureLevel.Histories : FeatureLevel.LoadedStores,
+                Level = FeatureLevel.Censuses,
+                Census = new(census, IsWhole: true),
                 Origin = new(DigestOf(header), rows),
             };
             writer.LoadMeta(state);
             var identity = StoreOpening.NewIdentity(node);
             new KeySummary(folder, identity.DiskId).SaveLast(state, keys);
             return new(identity, state);
+
+            void Count(StoredRow row)
+            {
+                keys.AddLoaded(row);
+                census = census.After(row.Key, null, row.Register, ReplicaState.Initial.Epoch);
+            }
         });
 
     /// <summary>An overdue entry is loaded too: the nodes would disagree on which ones are.</summary>

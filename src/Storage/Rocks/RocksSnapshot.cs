@@ -20,7 +20,11 @@ internal sealed class RocksSnapshot : IStoreSnapshot
         _handle = store.Database.TakeSnapshot();
         var meta = MetaRow.Load(store.Database, _handle).State;
         (State, ConfigurationEpoch) = (meta.State, meta.Configuration?.ConfigurationEpoch ?? 0);
+        Stored = meta.Census;
     }
+
+    /// <summary>Null below feature level 5.</summary>
+    public RunningCensus? Stored { get; }
 
     public ReplicaState State { get; }
 
@@ -32,6 +36,11 @@ internal sealed class RocksSnapshot : IStoreSnapshot
 
     public void Visit(KeySpan span, bool descending, Func<Key, Register, bool> next) =>
         _store.Walks.Visit(() => Open(span), descending, next);
+
+    public void VisitRecords(KeySpan span, Func<RecordView, bool> next) =>
+        _store.Walks.VisitRecords(() => Open(span), next);
+
+    public KeyCensus? TryGetCensus() => _store.Census.TryGet(Stored, State.Epoch, _store);
 
     public void Dispose()
     {

@@ -22,9 +22,15 @@ public sealed class RocksStore : IAcceptorStore
     private readonly DamageRecord _damage;
     private readonly RowWalks _walks;
 
-    /// <summary>A stand-in for each row that the next commit overwrites unread; null for an absent one.</summary>
-    /// <remarks>For the thread that commits.</remarks>
+    /// <summary>A stand-in for each row that the next commit overwrites unread.</summary>
+    /// <remarks>For the thread that commits, as are the next two fields.</remarks>
     private readonly Dictionary<Key, StoredRow?> _standIns = [];
+
+    /// <summary>The rows that catch-up has read for the next commit; null for an absent one.</summary>
+    private readonly Dictionary<Key, StoredRow?> _copies = [];
+
+    /// <summary>No key in it has a row, until the next commit.</summary>
+    private KeySpan _absent = KeySpan.None;
     private volatile CommittedState _committed;
     private volatile CommitInFlight _inFlight = CommitInFlight.None();
     private volatile bool _isBroken;
@@ -36,7 +42,7 @@ public sealed class RocksStore : IAcceptorStore
         (_folder, _options, _database, _mark, _committed) = (folder, options, open.Database, open.Mark, open.State);
         Identity = open.Identity;
         _cache = new(options.CacheBytes, options.BallotFingerprints);
-        _cache.Fit(open.State.Count, areLarge: !IsMostlySorted);
+        _cache.Fit(open.State.Count);
         _writer = new(_database);
         _damage = new(folder.Path, _mark);
         _walks = new(folder.Path, _database, _damage, AwaitPublished);
@@ -105,18 +111,9 @@ public sealed class RocksStore : IAcceptorStore
         return locked.Open(node);
     }
 
-    public Register? Read(Key key)
-    {
-        ObjectDisposedException.ThrowIf(_isDisposed, this);
-        try
-        {
-            return Row(key)?.Register;
-        }
-        catch (StoreException e) when (e.IsDamage)
-        {
-            throw _damage.Recorded(e);
-        }
-    }
+    public Register? Read(Key key) => Read(key, isOnce: false);
+
+    public Register? ReadOnce(Key key) => Read(key, isOnce: true);
 
     public bool IsKnownToHold(Key key, Ballot accepted, long epoch)
     {
@@ -143,13 +140,17 @@ public sealed class RocksStore : IAcceptorStore
             : Read(key);
     }
 
-    public Register? ReadToCopy(Key key)
+    public Register? ReadToCopy(Key key, bool isSorted)
     {
         try
         {
-            if (_cache.TryGet(key, out var row) || (row = Find(key)) is not null) return row?.Register;
-            _standIns[key] = null;
-            return null;
+            if (isSorted && !_absent.Contains(key.Text))
+                _absent =
+                    new(key.Text, Scan(new(key.Text, null), descending: false, 1) is [var next] ? next.Text : null);
+            StoredRow? row = null;
+            if (!_absent.Contains(key.Text) && !_cache.TryGet(key, out row)) row = Find(key, isOnce: true);
+            _copies[key] = row;
+            return row?.Register;
         }
         catch (StoreException e) when (e.IsDamage)
         {
@@ -164,8 +165,9 @@ public sealed class RocksStore : IAcceptorStore
         if (batch.IsEmpty) return;
         try
         {
-            var prepared = _writer.Prepare(_committed, batch, RowForWriter);
+            var prepared = _writer.Prepare(_committed, batch, RowForWriter, Census);
             _standIns.Clear();
+            _absent = KeySpan.None;
             Begin(prepared);
             if (_keys.Begin(prepared) is { } totals && prepared.State.Level >= FeatureLevel.StoredTotals)
                 prepared = prepared with { State = prepared.State with { Totals = totals } };
@@ -192,7 +194,10 @@ public sealed class RocksStore : IAcceptorStore
         }
     }
 
-    public bool CountKeys() => _keys.CountPage(this);
+    /// <remarks>Without its ballot in memory, a large record is read and unpacked just to confirm a get.</remarks>
+    public bool CountKeys() => Census.Failure is { } failure
+        ? throw failure
+        : _keys.CountPage(this) || (!IsMostlySorted && _cache.LoadBallots(State.Epoch, Changes));
 
     public long Progress(NodeId peer, Guid peerDisk) =>
         _committed.Progress.TryGetValue(peer, out var seen) && seen.PeerDisk == peerDisk ? seen.Change : 0;
@@ -219,9 +224,11 @@ public sealed class RocksStore : IAcceptorStore
     public void Visit(KeySpan span, bool descending, Func<Key, Register, bool> next) =>
         Walks.Visit(() => span.IsEmpty ? null : _database.Registers.Rows(span, 0, isOnce: false), descending, next);
 
-    public void VisitOnce(string? after, Func<Key, Register, bool> next) => Walks.VisitOnce(after, next);
+    public void VisitRecords(KeySpan span, Func<RecordView, bool> next) => Walks.VisitRecords(() => Once(span), next);
 
-    public void VisitHeads(string? after, Func<RowHead, bool> next) => Walks.VisitHeads(after, next);
+    public UInt128? TryGetAllHeads() => _committed is { Level: >= FeatureLevel.Censuses } last
+        ? Census.TryGet(last.Census, last.State.Epoch, this)?.Heads
+        : null;
 
     public bool IsKnownToHaveValue(Key key) => IsKnownToHaveValue(key, Erasures);
 
@@ -246,7 +253,7 @@ public sealed class RocksStore : IAcceptorStore
     {
         var hasher = new RangeHasher(State.Epoch, hasEnd: upTo is not null);
         var more = false;
-        VisitOnce(after, (key, row) =>
+        Walks.Visit(() => Once(KeySpan.AllAfter(after)), descending: false, (key, row) =>
         {
             if ((upTo is not null && KeySpan.IsBelow(upTo, key.Text)) || (more = hasher.IsFull)) return false;
             hasher.Add(key, row);
@@ -260,7 +267,7 @@ public sealed class RocksStore : IAcceptorStore
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         try
         {
-            return RangeHasher.CopyOf(Find(key));
+            return RangeHasher.CopyOf(Find(key, isOnce: true));
         }
         catch (StoreException e) when (e.IsDamage)
         {
@@ -311,6 +318,8 @@ public sealed class RocksStore : IAcceptorStore
 
     internal RocksDatabase Database => _database;
 
+    internal CensusCompletion Census { get; } = new();
+
     /// <summary>Writes the rows that are only in the log and in memory to files. For tests.</summary>
     internal void Flush()
     {
@@ -324,11 +333,26 @@ public sealed class RocksStore : IAcceptorStore
         }
     }
 
+    private RocksIterator? Once(KeySpan span) => span.IsEmpty ? null : _database.Registers.Rows(span, snapshot: 0);
+
+    private Register? Read(Key key, bool isOnce)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        try
+        {
+            return Row(key, isOnce)?.Register;
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw _damage.Recorded(e);
+        }
+    }
+
     /// <summary>
     /// The row as of the last published commit. A read that overlaps the beginning or the end of a commit is repeated,
     /// so that no reader sees a row of a commit while another one still reads the state before it.
     /// </summary>
-    private StoredRow? Row(Key key)
+    private StoredRow? Row(Key key, bool isOnce)
     {
         while (true)
         {
@@ -336,14 +360,14 @@ public sealed class RocksStore : IAcceptorStore
             if (inFlight.TryGet(key, out var before))
             {
                 if (before?.Register is not { IsStandIn: true }) return before;
-                if (Find(key) is { } stored && stored.Change == before.Change) return stored;
+                if (Find(key, isOnce) is { } stored && stored.Change == before.Change) return stored;
                 AwaitPublished(inFlight.LastChange);
                 continue;
             }
             var isCached = _cache.TryGet(key, out var row);
-            if (!isCached) row = Find(key);
+            if (!isCached) row = Find(key, isOnce);
             if (!ReferenceEquals(_inFlight, inFlight)) continue;
-            if (!isCached) Install(key, row, inFlight);
+            if (!isCached && !isOnce) Install(key, row, inFlight);
             return row;
         }
     }
@@ -357,13 +381,15 @@ public sealed class RocksStore : IAcceptorStore
 
     /// <summary>Reads a row for the one thread that commits.</summary>
     private StoredRow? RowForWriter(Key key) =>
-        _cache.TryGet(key, out var row) || _standIns.TryGetValue(key, out row) ? row : Find(key);
+        _copies.TryGetValue(key, out var row) || _cache.TryGet(key, out row) || _standIns.TryGetValue(key, out row)
+            ? row
+            : Find(key, isOnce: false);
 
-    private StoredRow? Find(Key key)
+    private StoredRow? Find(Key key, bool isOnce)
     {
         Span<byte> name = stackalloc byte[Limits.KeyBytes];
         var length = Encoding.UTF8.GetBytes(key.Text, name);
-        var row = _database.Registers.Find(name[..length]);
+        var row = _database.Registers.Find(name[..length], isOnce);
         return row is null || row.Key == key
             ? row
             : throw StoreErrors.Damaged(_folder.Path, $"the row of {key} has the record of {row.Key}");
@@ -390,8 +416,10 @@ public sealed class RocksStore : IAcceptorStore
     /// </summary>
     private void Publish(PreparedCommit commit)
     {
-        if (_cache.MissesBallots) _cache.Fit(commit.State.Count, areLarge: !IsMostlySorted);
-        foreach (var row in commit.After) _cache.Replace(row.Key, row.Register is null ? null : row);
+        if (_cache.MissesBallots) _cache.Fit(commit.State.Count);
+        foreach (var row in commit.After)
+            _cache.Replace(row.Key, row.Register is null ? null : row, admits: !_copies.ContainsKey(row.Key));
+        _copies.Clear();
         _committed = commit.State with { LastChange = _committed.LastChange };
         _cache.Exclusively(() =>
         {

@@ -13,7 +13,7 @@ internal sealed class RowWalks(string folder, RocksDatabase database, DamageReco
 
     public List<ChangedKey> Changes(long since, int limit)
     {
-        var changes = new List<ChangedKey>();
+        var changes = new List<ChangedKey>(Math.Min(limit, CachedScan));
         try
         {
             using var use = database.Use();
@@ -53,11 +53,14 @@ internal sealed class RowWalks(string folder, RocksDatabase database, DamageReco
     public void Visit(Func<RocksIterator?> open, bool descending, Func<Key, Register, bool> next) => Walk(
         open, descending, rows => Published(rows.Value) is not { Register: { } row, Key: var key } || next(key, row));
 
-    public void VisitOnce(string? after, Func<Key, Register, bool> next) =>
-        Visit(() => RowsAfter(after), descending: false, next);
-
-    public void VisitHeads(string? after, Func<RowHead, bool> next) =>
-        Walk(() => RowsAfter(after), descending: false, rows => next(RecordCodec.DecodeHead(rows.Value)));
+    /// <inheritdoc cref="Visit" path="/param"/>
+    public void VisitRecords(Func<RocksIterator?> open, Func<RecordView, bool> next) =>
+        Walk(open, descending: false, rows =>
+        {
+            var record = new RecordView(rows.Value);
+            awaitPublished(record.Change);
+            return next(record);
+        });
 
     /// <summary>A record of an iterator, once peers can learn its change number (rule R39).</summary>
     public StoredRow Published(ReadOnlySpan<byte> record)
@@ -71,8 +74,6 @@ internal sealed class RowWalks(string folder, RocksDatabase database, DamageReco
         Key.TryCreateAny(Encoding.UTF8.GetString(utf8), out var key, out var error)
             ? key
             : throw StoreErrors.Damaged(folder, $"an invalid key: {error.Message()}");
-
-    private RocksIterator RowsAfter(string? after) => database.Registers.Rows(KeySpan.AllAfter(after), snapshot: 0);
 
     private void Walk(Func<RocksIterator?> open, bool descending, Func<RocksIterator, bool> next)
     {

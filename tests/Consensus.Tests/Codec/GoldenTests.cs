@@ -66,8 +66,16 @@ public sealed class GoldenTests
         { new Request.RaiseFloor(300), "08" + "AC02" },
         { new Request.PrepareShare(1, Second, NodeSet.Of([new(1), new(2)])), "09" + "01" + BallotHex + "06000000" },
         {
-            new Request.PrepareShare(1, Second, NodeSet.First(2)) { CoversApplications = true },
+            new Request.PrepareShare(1, Second, NodeSet.First(2)) { Scope = ShareScope.NewKeysOfApplications },
             "0A" + "01" + BallotHex + "06000000"
+        },
+        {
+            new Request.PrepareShare(1, Second, NodeSet.First(2)) { Scope = ShareScope.AllKeys },
+            "0C" + "01" + BallotHex + "06000000"
+        },
+        {
+            new Request.Accept(Name, 1, Second, Tombstone) { Replaces = Second, CanWait = true },
+            "0D" + "01" + KeyHex + BallotHex + DeadHex + BallotHex + "01"
         },
         { new Request.Erase(Name, 1, Second), "07" + "01" + KeyHex + BallotHex },
         { new Request.Erase(Name, 1, default), "07" + "01" + KeyHex + NoBallotHex },

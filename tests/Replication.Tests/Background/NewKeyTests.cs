@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Background;
 
-/// <remarks>docs/internals/protocol.md, New keys: rules R57 and R58, in the shell of the proposers.</remarks>
+/// <remarks>docs/internals/protocol.md, Share terms: rules R57 and R58, in the shell of the proposers.</remarks>
 public sealed class NewKeyTests : IDisposable
 {
     private static readonly NodeSet Voters = NodeSet.Of([new(1), new(2), new(3)]);
@@ -13,7 +13,7 @@ public sealed class NewKeyTests : IDisposable
     private readonly ThreeReplicas _three = new();
 
     public NewKeyTests() => _three.Cluster.Share =
-        new(_three.NewTerm(), Voters, _three.Epoch, _three.ConfigurationEpoch, revision: 0);
+        new(new(_three.Epoch, _three.NewTerm(), Voters), _three.ConfigurationEpoch, revision: 0);
 
     public void Dispose() => _three.Dispose();
 
@@ -22,19 +22,19 @@ public sealed class NewKeyTests : IDisposable
     {
         Assert.IsType<WriteResult.Committed>(await _three.SetAsync(Mine));
         await Poll.UntilAsync("the own replica has stored it", () => _three.Row(0, Mine) is not null);
-        Assert.True(_three.Row(0, Mine)!.Accepted.IsOfNewKey);
+        Assert.True(_three.Row(0, Mine)!.Accepted.IsClaimed);
     }
 
     /// <summary>It may refuse all others, too, and each would need a repair.</summary>
     [Fact]
-    public async Task A_refusal_ends_the_share_term_even_if_it_comes_after_the_key_is_committed()
+    public async Task A_refusal_puts_the_share_term_in_doubt_even_if_it_comes_after_the_key_is_committed()
     {
         var higher = new Request.PrepareShare(_three.Epoch, new(99, new(1), 1, 0), Voters);
         await _three.HandleAsync(2, higher);
         _three.Delay(2);
         Assert.IsType<WriteResult.Committed>(await _three.SetAsync(Mine));
-        Assert.True(_three.Cluster.Share!.IsValid(_three));
+        Assert.False(_three.Cluster.Share!.IsDoubted);
         _three.Mend(2);
-        await Poll.UntilAsync("the share term is void", () => !_three.Cluster.Share.IsValid(_three));
+        await Poll.UntilAsync("the share term is doubted", () => _three.Cluster.Share.IsDoubted);
     }
 }

@@ -53,9 +53,9 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
     [Fact]
     public async Task A_page_that_ends_exactly_at_the_peers_last_change_is_the_last()
     {
-        Theirs.PutAll(Samples.Keys(Limits.PageKeys), 1, "x");
+        Theirs.PutAll(Samples.Keys(PeerCatchUp.ShortPage), 1, "x");
         await RunToEndAsync();
-        Assert.Equal(Limits.PageKeys, Progress);
+        Assert.Equal(PeerCatchUp.ShortPage, Progress);
         Assert.Single(Peer.Requests.OfType<PeerRequest.Changes>());
     }
 
@@ -171,7 +171,7 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
             ? new PeerReply.Unreachable("lost")
             : null;
         Start();
-        await Poll.UntilAsync("one page is through", () => Progress == Limits.PageKeys);
+        await Poll.UntilAsync("one page is through", () => Progress == PeerCatchUp.ShortPage);
         Assert.False(_catchUp.IsCaughtUp);
         Peer.Instead = null;
         await EndAsync();

@@ -102,7 +102,7 @@ public sealed class HistoryTests : IAsyncLifetime
         var header = await BackupAsync();
         Assert.Equal((BackupHeader.OfOneInstantWithHistories, 2), (header.Version, header.Totals.Keys));
         var forOlder = (await _engine.ReadSnapshotAsync(Admin, "h/", null, 9, withHistories: false, default)).Value;
-        Assert.True(Assert.Single(forOlder.Entries).History.IsEmpty);
+        Assert.True(Assert.Single(forOlder.Records.Decode()).History.IsEmpty);
 
         using var reader = await BackupReader.OpenAsync(_folder["backup"], null, _folder.Path, default);
         Assert.Equal((await _engine.ListPoliciesAsync(Admin, default)).Value, reader.Policies().Policies);

@@ -64,6 +64,7 @@ public sealed class GoldenTests
         { new PeerRequest.HandOver(new(3, Second, 7), "z", 300), "21" + "03" + BallotHex + "07" + "017A" + "AC02" },
         { new PeerRequest.Drain(), "23" },
         { new PeerRequest.Heads(null, 300), "24" + "00" + "AC02" + "00" },
+        { new PeerRequest.Heads(null, 300) { MayCoverAll = true }, "26" + "00" + "AC02" + "00" },
         { new PeerRequest.Heads("z", 2, new(3, Second, 7)), "24" + "017A" + "02" + "01" + "03" + BallotHex + "07" },
         { new PeerRequest.Copy("z", 300), "25" + "017A" + "AC02" },
         { new PeerRequest.ChangeVoters(null), "22" + "00" },
@@ -77,6 +78,8 @@ public sealed class GoldenTests
         },
         { new PeerRequest.Cut(7, new(0b1100)), "29" + "07" + "0C000000" },
         { new PeerRequest.Release(7), "2A" + "07" },
+        { new PeerRequest.Census(new(new("a", null), false, false)), "2C" + "0161" + "00" + "0000" },
+        { new PeerRequest.Block(new(new("a", null), false, false), 5, 7), "2D" + "0161" + "00" + "0000" + "05" + "07" },
         { new PeerRequest.Count(new(new("a", null), false, false), 5), "2B" + "0161" + "00" + "0000" + "05" },
         { new PeerRequest.Ballots([Name, Z]), "17" + "02" + KeyHex + "017A" },
         { new PeerRequest.Next(new(new("", null), false, true)), "18" + "00" + "00" + "0001" },
@@ -144,6 +147,16 @@ public sealed class GoldenTests
             "3C" + "0502" + BallotHex + "01" + "03070007" + "01" + ValueHex + "00"
         },
         { new PeerReply.Pong(Status with { ActiveSilos = new(6) }), "02" + StatusHex[..^2] + "05" + "06000000" },
+        { new PeerReply.Census(3, null), "2C" + "03" + "00" },
+        {
+            new PeerReply.Census(3, new(2, 1, new(4, 5), 0)),
+            "2C" + "03" + "01" + "0200000000000000" + "0100000000000000" + "0400000000000000" + "0500000000000000"
+            + "0000000000000000" + "0000000000000000"
+        },
+        {
+            new PeerReply.Block(3, new(4, 5), null, 9) { IsBusy = true },
+            "2D" + "03" + "0400000000000000" + "0500000000000000" + "00" + "09" + "01"
+        },
         { new PeerReply.Next(Z), "18" + "01" + "017A" },
         { new PeerReply.Message([1, 2]), "38" + "020102" },
         { new PeerReply.Recalled(new(null, new(300, new(Time)))), "19" + "00" + "AC02" + TimeHex },

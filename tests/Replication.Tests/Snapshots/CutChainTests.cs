@@ -168,5 +168,5 @@ public sealed class CutChainTests : IDisposable
         _replica.HandleAsync(new Request.Prepare(K, 1, new(++_ballots, Bench.A, 1, 0)), 0).Soon();
 
     private PeerReply Read(long id) =>
-        _replica.Snapshots.Read(new(KeySelection.Of(new("", null, 1)), 10, 1000) { Snapshot = id });
+        _replica.Snapshots.Read(new PeerRequest.Page(KeySelection.Of(new("", null, 1)), 10, 1000) { Snapshot = id });
 }

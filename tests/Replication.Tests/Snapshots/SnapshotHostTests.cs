@@ -19,9 +19,9 @@ public sealed class SnapshotHostTests
         var first = await ReadAsync(cluster, "A", "", null);
         foreach (var key in new[] { "_/apps/shop/k", "m", "z" }) await SetAsync(cluster, key, "2");
         var (page, found) = (first, new List<string>());
-        for (var turn = 0; page is SnapshotPage.Read(var entries, var end); turn++)
+        for (var turn = 0; page is SnapshotPage.Read(var records, var end); turn++)
         {
-            found.AddRange(entries.Select(entry => Rows.Shown(entry.Key, entry.Value)));
+            found.AddRange(records.Decode().Select(entry => Rows.Shown(entry.Key, entry.Value)));
             page = end.Cursor is null ? null : await ReadAsync(cluster, $"{"BCA"[turn % 3]}", "", end.Cursor);
         }
         Assert.Equal(["a=1", "z=1", "_/apps/shop/k=1"], found);
@@ -45,7 +45,7 @@ public sealed class SnapshotHostTests
             var whole = Assert.IsType<SnapshotPage.Read>(await ReadAsync(cluster, "A", "", null)).End.Cursor!;
             var moved = SnapshotCursor.Parse(whole)! with { InApplications = true, From = "" };
             var page = Assert.IsType<SnapshotPage.Read>(await ReadAsync(cluster, "A", prefix, $"{moved}"));
-            Assert.Equal(expected, page.Entries.SingleOrDefault()?.Key.Text);
+            Assert.Equal(expected, page.Records.Decode().SingleOrDefault()?.Key.Text);
         }
     }
 

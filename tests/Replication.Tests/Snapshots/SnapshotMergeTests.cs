@@ -40,7 +40,7 @@ public sealed class SnapshotMergeTests
         A.Accept("b", ballot: 2, null);
         B.Accept("b", ballot: 1, "old");
         var page = await ReadAsync();
-        Assert.Empty(page!.Entries);
+        Assert.Empty(page!.Records.Decode());
         Assert.Equal(70, page.HighestRevision);
         A.Commit(new() { State = A.State with { Floor = new(default, 80) } });
         Assert.Equal(80, (await ReadAsync())!.HighestRevision);
@@ -124,7 +124,7 @@ public sealed class SnapshotMergeTests
         for (KeySelection? rest = KeySelection.Of(new("", null, 1)); rest is { } keys;)
         {
             var page = (await NewMerge().ReadAsync(keys, limit, installs: false))!;
-            Assert.InRange(page.Entries.Count, 0, Math.Min(limit, Limits.PageBytes / bytes));
+            Assert.InRange(page.Records.Decode().Count, 0, Math.Min(limit, Limits.PageBytes / bytes));
             found.AddRange(Shown(page));
             rest = page.Rest;
         }
@@ -132,7 +132,7 @@ public sealed class SnapshotMergeTests
     }
 
     private static IEnumerable<string> Shown(MergedPage? page) =>
-        page!.Entries.Select(entry => Rows.Shown(entry.Key, entry.Value));
+        page!.Records.Decode().Select(entry => Rows.Shown(entry.Key, entry.Value));
 
     private SnapshotMerge NewMerge() => new(_bench.Cluster, 7, NodeSet.Of([Samples.A, Samples.B]));
 

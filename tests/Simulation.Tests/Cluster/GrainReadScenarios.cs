@@ -85,8 +85,10 @@ internal sealed class GrainReadScenarios : ITermSource
 
     private static void AClaimedTermGivesNoAnswer(GrainReadScenarios s)
     {
-        s.Accept(1, new(1, new(2), 1, 1), "B");
-        s._grain.Resume(new Ballot(5, new(1), 1, 0).TermOfKey(1), Entry.Unwritten(1, 0), 1);
+        s.Accept(1, new(1, new(2), 1, 1), "A");
+        var share = new Request.PrepareShare(1, s.NewTerm(), NodeSet.First(1)) { Scope = ShareScope.AllKeys };
+        var claim = new ShareTerm(share, configuration: 1, revision: 0).TryClaim(Key, s)!;
+        s._grain.Adopt(claim, claim.PromiseOf(s._disks['A'].Row, s._disks['A'].State)!);
         s.Ask();
         s.Expect(NoProof, "AB");
     }

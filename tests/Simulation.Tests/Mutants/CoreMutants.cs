@@ -35,9 +35,8 @@ internal static class CoreMutants
             typeof(ParkedTerms), "TryTake", "return TryTake(last, configuration) ?",
             "return TryTake(last, configuration) || true ?")),
         new("a busy proposer parks its term", 1000, new Edit(
-            typeof(Proposer), "Park",
-            "if (!IsIdle || _isContested || _chosen is null || _chosen.Epoch != _epoch || _chosen.IsUnwritten)",
-            "if (_ballot.IsNone || _phase == Phase.Preparing)")),
+            typeof(Proposer), "Park", "IsIdle && !_isContested && _chosen?.Epoch == _epoch",
+            "!_ballot.IsNone && _phase != Phase.Preparing")),
         new("a read trusts one replica", 100, new Edit(
             typeof(ReadTally), "Count", "if (!quorum.IsMet(HoldersOf(answer.Accepted))) return;", "")),
         new("a read takes the newest of a majority with unequal ballots", 400,
@@ -98,8 +97,8 @@ internal static class CoreMutants
                 if (_phase == Phase.Accepting && _newerEpoch > _epoch)
                 {
                     _epoch = _newerEpoch;
-                    _accepting = _accepting! with { Epoch = _epoch };
-                    Start(Phase.Accepting, new Request.Accept(key, _epoch, _ballot, _accepting), now);
+                    _accepting = _accepting! with { Epoch = _epoch, Entry = _accepting.Entry with { Epoch = _epoch } };
+                    Start(Phase.Accepting, _accepting, now);
                     return;
                 }
             """)),
@@ -138,11 +137,10 @@ internal static class CoreMutants
             var isFirst =
             """)),
         new("a cached entry is relabeled with the new epoch", 1000, new Edit(
-            typeof(Proposer), "Begin", "_chosen is null || _epoch != epoch || _configuration",
+            typeof(Proposer), "Begin", "var isVoid =",
             """
-            _chosen is null || _configuration != terms.ConfigurationEpoch;
             if (_chosen is not null) (_epoch, _chosen) = (epoch, _chosen with { Epoch = epoch });
-            isVoid = isVoid || _configuration
+            var isVoid =
             """)),
         new("a higher promise at a minority is ignored", 2000, new Edit(
             typeof(Proposer), "Observe", "_isContested |= promised > _ballot;", "")),
@@ -158,9 +156,9 @@ internal static class CoreMutants
             new Edit(typeof(ReadTally), "Count", "if (entry is null && !answer.Accepted.IsNone) return;", "")),
         new("the next seq of an unresolved term", 1000,
             new Edit(
-                typeof(Proposer), "_accepting", "private Entry? _accepting;",
+                typeof(Proposer), "_replaced", "private Entry? _replaced;",
                 """
-                private Entry? _accepting;
+                private Entry? _replaced;
                 private Entry? _previous;
                 """),
             new Edit(typeof(Proposer), "Accept", "_chosen = null;", "(_previous, _chosen) = (_chosen, null);"),

@@ -15,7 +15,7 @@ internal static class ReplicationMutants
             .Concat(TransactionMutants.BySeeds)
             .Concat(SnapshotMutants.All)
             .Select(mutant => mutant with { Check = typeof(Shells.ShellRun).FullName! }),
-        .. FloorMutants.All, .. ShareMutants.OfHosts,
+        .. FloorMutants.All, .. ShareMutants.OfHosts, .. DigestMutants.All,
         .. TransactionMutants.ByScenarios,
         .. VoterChangeMutants.All,
         .. RetryMutants.All,
@@ -64,7 +64,7 @@ internal static class ReplicationMutants
         {
             Theme = "missed",
         },
-        new("a lost disk votes", 50,
+        new("a lost disk votes", 500,
             new Edit(typeof(Formation), "Join", "if (other.HasMember(self, diskId))", "if (other.Find(self) != null)"),
             new Edit(
                 typeof(Voters), "IsMine",

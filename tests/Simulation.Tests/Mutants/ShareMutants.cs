@@ -1,10 +1,11 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Background;
 using OrleansKv.Simulation.Shares;
 using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation.Mutants;
 
-/// <summary>Wrong readings of rules R56 to R58 and R122: a key begins although something may be known of it.</summary>
+/// <summary>Wrong readings of share terms: a key is claimed although its node may not know its last entry.</summary>
 internal static class ShareMutants
 {
     /// <summary>Simulated step by step.</summary>
@@ -14,49 +15,101 @@ internal static class ShareMutants
     public static IEnumerable<Mutant> OfHosts => new Mutant[]
     {
         new("a key of an application begins in the clear epoch of the share term", 1, new Edit(
-            typeof(ShareTerm), "TryClaim", "ClearEpochs.Of(key, epoch)", "epoch"))
+            typeof(ShareClaim), "Epoch", "ClearEpochs.Of(key, share.Request.Epoch)", "share.Request.Epoch"))
         {
             Theme = "AnApplicationsKeyNeedsNoPrepare",
         },
         new("a replica can be downgraded after it has promised a whole share", 1, new Edit(
-            typeof(Replication.Replicas.Replica), "LevelOf", "FeatureLevel.ApplicationShares", "FeatureLevel.First"))
+            typeof(Replication.Replicas.Replica), "LevelOf", "(int)prepare.Scope", "FeatureLevel.First"))
         {
             Theme = "AWholeShareRaisesTheLevel",
+        },
+        new("the own replica does not promise a share term", 1, new Edit(
+            typeof(SharePreparer), "TryPrepareAsync",
+            "if (!await PromisesAsync(cluster.Replicas.Links[0], request)) return null;", ""))
+        {
+            Theme = "ALateAcceptIsRefusedByTheOwner",
+        },
+        new("a share term is used before its node has examined a peer", 1, new Edit(
+            typeof(SharePreparer), "SettleAsync", "!copy.HasCopied(asked)", "asked < 0"))
+        {
+            Theme = "AnOwnerBuildsOnAWriteThatItMissed",
+        },
+        new("the refusal of one key ends a share term", 1, new Edit(
+            typeof(SharePreparer), "IsOutrankedAsync", "share.IsDoubted = false; return false;", "return true;"))
+        {
+            Theme = "ARivalForOneKeyLeavesTheShareTerm",
+        },
+        new("a share term is below the ballots of its node's rows", 1, new Edit(
+            typeof(SharePreparer), "NextRequest",
+            "cluster.Terms.Observe(store.HighestOfAll?.Ballot ?? Ballot.None);", ""))
+        {
+            Theme = "AKeyWithAValueNeedsNoPrepareAfterARestart",
+        },
+        new("a claim keeps the ids of a row that may not be chosen", 1, new Edit(
+            typeof(Proposer), "Adopt", "_isPrepared = true;", "(_isPrepared, _chosen) = (true, own.Entry);"))
+        {
+            Theme = "AClaimOfABusyKeyBeginsWithTheIdentity",
         },
     }.Select(m => m with { Check = typeof(ShareScenarios).FullName! });
 
     private static IEnumerable<Mutant> Written =>
     [
-        new("a share term promises only absent keys", 20_000, new Edit(
-            typeof(Acceptor), "Promised",
-            "return row?.Entry is { IsTombstone: false } entry && entry.Epoch == state.Epoch",
-            "return row is not null")),
-        new("a share term promises nothing", 2000, new Edit(
-            typeof(SharePromises), "Of", "Ballot.None : Of(owner);", "Ballot.None : Ballot.None;")),
-        new("a share term counts before its peer was examined", 2000, new Edit(
-            typeof(ShareNode), "SettleShare", "!isCopied ||", "")),
-        new("a new key is begun twice under a share term", 2000, new Edit(
-            typeof(ShareTerm), "TryClaim", "return _claimed.Add(key) ?", "return _claimed.Add(key) || _keys > 0 ?")),
-        new("all new keys of a share have one term", 2000, new Edit(
-            typeof(ShareTerm), "TryClaim", "term.TermOfKey(++_keys)", "term.TermOfKey(1)")),
-        new("a term that began a key outlives its deletion", 20_000, new Edit(
-            typeof(Proposer), "Begin", "|| (_ballot.IsOfNewKey && _chosen.IsTombstone)", "")),
-        new("a share term is used for keys of other shares", 2000, new Edit(
-            typeof(ShareTerm), "TryClaim", "|| OwnerOf(key) != term.Node", "")),
-        new("the revision floors of a share term's majority are not asked", 2000, new Edit(
-            typeof(ShareTerm), "TryClaim", "configuration, revision)", "configuration, 0)")),
-        new("a deleted key is taken for a new one", 2000, new Edit(
-            typeof(ShareProposer), "ShareProposer", "if (node.Read(key) is not null)",
-            "if (node.Read(key) is { Entry.IsTombstone: false })")),
+        .. OfNewKeys.Select(mutant => mutant with { Theme = ShareWalk.NewKeys }),
         new("a share term promises nothing for the keys of applications", 2000, new Edit(
             typeof(SharePromises), "Of", "key.IsVital", "key.IsSystem"))
         {
             Theme = ShareWalk.Upgrade,
         },
-        new("a share term of an older version begins keys of applications", 2000, new Edit(
-            typeof(ShareTerm), "OwnerOf", "(CoversApplications ? key.IsVital : key.IsSystem)", "key.IsVital"))
+        new("a share term of an older version begins keys of applications", 20_000, new Edit(
+            typeof(ShareTerm), "OwnerOf", "(request.Scope == ShareScope.NewKeys ? key.IsSystem : key.IsVital)",
+            "key.IsVital"))
         {
             Theme = ShareWalk.Upgrade,
         },
+        new("a whole share promises nothing for a key with a value", 20_000, new Edit(
+            typeof(SharePromises), "Of", "(hasValue && !Whole.Contains(owner))", "hasValue")),
+        new("the own replica does not promise a whole share", 20_000, new Edit(
+            typeof(ShareNode), "SettleShare", "if (Handle(request) is not Reply.CurrentEpoch) return;", "")),
+        new("a whole share counts before its peer was examined", 20_000, new Edit(
+            typeof(ShareNode), "SettleShare", "!isCopied ||", "")),
+        new("an entry that the own replica refuses counts as examined", 20_000, new Edit(
+            typeof(ShareNode), "CatchUp", "Repair(key); return;", "")),
+        new("a row is read before its key is claimed", 20_000, new Edit(
+            typeof(ShareProposer), "Begin",
+            "var claim = node.Share?.TryClaim(key, node); walk.Later(() => Begin(change, claim, node.Read(key)));",
+            "var row = node.Read(key); walk.Later(() => Begin(change, node.Share?.TryClaim(key, node), row));")),
+        new("a claim ends before the own replica has stored it", 20_000, new Edit(
+            typeof(ShareClaim), "GiveUp", "if (_isSettled) share.End(key);", "share.End(key);")),
+        new("a claim ends once its first accept is stored", 20_000, new Edit(
+            typeof(ShareClaim), "Sent", "round), false);", "round), _rounds.First != 0);")),
+        new("a claim ends while its proposer holds the term", 20_000, new Edit(
+            typeof(ShareClaim), "Answered", "_isSettled && _isGivenUp", "_isSettled")),
+        new("the term of a claim is resumed without a claim", 20_000, new Edit(
+            typeof(Proposer), "Park", "&& Claim is not { IsRepeatable: true }", "")),
+        new("the revision of a row of an older clear epoch is ignored", 100_000, new Edit(
+            typeof(ShareClaim), "PromiseOf", "Math.Max(own.Revision,", "Math.Max(state.Floor.Revision,")),
+    ];
+
+    private static IEnumerable<Mutant> OfNewKeys =>
+    [
+        new("a share term promises only absent keys", 20_000, new Edit(
+            typeof(Acceptor), "Promised", "state.Shares.Of(key, hasValue)", "state.Shares.Of(key, row is not null)")),
+        new("a share term promises nothing", 2000, new Edit(
+            typeof(SharePromises), "Of", "Ballot.None : Of(owner);", "Ballot.None : Ballot.None;")),
+        new("a share term counts before its peer was examined", 40_000, new Edit(
+            typeof(ShareNode), "SettleShare", "!isCopied ||", "")),
+        new("a new key is begun twice under a share term", 2000, new Edit(
+            typeof(ShareTerm), "TryClaim", "return _claimed.Add(key) ?", "return _claimed.Add(key) || _claims > 0 ?")),
+        new("all new keys of a share have one term", 40_000, new Edit(
+            typeof(ShareTerm), "TryClaim", "TermOfKey(++_claims)", "TermOfKey(1)")),
+        new("a term that began a key outlives its deletion", 20_000, new Edit(
+            typeof(Proposer), "Begin", "_ballot.IsClaimed && _chosen is { IsVacant: true }", "_round < 0")),
+        new("a share term is used for keys of other shares", 2000, new Edit(
+            typeof(ShareTerm), "TryClaim", "|| OwnerOf(key) != request.Ballot.Node", "")),
+        new("the revision floors of a share term's majority are not asked", 20_000, new Edit(
+            typeof(ShareTerm), "Revision", "=> revision", "=> 0")),
+        new("a share term of new keys is used for a key with a row", 2000, new Edit(
+            typeof(ShareClaim), "PromiseOf", "(row is not null && !IsRepeatable) ||", "")),
     ];
 }

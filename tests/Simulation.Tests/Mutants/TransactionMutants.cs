@@ -75,7 +75,7 @@ internal static class TransactionMutants
                 "|| (slot.IsOpen(execution) && !mustEnd)")),
         Wrong("a waiter never aborts an attempt by its age", "AChangeWaitsForALock",
             new(typeof(LockWait), "Tick", "now >= end", "false"),
-            new(typeof(Expirer), "Announce", "cluster.Timing.Suspicion", "cluster.Timing.Operation")),
+            new(typeof(Expirer), "NoteLock", "cluster.Timing.Suspicion", "cluster.Timing.Operation")),
         Wrong("a release takes an accept of its own", "OneAcceptReleasesAndServes",
             new Edit(typeof(Proposer), "NextBatch", "var changes =", "if (next.IsAltered) return next; var changes =")),
         Wrong("waiting locks are served as they arrived", "OneAcceptReleasesAndServes",

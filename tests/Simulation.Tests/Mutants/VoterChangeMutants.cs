@@ -83,7 +83,7 @@ internal static class VoterChangeMutants
         In("changes-behind-copy", "a copy in key order covers the changes up to its end", new(
             typeof(SortedCopy), "RunAsync", "_began ??=", "_began =")),
         In("changes-behind-copy", "a copy in key order skips deleted keys", new(
-            typeof(HandoverScan), "Copy", "row.Entry is { } entry", "row.Entry is { IsTombstone: false } entry")),
+            typeof(HandoverScan), "Copy", "!row.Accepted.IsNone", "store.Read(row.Key)?.Entry?.Value != null")),
         In("same-keys", "a digest leaves out the ballots", new(
             typeof(HandoverScan), "Heads", "EntryCodec.Write(bytes, head.Accepted);", "")),
         In("same-keys", "one digest proves a range", new(

@@ -12,6 +12,9 @@ internal sealed class ShareNode : ITermSource
     /// <summary>The change number up to which everything of a peer was examined.</summary>
     private readonly Dictionary<NodeId, long> _examined = [];
     private readonly List<ShareProposer> _proposers = [];
+
+    /// <summary>The proposer that gets the next change of a key.</summary>
+    private readonly Dictionary<Key, ShareProposer> _active = [];
     private readonly Dictionary<Key, ShareProposer> _repairs = [];
     private TermAllocator _terms;
     private ReplicaState _state = ReplicaState.Initial;
@@ -39,7 +42,9 @@ internal sealed class ShareNode : ITermSource
 
     public Quorum Quorum { get; } = Quorum.Of(NodeSet.First(3), 1);
 
-    public long FloorRevision => _state.Floor.Revision;
+    public ReplicaState State => _state;
+
+    public ParkedTerms Parked { get; private set; } = new(100);
 
     private bool IsTidy => _rows.All(held => held.Value.Row.Entry is not { } entry || entry.Epoch == EpochOf(held.Key));
 
@@ -55,7 +60,7 @@ internal sealed class ShareNode : ITermSource
         var key = (request as Request.OfKey)?.Key;
         var row = key is { } asked ? Read(asked) : null;
         // An older version keeps no share promise for a system key.
-        var isExempt = key is { IsSystem: true } && !_walk.IsUpgraded;
+        var isExempt = key is { IsSystem: true } && _walk.Scope == ShareScope.NewKeys;
         var step = Acceptor.On(isExempt ? _state with { Shares = SharePromises.None } : _state, row, request);
         if (isExempt) step = step with { State = step.State with { Shares = _state.Shares } };
         if (step.State != _state) _lastChange++;
@@ -78,14 +83,22 @@ internal sealed class ShareNode : ITermSource
         _walk.Chosen.Stored(Id, key, before, after);
     }
 
-    /// <summary>One of the proposers of the key, or one more.</summary>
-    public ShareProposer Proposer(Key key)
+    /// <summary>By the key's proposer, or by a new one. The last one is then evicted, or lives on beside it.</summary>
+    public void Propose(Key key, Change? change)
     {
-        var known = _proposers.Where(proposer => proposer.Key == key).ToArray();
-        if (known.Length > 0 && !_walk.Dice.Chance(_walk.Eviction)) return known[^1];
-        var added = new ShareProposer(_walk, this, key);
-        _proposers.Add(added);
-        return added;
+        if (_active.TryGetValue(key, out var known) && !_walk.Dice.Chance(_walk.Eviction))
+        {
+            known.Submit(change);
+            return;
+        }
+        if (_walk.Dice.Chance(0.8) && _active.Remove(key)) known!.Evict();
+        new ShareProposer(_walk, this, key).Begin(change);
+    }
+
+    public void Add(ShareProposer begun)
+    {
+        _proposers.Add(begun);
+        _active[begun.Key] = begun;
     }
 
     public void Tick()
@@ -120,7 +133,7 @@ internal sealed class ShareNode : ITermSource
     private void Repair(Key key)
     {
         if (!_repairs.TryGetValue(key, out var proposer))
-            _repairs[key] = proposer = new(_walk, this, key, isRepair: true);
+            _repairs[key] = proposer = new(_walk, this, key);
         if (proposer.IsIdle) proposer.Submit(null);
     }
 
@@ -147,34 +160,30 @@ internal sealed class ShareNode : ITermSource
     /// <summary>Prepares a share term if there is no valid one, and now and then even if there is.</summary>
     public void PrepareShare()
     {
-        if (Share?.IsValid(this) == true && !_walk.Dice.Chance(0.1)) return;
-        Observe(_state.Floor.Ballot);
-        var request = new Request.PrepareShare(Epoch, NewTerm(), _walk.Voters)
-        {
-            CoversApplications = _walk.IsUpgraded,
-        };
-        if (Handle(request) is not Reply.CurrentEpoch) return;
+        if (Share is { IsDoubted: false } share && share.IsValid(this) && !_walk.Dice.Chance(0.1)) return;
+        if (_preparing is not null && _walk.Dice.Chance(0.8)) return;
+        Observe(_rows.Values.Select(held => held.Row.Promised).Append(_state.Floor.Ballot).Max());
+        var request = new Request.PrepareShare(Epoch, NewTerm(), _walk.Voters) { Scope = _walk.Scope };
         var (boot, promises) = (Boot, new Dictionary<ShareNode, bool>());
         _preparing = (request, promises);
         foreach (var peer in _walk.Nodes.Where(node => node != this))
             _walk.Send(peer, request, reply =>
             {
+                if (reply is Reply.Rejected rejected) Observe(rejected.Promised);
                 if (reply is Reply.CurrentEpoch && boot == Boot) promises[peer] = false;
             });
     }
 
-    /// <summary>Uses the term once one peer has promised it and was caught up with.</summary>
+    /// <summary>Promises the term and uses it, once one peer has promised it and was caught up with.</summary>
     public void SettleShare()
     {
         if (_preparing is not var (request, promises) || request.Epoch != Epoch) return;
         foreach (var (peer, isCopied) in promises)
         {
             if (!isCopied || peer.Epoch != Epoch || !peer.IsTidy) continue;
-            Share = new(request.Ballot, _walk.Voters, Epoch, Quorum.ConfigurationEpoch, peer.FloorRevision)
-            {
-                CoversApplications = request.CoversApplications,
-            };
             _preparing = null;
+            if (Handle(request) is not Reply.CurrentEpoch) return;
+            Share = new(request, Quorum.ConfigurationEpoch, peer.State.Floor.Revision);
             _walk.Note($"{Id} uses {request.Ballot}, which {peer.Id} has promised");
             return;
         }
@@ -187,6 +196,8 @@ internal sealed class ShareNode : ITermSource
         Boot++;
         _terms = new(Id, () => Boot);
         _proposers.Clear();
+        _active.Clear();
+        Parked = new(100);
         _repairs.Clear();
         (Share, _preparing) = (null, null);
     }

@@ -3,23 +3,28 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Simulation.Shares;
 
 /// <summary>
-/// A random walk through what three replicas can do to two keys that are created, deleted and erased, with and without
-/// share terms (rules R56 to R58). The rules are the product's; messages, catch-up, erasing, clears and crashes
-/// happen one at a time and in any order, which whole hosts reach only rarely.
+/// A random walk through what three replicas can do to two keys that are written, deleted and erased, with and without
+/// share terms (rules R56 to R58, R126 and R127). The rules are the product's; messages, catch-up, erasing, clears and
+/// crashes happen one at a time and in any order, which whole hosts reach only rarely.
 /// </summary>
 internal sealed class ShareWalk
 {
-    /// <summary>The theme with a key of an application, whose nodes begin below feature level 4 (rule R122).</summary>
+    /// <summary>The theme of feature level 4, where share terms cover only keys without a value.</summary>
+    public const string NewKeys = "new-keys";
+
+    /// <summary>The theme with a key of an application, whose nodes go from feature level 3 to 5 (rule R122).</summary>
     public const string Upgrade = "upgrade";
 
     private const int Steps = 1200;
-    private readonly List<Message> _messages = [];
+    private readonly List<Action> _messages = [];
     private readonly List<string> _trace = [];
     private readonly List<Action> _acknowledged = [];
     private ulong _ids;
 
     private readonly bool _isTraced;
-    private readonly int _upgradeAt;
+
+    /// <summary>The steps from which share terms cover the keys of applications, and all keys.</summary>
+    private readonly (int Applications, int All) _upgradeAt;
 
     // How often what happens. Each walk draws its own: some faults only show where others are rare.
     private readonly double _loss;
@@ -28,6 +33,7 @@ internal sealed class ShareWalk
     private readonly double _strangers;
     private readonly double _clears;
     private readonly double _crashes;
+    private readonly double _overwrites;
 
     public ShareWalk(int seed, string? theme = null, bool isTraced = false)
     {
@@ -43,8 +49,12 @@ internal sealed class ShareWalk
         if (theme == Upgrade)
         {
             Keys = [Keys[0], Applications.Stored("shop", Keys[1])];
-            _upgradeAt = Dice.Pick(0, Steps / 3, 2 * Steps / 3);
+            var first = Dice.Pick(0, Steps / 3, 2 * Steps / 3);
+            _upgradeAt = (first, first + Dice.Pick(0, Steps / 6, Steps));
         }
+        if (theme == NewKeys) _upgradeAt = (0, Steps);
+        _overwrites = theme == NewKeys ? 0 : Dice.Pick(0, 0.5, 1);
+        Remembered = theme is null ? Dice.Pick(1, Limits.AppliedChanges, Limits.AppliedChanges) : Limits.AppliedChanges;
         Voters = NodeSet.Of(Nodes.Select(node => node.Id));
     }
 
@@ -55,6 +65,9 @@ internal sealed class ShareWalk
 
     /// <summary>How often a replica is not reached when a tombstone is erased.</summary>
     public double PartialErasing { get; }
+
+    /// <summary>The ids that an entry keeps. With one, every key is busy (rule R70).</summary>
+    public int Remembered { get; }
 
     public IReadOnlyList<ShareNode> Nodes { get; }
 
@@ -67,10 +80,12 @@ internal sealed class ShareWalk
     /// <summary>In steps.</summary>
     public long Now { get; private set; }
 
-    public bool IsUpgraded => Now >= _upgradeAt;
+    public ShareScope Scope => Now >= _upgradeAt.All ? ShareScope.AllKeys
+        : Now >= _upgradeAt.Applications ? ShareScope.NewKeysOfApplications
+        : ShareScope.NewKeys;
 
-    /// <summary>First accepts without a prepare that were sent.</summary>
-    public int Claims { get; set; }
+    /// <summary>Proposers that began without a prepare, and those of them that found a value.</summary>
+    public (int All, int OfValues) Claims { get; private set; }
 
     public static string? Check(int seed) => CheckTheme(seed, null);
 
@@ -113,7 +128,21 @@ internal sealed class ShareWalk
     }
 
     /// <summary>It arrives at any time after this, or never.</summary>
-    public void Send(ShareNode to, Request request, Action<Reply> answer) => _messages.Add(new(to, request, answer));
+    public void Send(ShareNode to, Request request, Action<Reply> answer) => _messages.Add(() =>
+    {
+        if (Dice.Chance(_loss)) return;
+        var reply = to.Handle(request);
+        if (!Dice.Chance(_loss)) answer(reply);
+    });
+
+    /// <summary>A thread continues now, or after some other steps.</summary>
+    public void Later(Action step)
+    {
+        if (Dice.Chance(_disorder)) _messages.Add(step);
+        else step();
+    }
+
+    public void Claimed(Entry? found) => Claims = (Claims.All + 1, Claims.OfValues + (found?.Value is null ? 0 : 1));
 
     public void Acknowledged(Key key, Change change, long revision) =>
         _acknowledged.Add(() => Chosen.Acknowledged(key, change.Id, revision));
@@ -148,9 +177,7 @@ internal sealed class ShareWalk
         var at = Dice.Random.Next(Dice.Chance(_disorder) ? _messages.Count : Math.Min(4, _messages.Count));
         var message = _messages[at];
         _messages.RemoveAt(at);
-        if (Dice.Chance(_loss)) return;
-        var reply = message.To.Handle(message.Request);
-        if (!Dice.Chance(_loss)) message.Answer(reply);
+        message();
     }
 
     private void CatchUp(ShareNode node)
@@ -166,8 +193,9 @@ internal sealed class ShareWalk
         var node = Dice.Chance(_strangers) ? Dice.Pick([.. Nodes]) : Nodes.Single(n => n.Id == owner);
         var id = new OperationId(1UL << 63, ++_ids);
         var isDeleted = Dice.Chance(_turns) ? node.Read(key)?.Entry is { IsTombstone: false } : Dice.Chance(0.5);
-        var change = isDeleted ? Change.Delete(id) : Change.Set(id, Attempt.ValueOf((int)_ids));
-        node.Proposer(key).Submit(change);
+        var isSet = !isDeleted || Dice.Chance(_overwrites);
+        var change = isSet ? Change.Set(id, Attempt.ValueOf((int)_ids)) : Change.Delete(id);
+        node.Propose(key, change with { LastSentBy = new(1 + Now) });
     }
 
     private void Clear()
@@ -175,6 +203,4 @@ internal sealed class ShareWalk
         var next = new Request.InstallEpoch(Nodes.Max(each => each.Epoch) + 1);
         foreach (var each in Nodes) Send(each, next, _ => { });
     }
-
-    private sealed record Message(ShareNode To, Request Request, Action<Reply> Answer);
 }

@@ -14,6 +14,7 @@ internal static class FloorScenarios
     [
         ARaisedFloorEndsTheShareTermOfAnAbsentNode, ARaisedFloorLiftsTombstonesAndKeepsValues,
         ARaisedFloorWaitsForALock, ARaisedFloorKeepsIds, ARaisedFloorReachesEveryPage, ARaisedFloorFollowsANode,
+        ARaisedFloorLiftsItsPrefix,
     ];
 
     private static void Raise(TransactionScript s, string prefix = "")
@@ -49,6 +50,15 @@ internal static class FloorScenarios
         var keys = RaiseWithoutA(s, () => false);
         s.Put(keys[0], 1); // the seal refuses it, but A may adopt it from its own replica
         ExpectAbove(s, keys[1]);
+    }
+
+    private static void ARaisedFloorLiftsItsPrefix(TransactionScript s)
+    {
+        Key[] keys = [.. ((string[])["l", "m", "m/1", "n"]).Select(name => Key.From(name))];
+        foreach (var key in keys) s.Put(key, 1);
+        foreach (var key in keys) s.Put(key, null);
+        Raise(s, "m");
+        Expect("False True True False", string.Join(' ', keys.Select(key => s.Put(key, 2) > Floor)), "above the floor");
     }
 
     private static void ARaisedFloorFollowsANode(TransactionScript s)

@@ -111,8 +111,8 @@ internal static class GroupScenarios
         s.Release(attempt, s.X, record[s.X]);
         var (entries, end) =
             (SnapshotPage.Read)s.Do(s.A, host => host.Store.ReadSnapshotAsync("", null, 9, default).AsTask());
-        Expect(2, entries.Count, "the keys in the backup");
-        foreach (var entry in entries)
+        Expect(2, entries.Decode().Count, "the keys in the backup");
+        foreach (var entry in entries.Decode())
         {
             var last = record[entry.Key];
             Expect((last.Value, last.Change.Revision), (entry.Value, entry.Revision), $"{entry.Key} in the backup");

@@ -292,7 +292,8 @@ internal static class HistoryScenarios
     }
 
     private static IReadOnlyList<BackupItem.Entry> Backup(this TransactionScript s) =>
-        s.Call(engine => engine.ReadSnapshotAsync(Admin, "", null, 9, withHistories: true, default)).Entries;
+        s.Call(engine => engine.ReadSnapshotAsync(Admin, "", null, 9, withHistories: true, default))
+            .Records.Decode();
 
     /// <summary>One entry at a time: a run of several would continue on the thread pool.</summary>
     private static void Restore(this TransactionScript s, IEnumerable<BackupItem.Entry> entries)

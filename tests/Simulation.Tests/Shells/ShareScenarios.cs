@@ -3,13 +3,16 @@ using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Shells;
 
-/// <summary>New keys of applications, at nodes without key grains (rules R110 and R122).</summary>
+/// <summary>Share terms at whole hosts without key grains (rules R110, R122, R126 and R127).</summary>
 internal static class ShareScenarios
 {
     public static readonly Dictionary<string, Action<TransactionScript>> All = new Action<TransactionScript>[]
     {
         AnApplicationsKeyNeedsNoPrepare, AnApplicationsKeyOutlastsAClear, AnErasedKeyBeginsAboveItsTombstone,
         AGuestTakesOverWithItsSecondWrite, NodesThatStopTogetherKeepTheirKeys, AWholeShareRaisesTheLevel,
+        AKeyWithAValueNeedsNoPrepareAfterARestart, AnOwnerBuildsOnAWriteThatItMissed, ALateAcceptIsRefusedByTheOwner,
+        ARivalForOneKeyLeavesTheShareTerm, ASealRenewsTheShareTerm, AClaimOfABusyKeyBeginsWithTheIdentity,
+        ABusyKeyKeepsItsTermBetweenClaims, AReleaseSharesTheNextCommit,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -39,7 +42,7 @@ internal static class ShareScenarios
         s.Put(key, value);
         s.Pass(20);
         var accepted = s.A.Disk.Content.Read(key)!.Accepted;
-        return (accepted.Node, accepted.IsOfNewKey);
+        return (accepted.Node, accepted.IsClaimed);
     }
 
     private static void AnApplicationsKeyNeedsNoPrepare(TransactionScript s)
@@ -85,8 +88,119 @@ internal static class ShareScenarios
     private static void AWholeShareRaisesTheLevel(TransactionScript s)
     {
         Expect((s.A.Id, false), Put(s, KeysOf(s, s.A)[0], 1), "a first write below the level");
-        var whole = new Request.PrepareShare(1, new(999, s.A.Id, 1, 0), s.World.Voters) { CoversApplications = true };
-        s.Do(s.B, host => host.Replica.HandleAsync(whole, host.Cluster.Terms.ConfigurationEpoch));
-        Expect(FeatureLevel.ApplicationShares, s.B.Disk.Content.Level, "the level after the promise");
+        foreach (var scope in (ShareScope[])[ShareScope.NewKeysOfApplications, ShareScope.AllKeys])
+        {
+            var term = new Ballot(999 + (int)scope, s.A.Id, 1, 0);
+            s.Deliver(new Request.PrepareShare(1, term, s.World.Voters) { Scope = scope }, s.B);
+            Expect((int)scope, s.B.Disk.Content.Level, "the level after the promise");
+        }
+    }
+
+    private static void AKeyWithAValueNeedsNoPrepareAfterARestart(TransactionScript s)
+    {
+        var key = KeysOf(s, s.B)[0];
+        s.Deliver(Written(s, key, new(999, s.A.Id, 1, 1)));
+        s.Pass(300); // all have examined it
+        Restart(s, s.B);
+        KeysOf(s, s.B);
+        Expect((s.B.Id, true), Put(s, key, 2), "the first write after a restart");
+        Expect(("2", 8), (s.Get(key), s.Chosen(key).Revision), "its value and revision");
+    }
+
+    /// <summary>
+    /// The write is chosen just before the peers promise, and catch-up leaves such changes for later.
+    /// </summary>
+    private static void AnOwnerBuildsOnAWriteThatItMissed(TransactionScript s)
+    {
+        var (key, owner) = (KeysOf(s, s.B)[0], s.B.Host!.Cluster);
+        s.Deliver(Written(s, key, owner.Share!.Request.Ballot.TermOfKey(99).Next()), s.A, s.C);
+        owner.Share = null;
+        s.Until("B has a new share term", () => owner.Share is not null);
+        Expect(8, s.Put(key, 2), "the next revision");
+    }
+
+    /// <summary>With C, which has not promised the term, the owner's replica would be a majority.</summary>
+    private static void ALateAcceptIsRefusedByTheOwner(TransactionScript s)
+    {
+        var key = KeysOf(s, s.B)[0];
+        Put(s, key, 1);
+        var late = Written(s, key, s.B.Disk.Content.Read(key)!.Accepted.Next());
+        s.B.Host!.Cluster.Share = null;
+        KeysOf(s, s.B);
+        s.Deliver(late, s.B);
+        Expect(false, s.B.Disk.Content.Read(key)!.Accepted == late.Ballot, "it is stored");
+    }
+
+    private static void ARivalForOneKeyLeavesTheShareTerm(TransactionScript s)
+    {
+        var (keys, share) = (KeysOf(s, s.B), s.B.Host!.Cluster.Share);
+        s.Deliver(new Request.Prepare(keys[0], ClearEpochs.OfSystemKeys, new(999, s.C.Id, 1, 0)), s.A, s.C);
+        var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1));
+        s.Do(s.B, host => host.Store.ChangeAsync(keys[0], put, default).AsTask());
+        Expect(true, s.A.Disk.Content.Read(keys[0])!.Accepted.Counter > 999, "the key was prepared");
+        s.Pass(500);
+        Expect(share, s.B.Host.Cluster.Share, "the share term");
+        Expect((s.B.Id, true), Put(s, keys[1], 1), "the write of another key");
+    }
+
+    private static void ASealRenewsTheShareTerm(TransactionScript s)
+    {
+        var keys = KeysOf(s, s.B);
+        s.Deliver(new Request.Seal(1, new Ballot(999, s.C.Id, 1, 0).Seal(), 0), s.A, s.C);
+        Expect((s.B.Id, false), Put(s, keys[0], 1), "a write below the seal");
+        s.Until("B has a higher share term", () => s.B.Host!.Cluster.Share?.Request.Ballot.Counter > 999);
+        Expect((s.B.Id, true), Put(s, keys[1], 1), "the write of another key");
+    }
+
+    /// <summary>Replicas keep dropped ids only within a term (rule R70).</summary>
+    private static void AClaimOfABusyKeyBeginsWithTheIdentity(TransactionScript s)
+    {
+        var key = KeysOf(s, s.A)[0];
+        for (var i = 0; i < 2 * Limits.AppliedChanges; i++) s.Put(key, i);
+        Restart(s, s.A);
+        KeysOf(s, s.A);
+        Expect((s.A.Id, true), Put(s, key, 1), "the first write after a restart");
+        var accepted = s.A.Disk.Content.Read(key)!.Accepted;
+        Expect(2, accepted.Seq - accepted.Term.Seq, "its accepts");
+    }
+
+    /// <summary>A change of a large batch keeps no proposer.</summary>
+    private static void ABusyKeyKeepsItsTermBetweenClaims(TransactionScript s)
+    {
+        var key = KeysOf(s, s.A)[0];
+        var ballots = Enumerable.Range(0, 2 * Limits.AppliedChanges).Select(i =>
+        {
+            var put = Change.Set(s.World.NewId(), Attempt.ValueOf(i)) with { IsBulk = true };
+            s.Do(s.A, host => host.Store.ChangeAsync(key, put, default).AsTask());
+            s.Pass(5);
+            return s.A.Disk.Content.Read(key)!.Accepted;
+        }).ToArray();
+        Expect((true, false), (ballots[^1].IsClaimed, ballots[0].Term == ballots[1].Term), "claims of a quiet key");
+        Expect(ballots[^2].Next(), ballots[^1], "the ballot of a busy key");
+    }
+
+    /// <summary>Rule R128. The release is stored without another request too.</summary>
+    private static void AReleaseSharesTheNextCommit(TransactionScript s)
+    {
+        var held = s.Lock(s.Open(), s.X);
+        s.Pass(20);
+        var (release, commits) = (s.A.Disk.Content.Read(s.X)!.Accepted.Next(), s.A.Host!.Replica.CommitsBegun);
+        var accept = new Request.Accept(s.X, 1, release, held with { Lock = null }) { CanWait = true };
+        var stored = s.Begin(s.A, host => host.Replica.HandleAsync(accept, host.Cluster.Terms.ConfigurationEpoch));
+        s.Pass(1);
+        Expect(commits, s.A.Host.Replica.CommitsBegun, "the commits after a millisecond");
+        Expect(Reply.Acceptance.Instance, stored(), "the answer");
+    }
+
+    private static Request.Accept Written(TransactionScript s, Key key, Ballot ballot)
+    {
+        var (epoch, change) = (ClearEpochs.OfSystemKeys, new AppliedChange(s.World.NewId(), 7, true, 0));
+        return new(key, epoch, ballot, new(epoch, 7, Attempt.ValueOf(1), 0, 6, [change]));
+    }
+
+    private static void Restart(TransactionScript s, ShellNode node)
+    {
+        node.Crash();
+        s.Start(node);
     }
 }

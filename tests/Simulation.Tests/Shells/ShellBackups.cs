@@ -34,7 +34,8 @@ internal sealed class ShellBackups(ShellWorld world)
     {
         world.Note(null, $"backup {backup.Began} gets {page}");
         if (page is SnapshotPage.Unavailable && cursor is not null) Ask(backup, cursor);
-        if (page is not SnapshotPage.Read(var entries, var end)) return;
+        if (page is not SnapshotPage.Read(var records, var end)) return;
+        var entries = records.Decode();
         if (cursor is null) backup.Removals = world.Keys.ToDictionary(key => key, RemovalOf);
         foreach (var entry in entries)
             if (entry.Key.IsSystem || !backup.Entries.TryAdd(entry.Key, entry))

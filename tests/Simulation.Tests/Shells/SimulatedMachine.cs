@@ -55,13 +55,20 @@ internal sealed class SimulatedThread(Process process) : IWriterThread
 {
     private bool _isAsleep;
     private bool _isWoken;
+    private long _sleeps;
 
     public Fiber Fiber { get; } = process.NewFiber();
 
     public void Start(Action run) => Fiber.Start(run);
 
-    public void Sleep()
+    public void Sleep(int milliseconds)
     {
+        var sleep = ++_sleeps;
+        if (milliseconds != Timeout.Infinite)
+            process.Schedule(milliseconds, () =>
+            {
+                if (sleep == _sleeps && _isAsleep) Wake();
+            });
         _isAsleep = true;
         if (!_isWoken) Fiber.Yield();
         (_isAsleep, _isWoken) = (false, false);

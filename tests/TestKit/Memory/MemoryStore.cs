@@ -133,7 +133,8 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
             var from = int.Parse(cursor.From, System.Globalization.CultureInfo.InvariantCulture);
             var end = Math.Min(from + limit, snapshot.Entries.Length);
             var next = end < snapshot.Entries.Length ? cursor with { From = $"{end}" } : null;
-            return new SnapshotPage.Read(snapshot.Entries[from..end], new(next?.ToString(), snapshot.Floor, 0));
+            return new SnapshotPage.Read(
+                BackupRecords.Of(snapshot.Entries[from..end]), new(next?.ToString(), snapshot.Floor, 0));
         }
     }
 

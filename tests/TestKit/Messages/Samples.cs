@@ -34,7 +34,11 @@ public sealed class Samples(int seed)
         return _random.Next(9) switch
         {
             0 => new Request.Prepare(Key(), epoch, Used()),
-            1 => new Request.Accept(Key(), epoch, Used(), Entry(epoch)),
+            1 => new Request.Accept(Key(), epoch, Used(), Entry(epoch))
+            {
+                Replaces = epoch % 3 == 0 ? Ballot() : default,
+                CanWait = epoch % 2 == 0,
+            },
             2 => new Request.Confirm(Key(), epoch, Used()),
             3 => new Request.Read(Key(), epoch, Ballot()) { WithPromise = epoch % 2 == 0 },
             4 => new Request.AskEpoch(),
@@ -48,7 +52,10 @@ public sealed class Samples(int seed)
     private Request.PrepareShare PrepareShare(long epoch)
     {
         var ballot = Used();
-        return new(epoch, ballot, NodeSet.Of([ballot.Node, new((byte)_random.Next(1, 27))]));
+        return new(epoch, ballot, NodeSet.Of([ballot.Node, new((byte)_random.Next(1, 27))]))
+        {
+            Scope = Enum.GetValues<ShareScope>()[epoch % 3],
+        };
     }
 
     public Reply Reply() => _random.Next(8) switch

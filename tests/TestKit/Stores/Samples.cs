@@ -45,12 +45,12 @@ public static class Samples
         store.Put([.. keys.Select(key => (key, register))]);
     }
 
-    public static List<RowHead> Heads(this IAcceptorStore store, string? after)
+    public static List<(Key Key, Ballot Accepted)> Heads(this IAcceptorStore store, string? after)
     {
-        var heads = new List<RowHead>();
-        store.VisitHeads(after, head =>
+        var heads = new List<(Key, Ballot)>();
+        store.VisitRecords(KeySpan.AllAfter(after), head =>
         {
-            heads.Add(head);
+            heads.Add((head.Key, head.Accepted));
             return true;
         });
         return heads;

@@ -79,13 +79,15 @@ public sealed record ClusterContext
     }
 }
 
-/// <summary>Gives each proposer a seed for its back-offs, so that one seed repeats a whole node.</summary>
-public sealed class Seeds(int seed)
+/// <summary>The random numbers of a node, such as back-offs, so that one seed repeats it. Thread-safe.</summary>
+public sealed class Seeds(int seed) : Random(seed)
 {
-    private readonly Random _random = new(seed);
+    private readonly Lock _gate = new();
 
-    public int Next()
+    public override int Next()
     {
-        lock (_random) return _random.Next();
+        lock (_gate) return base.Next();
     }
+
+    public override long NextInt64(long minValue, long maxValue) => minValue + (Next() % (maxValue - minValue));
 }

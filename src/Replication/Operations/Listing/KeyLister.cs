@@ -49,6 +49,8 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
             // Other workers took what was there. A queue is empty only if nothing has been added meanwhile.
             if (page.LacksNext && candidates.Keys.Any(key => key.IsHeld) && ++rescans <= MaxRescans) continue;
             if (candidates.Rest is not { } more) return page.Result(null);
+            if (page.TakeCensusTurn() && await QuorumPage.TryCountAllAsync(cluster, KeySelection.Of(query)) is { } all)
+                return new([], null) { Count = all };
             if (candidates.Last is { } last && cluster.Clock.Now >= page.Enough) return page.Result(last);
             rest = more;
         }
@@ -94,6 +96,7 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         private readonly List<ListedKey> _found = [];
         private long _bytes;
         private int _absent;
+        private bool _hasTriedCensus;
 
         public bool IsCount => query.Mode == ListMode.Count;
 
@@ -113,6 +116,10 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
 
         /// <summary>No more keys than the page needs, unless earlier reads found nothing.</summary>
         public int Wanted => IsCount ? int.MaxValue : query.Limit - _found.Count + _absent;
+
+        /// <summary>True once for a count that has filled a page, and so may cover most of the store.</summary>
+        public bool TakeCensusTurn() =>
+            IsCount && query.After is null && Count >= Limits.PageKeys && !_hasTriedCensus && (_hasTriedCensus = true);
 
         /// <param name="results">The results of the candidates that were read one by one.</param>
         /// <returns>The last key, if the page is full.</returns>

@@ -12,6 +12,9 @@ internal static class QuorumPage
     /// <summary>The number of keys that can be read one by one in less time than another page takes.</summary>
     internal const int FewKeys = 32;
 
+    /// <summary>The replicas of a busy store agree between its writes, which a later try may find.</summary>
+    private const int CensusTries = 8;
+
     /// <summary>What even a busy peer reads. It is late only after that time.</summary>
     private const int RowsPerMillisecond = 10;
 
@@ -57,6 +60,27 @@ internal static class QuorumPage
                 return Counted(same, keys);
         }
         return null;
+    }
+
+    /// <summary>Counts a range that has nearly all ordinary keys, without reading them (rule R129).</summary>
+    /// <returns>Null if no majority has the same census without a lock: count page by page.</returns>
+    public static async Task<long?> TryCountAllAsync(ClusterContext cluster, KeySelection keys)
+    {
+        if (cluster.Node.Level < FeatureLevel.Censuses || keys.ShowsSystem) return null;
+        var ask = new PeerRequest.Census(keys);
+        for (var tries = 0; tries < CensusTries; tries++)
+        {
+            using var round = new NearestMajority<PeerReply.Census>(cluster, ask, ask, cluster.Timing.Round / 4);
+            if (await round.AskAsync() is not [(_, { Of: not null }), ..] nearest) return null;
+            if ((Agreed(nearest, round.Quorum) ?? Agreed(await round.AskAllAsync(), round.Quorum)) is { } count)
+                return count;
+        }
+        return null;
+
+        static long? Agreed((NodeId From, PeerReply.Census Census)[] answers, Quorum quorum) => answers
+            .Where(answer => answer.Census.Of is { Locks: 0 })
+            .GroupBy(answer => answer.Census)
+            .FirstOrDefault(same => quorum.IsMet(NodeSet.Of(same.Select(answer => answer.From))))?.Key.Of?.Values;
     }
 
     /// <returns>The answers of a majority that agrees on the keys, or null if no majority does.</returns>

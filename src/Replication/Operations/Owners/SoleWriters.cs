@@ -19,13 +19,15 @@ internal sealed class SoleWriters(Replica replica)
     private readonly LastChange?[] _last = new LastChange?[Limits.ActiveKeys];
 
     /// <summary>Called once for each change.</summary>
-    /// <param name="hasShareTerm">Whether the owner can probably begin the key without a prepare (rule R57).</param>
+    /// <param name="hasShareTerm">Whether the owner can probably claim the key (rules R57 and R127).</param>
     public bool ProposesItself(Key key, Change change, bool hasShareTerm)
     {
         if (!replica.TryReadRow(key, out var row) || row?.Entry?.Lock is not null) return false;
-        if (row is null) return !hasShareTerm || change.Value?.Bytes.Length > MaxForwardedBytes;
+        // No node holds a term below the share term, so such a key is as good as new.
+        if (row is null || row.Promised < replica.Store.State.Shares.Of(key, hasValue: true))
+            return !hasShareTerm || change.Value?.Bytes.Length > MaxForwardedBytes;
         if (row.Entry is not { } entry || row.Promised.Node == replica.Node) return true;
-        if (change.IsDelete && row.Accepted.IsOfNewKey) return false; // a last change is not worth a term
+        if (change.IsDelete && row.Accepted.IsClaimed) return false; // a last change is not worth a term
         ref var slot = ref _last[Rendezvous.Weight(key, replica.Node) % (ulong)_last.Length];
         var last = slot is { } known && known.Key == key ? known : null;
         // Every lock takes a ballot, and every other change a revision.

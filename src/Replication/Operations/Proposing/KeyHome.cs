@@ -83,8 +83,10 @@ public sealed class KeyHome
         private Reply.ReadAnswer _held = home._held;
         private ChosenEntry? _chosen;
 
+        private Ballot Known => _held.Entry?.Epoch == Epoch ? _held.Accepted : Ballot.None;
+
         public void Observe(bool withPromise) => home._cluster.Replicas.Links[0].Send(
-            new(new Request.Read(home.Key, Epoch, _held.Accepted) { WithPromise = withPromise })
+            new(new Request.Read(home.Key, Epoch, Known) { WithPromise = withPromise })
             {
                 ConfigurationEpoch = ConfigurationEpoch,
                 Trace = _span?.Context,

@@ -33,8 +33,8 @@ public sealed class KeyProposer : IProposer, IDisposable
     private bool _disposed;
 
     /// <param name="own">
-    /// This node's replica: a term that was parked for the key is resumed, and parked again at the end, and a key that
-    /// the replica lacks begins under the share term. Null: the first round is a prepare.
+    /// This node's replica: the key is claimed under the share term, or a term that was parked for it is resumed, and
+    /// parked again at the end. Null: the first round is a prepare.
     /// </param>
     public KeyProposer(Key key, ClusterContext cluster, Replica? own = null)
     {
@@ -45,7 +45,7 @@ public sealed class KeyProposer : IProposer, IDisposable
             RoundTimeout = cluster.Timing.Round,
             LockPatience = cluster.Timing.Suspicion,
         };
-        _proposer = new Proposer(key, cluster.Terms, new Random(cluster.Seeds.Next()), timing)
+        _proposer = new Proposer(key, cluster.Terms, cluster.Seeds, timing)
         {
             DroppedIds = own?.DroppedIds,
         };
@@ -142,11 +142,11 @@ public sealed class KeyProposer : IProposer, IDisposable
     /// Passes a call to the proposer. A disposed one has no timer for deadlines, so it takes only a release, and only
     /// while other operations still wait.
     /// </summary>
-    private void Enqueue(ProposerCall call, (Register? Row, ShareClaim? Claim) found, long now)
+    private void Enqueue(ProposerCall call, InitialTerm.Found found, long now)
     {
         if (_disposed && !(call.Step is LockStep.Release && _proposer.Pending > 0))
         {
-            found.Claim?.Release();
+            found.Discard();
             Complete(call, new WriteResult.NotApplied("The key's proposer has ended."), null);
             return;
         }
@@ -164,7 +164,6 @@ public sealed class KeyProposer : IProposer, IDisposable
     {
         lock (_gate)
         {
-            if (from == _cluster.Self && reply is Reply.Acceptance) _initialTerm?.EndClaim();
             _proposer.Receive(from, round, reply, _cluster.Clock.Now);
             if (!QueueEffects()) return;
         }
@@ -251,7 +250,7 @@ public sealed class KeyProposer : IProposer, IDisposable
             ConfigurationEpoch = send.Quorum.ConfigurationEpoch,
             Trace = span?.Context,
         };
-        var round = new Round(this, send, _initialTerm?.Claim, span);
+        var round = new Round(this, send.Round, span);
         foreach (var link in _cluster.Replicas.LinksOf(send.Quorum)) link.Send(request, round);
     }
 
@@ -286,18 +285,12 @@ public sealed class KeyProposer : IProposer, IDisposable
         ExecuteEffects();
     }
 
-    /// <param name="claim">As it was at the start: this node may store the key before a peer refuses it.</param>
-    private sealed class Round(KeyProposer proposer, Effect.Broadcast sent, ShareClaim? claim, OpenSpan? span)
-        : IReplyReceiver
+    private sealed class Round(KeyProposer proposer, long round, OpenSpan? span) : IReplyReceiver
     {
         public void Receive(NodeId from, Reply reply)
         {
             span?.Answered();
-            // A later request of the same term may have overtaken this one.
-            if (reply is Reply.Rejected { Promised: var promised }
-                && promised.Term != (sent.Request as Request.Accept)?.Ballot.Term)
-                claim?.InvalidateShare();
-            proposer.Receive(from, sent.Round, reply);
+            proposer.Receive(from, round, reply);
         }
     }
 }

@@ -7,8 +7,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// Makes one page of a backup from the snapshots of a cut, and from nothing else (rules R82 to R85). One snapshot sends
-/// its entries; the others send ballots, and entries only where theirs are newer.
+/// Makes one page of a backup from the snapshots of a cut, and from nothing else (rules R82 to R85). Where they differ,
+/// one snapshot sends its entries; the others send ballots, and entries only where theirs are newer.
 /// </summary>
 internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet holders)
 {
@@ -24,6 +24,9 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     private readonly Dictionary<Key, SlotState> _slots = [];
     private long _slotBytes;
 
+    /// <summary>What the replicas said with their digests: they say it only once.</summary>
+    private bool _wasBusy;
+
     /// <summary>Why a page could not be read.</summary>
     public string? Problem { get; private set; }
 
@@ -31,22 +34,43 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     /// <returns>Null if a snapshot is lost.</returns>
     public async Task<MergedPage?> ReadAsync(KeySelection keys, int limit, bool installs)
     {
+        if (await TryReadBlockAsync(keys, limit) is { } block) return block;
         if (await MergeAsync(keys, limit) is not { } merged) return null;
         var (pages, winners, rest, disputed) = merged;
         var epoch = pages.Max(page => page.Epoch);
         if (installs && pages.Any(page => page.Epoch != epoch) && !await Majority.InstallAsync(cluster, epoch))
             return Fail<MergedPage>("A clear is in progress, and no majority has confirmed it.");
-        var entries = new List<BackupItem.Entry>(winners.Count);
+        var records = new BackupRecords();
         foreach (var (row, _) in winners)
         {
             var entry = row.Entry!.Lock is null ? row.Entry : await ResolveAsync(row.Key, row.Entry);
             if (entry is null) return null;
-            if (entry.ToBackup(row.Key) is { } saved) entries.Add(saved);
+            if (entry.ToBackup(row.Key) is { } saved) records.Add(saved);
             if (_slotBytes < PeerRequest.Page.MaxBytes) continue;
             rest = After(keys, row.Key);
             break;
         }
-        return new(entries, rest, pages.Max(page => page.HighestRevision), disputed, pages.Any(page => page.IsBusy));
+        return new(
+            records, rest, pages.Max(page => page.HighestRevision), disputed,
+            _wasBusy || pages.Any(page => page.IsBusy));
+    }
+
+    /// <summary>Rule R140: where all snapshots have the same digest, the rows of this node's are the page.</summary>
+    /// <returns>Null if they have to be merged.</returns>
+    private async Task<MergedPage?> TryReadBlockAsync(KeySelection keys, int limit)
+    {
+        var links = cluster.Replicas.Links.Where(link => holders.Contains(link.Node)).ToArray();
+        if (cluster.Node.Level < FeatureLevel.BackupBlocks || _nodes[0] != cluster.Self || links.Length < _nodes.Length)
+            return null;
+        var ask = new PeerRequest.Block(keys, limit, cut);
+        var others = links.Skip(1).Select(link => link.AskAsync(ask, cluster)).ToArray();
+        var replies = await Task.WhenAll([links[0].AskAsync(ask with { WithRecords = true }, cluster), .. others]);
+        var blocks = replies.OfType<PeerReply.Block>().ToArray();
+        _wasBusy = blocks.Any(block => block.IsBusy);
+        if (replies[0] is not PeerReply.Block { Records: { } records } own || blocks.Length < links.Length) return null;
+        if (blocks.Any(block => (block.Epoch, block.Hash, block.End) != (own.Epoch, own.Hash, own.End))) return null;
+        var rest = keys.Beyond(keys.Span.UpTo(own.End, descending: false));
+        return new(records, rest, blocks.Max(block => block.HighestRevision), Disputed: 0, _wasBusy);
     }
 
     /// <summary>Rule R83: a lock is resolved by its slot as the same snapshots have it.</summary>
@@ -159,4 +183,4 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
 /// <param name="Rest">What the page has not covered; null: nothing.</param>
 /// <param name="IsBusy">A replica of the cut has served clients since the previous page.</param>
 internal sealed record MergedPage(
-    List<BackupItem.Entry> Entries, KeySelection? Rest, long HighestRevision, int Disputed, bool IsBusy);
+    BackupRecords Records, KeySelection? Rest, long HighestRevision, int Disputed, bool IsBusy);

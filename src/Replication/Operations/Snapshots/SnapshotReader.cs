@@ -49,7 +49,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         if (next is null || isAbandoned) Release(cursor.Cut, new(cursor.Nodes));
         if (isAbandoned) throw new OperationCanceledException(cancellation);
         if (page is null) return new SnapshotPage.Failed(merge.Problem!);
-        return new SnapshotPage.Read(page.Entries, new(next?.ToString(), page.HighestRevision, page.Disputed));
+        return new SnapshotPage.Read(page.Records, new(next?.ToString(), page.HighestRevision, page.Disputed));
     }
 
     private async Task<bool> MayServeAsync() =>

@@ -150,7 +150,11 @@ internal sealed class GroupExecution(
     /// <summary>A release withdraws a lock that waits. One that it has overtaken is released once more.</summary>
     private async Task<bool> ReleaseAsync(Key key, Task<Proposed> locking, LockedWrite? write)
     {
-        var (release, isUnderWay) = (new LockStep.Release(slot.Execution, write), !locking.IsCompleted);
+        var isUnderWay = !locking.IsCompleted;
+        var release = new LockStep.Release(slot.Execution, write)
+        {
+            CanWait = group.IsIsolated && cluster.Node.Level >= FeatureLevel.AcceptHints,
+        };
         var released = await owners.StepAsync(key, release, cluster.Clock.Deadline);
         if (isUnderWay && (await locking).Result is WriteResult.Committed)
             released = await owners.StepAsync(key, release, cluster.Clock.Deadline);

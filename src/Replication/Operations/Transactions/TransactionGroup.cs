@@ -17,6 +17,9 @@ internal sealed class TransactionGroup
     /// <summary>After a commit: completes when its keys are released, or that has failed.</summary>
     public Task Released { get; set; } = Task.CompletedTask;
 
+    /// <summary>Whether it runs alone at its node, on other keys than the last one did (rule R128).</summary>
+    public bool IsIsolated { get; init; }
+
     public int IndexOf(Key key) => _writers.IndexOf(key);
 
     /// <summary>The lock of a key. The group is as old as its oldest member.</summary>

@@ -23,6 +23,8 @@ internal sealed class TransactionQueue(
     /// <summary>The keys of the waiting transactions.</summary>
     private readonly HashSet<Key> _wanted = [];
 
+    /// <summary>The keys of the last transaction that ran alone.</summary>
+    private IReadOnlyList<Key> _lastKeys = [];
     private int _count;
 
     /// <summary>The transactions that run or wait.</summary>
@@ -30,19 +32,22 @@ internal sealed class TransactionQueue(
 
     public async Task<WriteResult?> RunAsync(GroupMember member)
     {
-        bool waits;
+        bool waits, isIsolated;
         lock (_gate)
         {
             waits = IsBlocked(member);
             if (waits && member.Plan.Sharing == Sharing.Optional) return outOfTime();
             if (waits) _waiting.Add(member);
+            var isAlone = _busy.Count == 0 && !waits;
             (waits ? _wanted : _busy).UnionWith(member.Plan.Keys);
+            isIsolated = isAlone && !_busy.Overlaps(_lastKeys);
+            if (isAlone) _lastKeys = member.Plan.Keys;
         }
         using var limit = !waits ? null : cluster.Clock.At(member.Deadline, () => Reschedule(null, []));
         Interlocked.Increment(ref _count);
         try
         {
-            if (!waits) _ = RunAsync(new TransactionGroup(member));
+            if (!waits) _ = RunAsync(new TransactionGroup(member) { IsIsolated = isIsolated });
             return await member.Task;
         }
         finally

@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Operations;
 
@@ -7,7 +8,7 @@ namespace OrleansKv.Replication.Operations;
 /// Raises the revision floor without deleting anything, so that keys which are created afterward begin above it (rules
 /// R115 and R116). It works page by page, and any node can continue from a cursor or repeat a page.
 /// </summary>
-/// <param name="prefix">The prefix of an application; empty for the ordinary keys.</param>
+/// <param name="prefix">The keys whose tombstones are lifted: ordinary ones, or those of an application.</param>
 internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, long floor, string prefix)
 {
     /// <summary>Few enough to be lifted before a client gives up on its request.</summary>
@@ -24,6 +25,8 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
 
     private const string OlderProgram =
         "Raising the floor needs feature level 3, which begins once all nodes are up and run a program that knows it.";
+
+    private readonly bool _isOfApplication = Applications.Contain(prefix);
 
     /// <inheritdoc cref="INodeStore.RaiseFloorAsync"/>
     public async Task<FloorStep> RunAsync(string? cursor, CancellationToken cancellation)
@@ -46,20 +49,20 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
     {
         var quorum = cluster.Replicas.Quorum;
         if ((cursor is null ? await FindSealAsync(quorum) : Ballot.None) is not { } seal) return null;
-        var after = cursor ?? (prefix == "" ? null : prefix);
+        var after = cursor ?? (prefix == "" ? null : KeySpan.JustBelow(prefix));
         var request = new PeerRequest.HandOver(new(cluster.Terms.Epoch, seal, floor), after, PageRows);
         if (await AskAllAsync<PeerReply.HandedOver>(quorum, link => AskAsync(link, request, quorum))
             is not var (pages, reached)) return null;
         var last = pages.Select(page => page.Last).OfType<string>().Min(KeyOrder.Instance);
         var found = pages.SelectMany(page => page.Held, (_, row) => row.Key).Distinct()
-            .Where(key => prefix == "" ? !key.IsSystem : IsInRange(key.Text))
+            .Where(key => IsInRange(key.Text) && key.IsSystem == _isOfApplication)
             .Where(key => last is null || KeyOrder.Instance.Compare(key.Text, last) <= 0);
         foreach (var chunk in found.Chunk(Parallel))
             if ((await Task.WhenAll(chunk.Select(LiftAsync))).Contains(false))
                 return null;
         var step = new FloorStep(null) { Unreached = (quorum.Members - reached).ToArray() };
-        if (last is null || !IsInRange(last)) return step;
-        return step with { Cursor = prefix == "" && Applications.IsStoredKey(last) ? AfterApplications : last };
+        if (last is null || !KeySpan.IsBelow(last, KeySpan.OfPrefix(prefix).To)) return step;
+        return step with { Cursor = !_isOfApplication && Applications.IsStoredKey(last) ? AfterApplications : last };
     }
 
     /// <summary>

@@ -103,24 +103,21 @@ internal static class HandoverCodec
     public static void Write(ByteWriter to, PeerReply.Copied reply)
     {
         to.Number(reply.Held.Count);
-        foreach (var held in reply.Held)
-        {
-            EntryCodec.Write(to, held.Key);
-            EntryCodec.Write(to, held.Ballot);
-            EntryCodec.Write(to, held.Entry);
-        }
+        if (reply.Held is EncodedAccepts encoded) encoded.Write(to);
+        else
+            foreach (var held in reply.Held)
+            {
+                EntryCodec.Write(to, held.Key);
+                EntryCodec.Write(to, held.Ballot);
+                EntryCodec.Write(to, held.Entry);
+            }
         to.Text(reply.Last ?? "");
     }
 
     public static PeerReply.Copied ReadCopied(ref ByteReader from)
     {
         var held = new Request.Accept[ListingCodec.PageLength(from.Number())];
-        for (var i = 0; i < held.Length; i++)
-        {
-            var (key, accepted) = (EntryCodec.ReadKey(ref from), EntryCodec.ReadBallot(ref from));
-            var entry = accepted.IsNone ? throw new CodecException("A copy has no ballot.") : EntryCodec.Read(ref from);
-            held[i] = new(key, entry.Epoch, accepted, entry);
-        }
+        for (var i = 0; i < held.Length; i++) held[i] = EncodedAccepts.ReadOne(ref from);
         return new(held, ReadKey(ref from));
     }
 

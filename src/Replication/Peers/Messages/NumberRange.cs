@@ -63,6 +63,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
         PeerReply.Copied m => m.Held.Select(ProblemOf).FirstOrDefault(problem => problem is not null),
         PeerReply.Heads m => Check("change number", m.LastChange, Limits.LastChange),
         PeerReply.Highest m => ProblemOf(m.Of.Ballot) ?? Revision(m.Of.Revision),
+        PeerReply.Block m => Revision(m.HighestRevision),
         PeerReply.Rows m => Epoch(m.Epoch),
         PeerReply.Page m => Epoch(m.Epoch) ?? Revision(m.HighestRevision)
             ?? m.Keys.Select(row => ProblemOf(row.Entry)).FirstOrDefault(problem => problem is not null),

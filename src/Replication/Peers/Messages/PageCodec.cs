@@ -75,6 +75,32 @@ internal static class PageCodec
             Last = ListingCodec.ReadBound(ref from),
         };
 
+    public static void Write(ByteWriter to, PeerRequest.Block request)
+    {
+        ListingCodec.Write(to, request.Keys);
+        to.Number(request.Limit);
+        to.Number(request.Snapshot);
+    }
+
+    public static PeerRequest.Block ReadBlockRequest(ref ByteReader from) =>
+        new(ListingCodec.ReadSelection(ref from), Math.Max(1, ListingCodec.PageLength(from.Number())), from.Number());
+
+    public static void Write(ByteWriter to, PeerReply.Block reply)
+    {
+        to.Number(reply.Epoch);
+        to.UInt64((ulong)(reply.Hash >> 64));
+        to.UInt64((ulong)reply.Hash);
+        ListingCodec.WriteBound(to, reply.End);
+        to.Number(reply.HighestRevision);
+        to.Flag(reply.IsBusy);
+    }
+
+    public static PeerReply.Block ReadBlock(ref ByteReader from) =>
+        new(from.Number(), new(from.UInt64(), from.UInt64()), ListingCodec.ReadBound(ref from), from.Number())
+        {
+            IsBusy = from.Flag(),
+        };
+
     public static void Write(ByteWriter to, PeerRequest.Cut request)
     {
         to.Number(request.Id);

@@ -1,3 +1,4 @@
+using OrleansKv.Backups;
 using OrleansKv.Consensus;
 using OrleansKv.Storage;
 
@@ -79,6 +80,23 @@ public abstract record PeerReply
         public string? Last { get; init; }
     }
 
+    /// <param name="Epoch">The clear epoch of the replica.</param>
+    /// <param name="Of">Null if it is not known, or too many rows are outside the range.</param>
+    internal sealed record Census(long Epoch, KeyCensus? Of) : PeerReply;
+
+    /// <summary>Snapshots with equal answers have the same entries in the range that they cover.</summary>
+    /// <param name="Epoch">The clear epoch of the snapshot.</param>
+    /// <param name="End">The bound that the scan has reached; null: the end of the span.</param>
+    /// <param name="HighestRevision">As for a <see cref="Page"/>.</param>
+    internal sealed record Block(long Epoch, UInt128 Hash, string? End, long HighestRevision) : PeerReply
+    {
+        /// <inheritdoc cref="Page.IsBusy"/>
+        public bool IsBusy { get; init; }
+
+        /// <summary>Null unless they were asked for and need no resolving. They are never sent to a peer.</summary>
+        public BackupRecords? Records { get; init; }
+    }
+
     /// <summary>The answer to a cut or a release, and to a page of a snapshot that the replica does not have.</summary>
     /// <param name="Problem">Null: it is done.</param>
     internal sealed record Snapshot(string? Problem) : PeerReply;
@@ -125,7 +143,7 @@ public abstract record PeerReply
 
     /// <param name="Held">For the rows with an entry of the current clear epoch, in byte order.</param>
     /// <param name="Last">The last key that the page covers; null: it covers all that follow.</param>
-    internal sealed record Copied(IReadOnlyList<Request.Accept> Held, string? Last) : PeerReply;
+    internal sealed record Copied(IReadOnlyCollection<Request.Accept> Held, string? Last) : PeerReply;
 
     public sealed record VotersChanged(VoterChangeResult Result) : PeerReply;
 

@@ -109,6 +109,16 @@ internal static class PeerReplyCodec
                 to.Byte((byte)Kind.Count);
                 PageCodec.Write(to, m);
                 break;
+            case PeerReply.Census m:
+                to.Byte((byte)Kind.Census);
+                to.Number(m.Epoch);
+                to.Flag(m.Of is not null);
+                m.Of?.Write(to);
+                break;
+            case PeerReply.Block m:
+                to.Byte((byte)Kind.Block);
+                PageCodec.Write(to, m);
+                break;
             case PeerReply.Snapshot m:
                 to.Byte((byte)Kind.Cut);
                 to.Reason(m.Problem ?? "");
@@ -156,6 +166,8 @@ internal static class PeerReplyCodec
             Kind.Ballots => ListingCodec.ReadBallots(ref from),
             Kind.Page => PageCodec.ReadReply(ref from),
             Kind.Count => PageCodec.ReadCount(ref from),
+            Kind.Census => new PeerReply.Census(from.Number(), from.Flag() ? KeyCensus.Read(ref from) : null),
+            Kind.Block => PageCodec.ReadBlock(ref from),
             Kind.Cut => PageCodec.ReadSnapshot(ref from),
             Kind.Entries => HandoverCodec.ReadEntries(ref from),
             Kind.Highest => new PeerReply.Highest(HandoverCodec.ReadFloor(ref from)),

@@ -35,8 +35,13 @@ public abstract record PeerRequest
 
     public sealed record Protocol(Request Request) : PeerRequest(FeatureLevel.First, Counts.InConfiguration)
     {
-        public override int Level =>
-            Request is Request.Read { WithPromise: true } ? FeatureLevel.GrainReads : base.Level;
+        public override int Level => Request switch
+        {
+            Request.Read { WithPromise: true } => FeatureLevel.GrainReads,
+            Request.Accept { HasHints: true } => FeatureLevel.AcceptHints,
+            Request.PrepareShare prepare => (int)prepare.Scope,
+            _ => base.Level,
+        };
     }
 
     /// <summary>A get at the owner of its key, where the grain answers if it is active (rule R123).</summary>
@@ -93,6 +98,18 @@ public abstract record PeerRequest
         public const int MaxValues = 16 * Limits.PageKeys;
     }
 
+    /// <summary>Asks for the census of a range that has nearly all ordinary keys (rule R129).</summary>
+    internal sealed record Census(KeySelection Keys) : PeerRequest(FeatureLevel.Censuses, Counts.InConfiguration);
+
+    /// <summary>Asks for a digest of the next rows of a snapshot, in any configuration (rule R140).</summary>
+    /// <param name="Limit">The most rows with an entry that it covers.</param>
+    internal sealed record Block(KeySelection Keys, int Limit, long Snapshot)
+        : PeerRequest(FeatureLevel.BackupBlocks, Counts.Anywhere)
+    {
+        /// <summary>Only for the replica of this node: it also gives the rows as records of a backup.</summary>
+        public bool WithRecords { get; init; }
+    }
+
     /// <summary>Asks for a snapshot that shares an instant with those of the rest of the chain (rule R79).</summary>
     /// <param name="Id">Positive.</param>
     /// <param name="Rest">The replicas that have not taken theirs yet, without the receiver.</param>
@@ -138,6 +155,14 @@ public abstract record PeerRequest
     {
         /// <summary>Pages that a digest covers: a few milliseconds, in which clients rarely change a row.</summary>
         public const int Pages = 4;
+
+        /// <summary>How often a digest of all rows is compared: replicas agree between the writes of clients.</summary>
+        public const int TriesOfAll = 8;
+
+        /// <summary>A replica that knows the digest of all its rows answers with that (rule R129).</summary>
+        public bool MayCoverAll { get; init; }
+
+        public override int Level => MayCoverAll ? FeatureLevel.Censuses : base.Level;
     }
 
     /// <summary>Asks for the entries of the next rows, with tombstones and system keys (rule R117).</summary>
@@ -166,9 +191,12 @@ public abstract record PeerRequest
     /// <param name="Step">Null: reads the chosen entry.</param>
     public sealed record ForwardStep(Key Key, LockStep? Step, long Deadline) : ForOwner(Key, Deadline)
     {
-        public override int Level => Step is LockStep.Trim or LockStep.Release { Write.Policy: not null }
-            ? FeatureLevel.Histories
-            : FeatureLevel.Transactions;
+        public override int Level => Step switch
+        {
+            LockStep.Trim or LockStep.Release { Write.Policy: not null } => FeatureLevel.Histories,
+            LockStep.Release { CanWait: true } => FeatureLevel.AcceptHints,
+            _ => FeatureLevel.Transactions,
+        };
     }
 
     /// <summary>An operation on its way to the owner of its key.</summary>

@@ -118,6 +118,14 @@ internal static class PeerRequestCodec
                 to.Byte((byte)Kind.Count);
                 PageCodec.Write(to, m);
                 break;
+            case PeerRequest.Census m:
+                to.Byte((byte)Kind.Census);
+                ListingCodec.Write(to, m.Keys);
+                break;
+            case PeerRequest.Block m:
+                to.Byte((byte)Kind.Block);
+                PageCodec.Write(to, m);
+                break;
             case PeerRequest.Cut m:
                 to.Byte((byte)Kind.Cut);
                 PageCodec.Write(to, m);
@@ -138,7 +146,7 @@ internal static class PeerRequestCodec
                 HandoverCodec.Write(to, m);
                 break;
             case PeerRequest.Heads m:
-                to.Byte((byte)Kind.Heads);
+                to.Byte((byte)(m.MayCoverAll ? Kind.AllHeads : Kind.Heads));
                 HandoverCodec.Write(to, m);
                 break;
             case PeerRequest.Copy m:
@@ -186,11 +194,14 @@ internal static class PeerRequestCodec
         Kind.Page => PageCodec.ReadRequest(ref from),
         Kind.Cut => PageCodec.ReadCut(ref from),
         Kind.Count => PageCodec.ReadCountRequest(ref from),
+        Kind.Census => new PeerRequest.Census(ListingCodec.ReadSelection(ref from)),
+        Kind.Block => PageCodec.ReadBlockRequest(ref from),
         Kind.Release => new PeerRequest.Release(from.Number()),
         Kind.Entries => new PeerRequest.Entries(ListingCodec.ReadKeys(ref from)),
         Kind.Highest => new PeerRequest.Highest(),
         Kind.HandOver => HandoverCodec.ReadHandOver(ref from),
         Kind.Heads => HandoverCodec.ReadHeadsRequest(ref from),
+        Kind.AllHeads => HandoverCodec.ReadHeadsRequest(ref from) with { MayCoverAll = true },
         Kind.Copy => HandoverCodec.ReadCopy(ref from),
         Kind.Drain => new PeerRequest.Drain(),
         Kind.ChangeVoters => HandoverCodec.ReadChange(ref from),

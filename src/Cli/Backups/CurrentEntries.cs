@@ -1,0 +1,59 @@
+using System.Runtime.CompilerServices;
+using OrleansKv.Backups;
+using OrleansKv.Cli.Http;
+
+namespace OrleansKv.Cli.Backups;
+
+/// <summary>
+/// Reads what the cluster has under many keys, with the exact bytes: by listings while few other keys lie between them,
+/// and otherwise one by one.
+/// </summary>
+internal sealed class CurrentEntries(StoreClient client, ServerChoice servers)
+{
+    /// <summary>Keys that are read one by one at a time; with the longest value, this bounds memory.</summary>
+    private const int Together = 64;
+
+    /// <summary>A listed key costs the cluster less than this part of a get.</summary>
+    private const int ListedForOne = 4;
+
+    /// <summary>A get of the longest key has a target of this length, so every node accepts it.</summary>
+    private const int LongestTarget = 3 * Limits.KeyBytes;
+
+    /// <returns>Each key once, in any order, with null if it is absent.</returns>
+    public async IAsyncEnumerable<(string Key, BackupItem.Entry? Current)> ReadAsync(
+        IEnumerable<string> keys, string prefix, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var left = new Queue<string>(keys.Distinct().Order(KeyOrder.Instance));
+        for (var isDense = left.All(key => key.StartsWith(prefix, StringComparison.Ordinal));
+            isDense && left.Count > Together;)
+        {
+            var (before, last) = (left.Count, left.Last());
+            var target = $"/_/backup?from={Uri.EscapeDataString(left.Peek())}&to={Uri.EscapeDataString(last)}"
+                + $"&prefix={Uri.EscapeDataString(prefix)}&limit={left.Count}";
+            if (target.Length > LongestTarget) break;
+            var reply = await client.SendAsync(servers, HttpBackupSource.Request(target), cancellation);
+            if (!reply.Succeeded) break; // the gets say why, if they fail too
+            var items = HttpBackupSource.ItemsOf(reply);
+            var listed = items.OfType<BackupItem.Entry>().ToDictionary(entry => entry.Key.Text);
+            var reached = items[^1] is BackupItem.End ? last : listed.Keys.Max(KeyOrder.Instance) ?? "";
+            while (left.TryPeek(out var key)
+                && (listed.ContainsKey(key) || KeyOrder.Instance.Compare(key, reached) < 0))
+                yield return (left.Dequeue(), listed.GetValueOrDefault(key));
+            isDense = ListedForOne * (before - left.Count) > listed.Count;
+        }
+        foreach (var some in left.Chunk(Together))
+            foreach (var found in some.Zip(await Task.WhenAll(some.Select(key => GetAsync(key, cancellation)))))
+                yield return found;
+    }
+
+    private async Task<BackupItem.Entry?> GetAsync(string name, CancellationToken cancellation)
+    {
+        var key = Key.From(name);
+        var reply = await client.SendAsync(servers, KeyRequests.Get(key, raw: true), cancellation);
+        if (reply.Status == 404) return null;
+        if (!reply.Succeeded) throw StoreClient.FailureOf(reply);
+        return new(
+            key, new(reply.Body, reply.ContentType ?? Value.Binary), reply.Revision!.Value,
+            reply.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
+    }
+}

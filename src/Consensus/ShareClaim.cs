@@ -1,0 +1,77 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>
+/// The part of a share term that one proposer holds for its key (rules R57 and R127). The next claim builds on the row
+/// of this node's replica, so this one lasts until that row has everything that was sent under it. Not thread-safe.
+/// </summary>
+/// <param name="term">The term of the key; nothing was sent under it.</param>
+public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
+{
+    /// <summary>The proposer's rounds of the first and the last accept; 0: none was sent.</summary>
+    private (long First, long Last) _rounds;
+
+    /// <summary>This node's replica has stored the last accept, or will refuse every claim of the key.</summary>
+    private bool _isSettled = true;
+    private bool _isGivenUp;
+
+    public Ballot Term => term;
+
+    internal long Epoch => ClearEpochs.Of(key, share.Request.Epoch);
+
+    internal long ConfigurationEpoch => share.ConfigurationEpoch;
+
+    /// <summary>Whether the key can be claimed again once it has a value.</summary>
+    internal bool IsRepeatable => share.Request.Scope == ShareScope.AllKeys;
+
+    /// <summary>What the promises of a majority would have shown, by the row of this node's replica alone.</summary>
+    /// <param name="row">It must have been read after the key was claimed.</param>
+    /// <param name="state">It must have been read after the row.</param>
+    /// <returns>Null if the key needs a prepare.</returns>
+    public Reply.Promise? PromiseOf(Register? row, ReplicaState state)
+    {
+        if ((row is not null && !IsRepeatable) || row?.Entry?.Epoch > Epoch) return null;
+        var reply = Acceptor.On(state, row, new Request.Prepare(key, Epoch, term)).Reply;
+        if (reply is Reply.Rejected rejected && rejected.Promised != row?.Promised) share.IsDoubted = true;
+        // If floors refuse the accept that begins a key, its outcome may be unknown (rule R16).
+        return reply is Reply.Promise own && (own.Entry is not null || !share.IsDoubted)
+            ? own with { Revision = Math.Max(own.Revision, share.Revision) }
+            : null;
+    }
+
+    /// <summary>Lets the next claim of the key continue this term, whose last accept is chosen.</summary>
+    internal void Park(Ballot last) => share.Parked.Add((last, ConfigurationEpoch));
+
+    /// <returns>Whether the row is of a parked claim, whose term this one now has.</returns>
+    internal bool TryResume(Reply.Promise own)
+    {
+        var row = new Register(own.Accepted, own.Accepted, own.Entry);
+        if (share.Parked.TryTake(row, term.Node, ConfigurationEpoch) is null) return false;
+        term = own.Accepted.Term;
+        return true;
+    }
+
+    /// <summary>Nothing more will be sent under it.</summary>
+    public void GiveUp()
+    {
+        if (_isGivenUp) return;
+        _isGivenUp = true;
+        share.AddUnsettled();
+        if (_isSettled) share.End(key);
+    }
+
+    internal void Sent(long round)
+    {
+        Invariant.Check(!_isGivenUp, "nothing is sent under a claim that was given up (R127)");
+        (_rounds, _isSettled) = ((_rounds.First == 0 ? round : _rounds.First, round), false);
+    }
+
+    /// <summary>Takes any reply of its proposer, also one that comes after the claim was given up.</summary>
+    internal void Answered(NodeId from, long round, Reply reply)
+    {
+        var isOutranked = reply is Reply.Rejected rejected && rejected.Promised.Outranks(term);
+        if (isOutranked && round == _rounds.First) share.IsDoubted = true;
+        if (_isSettled || from != term.Node || round != _rounds.Last) return;
+        _isSettled = reply is Reply.Acceptance || isOutranked;
+        if (_isSettled && _isGivenUp) share.End(key);
+    }
+}

@@ -1,0 +1,14 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>The keys of a share that its term covers. Each is the feature level from which programs know it.</summary>
+public enum ShareScope
+{
+    /// <summary>Ordinary keys that have no value (rule R56).</summary>
+    NewKeys = FeatureLevel.First,
+
+    /// <summary>Those of applications too (rule R122).</summary>
+    NewKeysOfApplications = FeatureLevel.ApplicationShares,
+
+    /// <summary>All keys, with or without a value (rule R126).</summary>
+    AllKeys = FeatureLevel.WholeShares,
+}

@@ -1,0 +1,105 @@
+using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// Sums over all rows of a replica, by which replicas are compared without reading them (rule R129). All but the last
+/// are of the ordinary keys that have an entry in the present clear epoch.
+/// </summary>
+/// <param name="Values">The number of keys that have a value.</param>
+/// <param name="Locks">The number of locked keys: only a read can tell whether they have one (rule R98).</param>
+/// <param name="Keys">The sum of the hashes of the keys; that of a tombstone includes its ballot.</param>
+/// <param name="Heads">The sum of the hashes of the key, ballot and clear epoch of every entry.</param>
+public readonly record struct KeyCensus(long Values, long Locks, UInt128 Keys, UInt128 Heads)
+{
+    private static readonly SipHash High = new(0, 1), Low = new(0, 2);
+
+    [ThreadStatic]
+    private static ByteWriter? _bytes;
+
+    /// <summary>What an ordinary key adds to the first three sums.</summary>
+    /// <param name="entry">Null: a tombstone without a lock.</param>
+    public static KeyCensus Of(Key key, Ballot accepted, Entry? entry) => entry is { IsTombstone: false }
+        ? new(1, LocksOf(entry), HashOf(key, Ballot.None, 0), 0)
+        : new(0, LocksOf(entry), HashOf(key, accepted, 0), 0);
+
+    /// <summary>Reads all rows, a page at a time.</summary>
+    /// <returns>Null if it had to stop.</returns>
+    public static KeyCensus? Of(IRows rows, Func<bool>? mustStop = null)
+    {
+        var (sums, rest, epoch) = (default(KeyCensus), KeySpan.All, rows.State.Epoch);
+        for (var left = 0; left == 0;)
+        {
+            if (mustStop?.Invoke() is true) return null;
+            left = Limits.PageKeys;
+            rows.Visit(rest, descending: false, (key, row) =>
+            {
+                sums = sums.After(key, null, row, epoch);
+                if (--left == 0) rest = KeySpan.AllAfter(key.Text);
+                return left > 0;
+            });
+        }
+        return sums;
+    }
+
+    /// <summary>The numbers may be negative while the sums are not whole.</summary>
+    public static KeyCensus Read(ref ByteReader from) => new(
+        (long)from.UInt64(), (long)from.UInt64(), new(from.UInt64(), from.UInt64()), new(from.UInt64(), from.UInt64()));
+
+    public void Write(ByteWriter to)
+    {
+        ReadOnlySpan<ulong> parts =
+            [(ulong)Values, (ulong)Locks, (ulong)(Keys >> 64), (ulong)Keys, (ulong)(Heads >> 64), (ulong)Heads];
+        foreach (var part in parts) to.UInt64(part);
+    }
+
+    public static KeyCensus operator +(KeyCensus a, KeyCensus b) =>
+        new(a.Values + b.Values, a.Locks + b.Locks, a.Keys + b.Keys, a.Heads + b.Heads);
+
+    public static KeyCensus operator -(KeyCensus a, KeyCensus b) =>
+        new(a.Values - b.Values, a.Locks - b.Locks, a.Keys - b.Keys, a.Heads - b.Heads);
+
+    /// <summary>The sums after a row is replaced.</summary>
+    internal KeyCensus After(Key key, Register? before, Register? after, long epoch)
+    {
+        var sums = this with { Heads = Heads - HeadOf(key, before) + HeadOf(key, after) };
+        var (old, next) = (Counted(before), Counted(after));
+        if (old is { IsTombstone: false } && next is { IsTombstone: false })
+            return sums with { Locks = Locks - LocksOf(old) + LocksOf(next) };
+        if (old is not null) sums -= Of(key, before!.Accepted, old);
+        return next is null ? sums : sums + Of(key, after!.Accepted, next);
+
+        Entry? Counted(Register? row) => !key.IsSystem && row?.Entry?.Epoch == epoch ? row.Entry : null;
+    }
+
+    private static int LocksOf(Entry? entry) => entry?.Lock is null ? 0 : 1;
+
+    private static UInt128 HeadOf(Key key, Register? row) =>
+        row?.Entry is { } entry ? HashOf(key, row.Accepted, entry.Epoch) : 0;
+
+    private static UInt128 HashOf(Key key, Ballot accepted, long epoch)
+    {
+        var bytes = _bytes ??= new();
+        bytes.Clear();
+        EntryCodec.Write(bytes, key);
+        EntryCodec.Write(bytes, accepted);
+        bytes.Number(epoch);
+        return new(High.Of(bytes.Written), Low.Of(bytes.Written));
+    }
+}
+
+/// <summary>The census as each commit keeps it.</summary>
+/// <param name="IsWhole">False if it began from zero on a store that already had rows.</param>
+internal readonly record struct RunningCensus(KeyCensus Sums, bool IsWhole)
+{
+    /// <summary>The census before the rows of a batch.</summary>
+    /// <param name="survivors">The rows that a sweep leaves; null: it is no sweep.</param>
+    public RunningCensus Before(CommittedState state, long epoch, IEnumerable<StoredRow>? survivors) =>
+        survivors is not null || state.Count == 0
+            ? new((survivors ?? []).Aggregate(
+                default(KeyCensus), (sums, row) => sums.After(row.Key, null, row.Register, epoch)), IsWhole: true)
+            : epoch > state.State.Epoch ? this with { Sums = new(0, 0, 0, Sums.Heads) }
+            : this;
+}

@@ -1,0 +1,53 @@
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// Completes the census of a store that had rows before it reached feature level 5, by one pass over a snapshot. What
+/// the stored sums lack there, they lack in every later commit of that clear epoch.
+/// </summary>
+internal sealed class CensusCompletion
+{
+    private volatile Lack? _lack;
+    private int _isRunning;
+
+    /// <summary>What the pass has met; it must end the node, as it would in any other read.</summary>
+    public StoreException? Failure { get; private set; }
+
+    public RunningCensus Complete(RunningCensus stored, long epoch) =>
+        !stored.IsWhole && _lack is { } lack && lack.Epoch == epoch ? new(stored.Sums + lack.Sums, true) : stored;
+
+    /// <returns>Null if the sums are not whole yet. The pass then begins, unless it is running.</returns>
+    public KeyCensus? TryGet(RunningCensus? stored, long epoch, RocksStore store)
+    {
+        if (stored is null) return null;
+        if (Complete(stored.Value, epoch) is { IsWhole: true } whole) return whole.Sums;
+        if (Interlocked.Exchange(ref _isRunning, 1) == 0)
+            _ = Task.Factory.StartNew(
+                () => Run(store), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        return null;
+    }
+
+    private void Run(RocksStore store)
+    {
+        try
+        {
+            using var snapshot = (RocksSnapshot)store.Snapshot();
+            if (snapshot.Stored is { IsWhole: false } stored && KeyCensus.Of(snapshot, () => snapshot.IsSpaceNeeded) is
+                { } whole)
+                _lack = new(snapshot.State.Epoch, whole - stored.Sums);
+        }
+        catch (StoreException e)
+        {
+            Failure = e;
+        }
+        catch (ObjectDisposedException)
+        {
+            // The store was closed.
+        }
+        finally
+        {
+            Volatile.Write(ref _isRunning, 0);
+        }
+    }
+
+    private sealed record Lack(long Epoch, KeyCensus Sums);
+}
