@@ -27,14 +27,6 @@ public sealed class ParkedTerms
     /// <summary>How many terms fit into so many bytes.</summary>
     public static int Within(long bytes) => (int)Math.Min(bytes / 30, 100_000_000);
 
-    public bool IsEmpty
-    {
-        get
-        {
-            lock (_gate) return _newer.Count + _older.Count == 0;
-        }
-    }
-
     /// <param name="term">
     /// From <see cref="Proposer.Park"/>: a ballot of this process, and the configuration epoch of its term. None is
     /// ignored.

@@ -21,7 +21,6 @@ public sealed class ParkedTermsTests
         _parked.Add((Chosen, ConfigurationEpoch));
         Assert.Equal((Chosen, Stored), Take(new(Chosen, Chosen, Stored)));
         Assert.Null(Take(new(Chosen, Chosen, Stored)));
-        Assert.True(_parked.IsEmpty);
     }
 
     /// <remarks>docs/internals/protocol.md, rule R45.</remarks>
@@ -63,7 +62,7 @@ public sealed class ParkedTermsTests
     public void No_term_is_not_parked()
     {
         _parked.Add((Ballot.None, ConfigurationEpoch));
-        Assert.True(_parked.IsEmpty);
+        Assert.Null(Take(new(Ballot.None, Ballot.None, Stored)));
     }
 
     [Fact]

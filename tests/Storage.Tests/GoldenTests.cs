@@ -35,7 +35,7 @@ public sealed class GoldenTests : IDisposable
         var before = CommittedState.Nothing with { Commits = 127, LastChange = 300, Count = 5, ErasedUpTo = 299 };
         writer.Start(new(Disk, A, new(300, [new(Other, 301), new(Disk, 0)])), before);
         var batch = BatchOfEverything();
-        writer.Write(writer.Prepare(before, batch, _ => null, new()));
+        writer.Write(writer.Prepare(before, batch, _ => null, census: default));
 
         Assert.Equal(
             [

@@ -23,15 +23,14 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
 
     /// <param name="read">The row of a key as it is now.</param>
     public PreparedCommit Prepare(
-        CommittedState state, StoreBatch batch, Func<Key, StoredRow?> read, CensusCompletion completion)
+        CommittedState state, StoreBatch batch, Func<Key, StoredRow?> read, RunningCensus census)
     {
         var before = batch.Rows.Keys.ToDictionary(key => key, read);
         var survivors = batch.Survivors?.Select(read).OfType<StoredRow>().ToList();
         survivors?.ForEach(row => RecordCodec.ThrowIfUnreadable(row.Key, row.Register));
         var (change, count, erased) = (batch.NumberBeforeRows(state.LastChange), state.Count, state.ErasedUpTo);
         var epoch = (batch.State ?? state.State).Epoch;
-        var (sums, isWhole) =
-            completion.Complete(state.Census ?? default, state.State.Epoch).Before(state, epoch, survivors);
+        var (sums, isWhole) = census.Before(state, epoch, survivors);
         var after = new List<StoredRow>(batch.Rows.Count);
         foreach (var (key, register) in batch.Rows)
         {

@@ -31,8 +31,8 @@ internal sealed class CensusCompletion
         try
         {
             using var snapshot = (RocksSnapshot)store.Snapshot();
-            if (snapshot.Stored is { IsWhole: false } stored && KeyCensus.Of(snapshot, () => snapshot.IsSpaceNeeded) is
-                { } whole)
+            if (snapshot.Stored is { IsWhole: false } stored
+                && KeyCensus.Of(snapshot, () => snapshot.IsSpaceNeeded) is { } whole)
                 _lack = new(snapshot.State.Epoch, whole - stored.Sums);
         }
         catch (StoreException e)

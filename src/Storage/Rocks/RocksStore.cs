@@ -165,7 +165,8 @@ public sealed class RocksStore : IAcceptorStore
         if (batch.IsEmpty) return;
         try
         {
-            var prepared = _writer.Prepare(_committed, batch, RowForWriter, Census);
+            var census = Census.Complete(_committed.Census ?? default, _committed.State.Epoch);
+            var prepared = _writer.Prepare(_committed, batch, RowForWriter, census);
             _standIns.Clear();
             _absent = KeySpan.None;
             Begin(prepared);

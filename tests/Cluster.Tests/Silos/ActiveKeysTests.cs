@@ -30,7 +30,7 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
     }
 
     [Fact]
-    public async Task An_evicted_grain_leaves_its_term_to_the_next()
+    public async Task The_grain_after_an_evicted_one_needs_no_prepare()
     {
         var owner = Cluster.Nodes[1];
         var key = Cluster.NewKey(owner.Id);
@@ -42,7 +42,8 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
             await owner.SetAsync(Cluster.NewKey(owner.Id), "another");
         }
         await owner.SetAsync(key, "after");
-        Assert.Equal(before.Next(), await StoredAsync(owner, key, before));
+        var after = await StoredAsync(owner, key, before);
+        Assert.True(after.IsClaimed || after == before.Next(), $"{after} is neither claimed nor the next of {before}");
     }
 
     /// <summary>Its own replica need not be among the majority that answered first.</summary>

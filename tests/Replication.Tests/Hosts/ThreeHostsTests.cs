@@ -74,7 +74,7 @@ public sealed class ThreeHostsTests
             cluster[at].Store.ClearEpochAsync(epoch, CancellationToken.None).AsTask().Soon();
     }
 
-    /// <remarks>docs/internals/protocol.md, New keys.</remarks>
+    /// <remarks>docs/internals/protocol.md, Share terms.</remarks>
     [Fact]
     public async Task A_new_key_needs_no_prepare_at_its_owner_also_after_a_clear()
     {
