@@ -109,7 +109,8 @@ internal sealed class EmbeddedLifecycle(
         if (others.Length == 0) return;
         var management = services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0);
         RequestContext.Set(Deactivations.StoreEnds, true);
-        await management.ForceActivationCollection(others, TimeSpan.Zero, cancellation)
+        // Also if this silo has no time left. With a canceled token, the call would throw before it is sent.
+        await management.ForceActivationCollection(others, TimeSpan.Zero, CancellationToken.None)
             .WaitAsync(RequestTimeout, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

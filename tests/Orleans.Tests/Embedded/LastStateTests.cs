@@ -106,7 +106,8 @@ public sealed class LastStateTests(ITestOutputHelper output) : IDisposable
         finally
         {
             await run.KillAsync();
-            foreach (var line in run.Output.Concat(run.Errors.Take(200))) output.WriteLine(line);
+            var crash = run.Errors.SkipWhile(line => !line.Contains("Unhandled exception")).Take(20);
+            foreach (var line in run.Output.Concat(run.Errors.Take(200)).Concat(crash)) output.WriteLine(line);
         }
     }
 

@@ -140,6 +140,17 @@ public sealed class NodeChangeTests : IAsyncLifetime, ILoggerProvider
         await AddAsync('A', ++round);
     }
 
+    /// <summary>The store ends with either of two nodes, so the other silo must deactivate its grains.</summary>
+    [Fact]
+    public async Task A_stop_without_any_time_left_ends_without_an_exception()
+    {
+        await DeployAsync("AB", "AB");
+        await AddAsync('A', 1);
+        Assert.True(_silos.Remove('A', out var silo));
+        await using var host = (IAsyncDisposable)silo.Host;
+        Assert.Null(await Record.ExceptionAsync(() => silo.Host.StopAsync(new CancellationToken(true)).Soon()));
+    }
+
     [Fact]
     public async Task A_folder_at_another_place_of_the_list_fails_the_start()
     {
