@@ -90,12 +90,33 @@ public sealed class ProposerCacheTests : IDisposable
     [Fact]
     public void Only_a_repeated_read_asks_for_a_grain_and_that_grain_outlasts_newcomers()
     {
-        Assert.DoesNotContain(true, Enumerable.Range(0, 10_000).Select(i => _cache.IsReadAgain(Key.From($"k{i}"))));
+        Assert.DoesNotContain(true, Enumerable.Range(0, 10_000).Select(i => _cache.IsUsedAgain(Key.From($"k{i}"))));
         var (key, grain) = (Key.From("read"), new Activation());
-        Assert.Equal((false, true), (_cache.IsReadAgain(key), _cache.IsReadAgain(key)));
+        Assert.Equal((false, true), (_cache.IsUsedAgain(key), _cache.IsUsedAgain(key)));
         _cache.Attach(key, grain);
         for (var i = 0; i < 100; i++) _cache.Attach(Key.From($"new{i}"), new Activation());
         Assert.False(grain.IsEvicted);
+    }
+
+    [Theory]
+    [InlineData(false, 0, 1)]
+    [InlineData(true, 2, 4)]
+    public async Task Only_a_repeated_lock_activates_a_grain(bool isActive, int afterFirst, int afterSecond)
+    {
+        var (key, grains) = (Key.From("k"), new FakeGrains("A"));
+        _proposers.Attach(grains);
+        if (isActive) _cache.Attach(key, new Activation());
+        Assert.Equal((afterFirst, afterSecond), (await TransactAsync(1), await TransactAsync(2)));
+        Assert.Single(_bench.Links[1].Of<Request.Prepare>());
+
+        async Task<int> TransactAsync(long revision)
+        {
+            var execution = new SlotExecution(_bench.Cluster.Self, 0, revision);
+            foreach (var step in new LockStep[]
+                { new LockStep.Take(new(execution, 1)), new LockStep.Release(execution, null) })
+                Assert.IsType<WriteResult.Committed>((await _proposers.StepAsync(key, step, Deadline).Soon()).Result);
+            return grains.Proposals;
+        }
     }
 
     [Fact]

@@ -7,6 +7,8 @@ namespace OrleansKv.Replication.Support;
 /// <param name="silos">The letters of the nodes whose silos are active in its view.</param>
 internal sealed class FakeGrains(string silos) : IKeyGrains
 {
+    private int _proposals;
+
     public NodeSet ActiveSilos { get; set; } = NodeSet.Of(silos.Select(name => NodeId.Parse($"{name}")));
 
     public TaskCompletionSource<ProposerCall> First { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -20,8 +22,12 @@ internal sealed class FakeGrains(string silos) : IKeyGrains
     /// <summary>No call arrives.</summary>
     public bool LosesCalls { get; init; }
 
+    /// <summary>The calls of <see cref="Propose"/>.</summary>
+    public int Proposals => Volatile.Read(ref _proposals);
+
     public void Propose(KeyHome home, ProposerCall proposal)
     {
+        Interlocked.Increment(ref _proposals);
         if (Works || proposal.Change is null) home.Propose(proposal);
         else if (!LosesCalls && proposal.TryBegin()) _ = AnswerAsync(proposal);
         if (proposal.Change is not null) First.TrySetResult(proposal);

@@ -59,7 +59,7 @@ internal sealed class KeyReads(
     private KeyHome? ActiveHome(IKeyGrains grains, Key key)
     {
         if (local.Cache.FindActive(key) is { } home) return home;
-        if (local.Cache.IsReadAgain(key)) grains.Activate(key);
+        if (local.Cache.IsUsedAgain(key)) grains.Activate(key);
         return null;
     }
 

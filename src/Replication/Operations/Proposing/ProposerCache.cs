@@ -25,7 +25,7 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
     private readonly GhostKeys _evicted = new((int)(capacity / EntryBytes));
 
     /// <summary>It is short, or reads that are spread over a large store would keep activating grains.</summary>
-    private readonly GhostKeys _readOnce = new((int)Math.Max(256, capacity / EntryBytes / 8));
+    private readonly GhostKeys _usedOnce = new((int)Math.Max(256, capacity / EntryBytes / 8));
 
     private readonly ConcurrentDictionary<Key, KeyHome> _homes = new();
     private readonly Lock _gate = new();
@@ -101,12 +101,12 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
     internal KeyHome? FindActive(Key key) =>
         _homes.TryGetValue(key, out var home) && home is { Grain: not null, Place: not null } ? home : null;
 
-    /// <summary>Notes the read of a key without a grain. A race only costs a wrong guess.</summary>
-    /// <returns>Whether the key was read a moment ago too, so that its grain is worth activating.</returns>
-    internal bool IsReadAgain(Key key)
+    /// <summary>Notes a read or a lock of a key without a grain. A race only costs a wrong guess.</summary>
+    /// <returns>Whether it had one a moment ago too, so that its grain is worth activating.</returns>
+    internal bool IsUsedAgain(Key key)
     {
-        var isRepeated = _readOnce.TryRemove(key);
-        (isRepeated ? _evicted : _readOnce).Add(key);
+        var isRepeated = _usedOnce.TryRemove(key);
+        (isRepeated ? _evicted : _usedOnce).Add(key);
         return isRepeated;
     }
 
