@@ -94,9 +94,12 @@ internal sealed class PeerServer : IPeerServer
         builder.Services.AddSingleton(Untraced);
         builder.Services.AddSingleton<IHostLifetime, NullLifetime>();
         builder.WebHost.UseKestrelCore().ConfigureKestrel(Configure);
-        // Processing a frame never blocks, so it may run on the thread that received it.
-        builder.WebHost.UseSockets(
-            sockets => (sockets.UnsafePreferInlineScheduling, sockets.MaxReadBufferSize) = (true, UnreadBytes));
+        builder.WebHost.UseSockets(sockets =>
+        {
+            sockets.MaxReadBufferSize = UnreadBytes;
+            sockets.UnsafePreferInlineScheduling = true; // processing a frame never blocks
+            sockets.WaitForDataBeforeAllocatingBuffer = false; // it costs a system call for each frame
+        });
         LimitedListeners.UseInKestrel(builder.Services, _connections);
         builder.Services.AddRoutingCore();
         _app = builder.Build();
