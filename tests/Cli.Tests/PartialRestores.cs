@@ -91,6 +91,30 @@ public sealed class PartialRestores(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Many_keys_are_written_at_all_servers_and_reported_in_their_order()
+    {
+        await using var cluster = await StoreCluster.StartAsync(count: 3);
+        string[] keys = [.. Enumerable.Range(0, 1500).Select(i => $"m/{i:d4}")];
+        foreach (var key in keys) await cluster.SetAsync(key, Value.FromJson(1));
+        await cluster.RunAsync("backup", File, "--force");
+        await cluster.RunAsync("clear", "--yes");
+        var ports = new System.Collections.Concurrent.ConcurrentBag<int>();
+        cluster.Fault = async context =>
+        {
+            if (context.Request.Path != "/_/batch") return false;
+            ports.Add(context.Connection.LocalPort);
+            await cluster.SetAsync("m/0500", Value.FromJson(2));
+            return false;
+        };
+        var terminal = cluster.Terminal();
+        Assert.Equal(3, await terminal.RunAsync("restore", File, "--prefix", "m/"));
+        Assert.Equal(
+            string.Concat(keys.Select(key => $"{(key == "m/0500" ? "conflict" : "created ")} {key}\n")),
+            $"{terminal.Out}");
+        Assert.Equal((3, keys.Length), (ports.Distinct().Count(), (await cluster.ListAsync()).Count));
+    }
+
+    [Fact]
     public async Task A_sequence_never_goes_back()
     {
         await ScriptAsync("PUSH Q/ 3");

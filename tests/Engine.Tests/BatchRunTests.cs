@@ -21,4 +21,22 @@ public sealed class BatchRunTests
         await running;
         Assert.Equal(TimeSpan.FromSeconds(expected), store.LastChange!.RepeatAge);
     }
+
+    [Fact]
+    public async Task Large_batches_get_fewer_concurrent_writes_the_more_of_them_run()
+    {
+        using var admission = new Admission(new(), new FakeTimeProvider());
+        var gate = new TaskCompletionSource();
+        Task<int>[] running = [.. Enumerable.Range(0, 5).Select(_ => admission.InBulkAsync(HoldAsync))];
+        gate.SetResult();
+        var parts = await Task.WhenAll(running);
+        Assert.Equal([384, 192, 128, 32, 32], parts);
+        Assert.Equal(384, await admission.InBulkAsync(HoldAsync));
+
+        async Task<int> HoldAsync(int concurrent)
+        {
+            await gate.Task;
+            return concurrent;
+        }
+    }
 }

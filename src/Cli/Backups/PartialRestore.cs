@@ -13,7 +13,7 @@ internal sealed class PartialRestore(
     RestoredPart part)
 {
     /// <summary>The most keys that are compared, and then written, together.</summary>
-    private const int Together = 512;
+    private const int Together = 1000;
 
     /// <summary>Bytes of values after which they are fewer.</summary>
     private const int TogetherBytes = 16 << 20;
@@ -23,6 +23,7 @@ internal sealed class PartialRestore(
 
     private readonly Dictionary<Fate, long> _counts = Enum.GetValues<Fate>().ToDictionary(fate => fate, _ => 0L);
     private readonly CurrentEntries _current = new(client, servers);
+    private readonly ImportRoutes _routes = new(servers, client.Access.Application);
     private readonly LargeStateRestore _states = new(client, servers);
 
     /// <summary>States whose chunks another pass over the file has to find.</summary>
@@ -225,9 +226,20 @@ internal sealed class PartialRestore(
     {
         if (writes.Count == 0) return;
         if (!_hasFloor) await RaiseFloorAsync(cancellation);
-        ImportLine[] lines = [.. writes.Select((write, index) => new ImportLine(index, 0, write.Entry))];
-        await new LinePuts(client, failed => Note(failed.Key!, Fate.Refused, failed.Reason), terminal.Time)
-            .PutAsync(lines, servers, (index, end) => Ended(writes[(int)index], end), cancellation);
+        var (ends, refusals) = (new LineEnd?[writes.Count], new string?[writes.Count]);
+        var puts = new LinePuts(client, failed => refusals[failed.Line] = failed.Reason, terminal.Time);
+        try
+        {
+            var parts = _routes.Divide([.. writes.Select((write, i) => new ImportLine(i, i, write.Entry))]);
+            await Task.WhenAll(parts.Select(some =>
+                puts.PutAsync(some.Lines, some.Servers, (index, end) => ends[index] = end, cancellation)));
+        }
+        finally
+        {
+            foreach (var (write, end, refusal) in writes.Zip(ends, refusals))
+                if (end is { } known)
+                    Note(write.Entry.Key, FateOf(write, known), refusal);
+        }
     }
 
     /// <summary>Within one cluster, the revisions of a key never repeat.</summary>
@@ -244,17 +256,14 @@ internal sealed class PartialRestore(
         _hasFloor = true;
     }
 
-    private void Ended(Difference write, LineEnd end)
+    private static Fate FateOf(Difference write, LineEnd end) => end switch
     {
-        if (end == LineEnd.Refused) return; // noted with its reason
-        Note(write.Entry.Key, end switch
-        {
-            LineEnd.Expired => Fate.Expired,
-            LineEnd.Kept => Fate.Conflict,
-            _ when write.Found == Fate.Missing => Fate.Created,
-            _ => write.Found == Fate.Behind ? Fate.Advanced : Fate.Replaced,
-        });
-    }
+        LineEnd.Refused => Fate.Refused,
+        LineEnd.Expired => Fate.Expired,
+        LineEnd.Kept => Fate.Conflict,
+        _ when write.Found == Fate.Missing => Fate.Created,
+        _ => write.Found == Fate.Behind ? Fate.Advanced : Fate.Replaced,
+    };
 
     private void Note(string key, Fate fate, string? why = null)
     {

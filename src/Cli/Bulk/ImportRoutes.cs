@@ -27,5 +27,12 @@ internal sealed class ImportRoutes(ServerChoice servers, string? application)
             : any;
     }
 
+    /// <summary>One request for each server, unless those would be too short to be worth it.</summary>
+    public IEnumerable<(ImportLine[] Lines, ServerChoice Servers)> Divide(ImportLine[] lines) =>
+        lines.Length < 2 * BatchSchedule.Concurrent * servers.Servers.Count
+            ? [(lines, servers)]
+            : lines.GroupBy(line => WorkerOf(line.Key) % servers.Servers.Count)
+                .Select(some => (some.ToArray(), ServersOf(some.Key)));
+
     public ServerChoice ServersOf(int worker) => servers.StartingAt(servers.Servers[worker % servers.Servers.Count]);
 }

@@ -112,8 +112,8 @@ public sealed class Admission : IDisposable
     {
         try
         {
-            return await run(Interlocked.Increment(ref _bulks) <= EngineLimits.ParallelBulks
-                ? EngineLimits.BulkWrites
+            return await run(Interlocked.Increment(ref _bulks) is <= EngineLimits.ParallelBulks and var bulks
+                ? EngineLimits.BulkWrites / bulks
                 : BatchSchedule.Concurrent);
         }
         finally

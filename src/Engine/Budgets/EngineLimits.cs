@@ -30,11 +30,14 @@ public static class EngineLimits
     /// </summary>
     public const int ScarceSeconds = 1;
 
-    /// <summary>Concurrent writes of a large batch: with fewer, frames and commits are small and cost more.</summary>
-    public const int BulkWrites = 128;
+    /// <summary>
+    /// Concurrent writes of a large batch that runs alone: with fewer, frames and commits are small and cost more. A
+    /// second batch gets half as many, and so on.
+    /// </summary>
+    public const int BulkWrites = 384;
 
     /// <summary>
-    /// Batches at a time that may have <see cref="BulkWrites"/>: those of an import. More would only lengthen the
+    /// Batches at a time that get a part of <see cref="BulkWrites"/>: those of an import. More would only lengthen the
     /// queues, so the others get as many as a small batch.
     /// </summary>
     public const int ParallelBulks = 3;
