@@ -34,6 +34,7 @@ usage() {
   --systems store,etcd                 measure only these, of: store etcd etcd-grpc redis redis-wait nats ceiling
                                        (default: all that are installed), or baseline: the built --baseline CLONE
   --without-silos                      run the store's nodes without silos (no membership in the cluster file)
+  --slow-links                         1 ms more for a round trip between the nodes of the store, and of etcd
   --no-build                           use the last build
   --clients 1,16,64,256   --keys N   --many-keys N   --put-rate N   --get-rate N   --port N
 

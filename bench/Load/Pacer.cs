@@ -5,7 +5,7 @@ using System.Threading.Channels;
 namespace OrleansKv.Load;
 
 /// <summary>Records the time at which each request is due. Runs on a thread of its own.</summary>
-internal static partial class Pacer
+public static partial class Pacer
 {
     /// <summary>
     /// Shortest time between two groups of requests: shorter sleeps cost the servers' processors more than
@@ -28,7 +28,7 @@ internal static partial class Pacer
         due.Complete();
     }
 
-    private static void SleepUntil(long ticks)
+    public static void SleepUntil(long ticks)
     {
         var wait = (ticks - Stopwatch.GetTimestamp()) * 1e6 / Stopwatch.Frequency;
         if (wait > 0) _ = Sleep((uint)wait); // interrupted: a group leaves early, which its latency shows

@@ -48,6 +48,9 @@ internal sealed record Options
     /// <summary>The store's cluster file has no membership: its nodes run without silos.</summary>
     public bool IsWithoutSilos { get; init; }
 
+    /// <summary>The nodes of this store and of etcd talk through <see cref="Runner.Systems.SlowLinks"/>.</summary>
+    public bool HasSlowLinks { get; init; }
+
     public int Rounds { get; init; } = 6;
 
     /// <summary>The duration of each measurement.</summary>
@@ -110,6 +113,7 @@ internal sealed record Options
     {
         "--quick" => this,
         "--without-silos" => this with { IsWithoutSilos = true },
+        "--slow-links" => this with { HasSlowLinks = true },
         "--rounds" => this with { Rounds = Number(word, rest) },
         "--seconds" => this with { Seconds = Number(word, rest) },
         "--warm" => this with { WarmSeconds = Number(word, rest) },

@@ -80,6 +80,9 @@ internal sealed class BulkFigures
         return watch.Elapsed.TotalSeconds;
     }
 
+    public static Generator PutsOf(Cluster cluster) =>
+        new(new(cluster.Nodes, cluster.Protocol), Workload.Puts(OtherKeys));
+
     /// <param name="read">Gets the number of the request.</param>
     public async Task AddRangeAsync(Func<int, Task> read)
     {
@@ -91,7 +94,7 @@ internal sealed class BulkFigures
     /// <summary>Clients write other keys: alone, during backups that follow each other, and alone again.</summary>
     public async Task AddClientsAsync(Cluster cluster, Options options, Func<Task> backUp)
     {
-        var puts = new Generator(new(cluster.Nodes, cluster.Protocol), Workload.Puts(OtherKeys));
+        var puts = PutsOf(cluster);
         var time = TimeSpan.FromSeconds(options.Seconds);
         await puts.ClosedAsync(Clients, time);
         var before = await puts.ClosedAsync(Clients, time);

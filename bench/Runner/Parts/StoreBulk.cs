@@ -16,12 +16,14 @@ internal sealed class StoreBulk(Options options, BulkKeys keys, BulkFigures figu
     {
         using var cluster = new StoreCluster(options) { IsProfiled = false };
         await cluster.StartAsync();
-        var cpu = cluster.Servers.Sum(server => server.CpuSeconds);
-        figures.Add(Import, (await cluster.KvAsync($"import '{keys.WriteLines()}'")).Seconds);
-        figures.Add("import: processor time of the nodes, s", cluster.Servers.Sum(server => server.CpuSeconds) - cpu);
+        var import = $"import '{keys.WriteLines()}'";
+        figures.Add(Import, (await cluster.KvAsync(import)).Seconds);
         await ReadAsync(cluster);
         await figures.AddClientsAsync(
             cluster, options, () => cluster.KvAsync($"backup --force '{keys.PathOf("again")}'"));
+        await CompareWithPutsAsync(cluster, "an overwritten key", import);
+        await CompareWithPutsAsync(cluster, "a deleted key", $"del --prefix {BulkKeys.Prefix} --yes");
+        await CompareWithPutsAsync(cluster, "a restored key", $"restore --prefix {BulkKeys.Prefix} '{_backup}'");
         using (var cleared = await Http.PostAsync(Address(cluster, 0, "/clear"), null))
             cleared.EnsureSuccessStatusCode();
         figures.Add("restore into a running cluster, s", (await cluster.KvAsync($"restore '{_backup}'")).Seconds);
@@ -43,6 +45,24 @@ internal sealed class StoreBulk(Options options, BulkKeys keys, BulkFigures figu
         figures.Add(Export, export.Seconds);
         var backup = await cluster.KvAsync($"backup --force '{_backup}'");
         figures.Add(Backup, backup.Seconds);
+    }
+
+    /// <summary>The processor time of the nodes for a key, and for a put just before and after.</summary>
+    private async Task CompareWithPutsAsync(StoreCluster cluster, string name, string command)
+    {
+        var (before, began) = (await OfPutAsync(), Cpu());
+        figures.Add($"{name}: all of them, s", (await cluster.KvAsync(command)).Seconds);
+        var ofKey = (Cpu() - began) / keys.Count;
+        figures.Add($"{name}: % of a put", 200 * ofKey / (before + await OfPutAsync()));
+
+        double Cpu() => cluster.Servers.Sum(server => server.CpuSeconds);
+
+        async Task<double> OfPutAsync()
+        {
+            var start = Cpu();
+            var puts = await PutsOf(cluster).ClosedAsync(Comparison.Clients, TimeSpan.FromSeconds(options.Seconds));
+            return (Cpu() - start) / puts.Latencies.Count;
+        }
     }
 
     private async Task RestoreAsync(StoreCluster cluster, string file)

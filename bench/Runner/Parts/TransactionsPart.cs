@@ -5,7 +5,7 @@ namespace OrleansKv.Runner.Parts;
 
 /// <summary>
 /// Transactions on many keys, on few, and on one that all share, and a put with its event: in turns with etcd, through
-/// its JSON gateway and over gRPC. Then those on a shared key again, with slow syncs.
+/// its JSON gateway and over gRPC. Then those on a shared key, and those of one client, with slow syncs.
 /// </summary>
 internal static class TransactionsPart
 {
@@ -19,14 +19,15 @@ internal static class TransactionsPart
             new("shared key compared", writes, new(count, SharedKey.Compared)),
             new("shared key compared, 512 clients", writes, new(count, SharedKey.Compared), 512),
         ];
+        Case alone = new("one client, two keys", writes, new(count), 1);
         await CompareAsync(options, writes, null,
         [
             new($"two of {count:N0} keys", writes, new(count)), new("two of 8 keys", Workload.Puts(8), new(8)),
             .. shared, new("16 keys read", Workload.Gets(count), new(count)),
-            new("one client, a put and its event", writes, null, 1),
+            alone, new("one client, a put and its event", writes, null, 1),
         ]);
         Console.WriteLine($"  With {SlowSyncs.Microseconds / 1000} ms more for each sync:");
-        await CompareAsync(options, writes, await SlowSyncs.BuildAsync(options.Home), shared);
+        await CompareAsync(options, writes, await SlowSyncs.BuildAsync(options.Home), [.. shared, alone]);
     }
 
     private static async Task CompareAsync(Options options, Workload fill, SlowSyncs? slow, Case[] cases)

@@ -18,6 +18,7 @@ internal static class Files
         var name = DateTime.UtcNow.ToString("yyyy-MM-dd", System.Globalization.CultureInfo.InvariantCulture);
         if (options.Parts.Count < Options.AllParts.Length) name += "-" + string.Join('-', options.Parts);
         if (options.IsWithoutSilos) name += "-without-silos";
+        if (options.HasSlowLinks) name += "-slow-links";
         var page = Path.Combine(folder, name + ".md");
         File.WriteAllText(page, Report.Of(options, book));
         File.WriteAllText(Path.ChangeExtension(page, ".json"), AsJson(options, book) + "\n");

@@ -13,6 +13,7 @@ internal abstract class Cluster(string name, string home) : IDisposable
     private static readonly TimeSpan PollPause = TimeSpan.FromMilliseconds(10);
 
     private readonly Server?[] _servers = new Server?[UsualSize + 1]; // one may be added
+    private readonly SlowLinks _links = new();
 
     public string Name => name;
 
@@ -94,6 +95,7 @@ internal abstract class Cluster(string name, string home) : IDisposable
     {
         Stop();
         Http.Dispose();
+        _links.Dispose();
     }
 
     /// <summary>Writes what the nodes need before their start.</summary>
@@ -109,6 +111,9 @@ internal abstract class Cluster(string name, string home) : IDisposable
     protected abstract Task<bool> IsReadyAsync(int node);
 
     protected static IPEndPoint Local(int port) => new(IPAddress.Loopback, port);
+
+    /// <summary>Where the other nodes reach one that listens at this address.</summary>
+    protected IPEndPoint Reached(IPEndPoint node, Options options) => options.HasSlowLinks ? _links.Before(node) : node;
 
     public string Folder(int node) => Path.Combine(Home, NodeName(node));
 

@@ -46,7 +46,7 @@ internal sealed class EtcdCluster(string name, Protocol protocol, Options option
     protected override string Command(int node) =>
         $"etcd --name {NodeName(node)} --data-dir '{Folder(node)}' --log-level error"
         + $" --listen-client-urls http://{Local(port + node)} --advertise-client-urls http://{Local(port + node)}"
-        + $" --listen-peer-urls http://{Peer(node)} --initial-advertise-peer-urls http://{Peer(node)}"
+        + $" --listen-peer-urls http://{Local(port + 10 + node)} --initial-advertise-peer-urls http://{Peer(node)}"
         + $" --initial-cluster-token bench --initial-cluster {Members}"
         + (node < Size ? "" : $",D=http://{Peer(node)} --initial-cluster-state existing");
 
@@ -56,7 +56,7 @@ internal sealed class EtcdCluster(string name, Protocol protocol, Options option
         return answer.IsSuccessStatusCode;
     }
 
-    private IPEndPoint Peer(int node) => Local(port + 10 + node);
+    private IPEndPoint Peer(int node) => Reached(Local(port + 10 + node), options);
 
     private async Task<string> PostAsync(int node, string path)
     {

@@ -90,10 +90,11 @@ internal sealed class StoreCluster(Options options, string name = Clusters.Store
             nodes = Enumerable.Range(0, count).ToDictionary(NodeName, node => new
             {
                 http = Local(options.Port + node).ToString(),
-                peer = Local(options.Port + 10 + node).ToString(),
+                peer = Reached(Local(options.Port + 10 + node), options).ToString(),
                 silo = Local(options.Port + 20 + node).ToString(),
                 gateway = Local(options.Port + 30 + node).ToString(),
                 redis = Local(options.Port + 5 + node).ToString(),
+                listen = new { peer = Local(options.Port + 10 + node).ToString() },
             }),
             membership = options.IsWithoutSilos ? "none" : "quorum",
         };

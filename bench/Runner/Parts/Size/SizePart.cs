@@ -30,15 +30,16 @@ internal static class SizePart
         if (!File.Exists(seed)) await data.WriteSeedAsync(seed);
         var columns = new OrderedDictionary<string, BulkFigures>();
         if (options.Systems.Contains(Clusters.Store))
-            await TakeAsync("store", new StoreSize(new(options) { IsProfiled = false, CacheMiB = 2048 }, seed));
-        if (options.Baseline is { } root)
-            await TakeAsync("baseline", new StoreSize(new(options with { Root = root }) { IsProfiled = false }, seed));
+            await TakeAsync("store", Store(options));
+        if (options.Baseline is { } root) await TakeAsync("baseline", Store(options with { Root = root }));
         if (options.Systems.Contains(Clusters.Etcd) && (long)data.Keys * data.ValueBytes < EtcdQuota / 2)
             await TakeAsync("etcd", new EtcdSize(options, (EtcdCluster)Clusters.Make(Clusters.Etcd, options)));
         Directory.Delete(files, recursive: true);
         var rows = columns.Values.SelectMany(column => column.Names).Distinct()
             .Select(name => columns.Values.Select(column => Texts.Number(column.Median(name))).Prepend(name).ToArray());
         Console.WriteLine($"\n{Table.Of([$"{data}", .. columns.Keys], [.. rows])}");
+
+        StoreSize Store(Options of) => new(new(of) { IsProfiled = false, CacheMiB = 2048 }, seed);
 
         async Task TakeAsync(string name, ISizedSystem system)
         {
