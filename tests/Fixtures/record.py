@@ -49,9 +49,9 @@ def start(name):
     return subprocess.Popen(["dotnet", program, *arguments], stdout=subprocess.DEVNULL)
 
 
-def send(method, target, body=None, kind="text/plain", age=None):
+def send(method, target, body=None, kind="text/plain", age=None, has_id=True):
     """Repeats the request until the cluster takes it."""
-    headers = {"Content-Type": kind} | ({} if target == "clear" else {"Idempotency-Key": str(uuid.uuid4())})
+    headers = {"Content-Type": kind} | ({"Idempotency-Key": str(uuid.uuid4())} if has_id else {})
     if age:
         headers["Idempotency-Age"] = age
     for _ in range(300):
@@ -80,7 +80,7 @@ try:
     send("PUT", "cleared", b"before the clear")
     while json.loads(send("GET", "_/cluster")).get("featureLevel") == 1:
         time.sleep(0.2)
-    send("POST", "clear")
+    send("POST", "clear", has_id=False)
     send("PUT", "json", b'{"value":{"a": [1.50]}}', "application/json")
     send("PUT", "bytes", bytes(range(256)), "image/png")
     send("PUT", "k%C3%A9y?ttl=3000000000", b"expires")
@@ -95,6 +95,17 @@ try:
     if level >= 4:
         time.sleep(10)  # a repeat is refused if its first attempt may be older than the clear
         send("PUT", "repeated", b"once", age="0.1")
+    if level >= 5:
+        send("PUT", "_/history/policies?prefix=kept/&count=3&age=300000000", has_id=False)
+        for value in b"one", b"two":
+            send("PUT", "kept/a", value)
+        for key in "abcdef":  # some are B's
+            send("POST", "_/txn", json.dumps({"then": [{"op": "put", "key": key, "value": 1}]}).encode(),
+                 "application/json")
+            for _ in range(3):
+                send("GET", key)
+        send("GET", "_/keys?count=true")
+        send("GET", "_/backup?snapshot")
     send("GET", "_/keys")
     if command:
         subprocess.run([members if word == "{}" else word for word in command], check=True)

@@ -16,6 +16,7 @@ public sealed class FixtureTests
     [InlineData("level-2", 2)]
     [InlineData("level-3", 3)]
     [InlineData("level-4", 4)]
+    [InlineData("level-5", 5)]
     public void The_data_folder_of_a_killed_node_opens_whole(string format, int level)
     {
         using var folder = CopyOf(format);
@@ -52,11 +53,26 @@ public sealed class FixtureTests
         Assert.Equal(7, store.Keys);
     }
 
+    [Fact]
+    public void A_folder_of_level_5_keeps_its_histories_its_shares_and_its_census()
+    {
+        using var folder = CopyOf("level-5");
+        using var store = RocksStore.Open(folder.Path, NodeId.Parse("A"));
+        var past = store.Read(Key.From("kept/a"))!.Entry!.History!.Past.From(_ => true).Wanted;
+
+        Assert.Equal("one"u8, Assert.Single(past).Value!.Bytes.Span);
+        Assert.Equal(NodeSet.First(3), store.State.Shares.Whole);
+        Assert.True(RetryLogPage.IsOfSegmentedLog(store.Read(RetryLogPage.Key)!.Entry!.Value));
+        Assert.Equal(KeyCensus.Of(store)!.Value.Heads, store.TryGetAllHeads());
+        Assert.Equal(14, store.Keys);
+    }
+
     [Theory]
     [InlineData("level-1")]
     [InlineData("level-2")]
     [InlineData("level-3")]
     [InlineData("level-4")]
+    [InlineData("level-5")]
     public async Task Messages_are_read_and_written_as_they_were_sent(string format)
     {
         var bytes = Read(format, "hello.bin");
