@@ -39,6 +39,9 @@ internal sealed record Options
     /// </summary>
     public const string DotNet = "dotnet";
 
+    private static readonly string[] WithSlowLinks =
+        ["put", "get", "one-key", "inserts", "ycsb", Txn, "store", "baseline", "etcd", "etcd-grpc"];
+
     public IReadOnlyList<string> Parts { get; init; } = AllParts;
 
     public IReadOnlyList<string> Systems { get; init; } = ["store"];
@@ -103,7 +106,11 @@ internal sealed record Options
                 parts.Add(word);
             else options = options.With(word, rest);
         }
-        return parts.Count == 0 ? options : options with { Parts = parts };
+        if (parts.Count > 0) options = options with { Parts = parts };
+        return options.HasSlowLinks && options.Parts.Concat(options.Systems).Except(WithSlowLinks).Any()
+            ? throw new BenchException(
+                $"--slow-links works only with these parts and --systems: {string.Join(' ', WithSlowLinks)}")
+            : options;
     }
 
     private Options Quick() =>

@@ -25,8 +25,6 @@ internal static class Clusters
             name),
         Etcd => new EtcdCluster(name, Protocol.EtcdGateway, options, options.Port + 40),
         EtcdGrpc => new EtcdCluster(name, Protocol.EtcdGrpc, options, options.Port + 90),
-        _ when options.HasSlowLinks =>
-            throw new BenchException($"--slow-links does not work with '{name}': add --systems store,etcd,etcd-grpc"),
         Ceiling => new CeilingCluster(options),
         Redis => new RedisCluster(name, options, options.Port + 110, replicas: 0),
         RedisWait => new RedisCluster(name, options, options.Port + 120, replicas: 2),
