@@ -69,7 +69,7 @@ internal sealed record Options
     /// <summary>Keys of "million" and "start".</summary>
     public long ManyKeys { get; init; } = 1_000_000;
 
-    /// <summary>Puts a second at a fixed rate: what the slowest system can still do.</summary>
+    /// <summary>The fixed rate of puts, and of the requests in "kill": what the slowest system can do.</summary>
     public double PutRate { get; init; } = 2_000;
 
     public double GetRate { get; init; } = 4_000;

@@ -14,9 +14,8 @@ internal static class KillPart
 {
     private const int Clients = 64;
 
-    /// <summary>Few, and each in turn: every key is updated about every 20 ms.</summary>
+    /// <summary>Few, and each in turn: every key is updated many times a second.</summary>
     private const int Keys = 24;
-    private const double Rate = 2_400;
 
     public static async Task RunAsync(Options options, ResultBook book)
     {
@@ -41,7 +40,7 @@ internal static class KillPart
         var victim = await cluster.VictimAsync(round - 1);
         end.CancelAfter(TimeSpan.FromSeconds(before + after + 10));
         var load = new Generator(target, Workload.EachInTurn(Keys))
-            .OpenAsync(Clients, Rate, TimeSpan.FromSeconds(before + after));
+            .OpenAsync(Clients, options.PutRate, TimeSpan.FromSeconds(before + after));
         await Task.Delay(TimeSpan.FromSeconds(before));
         var killed = Stopwatch.GetTimestamp();
         cluster.KillNode(victim);
