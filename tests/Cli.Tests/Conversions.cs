@@ -21,7 +21,7 @@ public sealed class Conversions
         await node.StartAsync();
         await using var cluster = await FakeCluster.StartAsync();
         var terminal = cluster.Terminal();
-        Assert.NotEqual(0, await terminal.RunAsync(command, "--server", node.Urls.Single()));
+        Assert.NotEqual(0, await terminal.RetryAsync(command, "--server", node.Urls.Single()));
         var said = terminal.Out.ToString();
         Assert.Matches(shown, said);
         Assert.DoesNotMatch("down|no answer|not answer|Start it", said);

@@ -190,7 +190,9 @@ public sealed class NamedClusters : IAsyncLifetime
     {
         var terminal = Terminal(input);
         foreach (var (name, value) in variables) terminal.Environment[name] = value;
-        var ended = await terminal.RunAsync(arguments);
+        var ended = await (arguments.Contains("status")
+            ? terminal.RetryAsync(arguments)
+            : terminal.RunAsync(arguments));
         Assert.True(ended == code, $"{string.Join(' ', arguments)}: exit {ended}: {terminal.Error}{terminal.Out}");
         return terminal;
     }

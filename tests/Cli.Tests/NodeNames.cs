@@ -43,7 +43,8 @@ public class NodeNames
         await cluster.RunAsync("set", "k", "v", "--server", "localhost");
         Assert.Equal("/k", Assert.Single(cluster.B.Requests).Target);
         Assert.Empty(cluster.A.Requests);
-        var status = await cluster.RunAsync("status", "localhost");
+        var status = cluster.Terminal();
+        Assert.Equal(0, await status.RetryAsync("status", "localhost"));
         Assert.Contains($"http://localhost:{port}", $"{status.Out}", StringComparison.Ordinal);
         Assert.DoesNotContain(cluster.A.Address, $"{status.Out}", StringComparison.Ordinal);
     }

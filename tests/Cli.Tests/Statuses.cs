@@ -15,18 +15,18 @@ public class Statuses
         await using var cluster = await FakeCluster.StartAsync(2);
         var address = cluster.A.Address["http://".Length..];
         var elsewhere = new FakeTerminal { Environment = { ["KV_HOME"] = "/no/such/home" } };
-        Assert.Equal(0, await elsewhere.RunAsync("status", "--server", address));
+        Assert.Equal(0, await elsewhere.RetryAsync("status", "--server", address));
         Assert.Contains("ready", elsewhere.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains(cluster.A.Address, elsewhere.Out.ToString(), StringComparison.Ordinal);
         var json = new FakeTerminal { Environment = { ["KV_HOME"] = "/no/such/home" } };
-        Assert.Equal(0, await json.RunAsync("server", "status", "--server", cluster.A.Address, "--json"));
+        Assert.Equal(0, await json.RetryAsync("server", "status", "--server", cluster.A.Address, "--json"));
         Assert.Equal("A", JsonDocument.Parse(json.Out.ToString()).RootElement[0].GetProperty("node").GetString());
         var prompt = new FakeTerminal { Input = "STATUS\n", Environment = { ["KV_HOME"] = "/no/such/home" } };
-        Assert.Equal(0, await prompt.RunAsync("--server", address));
+        Assert.Equal(0, await prompt.RetryAsync("--server", address));
         Assert.Contains("ready", prompt.Out.ToString(), StringComparison.Ordinal);
 
         var named = cluster.Terminal();
-        await named.RunAsync("status", "--server", "b", "--json"); // a busy machine may take longer than the 2 s
+        Assert.Equal(0, await named.RetryAsync("status", "--server", "b", "--json"));
         using var status = JsonDocument.Parse(named.Out.ToString());
         Assert.Equal("B", Assert.Single(status.RootElement.EnumerateArray()).GetProperty("node").GetString());
         var twice = cluster.Terminal();

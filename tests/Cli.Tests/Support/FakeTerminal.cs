@@ -38,7 +38,7 @@ internal sealed class FakeTerminal
 
     public Task<int> RunAsync(params string[] arguments) => App.RunAsync(arguments, Terminal);
 
-    /// <summary>For a command that is to retry until its deadline, and not to miss it in a slow attempt.</summary>
+    /// <summary>For a command that must not miss its deadline in a slow attempt, whether it retries or not.</summary>
     public Task<int> RetryAsync(params string[] arguments)
     {
         _time = new PatientTime();
