@@ -33,6 +33,7 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
     public async Task The_grain_after_an_evicted_one_needs_no_prepare()
     {
         var owner = Cluster.Nodes[1];
+        await Poll.UntilAsync("the owner has prepared its share", () => HasShareTerm(owner));
         var key = Cluster.NewKey(owner.Id);
         await owner.SetAsync(key, "before");
         var before = await StoredAsync(owner, key, Ballot.None);
@@ -43,8 +44,13 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
         }
         await owner.SetAsync(key, "after");
         var after = await StoredAsync(owner, key, before);
-        Assert.True(after.IsClaimed || after == before.Next(), $"{after} is neither claimed nor the next of {before}");
+        Assert.True(after.IsClaimed, $"{after}, which follows {before}, is not claimed");
     }
+
+    /// <summary>After a start, and after the clear of another test, each key needs a prepare for a moment.</summary>
+    private bool HasShareTerm(SiloNode node) =>
+        node.Host.Cluster.Share is { Request.Scope: ShareScope.AllKeys } share
+        && Cluster.Nodes.All(any => share.IsValid(any.Host.Cluster.Terms));
 
     /// <summary>Its own replica need not be among the majority that answered first.</summary>
     private static async Task<Ballot> StoredAsync(SiloNode node, string key, Ballot above)
