@@ -65,7 +65,7 @@ public static class Limits
     /// </summary>
     public const long ReplicaQueueBytes = 128 * 1024 * 1024;
 
-    /// <summary>Bytes of entries in one commit: bounds the time to the first answer.</summary>
+    /// <summary>Bytes of entries that one commit stays below: bounds the time to the first answer.</summary>
     public const long CommitBytes = 16 * 1024 * 1024;
 
     /// <summary>Bytes that the keys in use take at a node whose caches are not configured.</summary>

@@ -104,7 +104,7 @@ public sealed class LongOverloadTests(SharedCluster shared, ITestOutputHelper ou
     private void Check(MemoryWatch memory, long budget)
     {
         Print($"{memory}");
-        Assert.Equal(0, memory.Failures);
+        Assert.Empty(memory.Failures);
         Assert.InRange(memory.Added, 0, (memory.Rest / 2) + budget);
     }
 }

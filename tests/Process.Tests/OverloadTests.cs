@@ -58,7 +58,7 @@ public sealed class OverloadTests(OverloadTests.SmallCluster shared, ITestOutput
         var gone = await Attack.UntilRoomAsync(node, Watchers);
         foreach (var client in stalled) client.Dispose();
         Print($"{memory}; all of them were gone after {gone.TotalSeconds:0} s");
-        Assert.Equal(0, memory.Failures);
+        Assert.Empty(memory.Failures);
         Assert.InRange(memory.Added, 0, Runtime + (10 * WatchBytes));
     }
 
@@ -72,7 +72,7 @@ public sealed class OverloadTests(OverloadTests.SmallCluster shared, ITestOutput
         await memory.MeasureAsync(Measurements);
         foreach (var stream in streams) stream.Dispose();
         Print($"{memory}");
-        Assert.Equal(0, memory.Failures);
+        Assert.Empty(memory.Failures);
         Assert.InRange(memory.Added, 0, 400 * MiB); // whole frames would be 480 MiB
     }
 

@@ -48,6 +48,19 @@ public sealed class ReplicaTests : IDisposable
     }
 
     [Fact]
+    public async Task Large_values_that_wait_are_divided_among_commits_of_four_MiB()
+    {
+        _store.Block();
+        var first = Ask(Prepare(1));
+        await Poll.UntilAsync("the commit begins", () => _store.Commits == 1);
+        var large = Bench.Text(new string('x', Limits.ValueBytes));
+        var others = Enumerable.Range(2, 12).Select(counter => Ask(Accept(counter, large))).ToArray();
+        _store.Unblock();
+        await Task.WhenAll([first, .. others]).Soon();
+        Assert.Equal(1 + 3, _store.Commits);
+    }
+
+    [Fact]
     public async Task Requests_of_one_commit_see_what_those_before_them_left()
     {
         _store.Block();

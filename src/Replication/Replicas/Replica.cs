@@ -13,6 +13,12 @@ public sealed class Replica : IDisposable
     /// <summary>Requests in one commit: bounds the time to the first answer.</summary>
     private const int MaxBatch = 4096;
 
+    /// <summary>
+    /// Bytes after which a commit takes no more requests. On busy processors, copying much more can take so long that
+    /// the disk seems to hang.
+    /// </summary>
+    private const long FullBatchBytes = Limits.CommitBytes / 4;
+
     /// <summary>The answer to a value while the disk has no room for it; everything else is still accepted.</summary>
     internal static readonly Reply.Unreachable DiskFull =
         new("The replica's disk is nearly full.") { IsDiskFull = true };
@@ -301,7 +307,7 @@ public sealed class Replica : IDisposable
         batch.Rows.EnsureCapacity(Math.Min(taken.Count, MaxBatch));
         var state = _store.State;
         var bytes = 0L;
-        while (taken.Count > 0 && _replies.Count < MaxBatch && bytes < Limits.CommitBytes)
+        while (taken.Count > 0 && _replies.Count < MaxBatch && bytes < FullBatchBytes)
         {
             var work = taken.Dequeue();
             bytes += work.Bytes;

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace OrleansKv.Processes;
 
 /// <summary>
@@ -12,11 +14,11 @@ internal sealed class MemoryWatch : IAsyncDisposable
     private readonly Node _node;
     private readonly long _rest;
     private readonly CancellationTokenSource _stop = new();
+    private readonly ConcurrentQueue<string> _failures = new();
     private readonly Task _running;
     private long _most;
     private int _measured;
     private int _checks;
-    private int _failures;
 
     private MemoryWatch(Node node, long rest)
     {
@@ -30,8 +32,8 @@ internal sealed class MemoryWatch : IAsyncDisposable
     /// <summary>The most bytes that it had more than at rest.</summary>
     public long Added => Volatile.Read(ref _most) - _rest;
 
-    /// <summary>Health checks that were not answered with 200.</summary>
-    public int Failures => Volatile.Read(ref _failures);
+    /// <summary>Health checks that were not answered with 200, each with its answer.</summary>
+    public IReadOnlyCollection<string> Failures => _failures;
 
     public static async Task<MemoryWatch> StartAsync(Node node) => new(node, await AskAsync(node) ?? 0);
 
@@ -54,7 +56,8 @@ internal sealed class MemoryWatch : IAsyncDisposable
     }
 
     public override string ToString() =>
-        $"{_rest / MiB} MiB at rest, at most {Added / MiB} MiB more; {_failures} of {_checks} health checks failed";
+        $"{_rest / MiB} MiB at rest, at most {Added / MiB} MiB more; {_failures.Count} of {_checks} health checks "
+        + $"failed{string.Concat(_failures.Select(failure => $"\n{failure}"))}";
 
     public async ValueTask DisposeAsync()
     {
@@ -72,7 +75,8 @@ internal sealed class MemoryWatch : IAsyncDisposable
             foreach (var path in Checks)
             {
                 _checks++;
-                if ((await probe.GetAsync(path)).Status != 200) Interlocked.Increment(ref _failures);
+                if (await probe.GetAsync(path) is { Status: not 200 } answer)
+                    _failures.Enqueue($"{path}: {answer.Status} {answer.Body}");
             }
             if (await AskAsync(_node) is { } now)
             {
