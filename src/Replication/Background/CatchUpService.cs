@@ -91,7 +91,8 @@ internal sealed class CatchUpService(
         {
             if (voters.HasVote && voters.VotingDisk(link.Node) is { } disk)
             {
-                var peer = new PeerCatchUp(link, disk, () => link.Status, replica, store.RepairAsync, cluster, pace)
+                var peer = new PeerCatchUp(
+                    link, disk, () => StatusOf(link, disk), replica, store.RepairAsync, cluster, pace)
                 {
                     HasTurn = () => HasTurn(link.Node),
                     IsPostponed = () => IsJoining(link.Node) && BeginsSorted(link) && replica.Store.IsMostlySorted,
@@ -107,6 +108,16 @@ internal sealed class CatchUpService(
             await cluster.Clock.PauseAsync(cluster.Timing.Ping, cancellation);
         }
     }
+
+    /// <summary>
+    /// The link keeps the status of a replaced disk until the new one answers a ping. A pull up to its last change
+    /// would skip changes that the new disk has yet to make (rule R141).
+    /// </summary>
+    private PeerStatus? StatusOf(PeerLink link, Guid disk) =>
+        link.Status is { } status && voters.Seen.Of(link.Node) is { } shown
+        && shown.Disk == disk && status.LastChange <= shown.Seen
+            ? status
+            : null;
 
     /// <summary>The old voters come first; two new disks begin with different ones.</summary>
     private bool HasTurn(NodeId peer)

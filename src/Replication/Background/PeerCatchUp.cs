@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Background;
 /// Catch-up from one peer: fetches what the peer has stored since the last pull, and passes newer
 /// entries through the ordinary accept rule (rules R31 to R33).
 /// </summary>
-/// <param name="status">The last status of the peer; null before its first pong.</param>
+/// <param name="status">The last status of that disk of the peer; null before its first pong.</param>
 /// <param name="repair">Proposes the identity for a key; returns false if that did not succeed.</param>
 internal sealed class PeerCatchUp(
     IReplicaLink link, Guid peerDisk, Func<PeerStatus?> status, Replica replica, Func<Key, Task<bool>> repair,
@@ -37,6 +37,7 @@ internal sealed class PeerCatchUp(
         ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
 
     private long? _progress;
+    private bool _hasPulled;
     private SortedCopy? _sorted;
 
     /// <summary>Values between the progress and the position were refused: the disk here is full.</summary>
@@ -109,8 +110,8 @@ internal sealed class PeerCatchUp(
                 Volatile.Write(ref _pullingSince, long.MaxValue);
                 until = known.LastChange;
                 var asked = Volatile.Read(ref _copiesAsked);
-                if (IsCaughtUp && asked > _copiesDone && await TryCopyAsync(known.Epoch, cancellation) && isCurrent())
-                    _copiesDone = asked;
+                var isDue = IsCaughtUp && asked > _copiesDone && isCurrent();
+                if (isDue && await TryCopyAsync(known.Epoch, cancellation) && isCurrent()) _copiesDone = asked;
             }
             else
             {
@@ -169,6 +170,9 @@ internal sealed class PeerCatchUp(
     private async Task<bool> PullAsync(long until, CancellationToken cancellation)
     {
         if (replica.Store.Room < DiskRoom.Full) _isSkipping = false;
+        // Releases before 0.6 could store a position that the disk had not reached (rule R141).
+        if (!_hasPulled && Progress > until) await AdvanceAsync(0);
+        _hasPulled = true;
         if (Progress == 0 && BeginsSorted() && !await CopySortedAsync(cancellation)) return false;
         // While one page is stored here, the peer reads the next one.
         var (earlier, latest) = (Task.FromResult(true), Task.FromResult(true));

@@ -155,6 +155,16 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_stored_position_that_the_disk_has_not_reached_is_dropped()
+    {
+        _own.Commit(Batch(new(Samples.B, Theirs.Identity.DiskId, 1_000_000)));
+        Theirs.Put(Samples.Key(1), Samples.Accepted(1, "x"));
+        await RunToEndAsync();
+        Assert.NotNull(_own.Read(Samples.Key(1)));
+        Assert.Equal(1, Progress);
+    }
+
+    [Fact]
     public async Task Another_disk_of_the_same_peer_is_read_from_the_start()
     {
         _own.Commit(Batch(new(Samples.B, Guid.NewGuid(), 1_000_000)));

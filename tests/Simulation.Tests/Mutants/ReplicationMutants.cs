@@ -27,6 +27,8 @@ internal static class ReplicationMutants
         Rare("catch-up moves on before it looks", "CatchUpIsInterrupted", new(
             typeof(PeerCatchUp), "PullAsync", "if (asked is not PeerReply.Changes page) return false;",
             "await AdvanceAsync(until); if (asked is not PeerReply.Changes page) return false;")),
+        Rare("the last change of a replaced disk counts for the new one", "ANewDiskIsSlowToReport",
+            new(typeof(CatchUpService), "StatusOf", "&& status.LastChange <= shown.Seen", "")),
     ];
 
     private static Mutant Rare(string name, string scenario, Edit edit) =>

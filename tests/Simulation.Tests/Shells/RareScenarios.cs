@@ -8,7 +8,7 @@ internal static class RareScenarios
 {
     private static readonly Dictionary<string, Action<TransactionScript>> All = new Action<TransactionScript>[]
     {
-        ABlankErasesADeletion, ARetryIsSlow, CatchUpIsInterrupted,
+        ABlankErasesADeletion, ARetryIsSlow, CatchUpIsInterrupted, ANewDiskIsSlowToReport,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -53,5 +53,24 @@ internal static class RareScenarios
         s.World.RefusesChanges = false;
         s.Pass(2000);
         Expect(entry.Revision, s.C.Disk.Content.Read(s.X)?.Entry?.Revision, "the revision at the node that missed it");
+    }
+
+    /// <summary>The others still have the status of the old disk, which had made more changes (rule R141).</summary>
+    private static void ANewDiskIsSlowToReport(TransactionScript s)
+    {
+        for (var value = 0; value < 100; value++) s.Put(s.Y, value);
+        s.Pass(500);
+        s.World.WithoutPongs = s.A;
+        s.World.HidesChanges = true; // a disk that is read in key order would be followed only after the change
+        s.A.LoseDisk();
+        s.A.Start();
+        s.World.Operator.Replace(s.A);
+        s.Pass(3000);
+        (s.World.WithoutPongs, s.World.HidesChanges) = (null, false);
+        s.Until("the disk is replaced", () => s.World.Operator.IsIdle);
+        var entry = new Entry(1, 999, Attempt.ValueOf(2), 0, 999, []);
+        s.Deliver(new Request.Accept(s.X, 1, new(9_999_999, s.A.Id, 1, 1), entry), s.A);
+        s.Pass(2000);
+        Expect(entry.Revision, s.B.Disk.Content.Read(s.X)?.Entry?.Revision, "the revision at a node that missed it");
     }
 }

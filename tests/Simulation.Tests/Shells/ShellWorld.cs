@@ -61,6 +61,9 @@ internal sealed class ShellWorld : SimulatedWorld
     /// <summary>For scenarios: every request of catch-up fails.</summary>
     public bool RefusesChanges { get; set; }
 
+    /// <summary>A node that is reachable, but whose status its peers do not get.</summary>
+    public ShellNode? WithoutPongs { get; set; }
+
     /// <summary>
     /// Nodes on copies of another's folder, under its name: they reach the others and are not reached.
     /// </summary>

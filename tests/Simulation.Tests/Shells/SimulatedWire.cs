@@ -177,7 +177,8 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
             process.Schedule(dice.Pick(0, dice.Around(most)), () => reply(new PeerReply.Unreachable("It is lost.")));
             return;
         }
-        if (request is PeerRequest.Changes && world.RefusesChanges)
+        if ((request is PeerRequest.Changes && world.RefusesChanges)
+            || (request is PeerRequest.Ping && node == world.WithoutPongs))
         {
             reply(new PeerReply.Unreachable("It is lost."));
             return;
