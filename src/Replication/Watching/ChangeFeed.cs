@@ -53,7 +53,7 @@ internal sealed class ChangeFeed(
 
     private IAcceptorStore Store => replica.Store;
 
-    /// <summary>Watermarks set from now on have a higher number than this.</summary>
+    /// <summary>Watermarks begun from now on have a higher number than this.</summary>
     public long WatermarkNumber
     {
         get
@@ -196,19 +196,21 @@ internal sealed class ChangeFeed(
     /// <summary>Reads the store to its end. A watermark is set only if nothing was stored meanwhile.</summary>
     private void ReadNew()
     {
+        long number;
+        lock (_gate) number = _watermarks.Begin();
         var peers = progress();
         while (true)
         {
             var before = Store.LastChange;
             var page = Store.Changes(_end, Page);
             var isWhole = page.Count < Page && Store.LastChange == before;
-            Append(page, isWhole ? before : 0, peers);
+            Append(page, isWhole ? before : 0, number, peers);
             if (page.Count < Page) return;
         }
     }
 
     /// <summary>Appends a page. The feed may have been restarted meanwhile, which is harmless.</summary>
-    private void Append(IReadOnlyList<ChangedKey> page, long whole, VersionVector peers)
+    private void Append(IReadOnlyList<ChangedKey> page, long whole, long number, VersionVector peers)
     {
         var epoch = Store.State.Epoch;
         lock (_gate)
@@ -216,7 +218,7 @@ internal sealed class ChangeFeed(
             foreach (var changed in page.Where(changed => changed.Change > _end && HasEntry(changed)))
                 _recent.Add(new(changed.Change, changed.Key));
             _end = Math.Max(_end, Math.Max(whole, page.Count > 0 ? page[^1].Change : 0));
-            if (whole > 0) _watermarks.Add(_end, peers, cluster.Clock.Now);
+            if (whole > 0) _watermarks.Add(number, _end, peers, cluster.Clock.Now);
             if (page.Count == 0 && epoch == _epoch) return;
             _epoch = epoch;
             _more.TrySetResult();
@@ -308,18 +310,24 @@ internal sealed class Watermarks
     private readonly List<Watermark> _watermarks = [];
     private long _next;
 
-    /// <summary>The number of the last watermark.</summary>
+    /// <summary>The number of the last watermark that was begun.</summary>
     public long Number { get; private set; }
 
+    /// <summary>
+    /// Called before the progress is taken. It may be that of other disks than a watch that opens later knows.
+    /// </summary>
+    public long Begin() => ++Number;
+
+    /// <param name="number">What <see cref="Begin"/> returned.</param>
     /// <param name="end">The end of the feed.</param>
     /// <param name="peers">The progress of catch-up, taken before the feed was read.</param>
     /// <param name="now">Milliseconds on a monotonic clock.</param>
-    public void Add(long end, VersionVector peers, long now)
+    public void Add(long number, long end, VersionVector peers, long now)
     {
         if (now < _next && _watermarks.Count > 0) _watermarks.RemoveAt(_watermarks.Count - 1);
         else _next = now + MinInterval;
         if (_watermarks.Count == Capacity) _watermarks.RemoveAt(0);
-        _watermarks.Add(new(++Number, end, peers));
+        _watermarks.Add(new(number, end, peers));
     }
 
     /// <summary>The progress at the newest watermark up to a position; null when there is none.</summary>

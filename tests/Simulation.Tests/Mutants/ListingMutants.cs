@@ -66,8 +66,8 @@ internal static class WatchMutants
     private static IEnumerable<Mutant> Written =>
     [
         new("the progress of a watermark is taken after the feed was read", 200, new Edit(
-            typeof(ChangeFeed), "ReadNew", "Append(page, isWhole ? before : 0, peers);",
-            "Append(page, isWhole ? before : 0, progress());"))
+            typeof(ChangeFeed), "ReadNew", "Append(page, isWhole ? before : 0, number, peers);",
+            "Append(page, isWhole ? before : 0, number, progress());"))
         {
             Theme = "slow-feed",
         },
