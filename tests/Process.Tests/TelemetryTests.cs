@@ -33,7 +33,7 @@ public sealed class TelemetryTests(ITestOutputHelper output) : ClusterTest(outpu
         Assert.Contains("orleanskv_node_ready", scrape);
         process.Signal(Signals.Terminate);
         Assert.Equal(0, await process.ExitAsync(Poll.Patience));
-        collector.Stop();
+        collector.Close();
         await collecting;
 
         Assert.All(process.Output, line => JsonDocument.Parse(line).RootElement.GetProperty("Message"));

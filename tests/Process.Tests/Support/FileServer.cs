@@ -24,9 +24,9 @@ public sealed class FileServer : IDisposable
 
     public void Dispose()
     {
-        _listener.Stop();
-        _serving.Wait(Poll.Patience);
+        // Not Stop first: Close would then bind the port again, which a process that is just starting may still hold.
         _listener.Close();
+        _serving.Wait(Poll.Patience);
     }
 
     private async Task ServeAsync()
