@@ -58,16 +58,34 @@ public sealed class ManyRetriesTests(ITestOutputHelper output)
         var again = await Task.WhenAll(Enumerable.Range(0, clients).Select(async client =>
         {
             using var http = nodes[client % nodes.Count].NewClient(Poll.Patience);
-            for (var (first, turn) = (sent ?? Now, 0); ; turn++)
+            for (var (first, turn) = (sent, 0); ; turn++)
             {
-                double? age = sent is null && turn == 0 ? null : Stopwatch.GetElapsedTime(first).TotalSeconds;
-                var answer = (await http.BatchAsync(Batch(name, client), age)).MustBe(200).Json();
+                var (answer, admitted) = await SendUntilAdmittedAsync(http, Batch(name, client), first);
                 var failed = answer.GetProperty("results").EnumerateArray().Where(one => StatusOf(one) != 201).ToList();
                 if (failed.Count == 0) return turn;
                 foreach (var one in failed) Assert.True(turn < 20 && StatusOf(one) is 503 or 504, $"{one}");
+                first ??= admitted;
             }
         }));
         return again.Sum();
+    }
+
+    /// <summary>A node admits only what it completes in time, so on slow cores it refuses some batches whole.</summary>
+    /// <param name="first">When the first attempt was sent; null if this is the first.</param>
+    private static async Task<(JsonElement Answer, long Sent)> SendUntilAdmittedAsync(
+        NodeClient http, string batch, long? first)
+    {
+        var began = Now;
+        while (true)
+        {
+            var sent = Now;
+            double? age = first is { } since ? Stopwatch.GetElapsedTime(since).TotalSeconds : null;
+            var answer = await http.BatchAsync(batch, age);
+            if (!answer.IsSurelyNotApplied || !answer.TellsWhenToRetry
+                || Stopwatch.GetElapsedTime(began) > Poll.Patience)
+                return (answer.MustBe(200).Json(), sent);
+            await Task.Delay(TimeSpan.FromSeconds(1));
+        }
     }
 
     private async Task MeasureAsync(LocalCluster cluster, string what, Func<Task<int>> send)
