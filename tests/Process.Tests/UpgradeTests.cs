@@ -74,6 +74,10 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     public Task A_rolling_restart_upgrades_from_0_5_without_an_error_and_old_clients_keep_working() =>
         RollAsync(ReleasedProgram.Level4);
 
+    [LongFact]
+    public Task A_rolling_restart_upgrades_from_0_6_without_an_error_and_old_clients_keep_working() =>
+        RollAsync(ReleasedProgram.Level5);
+
     private async Task RollAsync(string commit)
     {
         var released = await ReleasedProgram.BuildAsync(commit);
@@ -86,7 +90,9 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             await released.KvAsync(home, $"backup {home}/old.backup");
             using var clients = new SteadyClients(cluster.Nodes);
             // Releases before 0.5 may have forgotten the outcome of a retry on a busy key.
-            var retrying = commit == ReleasedProgram.Level4 ? new RetryingClients(cluster.Nodes) : null;
+            var retrying = commit is ReleasedProgram.Level4 or ReleasedProgram.Level5
+                ? new RetryingClients(cluster.Nodes)
+                : null;
             var rolling = Today.KvAsync(home, "restart --rolling");
             await TransactThroughAsync(
                 cluster, rolling, areNew: commit is ReleasedProgram.Level1 or ReleasedProgram.Level2);

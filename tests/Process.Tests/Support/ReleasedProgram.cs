@@ -5,9 +5,10 @@ namespace OrleansKv.Processes;
 /// <summary>The node, kv and the samples, as they are today or were at a released commit.</summary>
 internal sealed record ReleasedProgram(string Node, string Command, string HttpSample, string OrleansSample)
 {
-    /// <summary>The commits of 0.1 to 0.5. docs/storage.md has the same list.</summary>
+    /// <summary>The commits of 0.1 to 0.6. docs/storage.md has the same list.</summary>
     public const string
-        Sqlite = "3b0a229", Level1 = "b1d9c69", Level2 = "f25ee63f", Level3 = "4df91d9d", Level4 = "39e99fdf";
+        Sqlite = "3b0a229", Level1 = "b1d9c69", Level2 = "f25ee63f", Level3 = "4df91d9d", Level4 = "39e99fdf",
+        Level5 = "048ced1d";
 
     private static readonly TimeSpan LongestBuild = TimeSpan.FromMinutes(15);
 
