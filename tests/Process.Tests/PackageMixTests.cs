@@ -5,7 +5,7 @@ namespace OrleansKv.Processes;
 /// <summary>Today's packages beside those of the last release, and beside those of the next one.</summary>
 public sealed class PackageMixTests
 {
-    private const string Last = "0.4.0-mix", Today = "0.6.0-mix", Next = "0.7.0-mix";
+    private const string Last = "0.4.0-mix", Today = "0.7.0-mix", Next = "0.8.0-mix";
 
     private static readonly string[] Projects =
         ["Orleans.Embedded", "Orleans.Streaming", "AspNetCore", "Orleans", "Client", "Core"];
