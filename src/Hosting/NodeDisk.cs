@@ -51,6 +51,9 @@ internal static class NodeDisk
 /// </summary>
 public static class StartupVotersCheck
 {
+    /// <summary>A frozen peer delays the start by this long, while a majority may depend on this node.</summary>
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(1);
+
     /// <exception cref="StartException">
     /// The disk belongs to another cluster than a serving node.
     /// </exception>
@@ -85,8 +88,11 @@ public static class StartupVotersCheck
     {
         try
         {
-            using var http = PeerHttp.Client(node, address, certificates);
-            return await http.IntroduceAsync(mine, node, CancellationToken.None);
+            using var peer = new HttpPeerTransport(node, address, certificates);
+#pragma warning disable RS0030 // a real socket
+            using var limit = new CancellationTokenSource(AnswerTimeout);
+#pragma warning restore RS0030
+            return await peer.IntroduceAsync(mine, limit.Token);
         }
         catch (Exception e) when (e is HttpRequestException or SocketException or IOException
                                       or OperationCanceledException or CodecException)

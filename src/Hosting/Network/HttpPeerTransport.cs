@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using System.Net;
+using System.Net.Sockets;
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Replication.Peers;
@@ -10,32 +11,40 @@ namespace OrleansKv.Hosting.Network;
 internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCertificates? certificates = null)
     : IPeerTransport
 {
+    /// <summary>
+    /// The longest wait for a TCP connection. It is short, because a new attempt finds a healed network sooner than a
+    /// retransmission does.
+    /// </summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Large enough for the frames of many replies in one read.</summary>
     private static readonly StreamPipeReaderOptions Buffers = new(bufferSize: 64 * 1024);
 
-    private readonly HttpClient _http = PeerHttp.Client(node, address, certificates);
+    private readonly HttpClient _http = NewClient(node, address, certificates);
 
-    public Task<Hello> IntroduceAsync(Hello mine, CancellationToken cancellation) =>
-        _http.IntroduceAsync(mine, node, cancellation);
+    public async Task<Hello> IntroduceAsync(Hello mine, CancellationToken cancellation)
+    {
+        using var response = await _http.PostAsync(
+            PeerServer.HelloPath, new ByteArrayContent(mine.Encode()), cancellation);
+        response.EnsureSuccessStatusCode();
+        var theirs = Hello.Decode(await response.Content.ReadAsByteArrayAsync(cancellation));
+        return theirs.Node == node
+            ? theirs
+            : throw new CodecException($"{_http.BaseAddress} is node {theirs.Node}, not {node}.");
+    }
 
     public async Task<IPeerStream> OpenAsync(FrameSender sender, CancellationToken cancellation)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-#pragma warning disable RS0030 // a real socket: the simulation replaces this transport
-        limit.CancelAfter(ConnectTimeout);
-#pragma warning restore RS0030
         using var request = new HttpRequestMessage(HttpMethod.Get, PeerServer.StreamPath);
         request.Headers.Connection.Add("Upgrade");
         request.Headers.Upgrade.Add(new(PeerServer.Protocol));
         request.Headers.Add(PeerServer.LevelHeader, $"{FeatureLevel.Latest}");
-        var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, limit.Token);
+        var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
         try
         {
             if (response.StatusCode != HttpStatusCode.SwitchingProtocols)
                 throw new HttpRequestException("The peer did not open a stream.", null, response.StatusCode);
-            return new HttpStream(response, await response.Content.ReadAsStreamAsync(limit.Token), sender);
+            return new HttpStream(response, await response.Content.ReadAsStreamAsync(cancellation), sender);
         }
         catch
         {
@@ -45,6 +54,48 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
     }
 
     public void Dispose() => _http.Dispose();
+
+    /// <summary>
+    /// A peer that has accepted the connection gets as long as it grants for a handshake. If starved nodes gave up
+    /// sooner, they would spend their processors on handshakes that never complete.
+    /// </summary>
+    private static HttpClient NewClient(NodeId node, string address, ClusterCertificates? certificates)
+    {
+        var handler = new SocketsHttpHandler
+        {
+            ConnectCallback = ConnectAsync,
+            ConnectTimeout = NodeTls.HandshakeTimeout,
+            UseProxy = false,
+            AllowAutoRedirect = false,
+        };
+        if (certificates is not null) handler.SslOptions = NodeTls.ToPeer(node, certificates);
+        return new(handler)
+        {
+            BaseAddress = new Uri($"{(certificates is null ? "http" : "https")}://{address}"),
+            Timeout = NodeTls.HandshakeTimeout, // for a stream, only until it is open
+        };
+    }
+
+    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext to, CancellationToken cancellation)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+#pragma warning disable RS0030 // a real socket: the simulation replaces this transport
+        limit.CancelAfter(ConnectTimeout);
+#pragma warning restore RS0030
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            // The lookup of a name does not end when it is canceled.
+            await socket.ConnectAsync(to.DnsEndPoint, limit.Token).AsTask().WaitAsync(limit.Token);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch (Exception e)
+        {
+            socket.Dispose();
+            if (e is OperationCanceledException) throw new SocketException((int)SocketError.TimedOut);
+            throw;
+        }
+    }
 
     private sealed class HttpStream : IPeerStream
     {
@@ -90,49 +141,5 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
                 _response.Dispose();
             }
         }
-    }
-}
-
-/// <summary>
-/// The HTTP/1.1 client for the peer port of another node: no proxy, no redirects.
-/// </summary>
-internal static class PeerHttp
-{
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
-
-    /// <param name="certificates">Null: without TLS.</param>
-    public static HttpClient Client(NodeId node, string address, ClusterCertificates? certificates)
-    {
-        var handler = new SocketsHttpHandler
-        {
-            ConnectTimeout = ConnectTimeout,
-            UseProxy = false,
-            AllowAutoRedirect = false,
-        };
-        if (certificates is not null) handler.SslOptions = NodeTls.ToPeer(node, certificates);
-        return new(handler)
-        {
-            BaseAddress = new Uri($"{(certificates is null ? "http" : "https")}://{address}"),
-            Timeout = Timeout.InfiniteTimeSpan,
-        };
-    }
-
-    /// <summary>Exchanges hellos.</summary>
-    /// <exception cref="HttpRequestException">The peer does not answer, or not as a node.</exception>
-    /// <exception cref="CodecException">The answer is not a hello, or is the hello of another node.</exception>
-    public static async Task<Hello> IntroduceAsync(
-        this HttpClient http, Hello mine, NodeId expected, CancellationToken cancellation)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-#pragma warning disable RS0030 // a real socket: the simulation replaces its callers
-        limit.CancelAfter(ConnectTimeout);
-#pragma warning restore RS0030
-        using var response = await http.PostAsync(
-            PeerServer.HelloPath, new ByteArrayContent(mine.Encode()), limit.Token);
-        response.EnsureSuccessStatusCode();
-        var theirs = Hello.Decode(await response.Content.ReadAsByteArrayAsync(limit.Token));
-        return theirs.Node == expected
-            ? theirs
-            : throw new CodecException($"{http.BaseAddress} is node {theirs.Node}, not {expected}.");
     }
 }
