@@ -44,10 +44,11 @@ TEXT
 
 fail() { echo "$*" >&2; exit 1; }
 
+# build PROJECT [publish]
 build() {
   [[ -n ${no_build:-} ]] && return
   local log=$home/build.log
-  dotnet build "$root/$1" -c Release -v quiet --nologo -clp:NoSummary </dev/null >"$log" 2>&1 && return
+  dotnet "${2:-build}" "$root/$1" -c Release -v quiet --nologo -clp:NoSummary </dev/null >"$log" 2>&1 && return
   cat "$log"
   fail "$1 could not be built; the errors are above."
 }
@@ -109,7 +110,7 @@ for system in $(tr , ' ' <<<"${systems:-store,etcd,etcd-grpc,redis,redis-wait,na
   fi
 done
 build bench/Runner
-build src/Silo
+build src/Silo publish # precompiled, as it is deployed
 if [[ ${arguments[*]:-} =~ bulk|size ]]; then build src/Cli; fi
 if [[ $chosen == *ceiling* ]]; then build bench/Ceiling; fi
 

@@ -3,7 +3,7 @@
 #   ./pack.sh [--clients | --built] [FOLDER] [VERSION]
 # FOLDER: default obj/packages. VERSION: default the one in Directory.Build.props. NuGet caches a package by its
 # version, so name a new one if a program has already used other packages of this version.
-# --clients: only the clients and the providers for Orleans applications, in about two minutes instead of ten.
+# --clients: only the clients and the providers for Orleans applications, in about a minute instead of ten.
 # --built: packs what the last Release build made, and the tool only for this machine; the tests use it.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
@@ -26,20 +26,14 @@ fi
 options=(-c Release -v quiet --nologo -clp:NoSummary)
 pack=("${options[@]}" -o "$folder" ${2:+-p:Version=$2})
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
-# The analyzers would check the same code for each platform. "dotnet build" and .ci/run have them.
-export RunAnalyzers=${RunAnalyzers:-false}
+source "$root/src/build.env"
 
 if [[ $mode == --built ]]; then
   dotnet pack "$root/OrleansKv.sln" --no-build "${pack[@]}"
   exit
 fi
 
-# The first builds the other three, which it depends on.
-dotnet pack "$root/src/Client.Orleans" "${pack[@]}"
-for project in Core Client Grains.Abstractions; do dotnet pack "$root/src/$project" --no-build "${pack[@]}"; done
-dotnet pack "$root/src/Orleans.TestingHost" "${pack[@]}"
-for project in Orleans Orleans.Embedded; do dotnet pack "$root/src/$project" --no-build "${pack[@]}"; done
-dotnet pack "$root/src/Orleans.Streaming" "${pack[@]}"
+dotnet pack "$root/src/Clients.slnx" "${pack[@]}"
 if [[ $mode == --clients ]]; then
   ls -1 "$folder"
   exit

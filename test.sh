@@ -6,9 +6,10 @@ CDPATH='' cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 
 usage='./test.sh [options]     without options, the first tier: it needs only the .NET SDK
   --tier 1|2            only this tier; the second has the slow tests, and those that need root or other programs
-  --long                all three tiers, with more seeds, rounds and cases
+  --long [PART]         all three tiers, with more seeds, rounds and cases; or one part, which takes at most an hour:
+                        simulation voters new-keys transactions processes upgrades packages orleans faults units
   --filter NAME         the first two tiers of one project, for example Core.Tests or core
-  --in-turn             one project at a time
+  --in-turn             one project at a time, with the simulation beside it at the lowest priority
   --seed S              repeat one simulation, or with --faults one sequence of faults
   --soak [MINUTES]      simulate new seeds (default 10)
   --faults [MINUTES]    real nodes under random faults (default 30)
@@ -16,11 +17,11 @@ usage='./test.sh [options]     without options, the first tier: it needs only th
   --coverage            measure which lines and branches of src/ the tests reach, in obj/coverage'
 fail() { echo "$*" >&2; exit 1; }
 
-tier='' project='' requested='' coverage='' overlap='' jobs=3 minutes=0
+first_tier='Tier!=2&Tier!=3' tier='' project='' requested='' coverage='' part='' jobs=4 minutes=0
 while (($#)); do
   case $1 in
     --tier) tier=${2:-}; [[ $tier == [12] ]] || fail '--tier takes 1 or 2; --long adds the third.'; shift ;;
-    --long) export KV_LONG=1 ;;
+    --long) export KV_LONG=1; if [[ ${2:--} != -* ]]; then part=$2; shift; fi ;;
     --filter) project=${2:?"--filter takes the name of a project"}; shift ;;
     --in-turn) jobs=1 ;;
     --seed) export KV_SEED=${2:-}; [[ $KV_SEED =~ ^-?[0-9]+$ ]] || fail '--seed takes a number.'
@@ -37,27 +38,36 @@ while (($#)); do
   shift
 done
 [[ $requested != *faults* && $requested != *etcd* ]] || project=Faults
-[[ -z ${KV_LONG:-} || -n $project || $jobs == 1 ]] || overlap=1
 [[ -z ${KV_LONG:-}${KV_SEEDS:-} ]] || minutes=$((24 * 60)) jobs=1 # one long test fills a small machine
 
 if [[ -n $requested ]]; then filter=${requested#|}
 elif [[ $tier == 2 ]]; then filter='Tier=2&Tier!=3'
-elif [[ $tier == 1 || -z ${KV_LONG:-}$project$coverage ]]; then filter='Tier!=2&Tier!=3'
+elif [[ $tier == 1 || -z ${KV_LONG:-}$project$coverage ]]; then filter=$first_tier
 elif [[ -n ${KV_LONG:-} ]]; then filter='OnRequest!=soak&OnRequest!=faults&OnRequest!=etcd'
 else filter='Tier!=3'; fi
 
 target=OrleansKv.sln
 [[ -z $coverage ]] || target=tests/coverage.slnf
+projects=$(grep -oE '[A-Za-z]+\.Tests' "$target" | uniq) # the slowest come first
+case $part in
+  '') ;;
+  simulation) project=Simulation filter+='&Part!=voters&Part!=new-keys&Part!=transactions' ;;
+  voters | new-keys | transactions) project=Simulation filter="Part=$part" ;;
+  processes) project=Process filter+='&Part!=upgrades&Part!=packages' ;;
+  upgrades | packages) projects=Process.Tests filter="Part=$part" ;; # they pack what the whole solution builds
+  orleans | faults) project=$part ;;
+  units) projects=$(grep -vE '^(Simulation|Process|Orleans|Faults)\.' <<<"$projects") ;;
+  *) fail "$usage" ;;
+esac
 if [[ -n $project ]]; then
-  all=$(grep -oE '[A-Za-z]+\.Tests' "$target" | sort -u)
-  name=$(grep -ixF -e "$project" -e "$project.Tests" <<<"$all") ||
-    fail "There is no test project '$project'${coverage:+ with coverage}. Use one of: ${all//$'\n'/ }"
-  target=$(echo ./*/"$name/$name.csproj")
+  name=$(grep -ixF -e "$project" -e "$project.Tests" <<<"$projects") ||
+    fail "There is no test project '$project'${coverage:+ with coverage}. Use one of: ${projects//$'\n'/ }"
+  projects=$name target=$(echo ./*/"$name/$name.csproj")
 fi
 
 dotnet --list-sdks 2>/dev/null | grep '^1[0-9]\.' >/dev/null || fail 'The .NET 10 SDK is required.'
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_UI_LANGUAGE=en
-export RunAnalyzers=${RunAnalyzers:-false} # they take as long as the compiler; "dotnet build" and .ci/run have them
+export RunAnalyzers=${RunAnalyzers:-false} # also for the tests that build
 # Short-lived processes lose more by optimizing and spinning than they gain. The numbers are hexadecimal.
 [[ -n ${KV_SOAK:-}${KV_SEEDS:-} ]] || export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 \
   DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold=2000 DOTNET_TC_CallCountingDelayMs=64
@@ -68,10 +78,18 @@ rm -rf "$logs" "$KV_RESULTS"/*.md "$KV_RESULTS/progress.log" ${coverage:+"$cover
 mkdir -p "$logs" "$KV_RESULTS" && touch "$KV_REPORT" "$KV_RESULTS/progress.log" || exit 1
 trap '[[ -z $watcher ]] || kill "$watcher" 2>/dev/null; [[ -z $scratch ]] || rm -rf "$scratch"' EXIT
 
+build() { # arguments of dotnet
+  (source src/build.env && dotnet "$@" -c Release -v quiet -clp:NoSummary) </dev/null >"$logs/build.log" 2>&1 ||
+    { cat "$logs/build.log"; fail 'The build failed.'; }
+}
 echo 'Building.'
 # The coverage collector finds the framework's assemblies only beside the tests.
-dotnet build "$target" -c Release -v quiet -clp:NoSummary ${coverage:+-p:PreserveCompilationContext=true} \
-  </dev/null >"$logs/build.log" 2>&1 || { cat "$logs/build.log"; fail 'The build failed.'; }
+build build "$target" ${coverage:+-p:PreserveCompilationContext=true}
+# The later tiers start hundreds of nodes, and pack them.
+if [[ $filter != "$first_tier" && $projects =~ Process|Faults ]]; then
+  build publish src/Silo --no-build
+  export KV_PRECOMPILED=1
+fi
 
 # Every commit of a store waits for its sync, which costs nothing in memory.
 room=$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $4 }')
@@ -80,17 +98,35 @@ if [[ -z ${TMPDIR:-} && ${room:-0} -ge $((3 << 20)) ]] && ! grep -q ' /dev/shm .
 fi
 if [[ -n $requested ]]; then tail -q -f "$KV_REPORT" "$KV_RESULTS/progress.log" & watcher=$!; fi
 
-run() { # niceness, target, filter
-  nice -n "$1" dotnet test "$2" -c Release --no-build -m:$jobs -nr:false -tl:off --filter "$3" --logger trx \
-    --results-directory "$logs" ${coverage:+--settings tests/coverage.runsettings --collect 'XPlat Code Coverage'} \
-    --blame-hang-timeout $((10#$minutes + 15))m --blame-hang-dump-type none </dev/null
+options=(--filter "$filter" --results-directory "$logs")
+[[ -z $coverage ]] ||
+  options+=(-c Release --no-build -tl:off --settings tests/coverage.runsettings --collect 'XPlat Code Coverage')
+# To name a test that hangs or crashes takes one more process for each project. The first tier has only a time limit.
+if [[ $filter == "$first_tier" ]]; then options+=(-- "RunConfiguration.TestSessionTimeout=$(((minutes + 15) * 60000))")
+else options+=(--blame-hang-timeout $((10#$minutes + 15))m --blame-hang-dump-type none); fi
+
+# test_project NAME OPTION...: its output is printed in one piece, because other projects run beside it.
+test_project() {
+  local name=$1 tests code
+  shift
+  tests=$(echo ./*/"$name")
+  [[ -n $coverage ]] || tests+=/bin/Release/net10.0/OrleansKv.$name.dll # saves a run of MSBuild
+  dotnet test "$tests" --logger "trx;LogFileName=$name.trx" "$@" >"$logs/$name.log" 2>&1
+  code=$?
+  cat "$logs/$name.log"
+  return $((code != 0))
+}
+run() { # niceness; the names of projects on standard input
+  logs=$logs coverage=$coverage xargs -P $jobs -I {} \
+    nice -n "$1" "$BASH" -c "$(declare -f test_project)"'; test_project "$@"' test.sh {} "${options[@]}"
 }
 run_all() {
-  [[ -n $overlap ]] || { run 0 "$target" "$filter"; return; }
+  local others
+  others=$(grep -v Simulation <<<"$projects")
+  if ((jobs > 1)) || [[ -z $others || $others == "$projects" ]]; then run 0 <<<"$projects"; return; fi
   # The simulation has no deadlines in real time, so it can use the processor whenever the other tests wait.
   # The pipe carries nothing. Unlike "&", it lets Ctrl+C end both.
-  { DOTNET_TieredPGO=1 run 19 tests/Simulation.Tests "$filter" >&3 |
-    run 0 "$target" "$filter&FullyQualifiedName!~OrleansKv.Simulation."; } 3>&1
+  { DOTNET_TieredPGO=1 run 19 <<<Simulation.Tests >&3 | run 0 <<<"$others"; } 3>&1
 }
 
 echo "Testing. The full output and the reports are in obj/test."

@@ -9,9 +9,9 @@ usage() {
   echo "usage: deploy/archive.sh [--no-build | --runtime linux-x64 | --runtime linux-arm64] [FILE]" >&2
   exit 1
 }
-build=yes runtime=
+no_build= runtime=
 case ${1:-} in
-  --no-build) build=; shift ;;
+  --no-build) no_build=yes; shift ;;
   --runtime) [[ ${2:-} == linux-* ]] || usage; runtime=$2; shift 2 ;;
 esac
 [[ $# -le 1 && ${1:-} != -* ]] || usage
@@ -20,6 +20,7 @@ if [[ ! $runtime && $(uname -s) != Linux ]]; then
   echo "warning: this archive will not run on Linux: name the servers' platform, as in --runtime linux-x64" >&2
 fi
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
+source "$root/src/build.env"
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -33,9 +34,11 @@ for program in Silo:node Cli:cli; do
     # Built in a folder of its own: the programs in bin/ are for this machine.
     dotnet publish "$project" -c Release -r "$runtime" --artifacts-path "$root/obj/tool/build" -o "$target" -v quiet
   else
-    if [[ $build ]]; then dotnet build "$project" -c Release -v quiet -clp:NoSummary; fi
-    cp -R "$project/bin/Release/net10.0/publish" "$target"
+    dotnet publish "$project" -c Release ${no_build:+--no-build} -o "$target" -v quiet
   fi
 done
-tar --owner=0 --group=0 -C "$work" -cf - orleanskv | gzip -1 >"$file"
+# The files belong to root, whoever packs them. The tar of macOS has other options for that.
+owner=(--owner=0 --group=0)
+if [[ $(tar --version) == *bsdtar* ]]; then owner=(--uid 0 --gid 0); fi
+COPYFILE_DISABLE=1 tar "${owner[@]}" -C "$work" -cf - orleanskv | gzip -1 >"$file"
 echo "$file: $(du -h "$file" | cut -f1), for ${runtime:-$(uname -sm)}"

@@ -39,7 +39,7 @@ public class LockWrapping
     {
         await using var cluster = await StoreCluster.StartAsync();
         var script = $$"""
-            mkdir -p clone/src/Cli tools; cp '{{Repository.Root}}/kv' clone
+            mkdir -p clone/src/Cli tools; cp '{{Repository.Root}}/kv' clone; touch clone/src/build.env
             cat >tools/dotnet <<END
             #!/bin/bash
             case \$1 in

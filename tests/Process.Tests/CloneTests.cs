@@ -6,6 +6,7 @@ namespace OrleansKv.Processes;
 /// What the documentation promises of a new clone, in a folder with an unusual name and for a user without packages.
 /// </summary>
 /// <remarks>README.md; docs/cli.md, Without a clone. PublishTests has the quick part.</remarks>
+[Trait("Part", "packages")]
 public sealed class CloneTests : IDisposable
 {
     private readonly string _folder = Path.Combine(Reaper.Folder, Guid.NewGuid().ToString("N"));

@@ -57,7 +57,7 @@ public sealed partial class LogTests(ITestOutputHelper output) : ClusterTest(out
         Assert.Contains("OrleansKv.Audit[200]", Assert.Single(process.Output));
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_node_whose_log_cannot_be_written_serves_and_ends_in_order()
     {
         var (a, config) = LoneNode(hasSilo: false);

@@ -3,6 +3,7 @@ using System.Diagnostics;
 namespace OrleansKv.Processes;
 
 /// <summary>Today's packages beside those of the last release, and beside those of the next one.</summary>
+[Trait("Part", "upgrades")]
 public sealed class PackageMixTests
 {
     private const string Last = "0.4.0-mix", Today = "0.7.0-mix", Next = "0.8.0-mix";

@@ -5,6 +5,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>What ./pack.sh makes, used without the repository.</summary>
 [Tier(2)]
+[Trait("Part", "packages")]
 public sealed class PackageTests(InstalledTool tool) : IClassFixture<InstalledTool>
 {
     private const string Project = """

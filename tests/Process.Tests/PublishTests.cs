@@ -74,7 +74,7 @@ public sealed class PublishTests : IDisposable
         {
             WorkingDirectory = Repository.Root,
             // Build servers would outlive the run and keep its output open.
-            Environment = { ["MSBUILDDISABLENODEREUSE"] = "1", ["UseSharedCompilation"] = "false" },
+            Environment = { ["MSBUILDDISABLENODEREUSE"] = "1" },
         };
         var run = await ProgramRun.EndAsync(start, within: TimeSpan.FromMinutes(15));
         Assert.True(run.Code == 0, $"dotnet {string.Join(' ', start.ArgumentList)} ended with {run}");

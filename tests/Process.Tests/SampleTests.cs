@@ -17,7 +17,7 @@ public sealed class SampleTests(PatientCluster shared, ITestOutputHelper output)
         removed: (none)
         """;
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task The_sample_runs_with_all_nodes_and_with_one_lost()
     {
         var cluster = await WholeAsync(shared);

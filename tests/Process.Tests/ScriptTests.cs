@@ -10,15 +10,18 @@ namespace OrleansKv.Processes;
 [Tier(2)]
 public sealed class ScriptTests : IDisposable
 {
+    private const string Both = "Programs.slnx";
+
     private const string Dotnet = """
         #!/bin/sh
         case $1 in
           --list-sdks) echo '10.0.100 [/usr/share/dotnet/sdk]' ;;
           build)
             echo "$2" >>"$BUILDS"
-            [ -d "$2" ] && [ -w "$HOME" ] || exit 1
-            folder=$2/bin/Release/net10.0/publish
-            mkdir -p "$folder" && touch "$folder/kv.dll" "$folder/OrleansKv.Silo.dll"
+            [ -e "$2" ] && [ -w "$HOME" ] || exit 1
+            cli=${2%/*}/Cli/bin/Release/net10.0/publish node=${2%/*}/Silo/bin/Release/net10.0
+            [ "${2##*/}" = Silo ] || { mkdir -p "$cli" && touch "$cli/kv.dll"; }
+            [ "${2##*/}" = Cli ] || { mkdir -p "$node" && touch "$node/OrleansKv.Silo.dll"; }
             [ -z "$LEAVES" ] || { sleep 600 & echo $! >"$LEAVES"; }
             echo "${2##*/}/a.cs(1,1): warning NU1903: a known vulnerability" ;;
           *)
@@ -79,7 +82,7 @@ public sealed class ScriptTests : IDisposable
         var moved = Path.Combine(_folder, "moved");
         Directory.Move(clone, moved);
         await KvAsync(moved, _home, "up");
-        AssertBuilt("Cli", "Silo");
+        AssertBuilt(Both);
     }
 
     [Fact]
@@ -90,13 +93,13 @@ public sealed class ScriptTests : IDisposable
         Everybody(_home, "777");
         Assert.Equal("<up>", await KvAsync(clone, _home, "up"));
         Assert.Equal("<up>", await KvAsync(clone, _home, "up"));
-        AssertBuilt("Cli", "Silo");
+        AssertBuilt(Both);
         Assert.False(Directory.Exists(Path.Combine(clone, "obj")));
         Assert.True(Directory.Exists(Path.Combine(_home, ".cache", "orleanskv")));
 
         // "nobody" has a home that does not exist.
         Assert.Equal("<up>", await KvAsync(clone, "/nonexistent", "up"));
-        AssertBuilt("Cli", "Silo", "Cli", "Silo");
+        AssertBuilt(Both, Both);
     }
 
     /// <summary>A build server lives on for minutes, and flock and pipes wait for who has their file.</summary>
@@ -156,6 +159,8 @@ public sealed class ScriptTests : IDisposable
             Add(Path.Combine(project, "Program.cs"));
         foreach (var file in Inputs(Path.Combine(sources, "Cli", "Cli.csproj"))) Add(file);
         foreach (var file in Inputs(Path.Combine(sources, "Silo", "Silo.csproj"))) Add(file);
+        Add(Path.Combine(sources, Both));
+        Add(Path.Combine(sources, "build.env"));
         return clone;
 
         void Add(string file)

@@ -124,7 +124,6 @@ public sealed class TutorialTests : IAsyncLifetime
                 ["RunAnalyzers"] = "false", // as for a newcomer, also in .ci/run
                 // Build servers would outlive the run and keep its output open.
                 ["MSBUILDDISABLENODEREUSE"] = "1",
-                ["UseSharedCompilation"] = "false",
             },
         };
         foreach (var name in start.Environment.Keys.ToArray())

@@ -9,6 +9,7 @@ namespace OrleansKv.Processes;
 /// <summary>Nodes and clients of the released commits, together with those of today.</summary>
 /// <remarks>docs/upgrading.md; docs/internals/protocol.md, R59.</remarks>
 [Collection(WholeMachineCollection.Name)]
+[Trait("Part", "upgrades")]
 public sealed class UpgradeTests(ITestOutputHelper output)
 {
     /// <summary>Enough for a conversion that can be watched.</summary>

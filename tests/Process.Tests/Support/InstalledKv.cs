@@ -38,7 +38,7 @@ public sealed class InstalledKv
         {
             WorkingDirectory = Repository.Root,
             // Build servers would outlive the run and keep its output open.
-            Environment = { ["MSBUILDDISABLENODEREUSE"] = "1", ["UseSharedCompilation"] = "false" },
+            Environment = { ["MSBUILDDISABLENODEREUSE"] = "1" },
         };
         var run = await ProgramRun.EndAsync(start, within: 10 * Poll.Patience);
         Assert.True(run.Code == 0, $"{program} {string.Join(' ', words)} ended with {run}");

@@ -44,7 +44,6 @@ public sealed class InstalledTool : IAsyncLifetime
         start.Environment["DOTNET_NOLOGO"] = "1";
         // Build servers would outlive the run and keep its output open.
         start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
-        start.Environment["UseSharedCompilation"] = "false";
         var run = await ProgramRun.EndAsync(start, within: Clone is null ? Patience : PatienceWithClone);
         Assert.True(run.Code == 0, $"{program} {string.Join(' ', words)} ended with {run}");
         return run.Output;

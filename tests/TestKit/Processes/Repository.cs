@@ -3,25 +3,27 @@ namespace OrleansKv.TestKit.Processes;
 /// <summary>The built programs: of the same repository and configuration as this assembly.</summary>
 public static class Repository
 {
+#if DEBUG
+    private const string Built = "Debug/net10.0", Published = Built;
+#else
+    private const string Built = "Release/net10.0", Published = $"{Built}/publish";
+#endif
+
     public static readonly string Root = FindRoot();
 
-    public static string Node =>
-        Path.Combine(Root, "src", "Silo", "bin", Built, "OrleansKv.Silo.dll");
+    /// <summary>
+    /// As ./kv starts it. For a run that starts many nodes, test.sh precompiles it as for a package, and says so in
+    /// KV_PRECOMPILED.
+    /// </summary>
+    public static string Node => Path.Combine(
+        Root, "src", "Silo", "bin", Environment.GetEnvironmentVariable("KV_PRECOMPILED") is null ? Built : Published,
+        "OrleansKv.Silo.dll");
 
-    public static string Command =>
-        Path.Combine(Root, "src", "Cli", "bin", Built, "kv.dll");
+    public static string Command => Path.Combine(Root, "src", "Cli", "bin", Published, "kv.dll");
 
     /// <param name="sample">Its folder in samples/.</param>
     public static string Sample(string sample, string assembly) =>
-        Path.Combine(Root, "samples", sample, "bin", Built.Replace("/publish", ""), assembly);
-
-    /// <summary>As users start them: a Release build publishes its programs.</summary>
-    private static string Built =>
-#if DEBUG
-        "Debug/net10.0";
-#else
-        "Release/net10.0/publish";
-#endif
+        Path.Combine(Root, "samples", sample, "bin", Built, assembly);
 
     private static string FindRoot()
     {
