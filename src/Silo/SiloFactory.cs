@@ -54,6 +54,9 @@ internal static class SiloFactory
             else
                 silo.UseAdoNetClustering(o =>
                     (o.Invariant, o.ConnectionString) = (membership.Invariant, membership.ConnectionString));
+            silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => new JoinOrder(
+                options.Node, () => replica.Cluster.Replicas.Where(link => link.IsVoting),
+                services.GetRequiredService<IMembershipTable>(), TimeProvider.System));
             silo.AddOrleansKvGrains(replica, engine, view, store);
         });
         return builder.Build();

@@ -114,6 +114,14 @@ internal static class NodeLog
                 : $"{node} ended without output; its log is {path}");
     }
 
+    /// <summary>The reason in the node's last message 113; null if there is none.</summary>
+    public static string? WhySiloIsDown(string path, string node)
+    {
+        var before = $"The silo of {node} is not up: ";
+        var line = LinesFrom(path, 0).LastOrDefault(l => l.Contains(before, StringComparison.Ordinal));
+        return line?.Split(before)[1].Split(". The node serves")[0];
+    }
+
     /// <summary>The last line of the log; null if there is none.</summary>
     public static string? End(string path) =>
         LinesFrom(path, Math.Max(0, Length(path) - 10_000)).LastOrDefault(line => line.Trim().Length > 0)?.Trim();

@@ -65,8 +65,12 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
             var begin = terminal.Time.GetTimestamp();
             var ends = await Task.WhenAll(started.Select(s => WaitAsync(cluster, s, cancellation)));
             string[] ready = [.. started.Where((_, i) => ends[i] is null).Select(s => s.Node)];
-            if (ready.Length > 0 && ends.All(end => end is null or { IsOutside: true }))
-                return Ready(cluster, ready, begin);
+            var serves = ready.Length > 0 && ends.All(end => end is null or { IsOutside: true });
+            if (serves) await WaitForSilosAsync(cluster, ready, cancellation);
+            if (options.Json)
+                foreach (var (node, end) in started.Zip(ends))
+                    new StartReport(terminal, cluster, json: true).Report(node, end);
+            if (serves) return Ready(cluster, ready, begin);
             // A running node may still become ready, so with --detach it is left running. Without it, this command
             // ends here and stops what it started.
             if (!options.Detach || ends.Any(end => end is { Running: false }))
@@ -93,6 +97,14 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
             terminal.Error.WriteLine($"Stopped the nodes that this 'up' started: {string.Join(", ", own)}.");
     }
 
+    private async Task WaitForSilosAsync(LocalCluster cluster, string[] nodes, CancellationToken cancellation)
+    {
+        var silos = new SiloWait(
+            terminal.Time, cluster.StatusAsync, node => NodeLog.WhySiloIsDown(home.LogPath(node), node));
+        foreach (var warning in await silos.RunAsync(nodes, cancellation))
+            terminal.Error.WriteLine($"warning: {warning}");
+    }
+
     private int Ready(LocalCluster cluster, string[] nodes, long begin)
     {
         if (options.Json) return ExitCode.Ok;
@@ -108,8 +120,8 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
     private async Task<NotReady?> WaitAsync(LocalCluster cluster, Started node, CancellationToken cancellation)
     {
         var problem = await cluster.WaitReadyAsync(node, LocalCluster.StartTimeout, cancellation, terminal.Error);
-        if (options.Json) new StartReport(terminal, cluster, json: true).Report(node, problem);
-        else if (problem is { Running: true })
+        if (options.Json) return problem;
+        if (problem is { Running: true })
             terminal.Error.WriteLine(
                 $"{node.Node} is running but not ready: "
                 + NodeMessage.WithoutName(node.Node, problem.Reason));

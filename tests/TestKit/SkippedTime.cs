@@ -1,9 +1,9 @@
 using Microsoft.Extensions.Time.Testing;
 
-namespace OrleansKv.Cluster.Tests.Support;
+namespace OrleansKv.TestKit;
 
 /// <summary>Every wait ends immediately.</summary>
-internal sealed class SkippedTime : FakeTimeProvider
+public sealed class SkippedTime : FakeTimeProvider
 {
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {

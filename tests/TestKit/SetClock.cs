@@ -1,7 +1,7 @@
-namespace OrleansKv.Cluster.Tests.Support;
+namespace OrleansKv.TestKit;
 
 /// <summary>A time of day that is set while it is used. Timers and time stamps do not follow it.</summary>
-internal sealed class SetClock : TimeProvider
+public sealed class SetClock : TimeProvider
 {
     private long _offset;
 
