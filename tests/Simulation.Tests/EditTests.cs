@@ -7,7 +7,7 @@ public sealed class EditTests
 {
     private static readonly Edit Weaken = new(typeof(Subject), "IsWon", "votes >= _quorum", "votes >= _quorum - 1");
 
-    [Fact]
+    [Fact, Tier(2)]
     public void Every_control_finds_its_code() =>
         Assert.Equal("", string.Join('\n', MutantBuild.All.Select(Sources.ProblemOf).OfType<string>()));
 

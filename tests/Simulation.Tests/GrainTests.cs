@@ -21,21 +21,4 @@ public sealed class GrainTests
         var broken = OwnerScenarios.CheckTheme(1, name);
         Assert.True(broken is null, broken);
     }
-
-    /// <summary>Beside majority reads, with two activations of a key, and with views that disagree.</summary>
-    [Theory]
-    [InlineData("grains", 12)]
-    [InlineData("grains-and-clears", 3)]
-    [InlineData("grains-and-changes", 2)]
-    public void Gets_through_grains_are_linearizable(string theme, int seeds)
-    {
-        var answered = 0;
-        new Search(
-            $"whole hosts with {theme}",
-            seed => new ShellRun(ShellPlan.FromSeed(seed, theme)),
-            seed => ShellRun.Check(ShellPlan.FromSeed(seed, theme)),
-            run => answered += ((ShellRun)run).World.GrainReads).Run(usually: seeds, inLongRuns: 500);
-        Report.Line($"grains were asked for {answered} gets");
-        Assert.True(answered > 0 || Seeds.AreChosen || Seeds.Theme is not null);
-    }
 }

@@ -71,7 +71,7 @@ public sealed class LinearizabilityTests
         Found(5, 6, 7, 1),
     ]));
 
-    [Fact]
+    [Fact, Tier(2)]
     public void It_agrees_with_trying_every_order()
     {
         var dice = new Dice(1);

@@ -25,9 +25,8 @@ public sealed class NegativeControlTests(MutantBuild build, ITestOutputHelper ou
 }
 
 /// <summary>Each wrong reading in the product's shells must be caught by whole hosts under a seed.</summary>
-[Collection(HostControls.Name)]
 [Tier(2)]
-public sealed class ShellControlTests(MutantBuild build, ITestOutputHelper output)
+public sealed class ShellControlTests(MutantBuild build, ITestOutputHelper output) : IClassFixture<MutantBuild>
 {
     public static TheoryData<string> Names => [.. ReplicationMutants.All.Select(m => m.Name)];
 
@@ -42,13 +41,6 @@ public sealed class ShellControlTests(MutantBuild build, ITestOutputHelper outpu
         var broken = build.RunUnchanged(ReplicationMutants.All[0], 1);
         Assert.True(broken is null, broken);
     }
-}
-
-/// <summary>Tests of whole hosts in the assembly of the controls, which is loaded once for all of them.</summary>
-[CollectionDefinition(Name)]
-public sealed class HostControls : ICollectionFixture<MutantBuild>
-{
-    public const string Name = "whole hosts with controls";
 }
 
 internal static class Control

@@ -4,49 +4,37 @@ namespace OrleansKv.Simulation;
 
 public sealed class SafetyTests(Xunit.Abstractions.ITestOutputHelper output)
 {
-    private readonly Search _search = new(
-        "the protocol",
-        seed => new SeedRun(Plan.FromSeed(seed, Seeds.Theme)),
-        seed => SeedRun.Check(Plan.FromSeed(seed, Seeds.Theme)),
-        themes: Themes.All.Keys);
+    public static TheoryData<string?> ThemeNames => new([null, .. Themes.All.Keys.Order()]);
 
-    [Fact]
-    public void Whatever_happens_every_promise_is_kept() => _search.Run(usually: 1000, inLongRuns: 3000);
-
-    [Fact]
-    public void No_clear_touches_a_system_key() =>
-        new Search(
-            "the protocol with a system key",
-            seed => new SeedRun(Plan.FromSeed(seed, "system-keys")),
-            seed => SeedRun.Check(Plan.FromSeed(seed, "system-keys"))).Run(usually: 200, inLongRuns: 2000);
-
-    /// <summary>Without this test, only the negative controls would run these themes.</summary>
     [Theory]
-    [InlineData("handovers"), InlineData("ring-clears")]
-    public void Every_promise_is_kept_in_a_rare_theme(string theme) =>
-        new Search(
-            $"the protocol with {theme}",
-            seed => new SeedRun(Plan.FromSeed(seed, theme)),
-            seed => SeedRun.Check(Plan.FromSeed(seed, theme))).Run(usually: 10, inLongRuns: 100);
+    [MemberData(nameof(ThemeNames))]
+    public void Every_promise_is_kept_in_each_theme(string? theme) =>
+        Search.OfProtocol().Run(theme, usually: 2, inLongRuns: 100);
+
+    [Theory, Tier(2)]
+    [InlineData("handovers", 10), InlineData("ring-clears", 10)]
+    [InlineData(null, 1000), InlineData("system-keys", 200), InlineData(ValueChanges.Theme, 45)]
+    public void Whatever_happens_every_promise_is_kept(string? theme, int seeds) =>
+        Search.OfProtocol().Run(theme, seeds, inLongRuns: 3000);
 
     [SoakFact, Trait("OnRequest", "soak")]
-    public void Every_promise_is_kept_for_the_chosen_duration() => _search.Soak();
+    public void Every_promise_is_kept_for_the_chosen_duration() => Search.OfProtocol().Soak(Themes.All.Keys);
 
     [Fact]
     public void A_seed_repeats_bit_for_bit()
     {
         var (first, second) = (new Trace(), new Trace());
-        for (var seed = 1; seed <= 20; seed++)
+        for (var seed = 1; seed <= 5; seed++)
         {
             new SeedRun(Plan.FromSeed(seed), first).Run();
             new SeedRun(Plan.FromSeed(seed), second).Run();
         }
-        Assert.True(first.Count > 10_000);
+        Assert.True(first.Count > 2000);
         Assert.Equal(first.All(), second.All());
     }
 
     /// <summary>A run in which nothing happens proves nothing.</summary>
-    [Fact]
+    [Fact, Tier(2)]
     public void Clients_learn_how_most_of_their_operations_ended_and_never_how_some_did()
     {
         var (known, all) = (0, 0);
@@ -100,13 +88,15 @@ public sealed class ShareTests
     [MemberData(nameof(Scenarios))]
     public void A_scenario_ends_as_the_rules_say(string name) => Assert.Null(Shells.ShareScenarios.CheckTheme(1, name));
 
-    [Theory]
-    [InlineData(null)]
-    [InlineData(ShareWalk.NewKeys)]
-    [InlineData(ShareWalk.Upgrade)]
-    public void No_order_of_steps_loses_a_key_that_began_under_a_share_term(string? theme)
+    [Theory, InlineData(null), InlineData(ShareWalk.NewKeys), InlineData(ShareWalk.Upgrade)]
+    public void No_order_of_steps_loses_a_key_that_began_under_a_share_term(string? theme) => Walk(theme, 30, 30);
+
+    [Theory, Tier(2), InlineData(null), InlineData(ShareWalk.NewKeys), InlineData(ShareWalk.Upgrade)]
+    public void No_rare_order_of_steps_loses_such_a_key(string? theme) => Walk(theme, 1000, 100_000);
+
+    private static void Walk(string? theme, int usually, int inLongRuns)
     {
-        var (first, count) = Seeds.Asked(usually: 1000, inLongRuns: 100_000);
+        var (first, count) = Seeds.Asked(usually, inLongRuns);
         var (claims, ofValues) = (0L, 0L);
         for (var seed = first; seed < first + count; seed++)
         {

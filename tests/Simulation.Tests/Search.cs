@@ -1,19 +1,25 @@
 using System.Globalization;
+using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation;
 
 /// <summary>Many seeds, and what they add up to.</summary>
 /// <param name="what">The kind of simulation.</param>
-/// <param name="themes">What KV_THEME may bend it to; with another theme it does not run.</param>
+/// <param name="simulation">The run of a seed in a theme. With the theme null, the seed chooses one.</param>
 /// <param name="explain">The same seed once more, with what a reader needs to see what went wrong.</param>
 /// <param name="ended">Called after each run, for one at a time.</param>
 internal sealed class Search(
     string what,
-    Func<int, ISimulation> simulation,
-    Func<int, string?> explain,
-    Action<ISimulation>? ended = null,
-    IReadOnlyCollection<string>? themes = null)
+    Func<int, string?, ISimulation> simulation,
+    Func<int, string?, string?> explain,
+    Action<ISimulation>? ended = null)
 {
+    /// <summary>It gives whole hosts three voters, with crashes, pauses and partitions.</summary>
+    private const int FirstUsualSeed = 16;
+
+    /// <summary>Neighboring seeds draw similar plans: 1 to 15 all have the network that loses most.</summary>
+    private const int Stride = 23;
+
     private const int MostViolations = 10;
     private const long Pace = 30_000;
     private readonly Lock _gate = new();
@@ -28,35 +34,49 @@ internal sealed class Search(
     /// <summary>Seeds with a history that took too long to judge.</summary>
     public List<int> Undecided { get; } = [];
 
-    /// <summary>A fixed number of seeds, or the one asked for; it ends at the first violation.</summary>
-    public void Run(int usually, int inLongRuns)
+    public static Search OfProtocol() => new(
+        "the protocol",
+        (seed, theme) => new SeedRun(Plan.FromSeed(seed, theme)),
+        (seed, theme) => SeedRun.Check(Plan.FromSeed(seed, theme)));
+
+    public static Search OfHosts(Action<ShellWorld>? ended = null) => new(
+        "whole hosts",
+        (seed, theme) => new ShellRun(ShellPlan.FromSeed(seed, theme)),
+        (seed, theme) => ShellRun.Check(ShellPlan.FromSeed(seed, theme)),
+        run => ended?.Invoke(((ShellRun)run).World));
+
+    /// <summary>
+    /// A fixed number of seeds, or those asked for; it ends at the first violation. It runs none if KV_THEME names
+    /// another theme.
+    /// </summary>
+    public void Run(string? theme, int usually, int inLongRuns)
     {
-        if (Seeds.Theme is { } theme && themes?.Contains(theme) != true)
-        {
-            Report.Line($"{what}: left out, for they have no theme '{theme}'");
-            return;
-        }
+        if (!Seeds.Includes(theme)) return;
         var (first, count) = Seeds.Asked(usually, inLongRuns);
         // The usual seeds share the machine with other tests.
         var threads = TestKit.Effort.Of(usually: 1, inLongRuns: Environment.ProcessorCount);
-        Parallel.For(first, first + count, new() { MaxDegreeOfParallelism = threads }, (seed, loop) =>
+        Parallel.For(0, count, new() { MaxDegreeOfParallelism = threads }, (i, loop) =>
         {
-            if (!Try(seed)) loop.Stop();
+            var seed = Seeds.AreChosen ? first + i : FirstUsualSeed + (i * Stride);
+            if (!Try(seed, theme)) loop.Stop();
         });
-        Report.Line($"{what} from seed {first}: {this}");
+        Report.Line($"{what}, {theme ?? "mixed"}: {this}");
         Demand();
         Assert.Empty(Undecided);
     }
 
     /// <summary>New seeds, for KV_SOAK minutes: for a <see cref="SoakFactAttribute"/>.</summary>
-    public void Soak()
+    /// <param name="themes">Each seed draws one of them, unless KV_THEME names one.</param>
+    public void Soak(IEnumerable<string?> themes)
     {
+        string?[] drawn = [.. themes.Where(Seeds.Includes)];
+        if (drawn.Length == 0) return;
         var minutes = Seeds.Number("KV_SOAK")!.Value;
         var (start, first) = (Environment.TickCount64, Environment.TickCount & 0x3fffffff);
         var (end, next) = (start + minutes * 60_000L, start + Pace);
         for (var seed = first; Environment.TickCount64 < end && Violations.Count < MostViolations; seed++)
         {
-            if (!Try(seed)) Report.Line(Violations[^1]);
+            if (!Try(seed, new Dice(seed).Pick(drawn))) Report.Line(Violations[^1]);
             if (Environment.TickCount64 < next) continue;
             next += Pace;
             Report.Line($"{(Environment.TickCount64 - start) / 60_000.0,6:0.0} min of {what}: {this}");
@@ -67,15 +87,15 @@ internal sealed class Search(
 
     private void Demand() => Assert.True(Violations.Count == 0, string.Join('\n', Violations));
 
-    private bool Try(int seed)
+    private bool Try(int seed, string? theme)
     {
-        var run = simulation(seed);
+        var run = simulation(seed, theme);
         var broken = run.Run();
-        lock (_gate) Add(seed, run, isBroken: broken is not null);
+        lock (_gate) Add(seed, theme, run, isBroken: broken is not null);
         return broken is null;
     }
 
-    private void Add(int seed, ISimulation run, bool isBroken)
+    private void Add(int seed, string? theme, ISimulation run, bool isBroken)
     {
         ended?.Invoke(run);
         if (run.Judge.Undecided > 0) Undecided.Add(seed);
@@ -84,8 +104,8 @@ internal sealed class Search(
         _unknown += run.History.Unknown;
         _coverage += run.Judge.Coverage;
         if (!isBroken) return;
-        var theme = Seeds.Theme is { } asked ? $"KV_THEME={asked} " : "";
-        Violations.Add($"{explain(seed)}\nrepeat: {theme}./test.sh --seed {seed}");
+        var variable = theme is null ? "" : $"KV_THEME={theme} ";
+        Violations.Add($"{explain(seed, theme)}\nrepeat: {variable}./test.sh --seed {seed}");
     }
 
     public override string ToString()
@@ -97,15 +117,21 @@ internal sealed class Search(
 }
 
 /// <summary>
-/// What the environment asks for: KV_SEED repeats one seed, KV_SEEDS runs so many, KV_THEME bends all of
-/// them to one kind of trouble.
+/// What the environment asks for: KV_SEED repeats one seed, KV_SEEDS runs so many, KV_THEME selects one kind of
+/// trouble.
 /// </summary>
 internal static class Seeds
 {
-    public static string? Theme => Environment.GetEnvironmentVariable("KV_THEME");
+    private static string? Theme => Environment.GetEnvironmentVariable("KV_THEME");
 
     /// <summary>A few seeds that somebody asked for need not show all that the usual ones do.</summary>
-    public static bool AreChosen => Number("KV_SEED") is not null || Number("KV_SEEDS") is not null;
+    public static bool AreChosen => (Number("KV_SEED") ?? Number("KV_SEEDS")) is not null || Theme is not null;
+
+    /// <exception cref="InvalidOperationException">KV_THEME names no theme, so nothing would run.</exception>
+    public static bool Includes(string? theme) =>
+        Theme is null || Themes.All.ContainsKey(Theme) || ShellThemes.All.ContainsKey(Theme)
+            ? Theme is null || Theme == theme
+            : throw new InvalidOperationException($"KV_THEME: neither Themes nor ShellThemes has '{Theme}'.");
 
     /// <param name="usually">How many of them, unless the environment asks for other ones.</param>
     /// <param name="inLongRuns">How many with KV_LONG.</param>

@@ -6,6 +6,7 @@ using OrleansKv.Simulation.Mutants;
 namespace OrleansKv.Simulation;
 
 /// <summary>The edits of several mutants in one assembly: each acts alone, and none if none is chosen.</summary>
+[Tier(2)]
 public sealed class SwitchedTests
 {
     private const string Original = """

@@ -1,3 +1,4 @@
+using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations;
@@ -10,9 +11,13 @@ namespace OrleansKv.Replication.Watching;
 /// The changes of this replica in the order of their change numbers, read once for all watchers. Without watchers
 /// nothing runs, and the writer only reads one field.
 /// </summary>
+/// <remarks>
+/// Every wait resumes in its caller's context without passing through the thread pool, so a seed of the simulation
+/// orders it. A semaphore's cancelable wait does not, hence the channels.
+/// </remarks>
 /// <param name="progress">How far catch-up has examined each peer.</param>
 internal sealed class ChangeFeed(
-    Replica replica, ClusterContext cluster, Func<VersionVector> progress, ILogger log) : IDisposable
+    Replica replica, ClusterContext cluster, Func<VersionVector> progress, ILogger log)
 {
     /// <summary>Changes kept in memory; a watcher that is further behind reads the store.</summary>
     private const int Capacity = 16_384;
@@ -43,10 +48,9 @@ internal sealed class ChangeFeed(
     private readonly Lock _gate = new();
 
     /// <summary>Watchers that are far behind read the disk one at a time.</summary>
-    private readonly SemaphoreSlim _behind = new(1);
-    private readonly SemaphoreSlim _wake = new(0);
-    private TaskCompletionSource _more = NewSignal();
-    private int _isAwake;
+    private readonly Channel<bool> _diskTurn = Channel.CreateBounded<bool>(1);
+    private readonly Channel<bool> _wake = Channel.CreateBounded<bool>(1);
+    private TaskCompletionSource _more = new();
     private int _readers;
     private long _end;
     private long _epoch;
@@ -68,8 +72,7 @@ internal sealed class ChangeFeed(
         {
             for (var (since, work) = (0L, 0L); ;)
             {
-                await _wake.WaitAsync(cancellation);
-                Volatile.Write(ref _isAwake, 0);
+                await _wake.Reader.ReadAsync(cancellation);
                 if (cluster.Clock.Now - since >= Window) (since, work) = (cluster.Clock.Now, 0);
                 var from = Volatile.Read(ref _end);
                 ReadNew();
@@ -154,12 +157,6 @@ internal sealed class ChangeFeed(
         lock (_gate) return _watermarks.ReachedBy(position, after);
     }
 
-    public void Dispose()
-    {
-        _wake.Dispose();
-        _behind.Dispose();
-    }
-
     private long Epoch
     {
         get
@@ -171,14 +168,12 @@ internal sealed class ChangeFeed(
     /// <summary>A bare promise is not an event.</summary>
     private static bool HasEntry(ChangedKey changed) => !changed.Accepted.IsNone;
 
-    private static TaskCompletionSource NewSignal() =>
-        new(TaskCreationOptions.RunContinuationsAsynchronously);
-
     private async Task<bool> WaitForChangeAsync(Task more, TimeSpan limit, CancellationToken cancellation)
     {
         try
         {
             await more.WaitAsync(limit, cluster.Time, cancellation);
+            await Task.Yield(); // leaves the thread of the feed, which has other watchers to wake
             return true;
         }
         catch (TimeoutException)
@@ -188,10 +183,7 @@ internal sealed class ChangeFeed(
     }
 
     /// <summary>Called on the thread of the writer.</summary>
-    private void Wake(StoreBatch committed)
-    {
-        if (Interlocked.Exchange(ref _isAwake, 1) == 0) _wake.Release();
-    }
+    private void Wake(StoreBatch committed) => _wake.Writer.TryWrite(true);
 
     /// <summary>Reads the store to its end. A watermark is set only if nothing was stored meanwhile.</summary>
     private void ReadNew()
@@ -213,6 +205,7 @@ internal sealed class ChangeFeed(
     private void Append(IReadOnlyList<ChangedKey> page, long whole, long number, VersionVector peers)
     {
         var epoch = Store.State.Epoch;
+        TaskCompletionSource waiting;
         lock (_gate)
         {
             foreach (var changed in page.Where(changed => changed.Change > _end && HasEntry(changed)))
@@ -221,14 +214,15 @@ internal sealed class ChangeFeed(
             if (whole > 0) _watermarks.Add(number, _end, peers, cluster.Clock.Now);
             if (page.Count == 0 && epoch == _epoch) return;
             _epoch = epoch;
-            _more.TrySetResult();
-            _more = NewSignal();
+            waiting = _more;
+            _more = new();
         }
+        waiting.SetResult();
     }
 
     private async Task<FeedPage> ReadStoreAsync(long position, CancellationToken cancellation)
     {
-        await _behind.WaitAsync(cancellation);
+        await _diskTurn.Writer.WriteAsync(true, cancellation);
         try
         {
             var last = Store.LastChange;
@@ -240,7 +234,7 @@ internal sealed class ChangeFeed(
         }
         finally
         {
-            _behind.Release();
+            _diskTurn.Reader.TryRead(out _);
         }
     }
 }

@@ -54,10 +54,8 @@ public sealed class WatchHub : IWatchable, IDisposable
     /// <summary>Ends the open watches when the replica has lost its vote: it no longer sees every change.</summary>
     internal void Interrupt() => _ = Interlocked.Exchange(ref _vote, new()).CancelAsync();
 
-    /// <summary>Called after the replica has stopped, since its writer calls the feed.</summary>
     public void Dispose()
     {
-        _feed.Dispose();
         _reads.Dispose();
         _stop.Dispose();
         _vote.Dispose();

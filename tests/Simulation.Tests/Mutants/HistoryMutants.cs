@@ -74,8 +74,8 @@ internal static class HistoryMutants
             new(typeof(BackupEntries), "ToBackup", ", HasPast: false", "")),
         Wrong("a restore replaces the history of a deleted key", "ARestoreLeavesALivingHistory",
             new(typeof(HistoryRules), "Restored", "&& !entry.HasPast", "")),
-        Wrong("a watch skips what a history lacks", HistoryScenarios.Watching, ReportsNoGap),
-        Wrong("a token passes a key before its last revision", HistoryScenarios.Watching, new(
+        Wrong("a watch skips what a history lacks", "AWatchResumesBetweenRevisions", ReportsNoGap),
+        Wrong("a token passes a key before its last revision", "AWatchResumesBetweenRevisions", new(
             typeof(Watcher), "NextAsync", "foreach (var revision in",
             "Advance(change.Change); foreach (var revision in")),
     ];

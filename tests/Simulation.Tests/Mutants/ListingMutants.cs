@@ -54,7 +54,7 @@ internal static class WatchMutants
 {
     public static IReadOnlyList<Mutant> All { get; } =
     [
-        .. Written.Select(mutant => mutant with { Check = typeof(Shells.WatchRun).FullName! }),
+        .. Written.Select(mutant => mutant with { Check = typeof(Shells.ShellRun).FullName! }),
         new("a deletion that a blank replaces does not count as erased", 1, new Edit(
             typeof(StoredRow), "IsDeletionErasedBy", "later.FollowsErased(entry)", "later is null"))
         {

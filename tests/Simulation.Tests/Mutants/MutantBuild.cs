@@ -26,10 +26,7 @@ public sealed class MutantBuild
         global using OrleansKv.TestKit.Histories;
         """;
 
-    internal static readonly IReadOnlyList<Mutant> All =
-    [
-        .. Readings.Mutants, .. ReplicationMutants.All, .. WatchMutants.All, .. OperationMutants.All,
-    ];
+    internal static readonly IReadOnlyList<Mutant> All = [.. Readings.Mutants, .. ReplicationMutants.All];
 
     private static readonly Dictionary<string, int> Numbers = All
         .Select((mutant, i) => (mutant.Name, Number: i + 1))

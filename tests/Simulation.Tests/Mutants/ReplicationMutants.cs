@@ -22,6 +22,7 @@ internal static class ReplicationMutants
         .. GroupMutants.All,
         .. HistoryMutants.All,
         .. GrainMutants.All,
+        .. WatchMutants.All,
         Rare("the age of a retry has no slack", "ARetryIsSlow",
             new(typeof(RetryLogCopy), "WithSentAfter", "+ AgeSlack", "")),
         Rare("catch-up moves on before it looks", "CatchUpIsInterrupted", new(
@@ -73,7 +74,7 @@ internal static class ReplicationMutants
                 "voter.Node == _options.Node && voter.DiskId == _replica.Store.Identity.DiskId",
                 "voter.Node == _options.Node")),
         new("a lookup takes another request for this one", 500, new Edit(
-            typeof(QuorumOperations), "FindAsync", "&& change.IsRequestOf(applied)", ""))
+            typeof(Batch), "Decide", "&& change.IsRequestOf(same)", ""))
         {
             Theme = "impostors",
         },

@@ -1,7 +1,6 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Watching;
 
 namespace OrleansKv.Simulation.Mutants;
 
@@ -11,23 +10,6 @@ internal static class Sources
     private const string Prefix = "source/";
 
     public static IReadOnlyDictionary<string, string> All { get; } = Read();
-
-    /// <summary>
-    /// The feed of the watches waits in ways that continue on the thread pool, whose order is not the seed's. Here the
-    /// same waits end in the loop of the simulation.
-    /// </summary>
-    private static Edit[] Waits =>
-    [
-        new(typeof(ChangeFeed), "RunAsync", "_wake.WaitAsync(cancellation)",
-            "_wake.WaitAsync(CancellationToken.None)"),
-        new(typeof(ChangeFeed), "ReadStoreAsync", "_behind.WaitAsync(cancellation)",
-            "_behind.WaitAsync(CancellationToken.None)"),
-        new(typeof(ChangeFeed), "WaitForChangeAsync", "await more.WaitAsync(limit, cluster.Time, cancellation);",
-            """
-            await ContinueHereAsync().WaitAsync(limit, cluster.Time, cancellation);
-            async Task ContinueHereAsync() => await more;
-            """),
-    ];
 
     /// <summary>
     /// The product's own checks would end many wrong readings at their first step. A control is to show that the
@@ -81,7 +63,7 @@ internal static class Sources
             using var reader = new StreamReader(assembly.GetManifestResourceStream(name)!);
             all[name[Prefix.Length..].Replace('\\', '/')] = reader.ReadToEnd();
         }
-        foreach (var (file, text) in With(new("all controls", 1, [.. Waits, NoInvariants]), all)) all[file] = text;
+        foreach (var (file, text) in With(new("all controls", 1, NoInvariants), all)) all[file] = text;
         return all;
     }
 }

@@ -42,7 +42,7 @@ internal static class SystemKeyMutants
             Theme = "system-keys",
         },
         new("a listing shows system keys", 50, new Edit(
-            typeof(ReplicaRequestHandler), "Scan", "|| !page.Any(IsHidden)", "|| page.Count >= 0"))
+            typeof(ReplicaPage), "Add", "if (!request.Keys.ShowsSystem && key.IsSystem) return Skip(key);", ""))
         {
             Theme = "system-keys",
         },

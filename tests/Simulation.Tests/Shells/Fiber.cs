@@ -8,8 +8,8 @@ internal sealed class Fiber(Loop loop, Process process)
 {
     private const int Stack = 256 * 1024;
 
-    private readonly SemaphoreSlim _go = new(0);
-    private readonly SemaphoreSlim _back = new(0);
+    private readonly Turn _go = new();
+    private readonly Turn _back = new();
     private Thread? _thread;
     private bool _isStarted;
     private bool _isKilled;
@@ -72,5 +72,18 @@ internal sealed class Fiber(Loop loop, Process process)
             _isOver = true;
             _back.Release();
         }
+    }
+
+    /// <summary>
+    /// It blocks without spinning. Both threads share one processor, so a waiter that spins only delays the other, and
+    /// one that yields gives a whole time slice to another process.
+    /// </summary>
+    private sealed class Turn
+    {
+        private readonly AutoResetEvent _given = new(false);
+
+        public void Release() => _given.Set();
+
+        public void Wait() => _given.WaitOne();
     }
 }

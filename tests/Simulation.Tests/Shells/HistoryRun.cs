@@ -9,7 +9,7 @@ namespace OrleansKv.Simulation.Shells;
 /// </summary>
 internal sealed class HistoryRun
 {
-    /// <summary>The theme in which the keys are also watched. It runs only where <see cref="WatchRun"/> does.</summary>
+    /// <summary>The theme in which the keys are also watched.</summary>
     public const string Watched = "watched";
 
     private const int Clients = 8;

@@ -20,11 +20,8 @@ internal static class HistoryScenarios
         OverdueRevisionsAreHiddenAndTrimmed, AnEndedPolicyTakesItsHistories, APurgeWaitsForALock,
         ADeletedKeyIsErasedAfterItsHistory, AFullDiskTakesADeleteAndAPurge, TakesKeepNoValue, AClearDeletesHistories,
         AGroupKeepsEachMember, ABackupRestoresHistories, ARestoreLeavesALivingHistory, ALiftAddsNoRevision,
-        APurgeTakesHiddenRevisions,
+        APurgeTakesHiddenRevisions, AWatchResumesBetweenRevisions,
     }.ToDictionary(scenario => scenario.Method.Name);
-
-    /// <summary>It runs only where <see cref="WatchRun"/> does.</summary>
-    public const string Watching = nameof(AWatchResumesBetweenRevisions);
 
     private static readonly Caller Admin = new(Grant.Everything("a test"), DoorRules.Default);
 
@@ -37,7 +34,7 @@ internal static class HistoryScenarios
                 ? Calm.Timing with { Grace = 500 }
                 : Calm.Timing,
         },
-        name == Watching ? AWatchResumesBetweenRevisions : All[name]);
+        All[name]);
 
     public static void Keep(this TransactionScript s, string prefix, int count, long? age = null)
     {

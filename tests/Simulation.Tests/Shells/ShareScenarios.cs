@@ -21,10 +21,14 @@ internal static class ShareScenarios
         {
             Seed = seed,
             HasGrains = false,
-            HasFences = name != nameof(AWholeShareRaisesTheLevel),
+            FromLevel = LevelOf(name),
+            ToLevel = LevelOf(name),
             Timing = TransactionScript.Plan.Timing with { Grace = 2000 },
         },
         All[name]);
+
+    private static int LevelOf(string name) =>
+        name == nameof(AWholeShareRaisesTheLevel) ? FeatureLevel.Times : FeatureLevel.Latest;
 
     /// <summary>Waits for the share terms.</summary>
     private static Key[] KeysOf(TransactionScript s, ShellNode owner)

@@ -54,13 +54,13 @@ internal sealed class ShellClient(ShellWorld world, int number)
                 Start();
                 return;
             }
-            if (!world.Plan.HasTimes) world.Witness.Retried(change);
+            if (!world.Plan.RetriesHaveAges) world.Witness.Retried(change);
             else if (change.Age == 0) change = change with { SentAfter = _ask.Received };
             // Until no node works on it any more: what arrives late is the other way round.
-            var pause = world.Plan.HasTimes ? _ask.Limit : 0;
+            var pause = world.Plan.RetriesHaveAges ? _ask.Limit : 0;
             world.Loop.After(pause + world.Dice.Around(world.Plan.ThinkTime), () =>
             {
-                var again = world.Plan.HasTimes ? change with { Age = world.Loop.Now - since } : change;
+                var again = world.Plan.RetriesHaveAges ? change with { Age = world.Loop.Now - since } : change;
                 Try(key, again, attempts - 1, since);
             });
         });

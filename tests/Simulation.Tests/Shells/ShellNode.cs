@@ -58,7 +58,7 @@ internal sealed class ShellNode
                 _world.Dice.Random.Next(), machine);
             Silo = _world.Plan.HasGrains ? new(_world, process, Host) : null;
             Host.Driver.PageRows = Host.CatchUp.PageRows = 1 + (_world.Plan.Seed % 4);
-            if (_world.Plan.HasRanges) Host.Replica.Runs.ShortestRun = 1;
+            if (_world.Plan.ActsLarge) Host.Replica.Runs.ShortestRun = 1;
             var starting = Host.StartAsync();
             if (!starting.IsCompletedSuccessfully)
                 _world.Fail(new Violation(null, $"{Id} does not start: {starting.Exception}"));

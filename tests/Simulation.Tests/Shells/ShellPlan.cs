@@ -22,27 +22,25 @@ internal sealed record ShellPlan(int Seed)
     public long Patience { get; init; } = 900;
     public ReplicationTiming Timing { get; init; } = new();
 
-    /// <summary>False: the nodes are of a version that does not understand share terms.</summary>
+    /// <summary>
+    /// For an upgrade: the feature level of a new disk. The nodes raise it during the run, one after the other.
+    /// </summary>
+    public int FromLevel { get; init; } = FeatureLevel.Latest;
+
+    /// <summary>For an upgrade that has not ended: the highest level that the nodes announce.</summary>
+    public int ToLevel { get; init; } = FeatureLevel.Latest;
+
+    /// <summary>False: no share term is prepared, as happens for a while after every start.</summary>
     public bool HasShareTerms { get; init; } = true;
 
-    /// <summary>The cluster records times, and every repeat says how old it is: none is applied twice.</summary>
-    public bool HasTimes { get; init; }
+    /// <summary>Every retry says how old it is, so none is applied twice.</summary>
+    public bool RetriesHaveAges { get; init; }
 
     /// <summary>
-    /// The nodes know the latest level, and repeat what an owner did not answer. Unless they also have times, they
-    /// raise their levels during the run, one after the other. Otherwise they are of a release that does not.
+    /// The few keys are treated as many: listings have pages in both directions, and skip even one deleted key, and
+    /// every clear sweeps.
     /// </summary>
-    public bool HasFences { get; init; }
-
-    /// <summary>The highest feature level that the nodes announce.</summary>
-    public int Level =>
-        HasFences ? FeatureLevel.Latest : HasTimes || HasRanges ? FeatureLevel.Times : FeatureLevel.First;
-
-    /// <summary>
-    /// Listings go by ranges, in both directions, and skip even one deleted key; every clear sweeps. Otherwise they are
-    /// those of a cluster with older programs.
-    /// </summary>
-    public bool HasRanges { get; init; }
+    public bool ActsLarge { get; init; }
 
     public long SyncTime { get; init; } = 4;
     public double SlowSync { get; init; }
@@ -127,7 +125,7 @@ internal sealed record ShellPlan(int Seed)
     public double Read { get; init; } = 0.3;
     public double Expiring { get; init; }
 
-    /// <summary>Clients that watch all keys: only in <see cref="WatchRun"/>.</summary>
+    /// <summary>Clients that watch all keys.</summary>
     public int Watchers { get; init; }
 
     /// <summary>The share of times at which such a client begins again instead of resuming.</summary>
@@ -151,14 +149,14 @@ internal sealed record ShellPlan(int Seed)
         var theme = dice.Pick<Func<ShellPlan, ShellPlan>>(
             p => p, p => p, p => p, ShellThemes.Restarts, ShellThemes.Fresh, ShellThemes.Sleepy, ShellThemes.Founding,
             ShellThemes.Clears);
-        return theme(Swarm(seed, dice)) with { HasFences = seed % 3 == 0 };
+        return theme(Swarm(seed, dice));
     }
 
     /// <param name="theme">One of <see cref="ShellThemes.All"/>; null: as the seed has it.</param>
     public static ShellPlan FromSeed(int seed, string? theme) =>
         theme is null ? FromSeed(seed) : ShellThemes.All[theme](Swarm(seed, new Dice(seed * 37 + 11)));
 
-    internal static ShellPlan Swarm(int seed, Dice dice) => new(seed)
+    private static ShellPlan Swarm(int seed, Dice dice) => new(seed)
     {
         Voters = dice.Pick(3, 3, 3, 5),
         Keys = dice.Pick(1, 1, 2, 4),

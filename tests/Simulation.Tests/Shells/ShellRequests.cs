@@ -87,7 +87,7 @@ internal sealed class ShellRequests(ShellWorld world)
     {
         var attempts = world.Keys.Where(key => !key.IsSystem).ToDictionary(key => key, world.History.BeginGet);
         var omissions = attempts.Keys.ToDictionary(key => key, world.Witness.Listing);
-        var query = world.Plan.HasRanges
+        var query = world.Plan.ActsLarge
             ? new("", null, world.Dice.Pick(1, 2, 100)) { Descending = world.Dice.Chance(0.5) }
             : new ListQuery("", null, 100);
         var call = new ShellCall<ListResult>(
@@ -102,7 +102,7 @@ internal sealed class ShellRequests(ShellWorld world)
             foreach (var (key, attempt) in attempts)
             {
                 var read = Read(query, list, found, key);
-                if (read is ReadResult.Absent && world.Plan.HasRanges) omissions[key]();
+                if (read is ReadResult.Absent && world.Plan.ActsLarge) omissions[key]();
                 world.History.End(attempt, read);
             }
             then();

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Simulation.Shells;
 
@@ -14,8 +15,7 @@ internal static class ShellThemes
             ["deletes"] = Deletes,
             ["lists"] = Lists,
             ["cleared-lists"] = plan => Lists(plan) with { Clear = 0.08, Floors = true },
-            ["pages"] = plan => Lists(plan) with { HasFences = true, Expiring = 0.2 },
-            ["cleared-pages"] = plan => Lists(plan) with { HasFences = true, Clear = 0.08, Floors = true },
+            ["expiring-lists"] = plan => Lists(plan) with { Expiring = 0.2 },
             ["backups"] = Backups,
             ["cleared-backups"] = plan => Backups(plan) with { Clear = 0.03, Floors = true },
             ["transaction-backups"] = plan => Transactions(plan) with { BackupEvery = 100 },
@@ -35,7 +35,7 @@ internal static class ShellThemes
             ["grains"] = Grains,
             ["grains-and-clears"] = plan => Grains(plan) with { Clear = 0.03 },
             ["grains-and-changes"] = plan => Changing(Grains(plan)),
-            [ValueChanges.Theme] = plan => plan with { IsOnValues = true, HasTimes = true, Impostor = 0 },
+            [ValueChanges.Theme] = plan => plan with { IsOnValues = true, RetriesHaveAges = true, Impostor = 0 },
             ["system-keys"] = SystemKeys,
             ["transactions"] = Transactions,
             ["transactions-and-clears"] = plan => Transactions(plan) with { Clear = 0.1, Retry = 0 },
@@ -43,11 +43,28 @@ internal static class ShellThemes
                 plan.Seed % 3 == 0 ? Transactions(Replaced(plan)) : Changing(Transactions(plan)),
             ["damaged"] = Damaged,
             ["new-keys"] = NewKeys,
-            ["new-keys-replaced"] = plan =>
-                NewKeys(plan) with { Replacements = 3, GoesBackward = false, HasFences = true },
+            ["new-keys-replaced"] = plan => NewKeys(plan) with { Replacements = 3, GoesBackward = false },
             ["changes"] = Changes,
             ["new-keys-changes"] = plan => Changing(NewKeys(plan)),
+            ["slow-feed"] = WatchThemes.SlowFeed,
+            ["new-watches"] = WatchThemes.NewWatches,
+            ["erased"] = WatchThemes.Erased,
+            ["watches"] = WatchThemes.Any,
+            ["upgrade"] = Upgrade,
+            ["upgrade-and-nodes"] = plan => Upgrade(plan.Seed % 3 == 0 ? Replaced(plan) : Changes(plan)),
+            ["unfinished-upgrade"] = UnfinishedUpgrade,
         }.ToFrozenDictionary();
+
+    /// <summary>Disks of each older level, which is raised under load and in trouble.</summary>
+    private static ShellPlan Upgrade(ShellPlan plan) =>
+        plan with { FromLevel = FeatureLevel.First + (plan.Seed % (FeatureLevel.Latest - FeatureLevel.First)) };
+
+    /// <summary>The level stays, as it does while one node still runs the older release.</summary>
+    private static ShellPlan UnfinishedUpgrade(ShellPlan plan)
+    {
+        var old = Upgrade(plan);
+        return old with { ToLevel = old.FromLevel, HasSystemKey = true, List = 0.15, Impostor = 0.2 };
+    }
 
     /// <summary>
     /// Few keys, so that transactions meet. A client repeats only where no node is paused (rule R60).
@@ -58,9 +75,8 @@ internal static class ShellThemes
         Clients = 0,
         Keys = 2 + (plan.Keys % 3),
         HasSystemKey = false,
-        HasFences = true,
-        HasTimes = true,
-        HasRanges = true,
+        RetriesHaveAges = true,
+        ActsLarge = true,
         Clear = 0,
         GrainFails = plan.Duplicate / 5,
         Retry = plan.PauseEvery == 0 ? 0.9 : 0,
@@ -131,6 +147,7 @@ internal static class ShellThemes
     internal static ShellPlan Founding(ShellPlan plan) => plan with
     {
         TroubleAtOnce = true,
+        FromLevel = FeatureLevel.First, // where every new cluster begins
         LosesDisk = true,
         CrashEvery = 200,
         RestartAfter = 100,
@@ -203,7 +220,6 @@ internal static class ShellThemes
     internal static ShellPlan Replaced(ShellPlan plan) => plan with
     {
         Replacements = 3,
-        HasFences = true,
         LosesDisk = false,
         GoesBackward = false,
         CrashEvery = 300,
@@ -220,7 +236,7 @@ internal static class ShellThemes
         Voters = 1 + (plan.Seed % 5),
         Keys = 4,
         HasSystemKey = plan.Seed % 2 == 0,
-        HasRanges = plan.Seed % 3 == 0,
+        ActsLarge = plan.Seed % 3 == 0,
         Floors = true,
         Clients = 5,
         OperationsPerClient = 30,
@@ -235,7 +251,6 @@ internal static class ShellThemes
     {
         Changes = 4,
         Spares = 3,
-        HasFences = true,
         LosesDisk = false,
         GoesBackward = false,
         ClockError = 0,
@@ -262,7 +277,7 @@ internal static class ShellThemes
     /// </summary>
     internal static ShellPlan Repeats(ShellPlan plan) => plan with
     {
-        HasTimes = true,
+        RetriesHaveAges = true,
         Keys = 1,
         HasSystemKey = false,
         Clients = 5,
@@ -308,7 +323,6 @@ internal static class ShellThemes
 
     private static ShellPlan FailingOwners(ShellPlan plan) => Repeats(plan) with
     {
-        HasFences = true,
         Clients = 8,
         OperationsPerClient = 20,
         ThinkTime = 5,
@@ -329,8 +343,7 @@ internal static class ShellThemes
     /// <summary>Many gets of few keys that are being written, while the silos disagree about their owners.</summary>
     private static ShellPlan Grains(ShellPlan plan) => plan with
     {
-        HasFences = true,
-        HasTimes = true,
+        RetriesHaveAges = true,
         HasSystemKey = false,
         Keys = Math.Min(plan.Keys, 2),
         Clients = 6,
@@ -370,7 +383,6 @@ internal static class ShellThemes
         Clear = 0.15,
         List = 0.15,
         Replacements = plan.Seed % 2,
-        HasFences = plan.Seed % 2 == 1, // older programs list and catch up in another way
     };
 
     /// <summary>
@@ -414,7 +426,7 @@ internal static class ShellThemes
     /// <summary>Listings all the time, of keys that are deleted, expire and are erased, while replicas lag.</summary>
     internal static ShellPlan Lists(ShellPlan plan) => plan with
     {
-        HasRanges = true,
+        ActsLarge = true,
         HasSystemKey = plan.Seed % 2 == 0,
         Keys = 3,
         Clients = 5,
@@ -436,9 +448,8 @@ internal static class ShellThemes
     /// <summary>Busy writers of many keys, and backups that overlap. Some messages are very late.</summary>
     internal static ShellPlan Backups(ShellPlan plan) => plan with
     {
-        HasFences = true,
-        HasTimes = true,
-        HasRanges = true,
+        RetriesHaveAges = true,
+        ActsLarge = true,
         BackupEvery = 150,
         Keys = 6,
         Clients = 5,

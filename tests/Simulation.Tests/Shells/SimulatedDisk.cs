@@ -86,8 +86,8 @@ internal sealed class SimulatedDisk(ShellWorld world, NodeId node)
 
     private static MemoryStore New(ShellWorld world, NodeId node)
     {
-        var disk = new MemoryStore(node, world.NewGuid(), world.NewStart()) { Sweeps = world.Plan.HasRanges };
-        if (world.Plan.HasTimes) disk.Commit(new() { Level = world.Plan.Level });
+        var disk = new MemoryStore(node, world.NewGuid(), world.NewStart()) { Sweeps = world.Plan.ActsLarge };
+        disk.Commit(new() { Level = world.Plan.FromLevel });
         return disk;
     }
 

@@ -25,7 +25,7 @@ internal sealed class SimulatedWire(
         return new OpenStream(connection, process, sender)
         {
             TakesShareTerms = world.Plan.HasShareTerms,
-            Level = world.Plan.Level,
+            Level = world.Plan.ToLevel,
         };
     }
 

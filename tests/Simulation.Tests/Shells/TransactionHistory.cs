@@ -19,8 +19,6 @@ internal sealed class TransactionHistory(ShellWorld world)
     /// <summary>Transactions on several keys that were acknowledged with writes.</summary>
     public int Commits { get; set; }
 
-    public int Requests => _requests.Count;
-
     public IReadOnlyList<Transcribed> All => _requests;
 
     public bool IsUndecided { get; private set; }

@@ -19,9 +19,8 @@ internal sealed class TransactionScript
     public static readonly ShellPlan Plan = new(1)
     {
         Keys = 3,
-        HasFences = true,
-        HasTimes = true,
-        HasRanges = true,
+        RetriesHaveAges = true,
+        ActsLarge = true,
         Duplicate = 0,
         Delay = 1,
         SyncTime = 1,

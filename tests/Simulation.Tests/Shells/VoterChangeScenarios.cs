@@ -50,7 +50,7 @@ internal static class VoterChangeScenarios
             Spares = All[name].Voters == 2 ? 0 : 3,
             Keys = 3,
             HasSystemKey = true,
-            HasFences = true,
+            FromLevel = name is "dead-before-level-3" or "begun-by-release" ? FeatureLevel.First : FeatureLevel.Latest,
             Timing = new(Operation: 1500, Round: 300, Ping: 50, Suspicion: 400, CatchUp: 100, Grace: 1000),
         };
         var world = new ShellWorld(plan, null);

@@ -1,0 +1,123 @@
+using OrleansKv.Consensus;
+using OrleansKv.Simulation.Shells;
+
+namespace OrleansKv.Simulation;
+
+/// <summary>
+/// Many seeds of each theme of whole hosts. A run in which nothing happens proves nothing, so the tests also check that
+/// the seeds reach what their theme is about.
+/// </summary>
+[Tier(2)]
+public sealed class ThemeTests
+{
+    [Fact]
+    public void Whole_hosts_keep_every_promise_whatever_happens()
+    {
+        var (known, all) = (0, 0);
+        Search.OfHosts(world => (known, all) = (known + world.History.Known, all + world.History.Count))
+            .Run(null, usually: 100, inLongRuns: 500);
+        Demand(known >= all / 3 && known <= all - (all / 100), $"{known} of {all} operations have a known end");
+    }
+
+    [Theory]
+    [InlineData("lossy", 2, 20), InlineData("impostors", 2, 20), InlineData("deletes", 2, 20)]
+    [InlineData("missed", 2, 20), InlineData("backward", 2, 20), InlineData("damaged", 10, 500)]
+    [InlineData("floors", 10, 300), InlineData("system-keys", 10, 300), InlineData("clocks", 25, 1000)]
+    [InlineData("lists", 5, 600), InlineData("cleared-lists", 5, 600), InlineData("expiring-lists", 5, 600)]
+    [InlineData(ValueChanges.Theme, 5, 300), InlineData("watches", 4, 1000), InlineData("unfinished-upgrade", 8, 200)]
+    public void Whole_hosts_keep_every_promise_in_the_theme(string theme, int usually, int inLongRuns) =>
+        Search.OfHosts().Run(theme, usually, inLongRuns);
+
+    /// <summary>Although its owner fails, and the key forgets its id (rules R60 and R68 to R70).</summary>
+    [Theory]
+    [InlineData("repeats", 10), InlineData("owners", 8)]
+    [InlineData("owners-and-clocks", 3), InlineData("owners-and-clears", 3), InlineData("owners-and-erasing", 3)]
+    public void A_change_that_is_repeated_is_applied_at_most_once(string theme, int seeds) =>
+        Search.OfHosts().Run(theme, seeds, inLongRuns: 500);
+
+    /// <summary>Beside majority reads, with two activations of a key, and with views that disagree.</summary>
+    [Theory]
+    [InlineData("grains", 12), InlineData("grains-and-clears", 3), InlineData("grains-and-changes", 2)]
+    public void Gets_through_grains_are_linearizable(string theme, int seeds)
+    {
+        var answered = 0;
+        Search.OfHosts(world => answered += world.GrainReads).Run(theme, seeds, inLongRuns: 500);
+        Demand(answered > 0, $"grains were asked for {answered} gets");
+    }
+
+    [Theory, Trait("Part", "voters")]
+    [InlineData("upgrade", 8), InlineData("upgrade-and-nodes", 4)]
+    public void Whole_hosts_keep_every_promise_while_they_raise_their_level(string theme, int seeds)
+    {
+        var raised = 0;
+        Search.OfHosts(world => raised += world.Nodes.Count(node => node.Disk.Content.Level == FeatureLevel.Latest))
+            .Run(theme, seeds, inLongRuns: 200);
+        Demand(raised >= seeds, $"{raised} disks have reached the latest level");
+    }
+
+    /// <summary>Each disk may be lost in turn, under load and in trouble, and the old ones come back.</summary>
+    [Fact, Trait("Part", "voters")]
+    public void Whole_hosts_keep_every_promise_while_disks_are_replaced()
+    {
+        var (replaced, back) = (0, 0);
+        Search.OfHosts(world => (replaced, back) = (replaced + world.Operator.Replaced, back + world.Copies.Count))
+            .Run("replaced", usually: 15, inLongRuns: 500);
+        Demand(replaced >= 7 && back > 0, $"{replaced} disks were replaced, and {back} of the old ones came back");
+    }
+
+    /// <summary>One to five voters among up to eight nodes (rules R71 to R78).</summary>
+    [Theory, Trait("Part", "voters")]
+    [InlineData("changes", 8), InlineData("new-keys-changes", 2)]
+    public void Whole_hosts_keep_every_promise_while_voters_are_changed(string theme, int seeds)
+    {
+        var reached = new List<int>();
+        Search.OfHosts(world => reached.Add(world.Changer.Reached)).Run(theme, seeds, inLongRuns: 500);
+        Demand(reached.Sum() >= reached.Count / 2, $"{reached.Sum()} changes of the voters were completed");
+    }
+
+    /// <summary>Most new keys need no prepare (rule R56).</summary>
+    [Theory, Trait("Part", "new-keys")]
+    [InlineData("new-keys", 12), InlineData("new-keys-replaced", 6)]
+    public void Whole_hosts_keep_every_promise_of_keys_that_are_created_and_erased_again(string theme, int seeds)
+    {
+        var claims = 0;
+        Search.OfHosts(world => claims += world.Witness.Claims).Run(theme, seeds, inLongRuns: 1000);
+        Demand(claims > 8 * seeds, $"{claims} first accepts without a prepare were stored");
+    }
+
+    /// <remarks>Rules R79 to R85.</remarks>
+    [Theory, Trait("Part", "transactions")]
+    [InlineData("backups", 3), InlineData("cleared-backups", 2), InlineData("transaction-backups", 2)]
+    [InlineData("changing-backups", 2), InlineData("replaced-backups", 2)]
+    public void Every_backup_is_one_instant(string theme, int seeds)
+    {
+        var (complete, disputed) = (0, 0);
+        Search.OfHosts(world =>
+        {
+            complete += world.Backups.Complete;
+            disputed += world.Backups.Disputed;
+        }).Run(theme, seeds, inLongRuns: 500);
+        Demand(disputed > 0, $"{complete} backups were checked; the snapshots of {disputed} disagreed");
+    }
+
+    [Theory, Trait("Part", "transactions")]
+    [InlineData("transactions", 10), InlineData("transactions-and-clears", 5), InlineData("transactions-and-nodes", 3)]
+    public void Transactions_are_strictly_serializable(string theme, int seeds)
+    {
+        var runs = new List<(int Commits, bool IsUndecided)>();
+        Search.OfHosts(world => runs.Add((world.Transactions.Commits, world.Transactions.IsUndecided)))
+            .Run(theme, seeds, inLongRuns: 1000);
+        var commits = runs.Sum(run => run.Commits);
+        var undecided = runs.Count(run => run.IsUndecided);
+        Demand(
+            commits >= runs.Count && undecided * 10 <= runs.Count,
+            $"{commits} transactions with several writes were acknowledged; {undecided} histories undecided");
+    }
+
+    private static void Demand(bool isReached, string figures)
+    {
+        if (Seeds.AreChosen) return;
+        Report.Line(figures);
+        Assert.True(isReached, figures);
+    }
+}
