@@ -38,5 +38,6 @@ public sealed record ReplicationTiming(
     internal const int MaxPing = 10_000;
 
     /// <summary>Pause between pings while no request is sent; at most <see cref="MaxPing"/>.</summary>
-    internal int IdlePing => Math.Max(Ping, Math.Min(Suspicion / 2, MaxPing));
+    /// <remarks>Tests set it: they suspect late, and yet need the status of a peer soon.</remarks>
+    internal int IdlePing { get => field > 0 ? field : Math.Max(Ping, Math.Min(Suspicion / 2, MaxPing)); init; }
 }

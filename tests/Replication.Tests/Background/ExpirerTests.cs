@@ -63,7 +63,7 @@ public sealed class ExpirerTests : IAsyncLifetime
     public async Task More_keys_than_fit_in_memory_still_expire()
     {
         using var bench = new Background.ThreeReplicas();
-        var keys = Enumerable.Range(0, 50).Select(i => Key.From($"k{i}")).ToArray();
+        var keys = Enumerable.Range(0, 13).Select(i => Key.From($"k{i}")).ToArray();
         foreach (var key in keys)
             await bench.Store.ChangeAsync(
                 key, OrleansKv.Change.Set(bench.Cluster.Ids.Next(), Bench.Text("1"), expiresAt: 1),

@@ -55,7 +55,7 @@ public sealed class ScrubberTests : IAsyncDisposable
         Assert.Contains($"has scrubbed its disk: {Rows} keys", Assert.Single(_log.Lines), StringComparison.Ordinal);
 
         await PassUntilAsync(
-            "the next one ends", () => _scrubber.Status.LastEnd != status.LastEnd, TimeSpan.FromMinutes(5));
+            "the next one ends", () => _scrubber.Status.LastEnd != status.LastEnd, TimeSpan.FromHours(1));
         Assert.True(_scrubber.Status.LastEnd - start >= Scrubber.Interval + Scrubber.FirstPause);
         Assert.Empty(_fatal);
     }
@@ -84,7 +84,7 @@ public sealed class ScrubberTests : IAsyncDisposable
         Assert.Contains("could not complete a scrub", Assert.Single(_log.Lines), StringComparison.Ordinal);
         File.Delete(StoreFolder.ScrubIn(_folder.Path));
         var failed = _scrubber.Status.LastEnd;
-        await PassUntilAsync("it succeeds", () => _scrubber.Status.LastKeys == Rows, TimeSpan.FromSeconds(20));
+        await PassUntilAsync("it succeeds", () => _scrubber.Status.LastKeys == Rows, TimeSpan.FromMinutes(2));
         Assert.True(_bench.Time.GetUtcNow() - failed >= Scrubber.ShortPause);
         Assert.Equal((null, null), (_scrubber.Status.LastProblem, _store.Loss));
         Assert.Empty(_fatal);

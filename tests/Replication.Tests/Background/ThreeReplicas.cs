@@ -43,7 +43,7 @@ internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
 
     public bool IsSwitching => false;
 
-    public int Level => FeatureLevel.First;
+    public int Level => FeatureLevel.Latest;
 
     public long Epoch => Own.State.Epoch;
 

@@ -20,6 +20,10 @@ internal sealed class AnnouncedLevel(IPeerTransport real, Func<int> level) : IPe
 
         public int Level => level;
 
+        public bool TakesTraces => stream.TakesTraces;
+
+        public bool TakesShareTerms => stream.TakesShareTerms;
+
         public ValueTask DisposeAsync() => stream.DisposeAsync();
     }
 }

@@ -14,7 +14,7 @@ public sealed class FeatureLevelTests
     public async Task The_level_is_raised_once_all_nodes_run_a_program_that_knows_it()
     {
         NodeId? old = NodeId.Parse("C");
-        await using var cluster = new HostCluster("A", "B", "C")
+        await using var cluster = new HostCluster(FeatureLevel.First, "A", "B", "C")
         {
             Wire = (peer, real) =>
                 new AnnouncedLevel(real, () => peer == old ? FeatureLevel.First : FeatureLevel.Latest),
@@ -43,8 +43,6 @@ public sealed class FeatureLevelTests
     public async Task Nothing_is_exchanged_with_an_older_program_after_that()
     {
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
-        await Poll.UntilAsync(
-            "all have raised it", () => cluster.Disks.Values.All(disk => disk.Level == FeatureLevel.Latest));
         using var http = new HttpClient { BaseAddress = new($"http://{cluster.PeerAddress("A")}") };
         using var request = new HttpRequestMessage(HttpMethod.Get, PeerServer.StreamPath);
         request.Headers.Connection.Add("Upgrade");

@@ -21,7 +21,7 @@ public sealed class HistoryTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _cluster = await HostCluster.AtLevelAsync(FeatureLevel.Latest);
+        _cluster = await HostCluster.ServingAsync();
         _engine = EngineOf(_cluster["A"]);
     }
 
@@ -35,7 +35,8 @@ public sealed class HistoryTests : IAsyncLifetime
     [Fact]
     public async Task No_policy_is_set_while_a_node_runs_the_previous_release()
     {
-        await using var older = await HostCluster.AtLevelAsync(FeatureLevel.Histories - 1);
+        await using var older = await HostCluster.AtLevelAsync(
+            FeatureLevel.Histories - 1, HostCluster.Quick with { Operation = 2000 });
         using var engine = EngineOf(older["A"]);
         var refused = (await engine.SetPolicyAsync(Admin, new("", 3), default)).Value;
         Assert.Contains("finish the upgrade", Assert.IsType<WriteResult.NotApplied>(refused).Reason);

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using OrleansKv.Consensus;
 using OrleansKv.Hosting;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Clocks;
@@ -21,7 +22,10 @@ internal sealed class HostCluster : IAsyncDisposable
 {
     /// <summary>Frequent catch-up, and long timeouts for a busy machine.</summary>
     public static readonly ReplicationTiming Quick = new(
-        Operation: 8000, Round: 3000, Ping: 20, Suspicion: 6000, CatchUp: 30);
+        Operation: 8000, Round: 3000, Ping: 20, Suspicion: 6000, CatchUp: 30)
+    {
+        IdlePing = 100,
+    };
 
     /// <summary>For tests that look at exact rows or terms, which a repair or an erasure would change.</summary>
     public static readonly ReplicationTiming Undisturbed = Quick with { CatchUp = 3_600_000, Grace = 3_600_000 };
@@ -29,10 +33,17 @@ internal sealed class HostCluster : IAsyncDisposable
     private readonly Dictionary<NodeId, NodeAddress> _addresses;
 
     public HostCluster(params string[] names)
+        : this(FeatureLevel.Latest, names)
+    {
+    }
+
+    /// <param name="fromLevel">The feature level of the disks, for tests of an upgrade.</param>
+    public HostCluster(int fromLevel, params string[] names)
     {
         _addresses = names.ToDictionary(
             NodeId.Parse, _ => new NodeAddress("127.0.0.1:1", FreePorts.NextAddress()));
         foreach (var name in names) Disks[name] = new(NodeId.Parse(name), Guid.NewGuid());
+        foreach (var disk in Disks.Values) disk.Commit(new() { Level = fromLevel });
     }
 
     public ReplicationTiming Timing { get; init; } = Quick;
@@ -67,18 +78,21 @@ internal sealed class HostCluster : IAsyncDisposable
 
     /// <summary>A key that the node owns while A, B and C are up.</summary>
     public static Key KeyOwnedBy(string node) => Key.From(Enumerable.Range(0, 100).Select(i => $"k{i}")
-        .First(key => Rendezvous.Owner(key, Consensus.NodeSet.First(3).ToArray()) == NodeId.Parse(node)));
+        .First(key => Rendezvous.Owner(key, NodeSet.First(3).ToArray()) == NodeId.Parse(node)));
 
-    /// <summary>Three serving nodes at this feature level, whose programs know no higher one.</summary>
+    /// <summary>Three nodes, each of which knows that the others vote.</summary>
+    public static Task<HostCluster> ServingAsync(ReplicationTiming? timing = null) =>
+        AtLevelAsync(FeatureLevel.Latest, timing);
+
+    /// <summary>For tests of an upgrade: three serving nodes whose programs know no higher level.</summary>
     public static async Task<HostCluster> AtLevelAsync(int level, ReplicationTiming? timing = null)
     {
         string[] names = ["A", "B", "C"];
-        var cluster = new HostCluster(names)
+        var cluster = new HostCluster(level, names)
         {
             Timing = timing ?? Quick,
             Wire = (_, transport) => new AnnouncedLevel(transport, () => level),
         };
-        foreach (var disk in cluster.Disks.Values) disk.Commit(new() { Level = level });
         foreach (var name in names) await cluster.StartAsync(name);
         await Poll.UntilAsync(
             "all vote", () => cluster.Hosts.Values.All(host => host.Cluster.Replicas.Links.All(link => link.IsVoting)));

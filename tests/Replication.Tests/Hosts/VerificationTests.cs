@@ -44,7 +44,7 @@ public sealed class VerificationTests
         Assert.Null(cluster["A"].Status.Problem);
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task Writes_deletes_expiries_clears_and_a_node_that_catches_up_are_no_differences()
     {
         await using var cluster = await HostCluster.FormedAsync(HostCluster.Quick with { Grace = 1000 }, "A", "B", "C");
@@ -85,7 +85,6 @@ public sealed class VerificationTests
     public async Task An_altered_key_of_an_application_is_repaired_too()
     {
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
-        await Poll.UntilAsync("the level is raised", () => cluster.Disks.Values.All(disk => disk.Level > 1));
         var key = Applications.Stored("shop", Key.From("state"));
         await cluster["A"].Store.ChangeAsync(key, Change.Set(cluster["A"].Ids.Next(), Bench.Text("right")), default);
         await SettledAsync(cluster, key);

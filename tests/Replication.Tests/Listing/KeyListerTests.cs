@@ -172,10 +172,11 @@ public sealed class KeyListerTests
     private Task<ListResult> ListAsync(string prefix, string? after, int limit) =>
         _lister.RunAsync(new(prefix, after, limit), CancellationToken.None).AsTask().Soon();
 
+    /// <summary>Each replica has another ballot, so the key must be read by itself.</summary>
     private void Put(string name, params int[] at)
     {
         _store.Keys.Add(Key.From(name));
-        foreach (var i in at) _bench.Links[i].Store.Put(Key.From(name), Samples.Accepted(1, "x"));
+        foreach (var i in at) _bench.Links[i].Store.Put(Key.From(name), Samples.Accepted(1 + i, "x"));
     }
 
     private sealed class ChosenStore : IKeyValueStore

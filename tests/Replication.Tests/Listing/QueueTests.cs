@@ -25,7 +25,7 @@ public sealed class QueueTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
-    [Theory]
+    [Theory, Tier(2)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task The_first_key_behind_many_deleted_ones_costs_a_few_rows(bool descending)
@@ -47,7 +47,7 @@ public sealed class QueueTests : IAsyncLifetime
         Assert.Equal(Name(Entries / 2), Assert.Single(again.Keys).Key.Text);
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task Workers_at_all_nodes_take_every_key_once_and_rarely_compete()
     {
         await EachAsync(Enumerable.Range(0, Entries), i => _cluster.SetAsync("A", Name(i), "1"));

@@ -12,14 +12,13 @@ public sealed class ApplicationKeysTests : IAsyncLifetime
 {
     private HostCluster _cluster = null!;
 
-    public async Task InitializeAsync() => _cluster = await HostCluster.FormedAsync("A", "B", "C");
+    public async Task InitializeAsync() => _cluster = await HostCluster.ServingAsync();
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task They_are_watched_by_their_application_alone_and_no_clear_concerns_them()
     {
-        await RaisedAsync();
         await using var own = await Follower.StartAsync(_cluster["B"], "_/apps/shop/");
         await using var ordinary = await Follower.StartAsync(_cluster["B"]);
         await SetAsync("shop", "a");
@@ -46,7 +45,7 @@ public sealed class ApplicationKeysTests : IAsyncLifetime
     [Fact]
     public async Task They_wait_for_the_feature_level()
     {
-        await using var alone = new HostCluster("A", "B", "C");
+        await using var alone = new HostCluster(FeatureLevel.First, "A", "B", "C");
         await alone.StartAsync("A");
         var result = await alone["A"].Store.ChangeAsync(
             KeyOf("shop", "k"), Change.Set(alone["A"].Ids.Next(), Bench.Text("v")), default);
@@ -56,7 +55,6 @@ public sealed class ApplicationKeysTests : IAsyncLifetime
     [Fact]
     public async Task A_full_disk_refuses_them_and_lets_them_be_deleted()
     {
-        await RaisedAsync();
         await SetAsync("shop", "k");
         foreach (var disk in _cluster.Disks.Values) disk.Room = DiskRoom.Full;
         await Poll.UntilAsync("all know it", () =>
@@ -69,9 +67,6 @@ public sealed class ApplicationKeysTests : IAsyncLifetime
     }
 
     private static Key KeyOf(string application, string key) => Applications.Stored(application, Key.From(key));
-
-    private Task RaisedAsync() => Poll.UntilAsync(
-        "the level is raised", () => _cluster.Disks.Values.All(disk => disk.Level >= FeatureLevel.Applications));
 
     private async Task SetAsync(string name, string key) => Assert.IsType<WriteResult.Committed>(
         await _cluster["A"].Store.ChangeAsync(

@@ -74,13 +74,17 @@ public sealed class ClockTests : IDisposable
     }
 
     [Fact]
-    public async Task Without_a_majority_of_clocks_a_time_to_live_is_refused_and_everything_else_is_served()
+    public async Task Without_a_majority_of_clocks_changes_are_refused_and_reads_are_served()
     {
         _bench.SetClocks(null, null);
-        var change = _operations.ChangeAsync(K, Lasting("a", Minute), _bench.Cluster.Clock.Deadline);
-        while (!change.IsCompleted && _bench.Cluster.Clock.Now < 10_000) _bench.Pass(10);
-        Assert.Contains("clocks", Assert.IsType<WriteResult.NotApplied>(await change.Soon()).Reason);
-        Assert.IsType<WriteResult.Committed>(await ChangeAsync(_bench.Set("a")));
+        foreach (var change in new[] { Lasting("a", Minute), _bench.Set("a") }) // its id is stored with a time
+        {
+            var changing = _operations.ChangeAsync(K, change, _bench.Cluster.Clock.Deadline);
+            _bench.Pass(_bench.Cluster.Timing.Operation);
+            var refusal = Assert.IsType<WriteResult.NotApplied>(await _bench.PassUntilAsync(changing));
+            Assert.Contains("clocks", refusal.Reason);
+        }
+        Assert.IsType<ReadResult.Absent>(await _operations.ReadAsync(K, _bench.Cluster.Clock.Deadline));
     }
 
     private Change Lasting(string text, long ttl) => _bench.Set(text) with { Ttl = ttl };

@@ -54,7 +54,7 @@ public sealed class LegacyKeysTests
 
     private static async Task<HostCluster> StartAsync(params string[] running)
     {
-        var cluster = new HostCluster("A", "B", "C");
+        var cluster = new HostCluster(FeatureLevel.First, "A", "B", "C");
         var ballot = new Ballot(1, NodeId.Parse("A"), 1, 1);
         foreach (var disk in cluster.Disks.Values)
         {

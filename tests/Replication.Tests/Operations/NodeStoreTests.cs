@@ -13,7 +13,7 @@ using OrleansKv.TestKit.Stores;
 namespace OrleansKv.Replication.Operations;
 
 /// <remarks>
-/// docs/internals/architecture.md, One put. At level 2; <see cref="ChangeDispatchesTests"/> has level 3.
+/// docs/internals/architecture.md, One put. <see cref="ChangeDispatchesTests"/> has owners that fail.
 /// </remarks>
 public sealed class NodeStoreTests
 {
@@ -25,7 +25,7 @@ public sealed class NodeStoreTests
     [InlineData("A"), InlineData("B")]
     public async Task A_change_goes_to_the_grain_of_its_owner_with_its_deadline(string owner)
     {
-        await using var cluster = await HostCluster.AtLevelAsync(FeatureLevel.Times);
+        await using var cluster = await HostCluster.ServingAsync();
         var (a, grains) = (cluster["A"], new FakeGrains(owner));
         a.Proposers.Attach(new FakeGrains(owner));
         cluster[owner].Proposers.Attach(grains);
@@ -40,8 +40,8 @@ public sealed class NodeStoreTests
 
     [Theory]
     [InlineData(FeatureLevel.Times, false, true)]
-    [InlineData(FeatureLevel.Fences, false, false)]
-    [InlineData(FeatureLevel.Fences, true, true)]
+    [InlineData(FeatureLevel.Latest, false, false)]
+    [InlineData(FeatureLevel.Latest, true, true)]
     public async Task A_bulk_change_activates_no_grain_once_all_nodes_know_the_hint(
         int level, bool isActive, bool reachesGrain)
     {
@@ -57,7 +57,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task A_call_that_the_silo_loses_is_taken_back_and_applied_once()
     {
-        await using var cluster = await HostCluster.AtLevelAsync(FeatureLevel.Times);
+        await using var cluster = await HostCluster.ServingAsync();
         var (a, grains) = (cluster["A"], new FakeGrains("A") { LosesCalls = true });
         a.Proposers.Attach(grains);
         var committed = await ChangeAsync(a, Change.Increment(a.Ids.Next(), 1));
@@ -117,7 +117,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task An_owner_without_grains_proposes_the_change_itself()
     {
-        await using var cluster = await HostCluster.AtLevelAsync(FeatureLevel.Times);
+        await using var cluster = await HostCluster.ServingAsync();
         var a = cluster["A"];
         a.Proposers.Attach(new FakeGrains("B"));
         Assert.Equal(new WriteResult.Committed(1, true), await ChangeAsync(a, Set(a)));
@@ -128,7 +128,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task A_forwarded_change_goes_through_the_grain_of_its_receiver_and_no_further()
     {
-        await using var cluster = await HostCluster.AtLevelAsync(FeatureLevel.Times);
+        await using var cluster = await HostCluster.ServingAsync();
         var atB = new FakeGrains("A");
         Attach(cluster, new("B"), atB);
         atB.Answer.SetResult(Committed);
@@ -138,7 +138,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task A_change_that_cannot_be_sent_to_its_owner_is_proposed_by_this_node()
     {
-        await using var cluster = await HostCluster.AtLevelAsync(FeatureLevel.Times);
+        await using var cluster = await HostCluster.ServingAsync();
         var a = cluster["A"];
         await cluster.StopAsync("B");
         await Poll.UntilAsync("the break is noticed", () => !a.Cluster.Replicas.Links[1].IsReachable);
@@ -147,7 +147,7 @@ public sealed class NodeStoreTests
     }
 
     [Fact]
-    public async Task A_change_whose_owner_is_lost_is_unknown_and_is_not_proposed_again()
+    public async Task Before_level_3_a_change_whose_owner_is_lost_is_unknown_and_is_not_proposed_again()
     {
         await using var cluster = await HostCluster.AtLevelAsync(FeatureLevel.Times);
         var (a, grains) = (cluster["A"], new FakeGrains("B"));
@@ -160,7 +160,7 @@ public sealed class NodeStoreTests
     }
 
     [Fact]
-    public async Task A_grain_that_throws_leaves_the_change_unknown_unless_the_chosen_entry_has_it()
+    public async Task Before_level_3_a_grain_that_throws_leaves_the_change_unknown_unless_the_chosen_entry_has_it()
     {
         await using var cluster = await HostCluster.AtLevelAsync(FeatureLevel.Times);
         var (a, change, failing) = (cluster["A"], Set(cluster["A"]), new FakeGrains("B"));
@@ -175,7 +175,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task An_operation_that_arrives_after_its_deadline_is_not_started()
     {
-        await using var cluster = await HostCluster.AtLevelAsync(FeatureLevel.Times);
+        await using var cluster = await HostCluster.ServingAsync();
         var b = cluster["B"];
         var late = b.Cluster.StoreTime.OwnUnixNow - 5000;
         var (written, shown) = (Reply(), Reply());
@@ -209,7 +209,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task Grains_that_were_replaced_do_not_detach_the_new_ones()
     {
-        await using var cluster = await HostCluster.AtLevelAsync(FeatureLevel.Times);
+        await using var cluster = await HostCluster.ServingAsync();
         var (node, old, current) = (cluster["A"].Proposers, new FakeGrains("A"), new FakeGrains("A"));
         node.Attach(old);
         node.Attach(current);

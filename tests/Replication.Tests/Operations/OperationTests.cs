@@ -18,7 +18,6 @@ public sealed class OperationTests : IDisposable
 
     public OperationTests()
     {
-        _bench.Level = FeatureLevel.Latest;
         _proposer = new(K, _bench.Cluster);
         _operations = new(_bench.Cluster, _proposer);
     }
@@ -84,7 +83,7 @@ public sealed class OperationTests : IDisposable
     [Fact]
     public async Task A_node_at_level_1_forwards_nothing_newer()
     {
-        await using var cluster = new HostCluster("A", "B", "C");
+        await using var cluster = new HostCluster(FeatureLevel.First, "A", "B", "C");
         await cluster.StartAsync("A");
         cluster["A"].Proposers.Attach(new FakeGrains("B"));
         foreach (var change in OperationCases.All.Select(found => found.Spelling.Change).Where(c => !IsOfFirstLevel(c)))

@@ -16,7 +16,6 @@ public sealed class RepeatTimeTests
         int quiet, bool isSaid, bool isApplied)
     {
         var (bench, key) = (new Bench(), Key.From("busy"));
-        bench.Level = FeatureLevel.Times;
         var group = bench.Cluster;
         using var proposer = new KeyProposer(key, group);
         var store = new KeyOperations(group, proposer);

@@ -50,6 +50,8 @@ public sealed class PeerLinkTests : IAsyncDisposable
     [Fact]
     public async Task A_pong_that_was_overtaken_does_not_take_back_the_news_of_a_stop()
     {
+        await _link.DisposeAsync();
+        _link = NewLink(Quick with { IdlePing = Quick.Ping });
         await ConnectAsync();
         _b.IsSilent = true;
         await Poll.UntilAsync("a ping waits", () => !_b.UnansweredPings.IsEmpty);
@@ -219,7 +221,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
         _b.Holds = true;
         await using var old = new PeerLink(
             NodeId.Parse("B"), _address, new OldTransport(new HttpPeerTransport(NodeId.Parse("B"), _address)),
-            new FakeNode("A"), Quick, TimeProvider.System, NullLogger.Instance);
+            new FakeNode("A") { Level = FeatureLevel.First }, Quick, TimeProvider.System, NullLogger.Instance);
         old.Start();
         await Poll.UntilAsync("the second stream is open", () => old.IsReachable);
         var traced = Pull(1) with { Trace = new(ActivityTraceId.CreateRandom(), ActivitySpanId.CreateRandom()) };
@@ -342,7 +344,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
 
         public FrameIdentity? Identity => FrameIdentity.Of(Cluster);
 
-        public int Level { get; set; } = FeatureLevel.First;
+        public int Level { get; set; } = FeatureLevel.Latest;
 
         public Hello Hello => new(
             NodeId.Parse(name), Cluster.Find(NodeId.Parse(name))!.DiskId, "A,B", true, Cluster);

@@ -15,7 +15,6 @@ public sealed class QuorumPageTests
 
     public QuorumPageTests()
     {
-        foreach (var link in _bench.Links) link.TakesPages = true;
         _lister = new(
             _bench.Cluster, _ => Task.FromResult<ReadResult>(new ReadResult.Found(Bench.Text("read"), 1, null)));
     }
@@ -124,7 +123,7 @@ public sealed class QuorumPageTests
     }
 
     /// <summary>A key that is read by itself counts.</summary>
-    [Theory]
+    [Theory, Tier(2)]
     [InlineData(false, 2)]
     [InlineData(true, 8)]
     public async Task A_count_names_keys_only_where_the_replicas_differ(bool differs, int mostScans)
@@ -139,9 +138,12 @@ public sealed class QuorumPageTests
             A.Accept("a", ballot: 1, "as many keys, but others");
             B.Accept("b", ballot: 1, "as many keys, but others");
         }
+        foreach (var link in _bench.Links) // as for a range that has only a part of the keys
+            link.Instead = request => request is PeerRequest.Census ? new PeerReply.Census(1, null) : null;
         var page = await _lister.RunAsync(new("", null, 1) { Mode = ListMode.Count }, default);
         Assert.Equal((PeerRequest.Count.MaxValues + 6L + (differs ? 2 : 0), null), (page.Count, page.Cursor));
-        Assert.InRange(_bench.Links[1].Requests.Count(request => request is not PeerRequest.Ballots), 2, mostScans);
+        var scans = _bench.Links[1].Requests.Count(asked => asked is not (PeerRequest.Ballots or PeerRequest.Census));
+        Assert.InRange(scans, 2, mostScans);
     }
 
     [Theory]

@@ -85,7 +85,7 @@ public sealed class SnapshotMergeTests
         Assert.Equal(expected, string.Join(", ", Shown(page)));
         Assert.Equal(10, page!.HighestRevision);
         Assert.Empty(_bench.Links[2].Requests);
-        Assert.All(_bench.Links[1].Requests, request => Assert.Equal(7, ((PeerRequest.Page)request).Snapshot));
+        Assert.All(_bench.Links[1].Requests, request => Assert.Equal(7, SnapshotOf(request)));
     }
 
     [Fact]
@@ -100,7 +100,7 @@ public sealed class SnapshotMergeTests
         Assert.Empty(_bench.Links[2].Requests);
         Assert.All(
             _bench.Links.SelectMany(link => link.Requests),
-            request => Assert.Equal(7, Assert.IsType<PeerRequest.Page>(request).Snapshot));
+            request => Assert.Equal(7, SnapshotOf(request)));
     }
 
     [Theory]
@@ -133,6 +133,9 @@ public sealed class SnapshotMergeTests
 
     private static IEnumerable<string> Shown(MergedPage? page) =>
         page!.Records.Decode().Select(entry => Rows.Shown(entry.Key, entry.Value));
+
+    private static long SnapshotOf(PeerRequest request) =>
+        request is PeerRequest.Block block ? block.Snapshot : Assert.IsType<PeerRequest.Page>(request).Snapshot;
 
     private SnapshotMerge NewMerge() => new(_bench.Cluster, 7, NodeSet.Of([Samples.A, Samples.B]));
 

@@ -38,7 +38,7 @@ internal sealed class Bench : ITermSource, INodeState
 
     public bool IsSwitching => false;
 
-    public int Level { get; set; } = FeatureLevel.First;
+    public int Level { get; set; } = FeatureLevel.Latest;
 
     public long Epoch => Links[0].Store.State.Epoch;
 

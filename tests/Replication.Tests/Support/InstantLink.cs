@@ -23,8 +23,7 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
 
     public bool TakesRanges { get; set; } = true;
 
-    /// <summary>Off unless a test is about pages: a listing then reads every key by itself.</summary>
-    public bool TakesPages { get; set; }
+    public bool TakesPages => TakesRanges;
 
     /// <summary>What the clock of the node shows; null: the clock of the test.</summary>
     public Func<ClockReading>? Shows { get; set; }
@@ -77,7 +76,10 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
         PeerRequest.Ballots m => ReplicaScan.Ballots(Store, m.Keys),
         PeerRequest.Heads m => HandoverScan.Heads(Store, m),
         PeerRequest.Copy m => HandoverScan.Copy(Store, m),
-        _ => throw new InvalidOperationException(),
+        PeerRequest.Census m => ReplicaScan.Census(Store, m.Keys.Span),
+        PeerRequest.Block m => new SnapshotBlock(Store, m).Read(),
+        PeerRequest.Recall m => new PeerReply.Recalled(new DroppedIds().Recall(m.Query)), // as after a restart
+        _ => throw new InvalidOperationException($"{request}"),
     };
 
     private Reply Apply(Request request)
