@@ -85,7 +85,7 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
         Assert.Equal(dead.Id, await ProposerAsync(b, key));
 
         await Cluster.KillSiloAsync(dead);
-        await Poll.UntilAsync("all know the verdict", () => Cluster.Nodes.All(node => node.OwnerOf(key) != dead.Id));
+        await Cluster.AgreeOnOwnersAsync(b.Id, c.Id);
 
         Assert.All(b.Host.Cluster.Replicas.Links, link => Assert.True(link.IsVoting));
         foreach (var node in Cluster.Nodes) Assert.Equal(c.OwnerOf(key), await ProposerAsync(node, key));
@@ -167,12 +167,14 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
         foreach (var key in keys) Assert.True(await last.TextAsync(key) is "before" or "after");
     }
 
-    /// <returns>The node that proposed a put.</returns>
+    /// <summary>The stored ballot does not show it: any node may repair the key under a ballot of its own.</summary>
+    /// <returns>The node whose grain was given a put.</returns>
     private async Task<NodeId> ProposerAsync(SiloNode at, string key)
     {
-        Assert.IsType<WriteResult.Committed>(await at.SetAsync(key, "v"));
-        await Cluster.ReplicatedAsync(key);
-        return Cluster.Running[0].Host.Replica.Store.Read(Key.From(key))!.Accepted.Node;
+        var put = Change.Set(StoreText.NewId(), StoreText.Of("v"));
+        Assert.IsType<WriteResult.Committed>(await at.ChangeAsync(key, put));
+        await Poll.UntilAsync("a grain is given the put", () => Cluster.Proposers.ContainsKey(put.Id));
+        return Cluster.Proposers[put.Id];
     }
 
     /// <returns>How many changes were committed; every one was.</returns>

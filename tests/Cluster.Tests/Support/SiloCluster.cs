@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -49,6 +50,9 @@ public sealed class SiloCluster : IAsyncLifetime
 
     /// <summary>The log of all silos.</summary>
     public NodeLog Log { get; } = new();
+
+    /// <summary>For each change, the node whose grain was first asked to propose it.</summary>
+    public ConcurrentDictionary<OperationId, NodeId> Proposers { get; } = [];
 
     private NodeId[] Ids => [.. Nodes.Select(n => n.Id)];
 
@@ -105,7 +109,13 @@ public sealed class SiloCluster : IAsyncLifetime
         await Poll.UntilAsync("the replicas reach each other", () => Nodes.All(IsConnected));
         await Poll.UntilAsync("the level is raised", () =>
             Nodes.All(n => n.Status.FeatureLevel == FeatureLevel.Latest));
+        await AgreeOnOwnersAsync(Ids);
     }
+
+    /// <summary>Waits until every running replica gives the keys to these nodes.</summary>
+    public Task AgreeOnOwnersAsync(params NodeId[] owners) => Poll.UntilAsync(
+        $"all take {string.Join(',', owners)} for the owners",
+        () => Nodes.Where(n => n.HasReplica).All(n => n.Host.Owners.Eligible == NodeSet.Of(owners)));
 
     /// <summary>Kills the whole node, silo and replica, without a handover.</summary>
     public Task KillAsync(SiloNode node) => Task.WhenAll(node.StopReplicaAsync(), KillSiloAsync(node));
@@ -163,6 +173,13 @@ public sealed class SiloCluster : IAsyncLifetime
         silo.ConfigureLogging(logging => logging.AddProvider(Log));
         silo.Services.AddSingleton<TimeProvider>(node.Clock);
         silo.AddOrleansKvGrains(node.Host, node.Engine, node, EverySilo.Instance);
+        silo.AddIncomingGrainCallFilter(call =>
+        {
+            if (call.Request.GetArgumentCount() == 1
+                && call.Request.GetArgument(0) is Local<ProposerCall> { Value.Change: { } change })
+                Proposers.TryAdd(change.Id, node.Id);
+            return call.Invoke();
+        });
         silo.Services.AddSingleton<PartialView>();
         silo.Services.AddSingleton(services =>
             new ActiveNodes(
