@@ -44,11 +44,11 @@ public class Pipes
     }
 
     /// <summary>A file or a connection of the command then has the number of the output.</summary>
-    [UnixTheory]
+    [UnixTheory, Tier(2)]
     [InlineData("set k 1 >&-", 0, 1)]
     [InlineData("set k 1 >&- 2>&-", 0, 1)]
     [InlineData("import in 2>&-", 0, 1)]
-    [InlineData("import in 2> /dev/full", 0, 1)]
+    [InlineData("import in 2< in", 0, 1)]
     [InlineData("export - >&-", 1, 0)]
     [InlineData("backup - >&-", 1, 0)]
     public async Task A_closed_output_fails_only_where_a_copy_was_asked_for(string command, int code, int stored)
@@ -69,7 +69,7 @@ public class Pipes
     {
         var self = Environment.ProcessPath!;
         var host = Path.GetFileName(self) == "dotnet" ? self : "dotnet";
-        var program = Path.Combine(AppContext.BaseDirectory, "kv.dll");
+        var program = TestKit.Processes.Repository.Command;
         return Process.Start(new ProcessStartInfo("sh", ["-c", script, host, program])
         {
             WorkingDirectory = home,

@@ -59,8 +59,8 @@ public sealed class FaultTests
         Assert.Equal("xxxxxx"u8, array);
     }
 
-    /// <summary>The client's own connect timeout: a listener whose queue is full does not answer.</summary>
-    [Fact]
+    /// <summary>The client's own connect timeout: on Linux, a listener whose queue is full does not answer.</summary>
+    [LinuxFact]
     public async Task A_change_whose_connection_was_never_established_is_not_applied()
     {
         using var listener = new Socket(SocketType.Stream, ProtocolType.Tcp);

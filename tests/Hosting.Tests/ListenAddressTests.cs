@@ -66,7 +66,10 @@ public sealed class ListenAddressTests
         address.EnsureFree();
         await using var app = await StartAsync(address);
         using var http = new HttpClient();
-        foreach (var host in HasIPv6Loopback() ? new[] { "127.0.0.1", "127.0.0.2", "[::1]" } : ["127.0.0.1"])
+        List<string> hosts = ["127.0.0.1"];
+        if (OperatingSystem.IsLinux()) hosts.Add("127.0.0.2"); // macOS has only one such address
+        if (HasIPv6Loopback()) hosts.Add("[::1]");
+        foreach (var host in hosts)
             Assert.Equal("here", await http.GetStringAsync($"http://{host}:{address.Port}/"));
         var error = Assert.Throws<StartException>(address.EnsureFree);
         Assert.Contains($"cannot listen on the HTTP address {address.Text}", error.Message, StringComparison.Ordinal);

@@ -62,6 +62,12 @@ public static class FreePorts
         }
     }
 
+    /// <summary>
+    /// Waits until the port of a stopped server refuses connections. A process that another test is starting has a
+    /// copy of the listening socket until its program is loaded.
+    /// </summary>
+    public static Task ClosedAsync(int port) => Poll.UntilAsync($"port {port} is closed", () => IsFree(port));
+
     private static int TakeCluster()
     {
         lock (Gate)
@@ -103,12 +109,13 @@ public static class FreePorts
         throw new InvalidOperationException("Other test processes have all ports: end some of them.");
     }
 
+    /// <summary>The probe does not listen: a process that is starting would keep the port with its copy.</summary>
     private static bool IsFree(int port)
     {
         try
         {
-            using var probe = new TcpListener(IPAddress.Loopback, port);
-            probe.Start();
+            using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+            probe.Bind(new IPEndPoint(IPAddress.Loopback, port));
             return true;
         }
         catch (SocketException)

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
@@ -71,9 +72,9 @@ internal sealed class PidFile(string path)
             var start = process.StartTime.ToUniversalTime();
             return process.HasExited ? null : start.Ticks.ToString(CultureInfo.InvariantCulture);
         }
-        catch (Exception e) when (e is ArgumentException or InvalidOperationException)
+        catch (Exception e) when (e is ArgumentException or InvalidOperationException or Win32Exception)
         {
-            return null;
+            return null; // it has ended, or the id now belongs to a process of another user
         }
     }
 }

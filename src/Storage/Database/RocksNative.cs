@@ -361,10 +361,14 @@ internal static partial class RocksNative
     [LibraryImport(Library)]
     public static partial void rocksdb_cache_destroy(nint cache);
 
+    /// <summary>The .NET that Alpine builds itself is named after the distribution, as in alpine.3.22-x64.</summary>
+    internal static bool IsMusl(string runtime) =>
+        runtime.Contains("musl", StringComparison.Ordinal) || runtime.StartsWith("alpine", StringComparison.Ordinal);
+
     /// <summary>The package names the library for musl differently.</summary>
     private static nint Open()
     {
-        var isMusl = RuntimeInformation.RuntimeIdentifier.StartsWith("linux-musl", StringComparison.Ordinal);
+        var isMusl = IsMusl(RuntimeInformation.RuntimeIdentifier);
         var assembly = typeof(RocksNative).Assembly;
         try
         {

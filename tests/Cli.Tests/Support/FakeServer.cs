@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -14,7 +13,6 @@ internal sealed class FakeServer : IAsyncDisposable
 {
     private readonly WebApplication _app;
     private readonly FakeApi _api;
-    private Socket? _held;
 
     private FakeServer(string name, WebApplication app, FakeApi api) => (Name, _app, _api) = (name, app, api);
 
@@ -38,11 +36,11 @@ internal sealed class FakeServer : IAsyncDisposable
     public Func<HttpContext, Task<bool>> Fault { get; set; } = _ => Task.FromResult(false);
 
     public static async Task<FakeServer> StartAsync(
-        string name = "A", FakeStore? store = null, string address = "http://127.0.0.1:0")
+        string name = "A", FakeStore? store = null, string? address = null)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
-        builder.WebHost.UseUrls(address);
+        builder.WebHost.UseUrls(address ?? $"http://{FreePorts.NextAddress()}");
         var app = builder.Build();
         var server = new FakeServer(name, app, new(name, store ?? new()));
         app.Run(server.AnswerAsync);
@@ -62,22 +60,16 @@ internal sealed class FakeServer : IAsyncDisposable
         };
     }
 
-    /// <summary>
-    /// Connections are refused from now on. The port stays taken: another test must not answer on it.
-    /// </summary>
+    /// <summary>Connections are refused from now on.</summary>
     /// <param name="cutsRequests">False: it waits for those that are open, such as watches.</param>
     public async Task GoDownAsync(bool cutsRequests = false)
     {
         var address = new Uri(Address);
         await _app.StopAsync(new CancellationToken(cutsRequests));
-        _held = await HeldPort.TakeAsync(address.Port);
+        await FreePorts.ClosedAsync(address.Port);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _app.DisposeAsync();
-        _held?.Dispose();
-    }
+    public ValueTask DisposeAsync() => _app.DisposeAsync();
 
     public Task WaitForShutdownAsync() => _app.WaitForShutdownAsync();
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -15,7 +14,6 @@ namespace OrleansKv.Client.Tests.Support;
 internal sealed class KvNode : IAsyncDisposable
 {
     private readonly WebApplication _app;
-    private Socket? _held;
 
     private KvNode(WebApplication app, FixedView view) => (_app, View) = (app, view);
 
@@ -34,7 +32,8 @@ internal sealed class KvNode : IAsyncDisposable
         IKeyValueStore store, TimeProvider clock, Action<ListenOptions>? listen = null)
     {
         var builder = WebApplication.CreateSlimBuilder();
-        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, listen ?? (_ => { })));
+        builder.WebHost.ConfigureKestrel(
+            kestrel => kestrel.Listen(IPAddress.Loopback, FreePorts.Next(), listen ?? (_ => { })));
         var view = new FixedView();
         view.Status = view.Status with { Nodes = [view.Status.Nodes[0] with { Http = null }] };
         builder.Services.AddEngine(TestEngine.Over(store, clock)).AddKeyValueApi();
@@ -55,22 +54,16 @@ internal sealed class KvNode : IAsyncDisposable
         Fault = (context, next) => Interlocked.Decrement(ref left) >= 0 ? fault(context, next) : next();
     }
 
-    /// <summary>
-    /// Connections are refused from now on. The port stays taken: another test must not answer on it.
-    /// </summary>
+    /// <summary>Connections are refused from now on.</summary>
     public async Task GoDownAsync()
     {
         var port = new Uri(_app.Urls.First()).Port;
         using var stop = new CancellationTokenSource(TimeSpan.Zero);
         await _app.StopAsync(stop.Token);
-        _held = await HeldPort.TakeAsync(port);
+        await FreePorts.ClosedAsync(port);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _app.DisposeAsync();
-        _held?.Dispose();
-    }
+    public ValueTask DisposeAsync() => _app.DisposeAsync();
 
     private Task AnswerAsync(HttpContext context, Func<Task> next)
     {
