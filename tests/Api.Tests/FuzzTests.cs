@@ -54,7 +54,7 @@ public sealed class FuzzTests : ApiTest
         Assert.Empty(Node.Log.Errors);
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task No_json_body_is_answered_with_a_defect()
     {
         var random = new Random(7);

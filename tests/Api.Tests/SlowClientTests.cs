@@ -30,7 +30,7 @@ public sealed class SlowClientTests : ApiTest
     /// Without this limit, a few clients that read a little every 19 seconds could keep all others out.
     /// </summary>
     /// <remarks>docs/http.md, Limits.</remarks>
-    [Theory]
+    [Theory, Tier(2)]
     [InlineData(40, 1)] // a second answer takes more than half of the memory
     [InlineData(1024, 8)] // a ninth one takes more than half of the places for listings
     public async Task A_client_that_holds_what_others_need_is_cut_off_sooner(int mebibytes, int others)

@@ -29,7 +29,7 @@ public class CopyTargets
     }
 
     /// <summary>Server A refuses, so there is a message before the data as well as one after it.</summary>
-    [UnixTheory]
+    [UnixTheory, Tier(2)]
     [InlineData("backup - > f 2>&1")]
     [InlineData("backup /dev/stderr --json 2> f")]
     [InlineData("backup /dev/fd/3 --json 3>&1 2>&1 | cat > f")]

@@ -43,7 +43,7 @@ public sealed class LocalNodes : IAsyncLifetime
         await RunAsync(4, "status");
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task Standalone_nodes_stay_so_until_the_next_up_of_a_stopped_cluster()
     {
         string Membership() => File.ReadAllText(Path.Combine(_folder["B"], FakeNode.Membership));
@@ -105,7 +105,7 @@ public sealed class LocalNodes : IAsyncLifetime
         Assert.Contains($"127.0.0.1:{_port} is taken", up.Error.ToString(), StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task Up_that_finds_a_taken_port_stops_only_what_it_started()
     {
         await RunAsync(0, "up", "--detach", "--ports", Text(_port));
@@ -203,7 +203,7 @@ public sealed class LocalNodes : IAsyncLifetime
         Assert.Contains("other ports", up.Error.ToString(), StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task A_rolling_restart_replaces_the_processes_one_after_another()
     {
         await RunAsync(0, "up", "--detach", "--ports", Text(_port));

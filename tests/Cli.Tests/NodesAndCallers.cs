@@ -88,7 +88,7 @@ public sealed class NodesAndCallers : IAsyncLifetime
 
     private ProcessStartInfo Shell(string script, string arguments) => new(
         "bash",
-        ["-c", script, "bash", "dotnet", Path.Combine(AppContext.BaseDirectory, "kv.dll"), .. arguments.Split(' ')])
+        ["-c", script, "bash", "dotnet", TestKit.Processes.Repository.Command, .. arguments.Split(' ')])
     {
         WorkingDirectory = _folder.Path,
         Environment = { ["KV_HOME"] = _folder.Path, ["KV_NODE_DLL"] = typeof(FakeNode).Assembly.Location },

@@ -171,13 +171,14 @@ public class Restores
     public async Task A_dry_run_needs_no_cluster_and_shows_what_the_file_holds()
     {
         await using var cluster = await StoreCluster.StartAsync();
-        var soon = DateTimeOffset.UtcNow.AddSeconds(10); // the backup must find it, also on a busy machine
+        var soon = DateTimeOffset.UtcNow.AddMinutes(30);
         await cluster.SetAsync("k", Values[0]);
         await cluster.SetAsync("short", Values[0], soon.ToUnixTimeMilliseconds());
         var file = cluster.PathOf("backup");
         await cluster.RunAsync("backup", file);
-        await Poll.UntilAsync("the key has expired", () => DateTimeOffset.UtcNow > soon);
-        var terminal = new FakeTerminal { Environment = { ["KV_HOME"] = cluster.PathOf("no-cluster") } };
+        cluster.Clock.Offset = TimeSpan.FromHours(1);
+        var terminal = new FakeTerminal { Time = cluster.Clock };
+        terminal.Environment["KV_HOME"] = cluster.PathOf("no-cluster");
         Assert.Equal(0, await terminal.RunAsync("restore", file, "--dry-run"));
         var shown = terminal.Out.ToString();
         Assert.Contains("The file is intact.", shown, StringComparison.Ordinal);

@@ -41,7 +41,7 @@ public sealed class ShellCompletion : IDisposable
             RedirectStandardOutput = true,
             Environment =
             {
-                ["KV_DLL"] = Path.Combine(AppContext.BaseDirectory, "kv.dll"),
+                ["KV_DLL"] = TestKit.Processes.Repository.Command,
                 ["XDG_CONFIG_HOME"] = _user.Path,
             },
         };

@@ -19,7 +19,7 @@ public sealed class DroppedIdsTests
         }
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public void An_evicted_id_is_neither_found_nor_ruled_out()
     {
         Write(changes: 150_000, millisecondsEach: 1);

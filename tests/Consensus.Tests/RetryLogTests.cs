@@ -81,7 +81,7 @@ public sealed class RetryLogTests
         Assert.True(full.Trimmed(Now + 301_000, Now + 301_000).Lacks(Retry(1)));
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public void Batches_get_more_than_a_million_notes_and_leave_room_for_single_retries()
     {
         var log = RetryLog.Empty;

@@ -5,7 +5,7 @@ public sealed class TransactionClusterTests : ThreeEngines
 {
     private static readonly Key Shared = Key.From("shared");
 
-    [Theory]
+    [Theory, Tier(2)]
     [InlineData(4), InlineData(Limits.LargeTransactionKeys)]
     public async Task The_largest_transaction_with_the_longest_keys_is_committed_once(int count)
     {

@@ -69,7 +69,7 @@ public sealed class FrameworkTests : RespTest
         }
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task A_silo_keeps_its_membership_states_and_reminders_here()
     {
         var node = (await StartTwoAsync())[0];

@@ -13,13 +13,11 @@ public sealed class ScriptTests : RespTest
 
     private readonly FakeTimeProvider _time = new();
 
-    [Theory]
-    [InlineData("while true do end", Steps)]
+    [Theory, Tier(2)]
     [InlineData("while true do xpcall(function() while true do end end, function() end) end", Steps)]
     [InlineData("string.find(('a'):rep(100), ('a*'):rep(20) .. 'b')", Steps)]
     [InlineData("table.insert({}, -2^31, 1)", Steps)]
     [InlineData("local s = 'x' while true do s = s .. s .. s .. s end", Memory)]
-    [InlineData("pcall(string.rep, 'xx', 2^31 - 1)", Memory)]
     [InlineData("local t = {} while true do t = {t} end", Memory)]
     [InlineData("local s = ('x'):rep(1e5) return s:gsub('.', s)", Steps)]
     [InlineData("local s = ('x'):rep(1e5) return s:gsub('.', function() return s end)", Memory)]
@@ -29,14 +27,20 @@ public sealed class ScriptTests : RespTest
     [InlineData("local function f() return ('x'):rep(2e6) == f() end f()", Memory)]
     [InlineData("local f for i = 1, 99 do local g, s = f, ('x'):rep(1e6) f = function() return g, s end end", Memory)]
     [InlineData("local s = ('x'):rep(1e5) while true do redis.call('publish', 'c', s) end", Memory)]
-    [InlineData("local function f() return 1 + f() end f()", Depth)]
-    [InlineData("local function f() pcall(f) end f()", Depth)]
     [InlineData("local function f(...) return f(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, ...) end f()", "")]
-    [InlineData("return setmetatable({}, {__index = function(t, k) return t[k] .. '' end}).x", Depth)]
-    [InlineData("tostring(setmetatable({}, {__tostring = tostring}))", Depth)]
     [InlineData("::again:: goto again", Steps)]
     [InlineData("local function f() return f() end f()", Steps)]
     [InlineData("xpcall(error, error)", Steps)]
+    public Task No_script_escapes_its_budget(string rest, string why) =>
+        A_script_that_is_stopped_changes_nothing(rest, why);
+
+    [Theory]
+    [InlineData("while true do end", Steps)]
+    [InlineData("pcall(string.rep, 'xx', 2^31 - 1)", Memory)]
+    [InlineData("local function f() return 1 + f() end f()", Depth)]
+    [InlineData("local function f() pcall(f) end f()", Depth)]
+    [InlineData("return setmetatable({}, {__index = function(t, k) return t[k] .. '' end}).x", Depth)]
+    [InlineData("tostring(setmetatable({}, {__tostring = tostring}))", Depth)]
     [InlineData("local function f() table.sort({1, 2}, f) end f()", Depth)]
     [InlineData("local function f() ('x'):gsub('.', f) end f()", Depth)]
     [InlineData("string.find(('a'):rep(1e6), ('a?'):rep(1e6))", Depth)]
@@ -59,7 +63,7 @@ public sealed class ScriptTests : RespTest
         Assert.EndsWith("$1 2", await subscriber.ReadAsync());
     }
 
-    [Theory]
+    [Theory, Tier(2)]
     [InlineData("local s = '' for i = 1, 3000 do s = s .. '0123456789' end return #s", 30_000)]
     [InlineData("local s = '' for i = 1, 300 do s = s .. ('x'):rep(3000) end return #s", 900_000)]
     [InlineData("local t for i = 1, 4e5 do t = {i, {i}} end return t[1]", 400_000)]

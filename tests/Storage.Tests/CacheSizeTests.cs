@@ -24,7 +24,7 @@ public sealed class CacheSizeTests
         Assert.Single(store.Heads(null));
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public void The_table_of_ballots_grows_once_readers_miss_them_and_never_shows_an_old_one()
     {
         using var folder = new TempFolder();
@@ -41,7 +41,7 @@ public sealed class CacheSizeTests
     }
 
     /// <summary>Among the large objects, it would raise the amount of garbage that the collector tolerates.</summary>
-    [Fact]
+    [Fact, Tier(2)]
     public void The_table_of_ballots_is_on_the_pinned_heap()
     {
         const int Bytes = 64 << 20, PinnedHeap = 4;

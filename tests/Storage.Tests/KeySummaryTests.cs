@@ -14,7 +14,7 @@ public sealed class KeySummaryTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Theory]
+    [Theory, Tier(2)]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
@@ -53,7 +53,7 @@ public sealed class KeySummaryTests : IDisposable
         }
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task A_large_store_reads_only_its_last_rows_and_counts_in_the_background_without_the_file()
     {
         using (var store = Open(_folder))

@@ -5,7 +5,7 @@ namespace OrleansKv.Storage.Tests;
 /// <summary>Random batches, reads and reopenings, with the store in memory as the model.</summary>
 public sealed class ModelTests
 {
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 12)];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Effort.Of(usually: 4, inLongRuns: 12))];
 
     [Theory]
     [MemberData(nameof(Seeds))]

@@ -90,7 +90,7 @@ public sealed class SalvageTests(ITestOutputHelper output) : IDisposable
         Assert.Empty(Directory.GetFileSystemEntries(empty.Path));
     }
 
-    [Theory]
+    [Theory, Tier(2)]
     [MemberData(nameof(RotTests.Seeds), MemberType = typeof(RotTests))]
     public void What_is_readable_of_a_damaged_store_is_recovered_and_the_rest_is_reported(int seed)
     {

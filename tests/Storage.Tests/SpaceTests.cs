@@ -60,7 +60,7 @@ public sealed class SpaceTests : IDisposable
         Assert.Equal(lines == 4, store.IsMostlySorted);
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task The_files_of_an_older_release_are_compressed_and_their_small_records_sorted()
     {
         const int Keys = 50_000;
@@ -125,7 +125,7 @@ public sealed class SpaceTests : IDisposable
         Assert.InRange(keys, 40, 120);
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public void A_store_can_be_closed_while_it_reclaims_space()
     {
         for (var round = 0; round < 3; round++)

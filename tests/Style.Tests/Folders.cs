@@ -9,7 +9,7 @@ public partial class Folders
 {
     private const string RedisCommands = "src/Redis/Commands/";
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public void The_folders_of_a_project_refer_in_one_direction() => Offenders.None(
         from project in Sources.Under("src", "*.csproj").Select(file => Path.GetFileNameWithoutExtension(file.Path))
         let sources = Sources.Under($"src/{project}")
@@ -23,7 +23,7 @@ public partial class Folders
         Circles([new("x/X.cs", "a/A.cs"), new("a/A.cs", "a/E.cs"), new("a/A.cs", "b/B.cs"), new("b/B.cs", "c/C.cs"),
             new("c/C.cs", "a/A.cs"), new("c/D.cs", "a/A.cs")]));
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData("Core", "Key.cs", "Limits.cs")] // only constants, which leave no trace in the assembly
     [InlineData("Core", "IKeyValueStore.cs", "WriteResult.cs")] // a type argument in a signature
     [InlineData("Cli", "Program.cs", "CommandTree.cs")] // a call in an async method

@@ -30,7 +30,7 @@ public class Unused
         ["OrleansKv.Storage.RocksStore.Flush"] = "moves rows from memory to files",
     };
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public void Every_method_and_property_of_the_product_is_used_by_the_product()
     {
         var files = Published.Concat(Programs).Select(Sources.Assembly).ToArray();

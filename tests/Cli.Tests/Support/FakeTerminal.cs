@@ -6,7 +6,8 @@ namespace OrleansKv.Cli.Tests.Support;
 internal sealed class FakeTerminal
 {
     private readonly MemoryStream _bytes = new();
-    private TimeProvider _time = TimeProvider.System;
+
+    public TimeProvider Time { get; set; } = TimeProvider.System;
 
     public StringWriter Out { get; } = new();
 
@@ -41,7 +42,7 @@ internal sealed class FakeTerminal
     /// <summary>For a command that must not miss its deadline in a slow attempt, whether it retries or not.</summary>
     public Task<int> RetryAsync(params string[] arguments)
     {
-        _time = new PatientTime();
+        Time = new PatientTime();
         return RunAsync(arguments);
     }
 
@@ -59,7 +60,7 @@ internal sealed class FakeTerminal
         OpenOut = () => new Unclosed(_bytes),
         Environment = name => Environment.GetValueOrDefault(name),
         Interrupts = Interrupts,
-        Time = _time,
+        Time = Time,
     };
 
     private byte[] InputBytes => RawInput ?? Encoding.UTF8.GetBytes(Input);

@@ -29,7 +29,7 @@ internal sealed class Pane : IDisposable
     public static Pane Start(string home, string arguments, string environment = "")
     {
         var pane = new Pane(home);
-        var program = Path.Combine(AppContext.BaseDirectory, "kv.dll");
+        var program = TestKit.Processes.Repository.Command;
         var self = Environment.ProcessPath;
         var host = Path.GetFileName(self) == "dotnet" ? self : "dotnet";
         // A shell round it shows how it ended and keeps the screen; a Ctrl-C is not for the shell.

@@ -19,7 +19,9 @@ internal sealed class StoreCluster : IAsyncDisposable, IClusterView
     private int _changes;
 
     /// <summary>The store of all servers.</summary>
-    public MemoryStore Store { get; } = new(TimeProvider.System);
+    public SetClock Clock { get; } = new();
+
+    public MemoryStore Store => field ??= new(Clock);
 
     public string ClusterId { get; } = Guid.NewGuid().ToString("N");
 
@@ -88,7 +90,7 @@ internal sealed class StoreCluster : IAsyncDisposable, IClusterView
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Services.AddEngine(TestEngine.Over(Store, TimeProvider.System, limits)).AddKeyValueApi();
+        builder.Services.AddEngine(TestEngine.Over(Store, Clock, limits)).AddKeyValueApi();
         builder.Services.AddSingleton<IClusterView>(this).AddSingleton<IClusterControl>(new Control(this));
         var server = builder.Build();
         server.Use(AnswerAsync);

@@ -148,3 +148,6 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
         await _client.StartAsync().Soon();
     }
 }
+
+[CollectionDefinition(nameof(DoorNode))]
+public sealed class DoorCollection : ICollectionFixture<DoorNode>;

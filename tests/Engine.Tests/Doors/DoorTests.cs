@@ -9,7 +9,8 @@ namespace OrleansKv.Engine.Tests.Doors;
 /// Runs each case through every door of one node. A case sets up the key in the replica, and looks there afterward.
 /// </summary>
 /// <remarks>docs/changes.md; the exceptions are those of its section "Where the interfaces differ".</remarks>
-public sealed class DoorTests(DoorNode node) : IClassFixture<DoorNode>
+[Collection(nameof(DoorNode))]
+public sealed class DoorTests(DoorNode node)
 {
     private static readonly Value Text = Value.FromText("7");
     private static readonly WriteOptions IfAbsent = new() { Condition = Condition.Absent };

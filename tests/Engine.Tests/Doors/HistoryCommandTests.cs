@@ -4,7 +4,8 @@ using System.Text.RegularExpressions;
 namespace OrleansKv.Engine.Tests.Doors;
 
 /// <summary>The commands of docs/history.md against a real replica.</summary>
-public sealed class HistoryCommandTests(DoorNode node) : IClassFixture<DoorNode>, IAsyncLifetime
+[Collection(nameof(DoorNode))]
+public sealed class HistoryCommandTests(DoorNode node) : IAsyncLifetime
 {
     private readonly TempFolder _folder = new();
 

@@ -5,7 +5,8 @@ using OrleansKv.Grains;
 namespace OrleansKv.Engine.Tests.Doors;
 
 /// <summary>Histories through the .NET clients and the key's grain.</summary>
-public sealed class HistoryDoorTests(DoorNode node) : IClassFixture<DoorNode>
+[Collection(nameof(DoorNode))]
+public sealed class HistoryDoorTests(DoorNode node)
 {
     public static TheoryData<string> Doors => ["HTTP", "Orleans", "embedded"];
 
@@ -55,7 +56,7 @@ public sealed class HistoryDoorTests(DoorNode node) : IClassFixture<DoorNode>
     public async Task Each_command_of_a_Redis_pipeline_is_a_revision()
     {
         var client = await KeepAsync("HTTP", 9);
-        using var redis = (RedisDoor)node.Open("Redis");
+        var redis = (RedisDoor)node.Open("Redis");
         await redis.SetAllAsync("HTTP/pipelined", "1", "2", "3", "4", "5", "6");
         var history = await client.GetHistoryAsync("HTTP/pipelined");
         Assert.Equal("654321", string.Concat(history.Revisions.Select(kept => (char)kept.Value!.Bytes.Span[0])));

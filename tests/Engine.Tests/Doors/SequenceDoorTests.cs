@@ -3,7 +3,8 @@ using OrleansKv.Client;
 namespace OrleansKv.Engine.Tests.Doors;
 
 /// <summary>Pushes through every door that has them.</summary>
-public sealed class SequenceDoorTests(DoorNode node) : IClassFixture<DoorNode>
+[Collection(nameof(DoorNode))]
+public sealed class SequenceDoorTests(DoorNode node)
 {
     private static readonly Value Text = Value.FromText("7");
 

@@ -5,7 +5,8 @@ namespace OrleansKv.Engine.Tests.Doors;
 
 /// <summary>Runs each transaction through every door of one node that has transactions in this form.</summary>
 /// <remarks>docs/transactions.md.</remarks>
-public sealed class TransactionDoorTests(DoorNode node) : IClassFixture<DoorNode>
+[Collection(nameof(DoorNode))]
+public sealed class TransactionDoorTests(DoorNode node)
 {
     private static readonly Value Seven = Value.FromText("7"), Word = Value.FromText("word");
 

@@ -178,7 +178,7 @@ public sealed class PackedApplicationTests
         new("dotnet", arguments)
         {
             // A build server that stays would keep the output open.
-            Environment = { ["MSBUILDDISABLENODEREUSE"] = "1", ["UseSharedCompilation"] = "false" },
+            Environment = { ["MSBUILDDISABLENODEREUSE"] = "1" },
         },
         within: 3 * Poll.Patience);
 

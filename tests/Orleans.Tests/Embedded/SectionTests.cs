@@ -86,7 +86,7 @@ public sealed class SectionTests : IDisposable
         Assert.Equal(Path.Combine("tls", "ca.crt"), http.CaFile);
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task A_client_that_is_given_the_replica_port_is_told_which_port_it_needs()
     {
         var node = $"127.0.0.1:{FreePorts.Next()}";

@@ -10,7 +10,7 @@ namespace OrleansKv.Providers.Tests.Embedded;
 /// <summary>The store of Orleans' own test clusters.</summary>
 public sealed class TestClusterTests
 {
-    [Fact]
+    [Fact, Tier(2)]
     public async Task State_outlasts_all_silos_of_an_InProcessTestCluster_and_no_folder_is_left()
     {
         var builder = new InProcessTestClusterBuilder(2).UseOrleansKv();

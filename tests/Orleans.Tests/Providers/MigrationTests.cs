@@ -12,6 +12,7 @@ using OrleansKv.TestKit.Processes;
 namespace OrleansKv.Providers.Tests;
 
 /// <remarks>docs/orleans-apps.md, Migrating from Redis or ADO.NET.</remarks>
+[Tier(2)]
 public sealed class MigrationTests(StoreCluster cluster) : ProviderTest(cluster)
 {
     private const string Name = "balance";

@@ -69,7 +69,7 @@ public sealed class SiloTests(StoreCluster cluster) : ProviderTest(cluster)
     }
 
     /// <summary>Orleans alone would wait for 90 s, longer than the patience of a test.</summary>
-    [Fact]
+    [Fact, Tier(2)]
     public async Task A_silo_joins_without_waiting_for_crashed_ones()
     {
         var table = new ApplicationMembershipTable(Store());
@@ -81,7 +81,7 @@ public sealed class SiloTests(StoreCluster cluster) : ProviderTest(cluster)
         Assert.All([expired, recent], silo => Assert.Equal(SiloStatus.Dead, rows.TryGet(silo)!.Item1.Status));
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task A_silo_waits_for_its_turn_before_each_change_of_its_row_but_not_for_ever()
     {
         var client = DispatchProxy.Create<IKeyValueClient, TurnSpy>();
@@ -93,7 +93,7 @@ public sealed class SiloTests(StoreCluster cluster) : ProviderTest(cluster)
         Assert.Matches(@"^\.\.+w(\(w\)){3}$", ((TurnSpy)client).Steps);
     }
 
-    [Theory]
+    [Theory, Tier(2)]
     [InlineData("PUT", 507, "insufficient-storage")]
     [InlineData("GET", 500, "internal")]
     public async Task A_silo_stops_although_the_store_cannot_record_it(string method, int status, string problem)
@@ -114,7 +114,7 @@ public sealed class SiloTests(StoreCluster cluster) : ProviderTest(cluster)
         Assert.Equal(before.Version.Version, announced.Value);
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task A_starting_silo_spares_one_that_has_a_lease_and_one_that_accepts_connections()
     {
         using var paused = new TcpListener(IPAddress.Loopback, FreePorts.Next());
@@ -148,7 +148,7 @@ public sealed class SiloTests(StoreCluster cluster) : ProviderTest(cluster)
     }
 
     /// <summary>Reads work meanwhile, as with a full disk. The other silo is behind a firewall.</summary>
-    [Fact]
+    [Fact, Tier(2)]
     public async Task A_starting_silo_gives_the_others_time_to_renew_after_a_renewal_of_its_own_got_no_answer()
     {
         var table = new ApplicationMembershipTable(Store());

@@ -11,6 +11,7 @@ using OrleansKv.Providers.Notices;
 namespace OrleansKv.Providers.Tests;
 
 /// <summary>The providers in a silo that is stopping, with a store that runs elsewhere.</summary>
+[Tier(2)]
 public sealed class StopTests(StoreCluster cluster) : ProviderTest(cluster)
 {
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(100);

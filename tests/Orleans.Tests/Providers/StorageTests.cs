@@ -182,7 +182,7 @@ public sealed class StorageTests(StoreCluster cluster) : ProviderTest(cluster)
         Assert.NotEmpty(Assert.Single(puts.Select(put => put.Id).Distinct()));
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task A_write_or_clear_that_stays_unknown_is_an_inconsistent_state()
     {
         var (state, storage) = (await WriteAsync(1), Storage(Store(deadline: 10 * Short)));

@@ -8,6 +8,7 @@ using OrleansKv.Providers.Membership;
 namespace OrleansKv.Providers.Tests;
 
 /// <summary>What a silo removes of the other clusters of its service. Each has one silo and one grain.</summary>
+[Tier(2)]
 public sealed class UnusedClusterTests(StoreCluster cluster) : ProviderTest(cluster)
 {
     private const string Everything = "directory members members/";

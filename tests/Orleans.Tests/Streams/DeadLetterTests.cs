@@ -9,6 +9,7 @@ using OrleansKv.Streaming;
 namespace OrleansKv.Providers.Tests.Streams;
 
 /// <remarks>docs/streams.md, Dead letters and Monitoring.</remarks>
+[Tier(2)]
 public sealed class DeadLetterTests(StoreCluster cluster) : StreamTest(cluster)
 {
     private static Serializer Serializer => Serializers.GetRequiredService<Serializer>();
@@ -46,7 +47,7 @@ public sealed class DeadLetterTests(StoreCluster cluster) : StreamTest(cluster)
         Assert.Equal(Inbox.Numbers(1, 4), healthy.Events);
     }
 
-    [Fact, Tier(2)]
+    [Fact]
     public async Task The_largest_event_becomes_a_letter_and_is_counted_until_it_is_sent_again()
     {
         Agent = o => o.MaxEventDeliveryTime = TimeSpan.FromMilliseconds(300);
@@ -60,7 +61,7 @@ public sealed class DeadLetterTests(StoreCluster cluster) : StreamTest(cluster)
         await Poll.UntilAsync("it arrives", () => inbox.Events.Contains(large) && Gauge("dead_letters") == 0);
     }
 
-    [Fact, Tier(2)]
+    [Fact]
     public async Task The_metrics_show_a_stuck_subscriber_until_it_recovers()
     {
         await RestartAsync();

@@ -4,6 +4,7 @@ using Orleans.Streams;
 namespace OrleansKv.Providers.Tests.Streams;
 
 /// <remarks>docs/streams.md, Failing subscribers.</remarks>
+[Tier(2)]
 public sealed class FailingSubscriberTests(StoreCluster cluster) : StreamTest(cluster)
 {
     private static readonly Task Never = new TaskCompletionSource().Task;
@@ -54,7 +55,7 @@ public sealed class FailingSubscriberTests(StoreCluster cluster) : StreamTest(cl
         Task Fail() => mended.Task.IsCompleted ? Task.CompletedTask : throw new IOException();
     }
 
-    [Theory, Tier(2)]
+    [Theory]
     [InlineData("RegisterProducer"), InlineData("DeliverBatch"), InlineData("UnregisterProducer")]
     public async Task A_stop_does_not_wait_for_a_call_that_hangs(string method)
     {
@@ -73,7 +74,7 @@ public sealed class FailingSubscriberTests(StoreCluster cluster) : StreamTest(cl
         Assert.Equal(["1", "2"], inbox.Events);
     }
 
-    [Fact, Tier(2)]
+    [Fact]
     public async Task A_stop_does_not_wait_for_the_failure_handler()
     {
         var handler = new Handler(Never, faults: false);
@@ -84,7 +85,7 @@ public sealed class FailingSubscriberTests(StoreCluster cluster) : StreamTest(cl
         await Running.StopAsync().Soon();
     }
 
-    [Fact, Tier(2)]
+    [Fact]
     public async Task A_failure_handler_can_end_a_subscription_whose_letter_then_needs_another_recipient()
     {
         var (handler, failing) = (new Handler(Task.CompletedTask, faults: true), FailingAt("1"));

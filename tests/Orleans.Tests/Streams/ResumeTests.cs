@@ -28,7 +28,7 @@ public sealed class ResumeTests(StoreCluster cluster) : StreamTest(cluster)
         }
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task A_replay_is_stored_before_its_first_event_and_continues_after_a_restart()
     {
         await RestartAsync();

@@ -10,6 +10,7 @@ using OrleansKv.Streaming;
 namespace OrleansKv.Providers.Tests.Streams;
 
 /// <summary>Events that would wait or be dropped unnoticed.</summary>
+[Tier(2)]
 public sealed class SilentStreamTests(StoreCluster cluster) : StreamTest(cluster)
 {
     [Fact]
@@ -35,7 +36,7 @@ public sealed class SilentStreamTests(StoreCluster cluster) : StreamTest(cluster
         Assert.Empty(unread.Backlogs);
     }
 
-    [Fact, Tier(2)]
+    [Fact]
     public async Task Queues_of_a_silo_that_lacks_the_provider_are_reported_and_read_once_it_has_gone()
     {
         var bare = await StartSiloAsync();

@@ -41,7 +41,7 @@ public sealed class StreamTests(StoreCluster cluster) : ProviderTest(cluster)
         Assert.NotEmpty(await KeysAsync("state/pubsubrendezvous/"));
     }
 
-    [Theory]
+    [Theory, Tier(2)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task An_event_is_stored_once_if_the_grain_that_gathers_entries_fails(bool hasStoredIt)
@@ -62,7 +62,7 @@ public sealed class StreamTests(StoreCluster cluster) : ProviderTest(cluster)
         Assert.Equal(Inbox.Numbers(1, 3), inbox.Events);
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task After_a_restart_consumers_resume_from_their_tokens_also_within_a_batch()
     {
         var silo = await StartStreamsAsync();
@@ -94,7 +94,7 @@ public sealed class StreamTests(StoreCluster cluster) : ProviderTest(cluster)
         Assert.Equal(Inbox.Numbers(3, 7), listening.Events.Skip(6).SkipWhile(e => e == "2"));
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task Only_delivered_events_are_trimmed_and_a_slow_subscriber_delays_no_other()
     {
         var client = ClientOf(await StartStreamsAsync(o => o.Retention = TimeSpan.Zero));
@@ -159,7 +159,7 @@ public sealed class StreamTests(StoreCluster cluster) : ProviderTest(cluster)
         }
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task Configuration_alone_sets_up_a_silo_and_clients_with_and_without_access_to_the_store()
     {
         await StartAsync(builder => Configure(builder, "ConnectionName=kv", "QueueCount=3", "Retention=00:10:00")

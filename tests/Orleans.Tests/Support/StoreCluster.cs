@@ -65,8 +65,8 @@ public sealed class StoreCluster : IAsyncLifetime
             _nodes.Add((host, await ServeAsync(host)));
         }
         await Poll.UntilAsync(
-            "the replicas form a cluster that accepts applications",
-            () => _nodes.All(node => node.Host.IsReady && node.Host.Status.FeatureLevel >= FeatureLevel.Applications));
+            "the replicas form a cluster at the latest level",
+            () => _nodes.All(node => node.Host.IsReady && node.Host.Status.FeatureLevel == FeatureLevel.Latest));
     }
 
     public async Task ClearAsync() => (await _nodes[0].Host.Store.ClearAsync(0, CancellationToken.None)).OrThrow("*");
