@@ -1,3 +1,4 @@
+using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Local;
 
 namespace OrleansKv.Cli.Tests;
@@ -7,6 +8,7 @@ public sealed class SiloWaitTests
 {
     private static readonly ClusterStatus Up = new("A", "up", true, null, "id", 1, 1, []) { Owners = ["A", "B"] };
 
+    private NodeReport _report = new("B", "", Pid: 1, null, null, new(SilenceKind.Other, "no answer"));
     private int _polls;
 
     [Fact]
@@ -32,20 +34,38 @@ public sealed class SiloWaitTests
         Assert.Equal(1, _polls);
     }
 
+    [Fact]
+    public async Task A_silo_that_has_been_down_for_long_is_reported_without_a_wait()
+    {
+        Assert.Single(await WaitAsync(Up with { Silo = "down", Process = new(1, UptimeSeconds: 600, 0, 0, null) }));
+        Assert.Equal(1, _polls);
+    }
+
+    [Fact]
+    public async Task A_refused_token_or_the_end_of_a_node_ends_the_wait()
+    {
+        _report = _report with { Silence = new(SilenceKind.RefusesCaller, "it refuses the token") };
+        Assert.EndsWith("it refuses the token", Assert.Single(await WaitAsync([null])));
+        _report = _report with { Pid = null, Silence = null };
+        Assert.Empty(await WaitAsync([null]));
+        Assert.Equal(2, _polls);
+    }
+
     [Theory]
     [InlineData("starting", "The silo of B is not up: it is still starting after 30 s.")]
     [InlineData("down", "The silo of B is not up: its log has this.")]
-    [InlineData(null, "B was ready, but no longer answers.")]
+    [InlineData(null, "The silo of B could not be checked: no answer")]
     public async Task A_silo_that_does_not_come_is_reported_with_the_reason(string? silo, string warning) =>
         Assert.StartsWith(warning, Assert.Single(await WaitAsync([silo is null ? null : Up with { Silo = silo }])));
 
     /// <param name="answers">The answers of B in turn; the last one is repeated. The silo of A is up.</param>
     private async Task<IReadOnlyList<string>> WaitAsync(params ClusterStatus?[] answers)
     {
-        var time = new SkippedTime();
-        return await new SiloWait(time, StatusAsync, _ => "its log has this").RunAsync(["A", "B"], default).Soon();
+        var wait = new SiloWait(new SkippedTime(), ReportAsync, _ => "its log has this");
+        return await wait.RunAsync(["A", "B"], TextWriter.Null, default).Soon();
 
-        Task<ClusterStatus?> StatusAsync(string node, CancellationToken cancellation) =>
-            Task.FromResult(node == "A" ? Up : answers[Math.Min(_polls++, answers.Length - 1)]);
+        Task<NodeReport> ReportAsync(string node, CancellationToken cancellation) => Task.FromResult(node == "A"
+            ? new("A", "", Pid: 2, null, Up)
+            : _report with { Status = answers[Math.Min(_polls++, answers.Length - 1)] });
     }
 }

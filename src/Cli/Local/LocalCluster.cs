@@ -54,7 +54,7 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
         : [.. _file.Nodes.Values.Select(node => node.Gateway).OfType<string>()];
 
     public CatchingUp CatchingUp =>
-        new(time, StatusAsync)
+        new(time, async (node, cancellation) => (await ReportAsync(node, cancellation)).Status)
         {
             IsConverting = async (node, cancellation) =>
                 (await _nodes.AnswerAsync(Server(node), cancellation)).Conversion is not null,
@@ -169,10 +169,6 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
         return new(
             node, Server(node).Address, Pid(node), Home.DataFolder(node), answer.Status, answer.Silence);
     }
-
-    /// <returns>Null if the node does not answer.</returns>
-    public async Task<ClusterStatus?> StatusAsync(string node, CancellationToken cancellation) =>
-        (await ReportAsync(node, cancellation)).Status;
 
     public void Dispose() => _nodes.Dispose();
 

@@ -115,10 +115,10 @@ internal static class NodeLog
     }
 
     /// <summary>The reason in the node's last message 113; null if there is none.</summary>
-    public static string? WhySiloIsDown(string path, string node)
+    public static string? WhySiloIsDown(string path, string node, long from)
     {
         var before = $"The silo of {node} is not up: ";
-        var line = LinesFrom(path, 0).LastOrDefault(l => l.Contains(before, StringComparison.Ordinal));
+        var line = LinesFrom(path, from).LastOrDefault(l => l.Contains(before, StringComparison.Ordinal));
         return line?.Split(before)[1].Split(". The node serves")[0];
     }
 

@@ -64,13 +64,11 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
                     terminal.Out.WriteLine($"{old.Node} is already running.");
             var begin = terminal.Time.GetTimestamp();
             var ends = await Task.WhenAll(started.Select(s => WaitAsync(cluster, s, cancellation)));
-            string[] ready = [.. started.Where((_, i) => ends[i] is null).Select(s => s.Node)];
-            var serves = ready.Length > 0 && ends.All(end => end is null or { IsOutside: true });
-            if (serves) await WaitForSilosAsync(cluster, ready, cancellation);
+            if (Serves(ends)) ends = await WaitForSilosAsync(cluster, started, ends, cancellation);
             if (options.Json)
                 foreach (var (node, end) in started.Zip(ends))
                     new StartReport(terminal, cluster, json: true).Report(node, end);
-            if (serves) return Ready(cluster, ready, begin);
+            if (Serves(ends)) return Ready(cluster, ReadyNodes(started, ends), begin);
             // A running node may still become ready, so with --detach it is left running. Without it, this command
             // ends here and stops what it started.
             if (!options.Detach || ends.Any(end => end is { Running: false }))
@@ -97,12 +95,23 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
             terminal.Error.WriteLine($"Stopped the nodes that this 'up' started: {string.Join(", ", own)}.");
     }
 
-    private async Task WaitForSilosAsync(LocalCluster cluster, string[] nodes, CancellationToken cancellation)
+    private static bool Serves(NotReady?[] ends) =>
+        ends.Any(end => end is null) && ends.All(end => end is null or { IsOutside: true });
+
+    private static string[] ReadyNodes(List<Started> started, NotReady?[] ends) =>
+        [.. started.Where((_, i) => ends[i] is null).Select(s => s.Node)];
+
+    /// <returns>The same ends, except for nodes that have exited meanwhile.</returns>
+    private async Task<NotReady?[]> WaitForSilosAsync(
+        LocalCluster cluster, List<Started> started, NotReady?[] ends, CancellationToken cancellation)
     {
-        var silos = new SiloWait(
-            terminal.Time, cluster.StatusAsync, node => NodeLog.WhySiloIsDown(home.LogPath(node), node));
-        foreach (var warning in await silos.RunAsync(nodes, cancellation))
+        var silos = new SiloWait(terminal.Time, cluster.ReportAsync, node =>
+            NodeLog.WhySiloIsDown(home.LogPath(node), node, started.Single(s => s.Node == node).LogFrom));
+        var progress = terminal.OutputIsTerminal && !options.Json ? terminal.Out : TextWriter.Null;
+        foreach (var warning in await silos.RunAsync(ReadyNodes(started, ends), progress, cancellation))
             terminal.Error.WriteLine($"warning: {warning}");
+        return await Task.WhenAll(started.Zip(ends, async (node, end) =>
+            cluster.Pid(node.Node) is null ? await WaitAsync(cluster, node, cancellation) : end));
     }
 
     private int Ready(LocalCluster cluster, string[] nodes, long begin)
