@@ -23,7 +23,7 @@ public sealed class ThemeTests
     [InlineData("lossy", 2, 20), InlineData("impostors", 2, 20), InlineData("deletes", 2, 20)]
     [InlineData("missed", 2, 20), InlineData("backward", 2, 20), InlineData("damaged", 10, 500)]
     [InlineData("floors", 10, 300), InlineData("system-keys", 10, 300), InlineData("clocks", 25, 1000)]
-    [InlineData("lists", 5, 600), InlineData("cleared-lists", 5, 600), InlineData("expiring-lists", 5, 600)]
+    [InlineData("lists", 5, 600), InlineData("cleared-lists", 5, 600), InlineData("pages", 5, 600)]
     [InlineData(ValueChanges.Theme, 5, 300), InlineData("watches", 4, 1000), InlineData("unfinished-upgrade", 8, 200)]
     public void Whole_hosts_keep_every_promise_in_the_theme(string theme, int usually, int inLongRuns) =>
         Search.OfHosts().Run(theme, usually, inLongRuns);
@@ -87,8 +87,8 @@ public sealed class ThemeTests
 
     /// <remarks>Rules R79 to R85.</remarks>
     [Theory, Trait("Part", "transactions")]
-    [InlineData("backups", 3), InlineData("cleared-backups", 2), InlineData("transaction-backups", 2)]
-    [InlineData("changing-backups", 2), InlineData("replaced-backups", 2)]
+    [InlineData("backups", 3), InlineData("cleared-backups", 6), InlineData("transaction-backups", 2)]
+    [InlineData("changing-backups", 2), InlineData("replaced-backups", 6)]
     public void Every_backup_is_one_instant(string theme, int seeds)
     {
         var (complete, disputed) = (0, 0);

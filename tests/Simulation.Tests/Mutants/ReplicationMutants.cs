@@ -10,7 +10,7 @@ internal static class ReplicationMutants
 {
     public static IReadOnlyList<Mutant> All { get; } =
     [
-        .. Written.Concat(DiskMutants.All).Concat(ClockMutants.All).Concat(RepeatMutants.All)
+        .. Written.Concat(DiskMutants.All).Concat(ClockMutants.All)
             .Concat(SystemKeyMutants.OfHosts).Concat(ListingMutants.All).Concat(FenceMutants.OfHosts)
             .Concat(TransactionMutants.BySeeds)
             .Concat(SnapshotMutants.All)
@@ -25,6 +25,20 @@ internal static class ReplicationMutants
         .. WatchMutants.All,
         Rare("the age of a retry has no slack", "ARetryIsSlow",
             new(typeof(RetryLogCopy), "WithSentAfter", "+ AgeSlack", "")),
+        Rare("a repeat whose id is not found is applied", "ARetryIsSlow",
+            new(typeof(Batch), "Decide", "change.MayBeDroppedBy(Entry)", "Entry.Since < 0")),
+        Rare("the time of a dropped id is forgotten", "ARetryIsSlow",
+            new(typeof(Batch), "Remember", "Math.Max(sinceTime, dropped)", "before.SinceTime")),
+        Rare("catch-up moves on though a record was not fetched", "AFetchIsInterrupted",
+            new(typeof(PeerCatchUp), "FetchAsync", "(newer is null) return false;", "(newer is null) return true;")),
+        Rare("catch-up moves on though a key was not repaired", "ARepairIsInterrupted",
+            new(typeof(PeerCatchUp), "FetchAsync", "if (fetched.Contains(false)) return false;", "")),
+        Rare("catch-up asks for system keys in the epoch of the replica", "ARepairIsInterrupted",
+            new(typeof(PeerCatchUp), "FetchAsync", "ClearEpochs.Of(key, epoch)", "epoch")),
+        Rare("a clear that was missed is not delivered", "AClearIsMissed",
+            new(typeof(PeerCatchUp), "TryAsync", "await InstallAsync(epoch) && await pull()", "await pull()")),
+        Rare("a clear, repeated, installs one epoch more", "AClearIsRepeated",
+            new(typeof(Clearing), "RunAsync", "new Request.InstallEpoch(next)", "new Request.InstallEpoch(next++)")),
         Rare("catch-up moves on before it looks", "CatchUpIsInterrupted", new(
             typeof(PeerCatchUp), "PullAsync", "if (asked is not PeerReply.Changes page) return false;",
             "await AdvanceAsync(until); if (asked is not PeerReply.Changes page) return false;")),
@@ -59,14 +73,6 @@ internal static class ReplicationMutants
             "")),
         new("a row is overwritten unread although a higher ballot was promised", 200, new Edit(
             typeof(Register), "IsOverwritable", "Promised == Accepted && ", "")),
-        new("catch-up moves on though a record was not fetched", 2000, new Edit(
-            typeof(PeerCatchUp), "FetchAsync", "if (fetched.Contains(false)) return false;", "")) { Theme = "lossy" },
-        new("a clear that was missed is not delivered", 1000, new Edit(
-            typeof(PeerCatchUp), "TryAsync", "return await InstallAsync(epoch) && await pull();",
-            "return await pull();"))
-        {
-            Theme = "missed",
-        },
         new("a lost disk votes", 500,
             new Edit(typeof(Formation), "Join", "if (other.HasMember(self, diskId))", "if (other.Find(self) != null)"),
             new Edit(
@@ -84,19 +90,6 @@ internal static class ReplicationMutants
         new("a reader's clock expires a value by itself", 200, new Edit(
             typeof(KeyOperations), "ResultOrExpireAsync", "return await ExpireAsync(key, entry, deadline) switch",
             "return (await Task.FromResult<WriteResult>(new WriteResult.Committed(0, false))) switch")),
-        new("a clear, repeated, installs one epoch more", 500,
-            new Edit(
-                typeof(Clearing), "RunAsync", "var installed = await RetryAsync(",
-                """
-                var more = 0;
-                var installed = await RetryAsync(
-                """),
-            new Edit(
-                typeof(Clearing), "RunAsync", "new Request.InstallEpoch(next), RoundEnd",
-                "new Request.InstallEpoch(next + more++), RoundEnd"))
-        {
-            Theme = "clears",
-        },
         new("a clear reads the epochs before it raises the floor", 1000,
             new Edit(
                 typeof(Clearing), "RunAsync",

@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Simulation.Mutants;
@@ -35,12 +34,6 @@ internal static class SystemKeyMutants
     /// <summary>Simulated as whole hosts.</summary>
     public static IEnumerable<Mutant> OfHosts =>
     [
-        new("catch-up asks for system keys in the epoch of the replica", 100, new Edit(
-            typeof(PeerCatchUp), "FetchAsync", "new Request.Read(key, ClearEpochs.Of(key, epoch), Ballot.None)",
-            "new Request.Read(key, epoch, Ballot.None)"))
-        {
-            Theme = "system-keys",
-        },
         new("a listing shows system keys", 50, new Edit(
             typeof(ReplicaPage), "Add", "if (!request.Keys.ShowsSystem && key.IsSystem) return Skip(key);", ""))
         {

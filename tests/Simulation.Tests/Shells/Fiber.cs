@@ -8,8 +8,10 @@ internal sealed class Fiber(Loop loop, Process process)
 {
     private const int Stack = 256 * 1024;
 
-    private readonly Turn _go = new();
-    private readonly Turn _back = new();
+    // They block without spinning. Both threads share one processor, so a waiter that spins only delays the other, and
+    // one that yields gives a whole time slice to another process.
+    private readonly AutoResetEvent _go = new(false);
+    private readonly AutoResetEvent _back = new(false);
     private Thread? _thread;
     private bool _isStarted;
     private bool _isKilled;
@@ -36,8 +38,8 @@ internal sealed class Fiber(Loop loop, Process process)
     /// <summary>On the fiber: lets the loop run until the fiber is resumed.</summary>
     public void Yield()
     {
-        _back.Release();
-        _go.Wait();
+        _back.Set();
+        _go.WaitOne();
         if (_isKilled) throw new IOException("The process was killed.");
     }
 
@@ -47,8 +49,8 @@ internal sealed class Fiber(Loop loop, Process process)
         if (_isOver) return;
         var mine = loop.Thread;
         loop.Thread = _thread!.ManagedThreadId;
-        _go.Release();
-        _back.Wait();
+        _go.Set();
+        _back.WaitOne();
         loop.Thread = mine;
     }
 
@@ -62,7 +64,7 @@ internal sealed class Fiber(Loop loop, Process process)
     {
         SynchronizationContext.SetSynchronizationContext(process);
         using var processor = loop.Processor?.Join();
-        _go.Wait();
+        _go.WaitOne();
         try
         {
             if (!_isKilled) run();
@@ -70,20 +72,7 @@ internal sealed class Fiber(Loop loop, Process process)
         finally
         {
             _isOver = true;
-            _back.Release();
+            _back.Set();
         }
-    }
-
-    /// <summary>
-    /// It blocks without spinning. Both threads share one processor, so a waiter that spins only delays the other, and
-    /// one that yields gives a whole time slice to another process.
-    /// </summary>
-    private sealed class Turn
-    {
-        private readonly AutoResetEvent _given = new(false);
-
-        public void Release() => _given.Set();
-
-        public void Wait() => _given.WaitOne();
     }
 }

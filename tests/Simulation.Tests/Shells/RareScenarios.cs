@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Shells;
@@ -8,7 +9,8 @@ internal static class RareScenarios
 {
     private static readonly Dictionary<string, Action<TransactionScript>> All = new Action<TransactionScript>[]
     {
-        ABlankErasesADeletion, ARetryIsSlow, CatchUpIsInterrupted, ANewDiskIsSlowToReport,
+        ABlankErasesADeletion, ARetryIsSlow, CatchUpIsInterrupted, AFetchIsInterrupted, ARepairIsInterrupted,
+        AClearIsMissed, AClearIsRepeated, ANewDiskIsSlowToReport,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -42,17 +44,53 @@ internal static class RareScenarios
         void Send(Change change) => s.Do(s.A, host => host.Store.ChangeAsync(s.X, change, default).AsTask());
     }
 
-    private static void CatchUpIsInterrupted(TransactionScript s)
+    private static void CatchUpIsInterrupted(TransactionScript s) => MissWhileLost<PeerRequest.Changes>(s, s.X);
+
+    private static void AFetchIsInterrupted(TransactionScript s) => MissWhileLost<PeerRequest.Entries>(s, s.X);
+
+    /// <summary>C has promised more, so it must repair the key (rule R32), whose epoch no clear raises (R50).</summary>
+    private static void ARepairIsInterrupted(TransactionScript s)
+    {
+        var key = SimulatedWorld.KeysOf(0, withSystemKey: true)[0];
+        s.Clear();
+        s.Pass(500);
+        s.Deliver(new Request.Prepare(key, ClearEpochs.OfSystemKeys, new(1000, s.B.Id, 1, 0)), s.C);
+        MissWhileLost<PeerRequest.Protocol>(s, key);
+    }
+
+    /// <summary>C misses an accept, and for a while all requests of this type fail.</summary>
+    private static void MissWhileLost<TRequest>(TransactionScript s, Key key)
     {
         s.Put(s.Y, 1);
         s.Pass(500);
-        s.World.RefusesChanges = true;
-        var entry = new Entry(1, 9, Attempt.ValueOf(2), 0, 9, []);
-        s.Deliver(new Request.Accept(s.X, 1, new(999, s.A.Id, 1, 1), entry), s.A, s.B);
+        s.World.Loses = request => request is TRequest;
+        var entry = new Entry(ClearEpochs.Of(key, s.A.Disk.Content.State.Epoch), 9, Attempt.ValueOf(2), 0, 9, []);
+        s.Deliver(new Request.Accept(key, entry.Epoch, new(999, s.A.Id, 1, 1), entry), s.A, s.B);
         s.Pass(500);
-        s.World.RefusesChanges = false;
+        s.World.Loses = null;
         s.Pass(2000);
-        Expect(entry.Revision, s.C.Disk.Content.Read(s.X)?.Entry?.Revision, "the revision at the node that missed it");
+        Expect(entry.Revision, s.C.Disk.Content.Read(key)?.Entry?.Revision, "the revision at the node that missed it");
+    }
+
+    /// <summary>No later request brings the new epoch to C (rule R33).</summary>
+    private static void AClearIsMissed(TransactionScript s)
+    {
+        s.World.Loses = request => request is PeerRequest.Protocol;
+        s.Deliver(new Request.InstallEpoch(2), s.A, s.B);
+        s.Pass(2000);
+        Expect(2, s.C.Disk.Content.State.Epoch, "the epoch at the node that missed the clear");
+    }
+
+    /// <summary>Catch-up completes the clear while its node is still trying, and a client writes after it.</summary>
+    private static void AClearIsRepeated(TransactionScript s)
+    {
+        s.World.Loses = request => request is PeerRequest.Protocol { Request: Request.InstallEpoch };
+        var clearing = s.Begin(s.A, host => host.Store.ClearAsync(0, default).AsTask());
+        s.Until("all have cleared", () => s.World.Nodes.All(node => node.Disk.Content.State.Epoch > 1));
+        s.Put(s.X, 1);
+        s.World.Loses = null;
+        clearing();
+        Expect("1", s.Get(s.X), "a value that was written after the clear");
     }
 
     /// <summary>The others still have the status of the old disk, which had made more changes (rule R141).</summary>

@@ -30,9 +30,6 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>For an upgrade that has not ended: the highest level that the nodes announce.</summary>
     public int ToLevel { get; init; } = FeatureLevel.Latest;
 
-    /// <summary>False: no share term is prepared, as happens for a while after every start.</summary>
-    public bool HasShareTerms { get; init; } = true;
-
     /// <summary>Every retry says how old it is, so none is applied twice.</summary>
     public bool RetriesHaveAges { get; init; }
 

@@ -15,7 +15,7 @@ internal static class ShellThemes
             ["deletes"] = Deletes,
             ["lists"] = Lists,
             ["cleared-lists"] = plan => Lists(plan) with { Clear = 0.08, Floors = true },
-            ["expiring-lists"] = plan => Lists(plan) with { Expiring = 0.2 },
+            ["pages"] = plan => Lists(plan) with { Expiring = 0.2 },
             ["backups"] = Backups,
             ["cleared-backups"] = plan => Backups(plan) with { Clear = 0.03, Floors = true },
             ["transaction-backups"] = plan => Transactions(plan) with { BackupEvery = 100 },
@@ -190,7 +190,6 @@ internal static class ShellThemes
         Delete = 0,
         Read = 0.1,
         TroubleAtOnce = false,
-        HasShareTerms = false, // they would deliver a clear as well
     };
 
     /// <summary>Ids used again for other requests, and answers that do not come.</summary>

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Shells;
@@ -58,8 +59,8 @@ internal sealed class ShellWorld : SimulatedWorld
     /// <summary>For scenarios: catch-up finds nothing. Safety must not depend on it.</summary>
     public bool HidesChanges { get; set; }
 
-    /// <summary>For scenarios: every request of catch-up fails.</summary>
-    public bool RefusesChanges { get; set; }
+    /// <summary>For scenarios: the requests between nodes that fail.</summary>
+    public Func<PeerRequest, bool>? Loses { get; set; }
 
     /// <summary>A node that is reachable, but whose status its peers do not get.</summary>
     public ShellNode? WithoutPongs { get; set; }

@@ -22,11 +22,7 @@ internal sealed class SimulatedWire(
     public async Task<IPeerStream> OpenAsync(FrameSender sender, CancellationToken cancellation)
     {
         var connection = await world.Network.CallAsync(_self, peer, there => Task.FromResult(there.Accept(_self)));
-        return new OpenStream(connection, process, sender)
-        {
-            TakesShareTerms = world.Plan.HasShareTerms,
-            Level = world.Plan.ToLevel,
-        };
+        return new OpenStream(connection, process, sender) { Level = world.Plan.ToLevel };
     }
 
     public void Dispose()
@@ -46,7 +42,7 @@ internal sealed class SimulatedWire(
 
         public PipeReader Input => _connection.ToClient.Reader;
 
-        public bool TakesShareTerms { get; init; }
+        public bool TakesShareTerms => true;
 
         public int Level { get; init; }
 
@@ -177,8 +173,7 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
             process.Schedule(dice.Pick(0, dice.Around(most)), () => reply(new PeerReply.Unreachable("It is lost.")));
             return;
         }
-        if ((request is PeerRequest.Changes && world.RefusesChanges)
-            || (request is PeerRequest.Ping && node == world.WithoutPongs))
+        if (world.Loses?.Invoke(request) == true || (request is PeerRequest.Ping && node == world.WithoutPongs))
         {
             reply(new PeerReply.Unreachable("It is lost."));
             return;
