@@ -34,6 +34,12 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
     {
         var owner = Cluster.Nodes[1];
         await Poll.UntilAsync("the owner has prepared its share", () => HasShareTerm(owner));
+        // Any node may repair a key under a ballot of its own, after which the owner does need a prepare.
+        await Poll.UntilAsync("a key is written under a claim", () => IsClaimedAfterEvictionAsync(owner));
+    }
+
+    private async Task<bool> IsClaimedAfterEvictionAsync(SiloNode owner)
+    {
         var key = Cluster.NewKey(owner.Id);
         await owner.SetAsync(key, "before");
         var before = await StoredAsync(owner, key, Ballot.None);
@@ -43,8 +49,7 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
             await owner.SetAsync(Cluster.NewKey(owner.Id), "another");
         }
         await owner.SetAsync(key, "after");
-        var after = await StoredAsync(owner, key, before);
-        Assert.True(after.IsClaimed, $"{after}, which follows {before}, is not claimed");
+        return (await StoredAsync(owner, key, before)).IsClaimed;
     }
 
     /// <summary>After a start, and after the clear of another test, each key needs a prepare for a moment.</summary>

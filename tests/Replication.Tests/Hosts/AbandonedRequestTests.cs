@@ -16,7 +16,7 @@ public sealed class AbandonedRequestTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _cluster = await HostCluster.ServingAsync();
+        _cluster = await HostCluster.FormedAsync("A", "B", "C");
         var host = _cluster["A"];
         _engine = new(host.Store, host.Watches, host.Ids, new(), host.Cluster.StoreTime);
         await RequestAsync(async caller => await _engine.ChangeAsync(caller, Large, Put, default));

@@ -21,7 +21,7 @@ public sealed class HistoryTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _cluster = await HostCluster.ServingAsync();
+        _cluster = await HostCluster.FormedAsync("A", "B", "C");
         _engine = EngineOf(_cluster["A"]);
     }
 

@@ -73,16 +73,13 @@ internal sealed class HostCluster : IAsyncDisposable
         var cluster = new HostCluster(names) { Timing = timing };
         foreach (var name in names) await cluster.StartAsync(name);
         await cluster.ReadyAsync(names);
+        await cluster.AllVoteAsync();
         return cluster;
     }
 
     /// <summary>A key that the node owns while A, B and C are up.</summary>
     public static Key KeyOwnedBy(string node) => Key.From(Enumerable.Range(0, 100).Select(i => $"k{i}")
         .First(key => Rendezvous.Owner(key, NodeSet.First(3).ToArray()) == NodeId.Parse(node)));
-
-    /// <summary>Three nodes, each of which knows that the others vote.</summary>
-    public static Task<HostCluster> ServingAsync(ReplicationTiming? timing = null) =>
-        AtLevelAsync(FeatureLevel.Latest, timing);
 
     /// <summary>For tests of an upgrade: three serving nodes whose programs know no higher level.</summary>
     public static async Task<HostCluster> AtLevelAsync(int level, ReplicationTiming? timing = null)
@@ -94,8 +91,7 @@ internal sealed class HostCluster : IAsyncDisposable
             Wire = (_, transport) => new AnnouncedLevel(transport, () => level),
         };
         foreach (var name in names) await cluster.StartAsync(name);
-        await Poll.UntilAsync(
-            "all vote", () => cluster.Hosts.Values.All(host => host.Cluster.Replicas.Links.All(link => link.IsVoting)));
+        await cluster.AllVoteAsync();
         return cluster;
     }
 
@@ -154,6 +150,10 @@ internal sealed class HostCluster : IAsyncDisposable
             _ => throw new InvalidOperationException(read.ToString()),
         };
     }
+
+    /// <summary>Until then, the nodes may choose different owners for a key.</summary>
+    private Task AllVoteAsync() => Poll.UntilAsync(
+        "all vote", () => Hosts.Values.All(host => host.Cluster.Replicas.Links.All(link => link.IsVoting)));
 
     private static string Describe(ReplicaHost host)
     {

@@ -12,7 +12,7 @@ public sealed class ApplicationKeysTests : IAsyncLifetime
 {
     private HostCluster _cluster = null!;
 
-    public async Task InitializeAsync() => _cluster = await HostCluster.ServingAsync();
+    public async Task InitializeAsync() => _cluster = await HostCluster.FormedAsync("A", "B", "C");
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 

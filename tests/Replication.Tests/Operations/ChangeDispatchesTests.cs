@@ -16,7 +16,7 @@ public sealed class ChangeDispatchesTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _cluster = await HostCluster.ServingAsync();
+        _cluster = await HostCluster.FormedAsync("A", "B", "C");
         _cluster["A"].Proposers.Attach(new FakeGrains("ABC") { Works = true });
         _cluster["B"].Proposers.Attach(_grains);
         _cluster["C"].Proposers.Attach(new FakeGrains("ABC") { Works = true });

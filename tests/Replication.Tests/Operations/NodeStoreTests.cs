@@ -25,7 +25,7 @@ public sealed class NodeStoreTests
     [InlineData("A"), InlineData("B")]
     public async Task A_change_goes_to_the_grain_of_its_owner_with_its_deadline(string owner)
     {
-        await using var cluster = await HostCluster.ServingAsync();
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var (a, grains) = (cluster["A"], new FakeGrains(owner));
         a.Proposers.Attach(new FakeGrains(owner));
         cluster[owner].Proposers.Attach(grains);
@@ -57,7 +57,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task A_call_that_the_silo_loses_is_taken_back_and_applied_once()
     {
-        await using var cluster = await HostCluster.ServingAsync();
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var (a, grains) = (cluster["A"], new FakeGrains("A") { LosesCalls = true });
         a.Proposers.Attach(grains);
         var committed = await ChangeAsync(a, Change.Increment(a.Ids.Next(), 1));
@@ -117,7 +117,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task An_owner_without_grains_proposes_the_change_itself()
     {
-        await using var cluster = await HostCluster.ServingAsync();
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var a = cluster["A"];
         a.Proposers.Attach(new FakeGrains("B"));
         Assert.Equal(new WriteResult.Committed(1, true), await ChangeAsync(a, Set(a)));
@@ -128,7 +128,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task A_forwarded_change_goes_through_the_grain_of_its_receiver_and_no_further()
     {
-        await using var cluster = await HostCluster.ServingAsync();
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var atB = new FakeGrains("A");
         Attach(cluster, new("B"), atB);
         atB.Answer.SetResult(Committed);
@@ -138,7 +138,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task A_change_that_cannot_be_sent_to_its_owner_is_proposed_by_this_node()
     {
-        await using var cluster = await HostCluster.ServingAsync();
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var a = cluster["A"];
         await cluster.StopAsync("B");
         await Poll.UntilAsync("the break is noticed", () => !a.Cluster.Replicas.Links[1].IsReachable);
@@ -175,7 +175,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task An_operation_that_arrives_after_its_deadline_is_not_started()
     {
-        await using var cluster = await HostCluster.ServingAsync();
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var b = cluster["B"];
         var late = b.Cluster.StoreTime.OwnUnixNow - 5000;
         var (written, shown) = (Reply(), Reply());
@@ -209,7 +209,7 @@ public sealed class NodeStoreTests
     [Fact]
     public async Task Grains_that_were_replaced_do_not_detach_the_new_ones()
     {
-        await using var cluster = await HostCluster.ServingAsync();
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var (node, old, current) = (cluster["A"].Proposers, new FakeGrains("A"), new FakeGrains("A"));
         node.Attach(old);
         node.Attach(current);

@@ -16,7 +16,7 @@ public sealed class TransactionTests
     [Fact]
     public async Task Concurrent_transfers_through_all_nodes_keep_the_sum_in_every_read()
     {
-        await using var cluster = await HostCluster.ServingAsync();
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var transfers = Task.WhenAll(Enumerable.Range(0, 12).Select(async client =>
         {
             for (var i = 0; i < 10; i++)
@@ -34,7 +34,7 @@ public sealed class TransactionTests
     [Fact]
     public async Task Reading_keys_at_one_instant_writes_nothing()
     {
-        await using var cluster = await HostCluster.ServingAsync(HostCluster.Undisturbed);
+        await using var cluster = await HostCluster.FormedAsync(HostCluster.Undisturbed, "A", "B", "C");
         await cluster.SetAsync("A", "x", "1");
         await Poll.UntilAsync("all hold it", () => cluster.Disks.Values.All(disk => disk.Read(X)?.Entry is not null));
         var before = cluster.Disks["A"].Read(X);
@@ -46,7 +46,9 @@ public sealed class TransactionTests
     [Fact]
     public async Task A_cluster_that_has_just_formed_waits_for_its_level_and_commits()
     {
-        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
+        await using var cluster = new HostCluster(FeatureLevel.First, "A", "B", "C");
+        foreach (var name in cluster.Disks.Keys) await cluster.StartAsync(name);
+        await cluster.ReadyAsync("A", "B", "C");
         Assert.Equal(TransactionRules.Done, await RunAsync(cluster, "A", _ => [Put(0, 1)]));
     }
 
@@ -62,7 +64,7 @@ public sealed class TransactionTests
     [Fact]
     public async Task Past_a_limit_of_bytes_nothing_is_changed_and_no_lock_is_left()
     {
-        await using var cluster = await HostCluster.ServingAsync();
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var largest = new Value(new byte[Limits.ValueBytes], Value.Binary);
         var places = Enumerable.Range(0, (Limits.TransactionBytes / Limits.ValueBytes) + 1).ToArray();
         Assert.IsType<WriteResult.TooLong>(
@@ -76,7 +78,7 @@ public sealed class TransactionTests
     [Fact]
     public async Task A_decision_that_throws_releases_its_keys()
     {
-        await using var cluster = await HostCluster.ServingAsync();
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await Assert.ThrowsAsync<FormatException>(() => RunAsync(cluster, "A", _ => throw new FormatException()));
         Assert.Equal(TransactionRules.Done, await RunAsync(cluster, "A", _ => [Put(0, 1)]));
     }
@@ -84,7 +86,7 @@ public sealed class TransactionTests
     [Fact]
     public async Task A_watch_delivers_the_writes_and_no_deletion_for_the_locks_of_new_keys()
     {
-        await using var cluster = await HostCluster.ServingAsync();
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await using var watch = await Follower.StartAsync(cluster["C"]);
         await RunAsync(cluster, "A", _ => []);
         await RunAsync(cluster, "A", _ => [Put(0, 1)]);
@@ -97,7 +99,7 @@ public sealed class TransactionTests
     public async Task If_the_reserve_is_used_up_after_a_commit_gets_show_it_and_the_status_names_its_lock()
     {
         var timing = HostCluster.Quick with { Operation = 1000, Round = 500, Suspicion = 1000 };
-        await using var cluster = await HostCluster.ServingAsync(timing);
+        await using var cluster = await HostCluster.FormedAsync(timing, "A", "B", "C");
         await Poll.UntilAsync("it commits", async () =>
         {
             SetRoom(DiskRoom.Ample);
@@ -129,7 +131,7 @@ public sealed class TransactionTests
     [Fact]
     public async Task Any_node_can_empty_a_slot_and_its_node_goes_on_using_it()
     {
-        await using var cluster = await HostCluster.ServingAsync();
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var slot = new SlotExecution(NodeId.Parse("A"), 0, 0);
         await RunAsync(cluster, "A", _ => [Put(0, 1), Put(1, 1)]);
         await cluster["B"].Operations.Transactions.Slots.EmptyAsync(slot);

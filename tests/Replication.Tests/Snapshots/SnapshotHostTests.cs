@@ -14,7 +14,7 @@ public sealed class SnapshotHostTests
     [Fact]
     public async Task Any_node_reads_on_in_a_snapshot_which_ends_with_its_last_page_or_with_a_restart()
     {
-        await using var cluster = await HostCluster.ServingAsync();
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         foreach (var key in new[] { "_/apps/shop/k", "a", "z" }) await SetAsync(cluster, key, "1");
         var first = await ReadAsync(cluster, "A", "", null);
         foreach (var key in new[] { "_/apps/shop/k", "m", "z" }) await SetAsync(cluster, key, "2");
@@ -38,7 +38,7 @@ public sealed class SnapshotHostTests
     [Fact]
     public async Task A_cursor_of_the_whole_store_shows_nothing_outside_a_prefix()
     {
-        await using var cluster = await HostCluster.ServingAsync();
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         foreach (var key in new[] { "_/apps/other/k", "_/apps/shop/k", "a" }) await SetAsync(cluster, key, "1");
         foreach (var (prefix, expected) in new[] { ("_/apps/shop/", "_/apps/shop/k"), ("_", null) })
         {
