@@ -22,6 +22,14 @@ fi
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
 source "$root/src/build.env"
 
+# is_published FOLDER: whether the build there has been precompiled.
+is_published() {
+  local assembly
+  for assembly in "$1"/OrleansKv.*.dll "$1/kv.dll"; do
+    [[ -d $1/publish && ! $assembly -nt $1/publish/${assembly##*/} ]] || return 1
+  done
+}
+
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 folder=$work/orleanskv
@@ -34,7 +42,11 @@ for program in Silo:node Cli:cli; do
     # Built in a folder of its own: the programs in bin/ are for this machine.
     dotnet publish "$project" -c Release -r "$runtime" --artifacts-path "$root/obj/tool/build" -o "$target" -v quiet
   else
-    dotnet publish "$project" -c Release ${no_build:+--no-build} -o "$target" -v quiet
+    built=$project/bin/Release/net10.0
+    if [[ ! $no_build ]] || ! is_published "$built"; then
+      dotnet publish "$project" -c Release ${no_build:+--no-build} -v quiet
+    fi
+    cp -R "$built/publish" "$target"
   fi
 done
 # The files belong to root, whoever packs them. The tar of macOS has other options for that.

@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using System.Reflection.PortableExecutable;
 using System.Text.Json;
 
 namespace OrleansKv.Processes;
@@ -82,6 +83,19 @@ public sealed class PackageTests(InstalledTool tool) : IClassFixture<InstalledTo
             Assert.All(programs, program => Assert.Contains(
                 "RocksDB", File.ReadAllText(Path.Combine(Path.GetDirectoryName(program)!, "THIRD-PARTY-NOTICES.txt"))));
         }
+    }
+
+    [Fact]
+    public async Task The_tool_and_the_archive_are_precompiled()
+    {
+        foreach (var kv in new[] { InstalledKv.Tool, InstalledKv.Archive })
+            foreach (var name in new[] { "kv.dll", "OrleansKv.Replication.dll", "Orleans.Runtime.dll" })
+            {
+                var folder = Path.GetDirectoryName(await kv.Program)!;
+                var file = Directory.EnumerateFiles(folder, name, SearchOption.AllDirectories).First();
+                using var assembly = new PEReader(File.OpenRead(file));
+                Assert.True(assembly.PEHeaders.CorHeader!.ManagedNativeHeaderDirectory.Size > 0, file);
+            }
     }
 
     [LongFact]

@@ -34,7 +34,19 @@ internal sealed class StoreCluster(Options options, string name = Clusters.Store
 
     private string Config => Path.Combine(Home, "cluster.json");
 
-    private string Program => Path.Combine(options.Root, "src/Silo/bin/Release/net10.0/publish/OrleansKv.Silo.dll");
+    /// <summary>The precompiled node. A plain build leaves it as it was, so older code would be measured.</summary>
+    private string Program
+    {
+        get
+        {
+            var built = new DirectoryInfo(Path.Combine(options.Root, "src/Silo/bin/Release/net10.0"));
+            var published = Path.Combine(built.FullName, "publish");
+            return built.GetFiles("OrleansKv.*.dll")
+                .All(file => file.LastWriteTimeUtc <= File.GetLastWriteTimeUtc(Path.Combine(published, file.Name)))
+                ? Path.Combine(published, "OrleansKv.Silo.dll")
+                : throw new InvalidOperationException($"Run 'dotnet publish src/Silo' in {options.Root} first.");
+        }
+    }
 
     /// <summary>Without silos no node owns a key: any may have been on its way through it.</summary>
     public override bool IsServedBy(string key, int node) =>
