@@ -9,7 +9,7 @@ usage='./test.sh [options]     without options, the first tier: it needs only th
   --long [PART]         all three tiers, with more seeds, rounds and cases; or one part, which takes at most an hour:
                         simulation voters new-keys transactions processes upgrades packages orleans faults units
   --filter NAME         the first two tiers of one project, for example Core.Tests or core
-  --in-turn             one project at a time, with the simulation beside it at the lowest priority
+  --in-turn             one project at a time
   --seed S              repeat one simulation, or with --faults one sequence of faults
   --soak [MINUTES]      simulate new seeds (default 10)
   --faults [MINUTES]    real nodes under random faults (default 30)
@@ -49,6 +49,7 @@ else filter='Tier!=3'; fi
 target=OrleansKv.sln
 [[ -z $coverage ]] || target=tests/coverage.slnf
 projects=$(grep -oE '[A-Za-z]+\.Tests' "$target" | uniq) # the slowest come first
+[[ -z $part || -z $project$tier ]] || fail 'A part of --long selects the tests itself: leave out the other options.'
 case $part in
   '') ;;
   simulation) project=Simulation filter+='&Part!=voters&Part!=new-keys&Part!=transactions' ;;
@@ -102,8 +103,11 @@ options=(--filter "$filter" --results-directory "$logs")
 [[ -z $coverage ]] ||
   options+=(-c Release --no-build -tl:off --settings tests/coverage.runsettings --collect 'XPlat Code Coverage')
 # To name a test that hangs or crashes takes one more process for each project. The first tier has only a time limit.
-if [[ $filter == "$first_tier" ]]; then options+=(-- "RunConfiguration.TestSessionTimeout=$(((minutes + 15) * 60000))")
-else options+=(--blame-hang-timeout $((10#$minutes + 15))m --blame-hang-dump-type none); fi
+if [[ $filter == "$first_tier" ]]; then
+  options+=(-- "RunConfiguration.TestSessionTimeout=$(((minutes + 15) * 60000))")
+else
+  options+=(--blame-hang-timeout $((10#$minutes + 15))m --blame-hang-dump-type none)
+fi
 
 # test_project NAME OPTION...: its output is printed in one piece, because other projects run beside it.
 test_project() {
@@ -116,17 +120,22 @@ test_project() {
   cat "$logs/$name.log"
   return $((code != 0))
 }
-run() { # niceness; the names of projects on standard input
-  logs=$logs coverage=$coverage xargs -P $jobs -I {} \
+run() { # niceness, how many at a time; the names of projects on standard input
+  logs=$logs coverage=$coverage xargs -P "$2" -I {} \
     nice -n "$1" "$BASH" -c "$(declare -f test_project)"'; test_project "$@"' test.sh {} "${options[@]}"
 }
+# Their nodes have the product's own deadlines, so Process and Faults do not share the machine with another project.
+run_in_real_time() {
+  local code=0
+  awk '/^(Process|Faults)/' <<<"$projects" | run 0 1 || code=1
+  awk '!/^(Process|Faults|Simulation)/' <<<"$projects" | run 0 $((jobs > 3 ? 3 : jobs)) || code=1
+  return $code
+}
 run_all() {
-  local others
-  others=$(grep -v Simulation <<<"$projects")
-  if ((jobs > 1)) || [[ -z $others || $others == "$projects" ]]; then run 0 <<<"$projects"; return; fi
+  if [[ $filter == "$first_tier" || -n $coverage$project$part ]]; then run 0 $jobs <<<"$projects"; return; fi
   # The simulation has no deadlines in real time, so it can use the processor whenever the other tests wait.
   # The pipe carries nothing. Unlike "&", it lets Ctrl+C end both.
-  { DOTNET_TieredPGO=1 run 19 <<<Simulation.Tests >&3 | run 0 <<<"$others"; } 3>&1
+  { DOTNET_TieredPGO=1 run 19 1 <<<Simulation.Tests >&3 | run_in_real_time; } 3>&1
 }
 
 echo "Testing. The full output and the reports are in obj/test."

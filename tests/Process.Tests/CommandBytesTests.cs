@@ -117,6 +117,7 @@ public abstract class CommandBytesTests(InstalledKv installed, SharedCluster sha
     public sealed class OfTool(SharedCluster shared, ITestOutputHelper output)
         : CommandBytesTests(InstalledKv.Tool, shared, output);
 
+    [Tier(3)]
     public sealed class OfArchive(SharedCluster shared, ITestOutputHelper output)
         : CommandBytesTests(InstalledKv.Archive, shared, output);
 }

@@ -88,6 +88,7 @@ public abstract class CommandLineTests(CommandLine kv)
 
     public sealed class OfTool(CommandLine.OfTool kv) : CommandLineTests(kv), IClassFixture<CommandLine.OfTool>;
 
+    [Tier(3)]
     public sealed class OfArchive(CommandLine.OfArchive kv)
         : CommandLineTests(kv), IClassFixture<CommandLine.OfArchive>;
 }
