@@ -24,7 +24,7 @@ public sealed class NodesAndCallers : IAsyncLifetime
     }
 
     /// <summary>flock passes its file on, and so does a test runner that waits for the end of a pipe.</summary>
-    [Theory]
+    [LinuxTheory]
     [InlineData("up --detach")]
     [InlineData("server start A")]
     [InlineData("restart")]

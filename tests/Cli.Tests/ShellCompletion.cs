@@ -11,7 +11,7 @@ public sealed class ShellCompletion : IDisposable
     private const string Script = """
         kv() { dotnet "$KV_DLL" "$@"; }
         export -f kv
-        source <(kv completion bash)
+        eval "$(kv completion bash)"
         complete -p kv >&2
         COMP_LINE=$1 COMP_POINT=${#1}
         read -ra COMP_WORDS <<<"$1"

@@ -10,7 +10,7 @@ internal static class CompletionCommand
 {
     private const string Bash =
         """
-        # Completion of kv for bash. In ~/.bashrc:  source <(kv completion bash)
+        # Completion of kv for bash. In ~/.bashrc:  eval "$(kv completion bash)"
         _kv() {
           local line=${COMP_LINE:0:COMP_POINT} IFS=$'\n'
           line=kv${line#"${COMP_WORDS[0]}"}

@@ -1,10 +1,10 @@
 namespace OrleansKv.Cli.Tests.Support;
 
-/// <summary>A test with a real terminal; skipped where there is no tmux.</summary>
+/// <summary>A test with a real terminal; skipped where there is no tmux, or no /proc.</summary>
 public sealed class TmuxFactAttribute : TierFactAttribute
 {
     public TmuxFactAttribute() : base(2)
     {
-        if (!Pane.IsThere) Skip = "tmux is not installed.";
+        Skip = Pane.IsThere ? new LinuxFactAttribute().Skip : "tmux is not installed.";
     }
 }
