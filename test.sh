@@ -6,8 +6,9 @@ CDPATH='' cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 
 usage='./test.sh [options]     without options, the first tier: it needs only the .NET SDK
   --tier 1|2            only this tier; the second has the slow tests, and those that need root or other programs
-  --long [PART]         all three tiers, with more seeds, rounds and cases; or one part, which takes at most an hour:
-                        simulation voters new-keys transactions processes upgrades packages orleans faults units
+  --long [PART]         all three tiers, with more seeds, rounds and cases; or one part of that:
+                        protocol hosts owners voters new-keys transactions backups (these are simulated),
+                        processes upgrades packages orleans faults units
   --filter NAME         the first two tiers of one project, for example Core.Tests or core
   --in-turn             one project at a time
   --seed S              repeat one simulation, or with --faults one sequence of faults
@@ -52,8 +53,8 @@ projects=$(grep -oE '[A-Za-z]+\.Tests' "$target" | uniq) # the slowest come firs
 [[ -z $part || -z $project$tier ]] || fail 'A part of --long selects the tests itself: leave out the other options.'
 case $part in
   '') ;;
-  simulation) project=Simulation filter+='&Part!=voters&Part!=new-keys&Part!=transactions' ;;
-  voters | new-keys | transactions) project=Simulation filter="Part=$part" ;;
+  protocol) project=Simulation filter+='&FullyQualifiedName!~ThemeTests' ;;
+  hosts | owners | voters | new-keys | transactions | backups) project=Simulation filter="Part=$part" ;;
   processes) project=Process filter+='&Part!=upgrades&Part!=packages' ;;
   upgrades | packages) projects=Process.Tests filter="Part=$part" ;; # they pack what the whole solution builds
   orleans | faults) project=$part ;;

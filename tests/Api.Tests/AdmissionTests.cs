@@ -48,7 +48,7 @@ public sealed class AdmissionTests
         (await PutAsync(node, "/k", "x")).Is(201);
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task One_listing_too_many_is_refused()
     {
         await using var node = await StartAsync(_store, _ => { });

@@ -36,7 +36,7 @@ public sealed class FuzzTests : ApiTest
         "1e999", "null", "\"\\ud800\"", "\"\u00ff\"", "\"", "\\", "true", " ", "\n", "/*", "\0",
     ];
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task No_request_is_answered_with_a_defect()
     {
         var statuses = new HashSet<int>();

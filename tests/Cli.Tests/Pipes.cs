@@ -44,7 +44,7 @@ public class Pipes
     }
 
     /// <summary>A file or a connection of the command then has the number of the output.</summary>
-    [UnixTheory, Tier(2)]
+    [UnixTheory]
     [InlineData("set k 1 >&-", 0, 1)]
     [InlineData("set k 1 >&- 2>&-", 0, 1)]
     [InlineData("import in 2>&-", 0, 1)]

@@ -24,7 +24,7 @@ public class Removals
         Assert.Empty(await cluster.ListAsync());
     }
 
-    [LinuxTheory]
+    [LinuxTheory, Tier(2)]
     [InlineData("\"$0\" \"$1\" take jobs/ >/dev/full", 6)]
     [InlineData("\"$0\" \"$1\" getdel jobs/1 --raw >&-", 1)]
     [InlineData("\"$0\" \"$1\" take jobs/ >&-", 0)]

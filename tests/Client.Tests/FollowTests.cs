@@ -76,7 +76,7 @@ public sealed class FollowTests : IAsyncLifetime
         Assert.All(_nodes.Values.SelectMany(node => node.Requests), request => Assert.Equal("PUT", request.Method));
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task An_idle_client_finds_nodes_that_had_no_vote_yet_when_all_that_it_knew_are_gone()
     {
         var client = await LearnedAsync(_nodes['A'].Address, o =>
@@ -168,7 +168,7 @@ public sealed class FollowTests : IAsyncLifetime
         Assert.Equal(1, Puts(_nodes['B']));
     }
 
-    [Theory]
+    [Theory, Tier(2)]
     [InlineData(0.1, false)]
     [InlineData(3.0, true)]
     [InlineData(null, true)]

@@ -1,6 +1,7 @@
 namespace OrleansKv.Engine.Tests;
 
 /// <summary>One sequence, and three real replicas that all push onto it.</summary>
+[Tier(2)]
 public sealed class SequenceClusterTests : ThreeEngines
 {
     private const int Count = 300;

@@ -10,6 +10,7 @@ using static OrleansKv.TestKit.Stores.BackupFiles;
 namespace OrleansKv.Hosting.Tests;
 
 /// <summary>Rule R86, with replicas on disks and their real sockets.</summary>
+[Tier(2)]
 public sealed class FirstRestoreTests : IAsyncLifetime
 {
     private const long Floor = 70;

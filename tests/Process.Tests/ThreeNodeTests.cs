@@ -44,11 +44,12 @@ public sealed class ThreeNodeTests(PatientCluster shared, ITestOutputHelper outp
     {
         var cluster = await WholeAsync(shared);
         var (load, mixed) = (new Load(cluster.Nodes), new MixedLoad(cluster.Nodes, seed: 1));
-        await load.GoOnAsync(writes: 100);
+        var writes = Effort.Of(usually: 40, inLongRuns: 100);
+        await load.GoOnAsync(writes);
         await cluster.A.KillAsync();
-        await load.GoOnAsync(writes: 100);
+        await load.GoOnAsync(writes);
         await cluster.A.StartAndServeAsync();
-        await load.GoOnAsync(writes: 100);
+        await load.GoOnAsync(writes);
         await Task.WhenAll(load.StopAsync(), mixed.StopAsync());
 
         await load.VerifyAsync(cluster.Nodes);

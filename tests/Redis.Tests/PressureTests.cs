@@ -5,6 +5,7 @@ namespace OrleansKv.Redis.Tests;
 
 /// <summary>What holds when the node refuses commands, and what a single command or client may cost.</summary>
 /// <remarks>docs/redis.md, Commands and Limits.</remarks>
+[Tier(2)]
 public sealed class PressureTests : RespTest
 {
     private static readonly string Large = new('x', 100_000);
@@ -39,7 +40,7 @@ public sealed class PressureTests : RespTest
         Assert.Equal("+OK | +QUEUED", await client.AskAsync("LTI", "SET k v"));
     }
 
-    [Fact, Tier(2)]
+    [Fact]
     public async Task Large_replies_of_an_ordered_pipeline_all_arrive_although_they_exceed_the_share_of_a_client()
     {
         (Limits.MaxBatchAnswerBytes, Limits.MaxRequestBytes) = (1024 * 1024, 4 * 1024 * 1024);
@@ -83,7 +84,7 @@ public sealed class PressureTests : RespTest
         Assert.StartsWith("-ERR an earlier change", await client.AskAsync("WAIT 0 0"));
     }
 
-    [Theory, Tier(2)]
+    [Theory]
     [InlineData("HSCAN h 0 MATCH", 1)]
     [InlineData("SCAN 0 COUNT 100 MATCH", 1)]
     [InlineData("KEYS", 1)]
@@ -99,7 +100,7 @@ public sealed class PressureTests : RespTest
         Assert.StartsWith("*", await client.AskAsync($"{command} *x[a-z]y"));
     }
 
-    [Fact, Tier(2)]
+    [Fact]
     public async Task Deleting_many_fields_costs_about_as_much_as_setting_them()
     {
         var client = await ConnectAsync(await StartAsync(time: _time));
@@ -137,7 +138,7 @@ public sealed class PressureTests : RespTest
         Assert.EndsWith(Large, await client.AskAsync(command));
     }
 
-    [Theory, Tier(2)]
+    [Theory]
     [InlineData("GETDEL", ":0")]
     [InlineData("GET", ":100")]
     public async Task Large_replies_of_a_full_window_stay_within_the_share_of_a_client_and_all_arrive(

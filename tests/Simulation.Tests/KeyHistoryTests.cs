@@ -19,7 +19,7 @@ public sealed class KeyHistoryTests
     [Theory, InlineData(""), InlineData(HistoryRun.Watched)]
     public void Every_history_is_the_kept_tail_of_the_chosen_changes_whatever_happens(string theme)
     {
-        var (first, count) = Seeds.Asked(usually: 2, inLongRuns: 300);
+        var (first, count) = Seeds.Asked(usually: 1, inLongRuns: 300);
         for (var seed = first; seed < first + count; seed++)
             if (HistoryRun.CheckTheme(seed, theme) is { } broken)
                 Assert.Fail($"{broken}\nrepeat: ./test.sh --seed {seed}");

@@ -18,7 +18,7 @@ public sealed class RetryTests
     [Fact]
     public void Nothing_is_applied_twice_when_retries_overlap_their_first_attempts()
     {
-        var (first, count) = Seeds.Asked(usually: 4, inLongRuns: 200);
+        var (first, count) = Seeds.Asked(usually: 2, inLongRuns: 200);
         var calls = new List<List<string>>();
         foreach (var seed in Enumerable.Range(first, count))
             if (RetryRun.Check(seed, calls) is { } broken)

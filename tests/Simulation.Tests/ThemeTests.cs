@@ -10,7 +10,7 @@ namespace OrleansKv.Simulation;
 [Tier(2)]
 public sealed class ThemeTests
 {
-    [Fact]
+    [Fact, Trait("Part", "hosts")]
     public void Whole_hosts_keep_every_promise_whatever_happens()
     {
         var (known, all) = (0, 0);
@@ -19,7 +19,7 @@ public sealed class ThemeTests
         Demand(known >= all / 3 && known <= all - (all / 100), $"{known} of {all} operations have a known end");
     }
 
-    [Theory]
+    [Theory, Trait("Part", "hosts")]
     [InlineData("lossy", 2, 20), InlineData("impostors", 2, 20), InlineData("deletes", 2, 20)]
     [InlineData("missed", 2, 20), InlineData("backward", 2, 20), InlineData("damaged", 10, 500)]
     [InlineData("floors", 10, 300), InlineData("system-keys", 10, 300), InlineData("clocks", 25, 1000)]
@@ -29,14 +29,14 @@ public sealed class ThemeTests
         Search.OfHosts().Run(theme, usually, inLongRuns);
 
     /// <summary>Although its owner fails, and the key forgets its id (rules R60 and R68 to R70).</summary>
-    [Theory]
+    [Theory, Trait("Part", "owners")]
     [InlineData("repeats", 10), InlineData("owners", 8)]
     [InlineData("owners-and-clocks", 3), InlineData("owners-and-clears", 3), InlineData("owners-and-erasing", 3)]
     public void A_change_that_is_repeated_is_applied_at_most_once(string theme, int seeds) =>
         Search.OfHosts().Run(theme, seeds, inLongRuns: 500);
 
     /// <summary>Beside majority reads, with two activations of a key, and with views that disagree.</summary>
-    [Theory]
+    [Theory, Trait("Part", "owners")]
     [InlineData("grains", 12), InlineData("grains-and-clears", 3), InlineData("grains-and-changes", 2)]
     public void Gets_through_grains_are_linearizable(string theme, int seeds)
     {
@@ -86,7 +86,7 @@ public sealed class ThemeTests
     }
 
     /// <remarks>Rules R79 to R85.</remarks>
-    [Theory, Trait("Part", "transactions")]
+    [Theory, Trait("Part", "backups")]
     [InlineData("backups", 3), InlineData("cleared-backups", 6), InlineData("transaction-backups", 2)]
     [InlineData("changing-backups", 2), InlineData("replaced-backups", 6)]
     public void Every_backup_is_one_instant(string theme, int seeds)

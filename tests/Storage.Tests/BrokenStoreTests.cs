@@ -141,7 +141,7 @@ public sealed class BrokenStoreTests : IDisposable
         Assert.Throws<ObjectDisposedException>(() => store.Put(Samples.Key(1), null));
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public void Closing_a_store_waits_for_the_reads_in_progress()
     {
         for (var round = 0; round < 20; round++)

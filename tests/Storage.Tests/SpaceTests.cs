@@ -5,6 +5,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Storage.Tests;
 
 /// <summary>A store at its quota refuses values, and accepts them again by itself once keys were deleted.</summary>
+[Tier(2)]
 public sealed class SpaceTests : IDisposable
 {
     private const int MiB = 1 << 20;
@@ -39,7 +40,7 @@ public sealed class SpaceTests : IDisposable
         Assert.Equal(keys, store.Count);
     }
 
-    [Fact, Tier(2)]
+    [Fact]
     public async Task Overwriting_large_values_takes_a_bounded_space()
     {
         using var store = RocksStore.Open(_folder.Path, Samples.A, new() { MemtableBytes = MiB, LogBytes = 2 * MiB });
@@ -60,7 +61,7 @@ public sealed class SpaceTests : IDisposable
         Assert.Equal(lines == 4, store.IsMostlySorted);
     }
 
-    [Fact, Tier(2)]
+    [Fact]
     public async Task The_files_of_an_older_release_are_compressed_and_their_small_records_sorted()
     {
         const int Keys = 50_000;
@@ -88,7 +89,7 @@ public sealed class SpaceTests : IDisposable
     }
 
     /// <summary>Counted by their uncompressed size, they would not seem worth a compaction.</summary>
-    [Fact, Tier(2)]
+    [Fact]
     public async Task Overwritten_values_are_reclaimed_by_their_compressed_size()
     {
         var (time, bytes) = (new FakeTimeProvider(), new byte[MiB]);
@@ -125,7 +126,7 @@ public sealed class SpaceTests : IDisposable
         Assert.InRange(keys, 40, 120);
     }
 
-    [Fact, Tier(2)]
+    [Fact]
     public void A_store_can_be_closed_while_it_reclaims_space()
     {
         for (var round = 0; round < 3; round++)

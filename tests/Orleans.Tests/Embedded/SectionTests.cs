@@ -54,7 +54,7 @@ public sealed class SectionTests : IDisposable
         Assert.Equal((null, true), (options.Self, options.Insecure));
     }
 
-    [Theory]
+    [Theory, Tier(2)]
     [InlineData("DataDirectory", "data", "'Orleans:Clustering:DataDirectory'")]
     [InlineData("HttpPort", "http", "Orleans:Clustering:HttpPort")]
     [InlineData("Self:0", "localhost:0", "Orleans:Clustering:Self")]

@@ -8,9 +8,10 @@ using OrleansKv.Embedded;
 namespace OrleansKv.Providers.Tests.Embedded;
 
 /// <summary>The store of Orleans' own test clusters.</summary>
+[Tier(2)]
 public sealed class TestClusterTests
 {
-    [Fact, Tier(2)]
+    [Fact]
     public async Task State_outlasts_all_silos_of_an_InProcessTestCluster_and_no_folder_is_left()
     {
         var builder = new InProcessTestClusterBuilder(2).UseOrleansKv();

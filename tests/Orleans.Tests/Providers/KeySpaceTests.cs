@@ -7,9 +7,10 @@ using OrleansKv.Client;
 namespace OrleansKv.Providers.Tests;
 
 /// <remarks>docs/orleans-apps.md, Several storages.</remarks>
+[Tier(2)]
 public sealed class KeySpaceTests(StoreCluster cluster) : ProviderTest(cluster)
 {
-    [Fact, Tier(2)]
+    [Fact]
     public async Task A_state_in_two_storages_is_refused_by_name_and_stays_in_the_one_without_a_key_space()
     {
         var silo = await StartWithAsync(_ => { });

@@ -11,6 +11,7 @@ using OrleansKv.Providers.States;
 namespace OrleansKv.Providers.Tests;
 
 /// <summary>States that do not fit into one value: docs/large-states.md.</summary>
+[Tier(2)]
 public sealed class LargeStateTests(StoreCluster cluster) : ProviderTest(cluster)
 {
     private const string Name = "log";

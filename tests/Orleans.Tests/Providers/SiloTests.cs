@@ -34,7 +34,7 @@ public sealed class SiloTests(StoreCluster cluster) : ProviderTest(cluster)
         Assert.Equal(6, await Grains(client).GetGrain<ISavingsGrain>(Service).AddAsync(1));
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task Errors_reach_a_client_and_a_grain_with_a_stale_state_reads_it_again()
     {
         await StartSiloAsync(silo => silo.AddOrleansKvGrainStorageAsDefault());
@@ -54,7 +54,7 @@ public sealed class SiloTests(StoreCluster cluster) : ProviderTest(cluster)
         Assert.Equal(101, await account.AddAsync(1));
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task Transactions_commit_and_roll_back_and_their_state_is_read_through_grain_storage_too()
     {
         var silo = await StartSiloAsync(s => s.UseTransactions().AddOrleansKvTransactionalStateStorageAsDefault());

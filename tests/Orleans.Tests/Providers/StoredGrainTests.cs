@@ -41,7 +41,7 @@ public sealed class StoredGrainTests(StoreCluster cluster) : ProviderTest(cluste
         Assert.Empty(await Subject.ListAsync(GrainType.Create("acc")).ToListAsync());
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task Large_states_are_listed_whole_and_shorten_a_page()
     {
         var note = new string('n', Limits.PageBytes);

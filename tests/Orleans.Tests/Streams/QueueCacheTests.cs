@@ -16,7 +16,7 @@ public sealed class QueueCacheTests
 
     public QueueCacheTests() => Start(1 << 20);
 
-    [Fact]
+    [Fact, Tier(2)]
     public void Every_cursor_gets_its_stream_in_order_and_holds_what_it_has_not_got_whatever_is_in_memory()
     {
         for (var seed = 0; seed < 30; seed++)

@@ -7,6 +7,7 @@ using Orleans.Streams;
 namespace OrleansKv.Providers.Tests.Streams;
 
 /// <remarks>docs/streams.md, Resuming and Orleans clients.</remarks>
+[Tier(2)]
 public sealed class ResumeTests(StoreCluster cluster) : StreamTest(cluster)
 {
     [Fact]
@@ -28,7 +29,7 @@ public sealed class ResumeTests(StoreCluster cluster) : StreamTest(cluster)
         }
     }
 
-    [Fact, Tier(2)]
+    [Fact]
     public async Task A_replay_is_stored_before_its_first_event_and_continues_after_a_restart()
     {
         await RestartAsync();
@@ -50,7 +51,7 @@ public sealed class ResumeTests(StoreCluster cluster) : StreamTest(cluster)
         Assert.Equal(1, stored);
     }
 
-    [Fact, Tier(2)]
+    [Fact]
     public async Task The_part_of_a_checkpoint_that_version_0_4_keeps_covers_a_failing_subscriber()
     {
         await RestartAsync();
@@ -65,7 +66,7 @@ public sealed class ResumeTests(StoreCluster cluster) : StreamTest(cluster)
         Assert.Equal(Inbox.Numbers(1, 3), inbox.Events);
     }
 
-    [Fact, Tier(2)]
+    [Fact]
     public async Task With_System_Text_Json_subscriptions_of_both_serializers_are_read()
     {
         var inbox = new Inbox();
@@ -89,7 +90,7 @@ public sealed class ResumeTests(StoreCluster cluster) : StreamTest(cluster)
         await Task.WhenAll(inbox.UntilAsync("4"), second.UntilAsync("4"));
     }
 
-    [Theory, Tier(2), InlineData(false), InlineData(true)]
+    [Theory, InlineData(false), InlineData(true)]
     public async Task A_client_that_only_listens_gets_all_events_after_it_has_lost_all_gateways(bool isDropped)
     {
         await RestartAsync();

@@ -6,6 +6,7 @@ using OrleansKv.TestKit.Stores;
 namespace OrleansKv.Replication.Background;
 
 /// <remarks>docs/storage.md, The scrub.</remarks>
+[Tier(2)]
 public sealed class ScrubberTests : IAsyncDisposable
 {
     private const int Rows = 2000;

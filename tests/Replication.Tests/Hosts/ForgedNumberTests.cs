@@ -6,6 +6,7 @@ using OrleansKv.Replication.Support;
 namespace OrleansKv.Replication.Hosts;
 
 /// <summary>One message with a hostile number to one replica: the cluster keeps its data and serves.</summary>
+[Tier(2)]
 public sealed class ForgedNumberTests
 {
     private const long Last = long.MaxValue;

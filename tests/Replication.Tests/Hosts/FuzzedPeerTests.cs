@@ -5,6 +5,7 @@ using OrleansKv.TestKit.Messages;
 namespace OrleansKv.Replication.Hosts;
 
 /// <summary>Random and damaged requests in intact frames, from a program that passes for another node.</summary>
+[Tier(2)]
 public sealed class FuzzedPeerTests
 {
     [Fact]

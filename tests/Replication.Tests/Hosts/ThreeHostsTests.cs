@@ -28,7 +28,7 @@ public sealed class ThreeHostsTests
         Assert.Equal("v", await cluster.GetAsync("A", "k"));
     }
 
-    [Fact]
+    [Fact, Tier(2)]
     public async Task A_node_that_was_away_catches_up_with_thousands_of_keys_deletes_and_a_clear()
     {
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");

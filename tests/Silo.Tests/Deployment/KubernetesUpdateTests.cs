@@ -7,6 +7,7 @@ namespace OrleansKv.Silo.Tests.Deployment;
 /// deploy/kubernetes/update.sh, with a kubectl that knows three pods: one that is deleted comes back with the newest
 /// revision. Each of its deletions is logged with the pods that were ready.
 /// </summary>
+[Tier(2)]
 public sealed class KubernetesUpdateTests : IDisposable
 {
     private const string Kubectl = """

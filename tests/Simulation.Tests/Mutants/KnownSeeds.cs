@@ -45,7 +45,6 @@ internal static class KnownSeeds
         ["a claim ends while its proposer holds the term"] = 63,
         ["a claim ends once its first accept is stored"] = 63,
         ["among random gets, a grain does not wait for its accept"] = 60,
-        ["a clear, repeated, installs one epoch more"] = 56,
         ["a cut does not check that nothing was committed"] = 56,
         ["a clear or a listing asks one replica"] = 52,
         ["a higher promise at a minority is ignored"] = 42,
@@ -110,6 +109,7 @@ internal static class KnownSeeds
         ["the digest of all rows leaves out the ballots"] = 3,
         ["there is no retry log"] = 3,
         ["among random transactions, a get ignores a lock"] = 3,
+        ["a page believes the highest ballot"] = 3,
     };
 
     /// <summary>The seeds that may catch it, in the order in which they are tried.</summary>

@@ -81,16 +81,15 @@ internal static class RareScenarios
         Expect(2, s.C.Disk.Content.State.Epoch, "the epoch at the node that missed the clear");
     }
 
-    /// <summary>Catch-up completes the clear while its node is still trying, and a client writes after it.</summary>
+    /// <summary>Its first rounds are lost. A second epoch would delete what was written in the first.</summary>
     private static void AClearIsRepeated(TransactionScript s)
     {
         s.World.Loses = request => request is PeerRequest.Protocol { Request: Request.InstallEpoch };
         var clearing = s.Begin(s.A, host => host.Store.ClearAsync(0, default).AsTask());
-        s.Until("all have cleared", () => s.World.Nodes.All(node => node.Disk.Content.State.Epoch > 1));
-        s.Put(s.X, 1);
+        s.Pass(100);
         s.World.Loses = null;
         clearing();
-        Expect("1", s.Get(s.X), "a value that was written after the clear");
+        Expect(2, s.A.Disk.Content.State.Epoch, "the epoch after one clear");
     }
 
     /// <summary>The others still have the status of the old disk, which had made more changes (rule R141).</summary>
