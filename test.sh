@@ -18,7 +18,7 @@ usage='./test.sh [options]     without options, the first tier: it needs only th
   --coverage            measure which lines and branches of src/ the tests reach, in obj/coverage'
 fail() { echo "$*" >&2; exit 1; }
 
-first_tier='Tier!=2&Tier!=3' tier='' project='' requested='' coverage='' part='' jobs=4 minutes=0
+first_tier='Tier!=2&Tier!=3' tier='' project='' requested='' coverage='' part='' jobs=3 minutes=0
 while (($#)); do
   case $1 in
     --tier) tier=${2:-}; [[ $tier == [12] ]] || fail '--tier takes 1 or 2; --long adds the third.'; shift ;;
@@ -129,7 +129,7 @@ run() { # niceness, how many at a time; the names of projects on standard input
 run_in_real_time() {
   local code=0
   awk '/^(Process|Faults)/' <<<"$projects" | run 0 1 || code=1
-  awk '!/^(Process|Faults|Simulation)/' <<<"$projects" | run 0 $((jobs > 3 ? 3 : jobs)) || code=1
+  awk '!/^(Process|Faults|Simulation)/' <<<"$projects" | run 0 $jobs || code=1
   return $code
 }
 run_all() {

@@ -4,6 +4,7 @@ using OrleansKv.Cli.Tests.Support;
 namespace OrleansKv.Cli.Tests;
 
 /// <summary>The command as a process in a pipe.</summary>
+[Tier(2)]
 public class Pipes
 {
     [Fact]
