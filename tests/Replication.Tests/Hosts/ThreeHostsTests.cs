@@ -119,8 +119,12 @@ public sealed class ThreeHostsTests
         await cluster.StartAsync("C");
         await cluster.ReadyAsync("B", "C");
         foreach (var (node, key) in new[] { ("C", "deleted"), ("C", "held"), ("B", "new") })
-            Assert.Equal(
-                Floor + 1, Assert.IsType<WriteResult.Committed>(await cluster.SetAsync(node, key, "w")).Revision);
+        {
+            // If catch-up repairs the key first, its blank takes one revision.
+            var put = Assert.IsType<WriteResult.Committed>(await cluster.SetAsync(node, key, "w"));
+            Assert.InRange(put.Revision, Floor + 1, Floor + 2);
+            Assert.True(put.Created);
+        }
     }
 
     [Fact]
