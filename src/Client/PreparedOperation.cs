@@ -91,6 +91,10 @@ internal interface IChangeClient : IKeyValueClient
     /// <summary>For what is built on the client and has no log of its own.</summary>
     ILogger? Logger => null;
 
+    /// <summary>Returns a revision of a history with the very bytes that were stored.</summary>
+    Task<KeyRevision> WithExactValueAsync(Key key, KeyRevision kept, CancellationToken cancellationToken) =>
+        Task.FromResult(kept);
+
     /// <param name="operation">Not a read.</param>
     Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken);
 

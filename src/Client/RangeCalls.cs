@@ -107,9 +107,18 @@ public static class RangeCalls
 /// <summary>
 /// It is unknown whether a take has deleted its entry. If it has not, another worker will get the entry too.
 /// </summary>
-public sealed class TakeUnknownException(KeyEntry entry, string reason)
-    : KeyValueException($"The key {entry.Key} may or may not have been taken: {reason}")
+public sealed class TakeUnknownException : KeyValueException
 {
+    /// <param name="reason">Why the outcome of the delete is unknown.</param>
+    public TakeUnknownException(KeyEntry entry, string reason)
+        : base($"The key {entry.Key} may or may not have been taken: {reason}") => Data[nameof(Entry)] = new object?[]
+        {
+            entry.Key, entry.Revision, entry.Value?.Bytes.ToArray(), entry.Value?.ContentType, entry.ExpiresAt,
+        };
+
     /// <summary>The entry as it was before the delete.</summary>
-    public KeyEntry Entry => entry;
+    public KeyEntry Entry =>
+        Data[nameof(Entry)] is object?[] and [string key, long revision, var bytes, var type, var end]
+            ? new(key, revision, bytes is byte[] value ? new(value, (string)type!) : null, (DateTimeOffset?)end)
+            : throw new InvalidOperationException("The entry was removed from the Data of this exception.");
 }

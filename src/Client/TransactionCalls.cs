@@ -114,24 +114,24 @@ public static class TransactionCalls
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(update);
-        if (typeof(T).IsAssignableTo(typeof(Task)))
+        if (CheckedJson.IsTask(typeof(T)))
             throw new ArgumentException("The function must not be asynchronous: await beforehand.", nameof(update));
         string[] names = [.. GetsOf(keys).Select(get => get.Key).Distinct()];
         var turns = Contended.GetValue(client, _ => new(1, Time));
-        if (!turns.IsAnyNamed(names) && await TryAsync(await ReadAsync().ConfigureAwait(false)).ConfigureAwait(false)
+        if (!turns.IsAnyNamed(names) && await TryAsync(await ReadAsync().OnCallerScheduler()).OnCallerScheduler()
             is (true, var first))
             return first;
         using var turn = turns.Enter(names, Patience);
-        await turn.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await turn.Task.WaitAsync(cancellationToken).OnCallerScheduler();
         IReadOnlyList<KeyEntry?> before = [];
         for (var round = 0; ; round++)
         {
             var began = Time.GetTimestamp();
-            var entries = await ReadAsync().ConfigureAwait(false);
+            var entries = await ReadAsync().OnCallerScheduler();
             if (round == Rounds) throw Conflict(names, before, entries);
-            if (await TryAsync(entries).ConfigureAwait(false) is (true, var computed)) return computed;
+            if (await TryAsync(entries).OnCallerScheduler() is (true, var computed)) return computed;
             before = entries;
-            await Task.Delay(Pause(round, Time.GetElapsedTime(began)), Time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(Pause(round, Time.GetElapsedTime(began)), Time, cancellationToken).OnCallerScheduler();
         }
 
         Task<IReadOnlyList<KeyEntry?>> ReadAsync() => GetManyAsync(client, names, cancellationToken);

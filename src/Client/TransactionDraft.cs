@@ -43,7 +43,7 @@ public sealed class TransactionDraft
 
     /// <inheritdoc cref="Set{T}(string, T, TimeSpan?)"/>
     public void Set<T>(string key, T value, JsonTypeInfo<T> type, TimeSpan? timeToLive = null) =>
-        SetValue(key, value as Value ?? TypedCalls.Encode(key, value, type), timeToLive);
+        SetValue(key, TypedCalls.Encode(key, value, type), timeToLive);
 
     /// <summary>Deletes the key, if it exists.</summary>
     public void Delete(string key) => Add(new BatchOperation.Delete(key));

@@ -11,8 +11,9 @@ namespace OrleansKv.Client;
 /// </summary>
 /// <remarks>
 /// When the task of a set completes, the value is on the disks of a majority. All calls have the client's deadline,
-/// or that of the options. They throw an <see cref="ArgumentException"/> for an invalid key or option, and a
-/// <see cref="RequestRefusedException"/> for what a node rejects.
+/// or that of the options. They throw an <see cref="ArgumentException"/> for an invalid key or option and for a value
+/// whose content would not come back from its JSON, and a <see cref="RequestRefusedException"/> for what a node
+/// rejects. A <see cref="Value"/> is stored and read unchanged.
 /// </remarks>
 public static class TypedCalls
 {
@@ -50,6 +51,7 @@ public static class TypedCalls
         this IKeyValueClient client, string key, JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default) =>
         FindAsync(client, key, type, null, cancellationToken);
+
     /// <summary>
     /// Stores the value as JSON. In strings inside the value, System.Text.Json writes U+FFFD in place of an unpaired
     /// surrogate; a value that is itself such a string is rejected.
@@ -132,6 +134,7 @@ public static class TypedCalls
     internal static JsonTypeInfo<T> InfoOf<T>(IKeyValueClient client)
     {
         ArgumentNullException.ThrowIfNull(client);
+        if (typeof(T) == typeof(Value)) return (JsonTypeInfo<T>)(object)WrappedValues.Default.Value;
         var options = client.Json;
         if (!options.IsReadOnly && JsonSerializer.IsReflectionEnabledByDefault) Complete(options);
         return (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
@@ -146,7 +149,7 @@ public static class TypedCalls
     {
         try
         {
-            return JsonSerializer.Deserialize(value.Bytes.Span, type)!;
+            return Deserialize(value, type)!;
         }
         catch (JsonException e)
         {
@@ -154,6 +157,27 @@ public static class TypedCalls
             throw Named(what, e);
         }
     }
+
+    /// <summary>For values that anyone may have stored: one of another type is reported, not thrown.</summary>
+    internal static (T? Value, string? Error) TryDecode<T>(Value stored, JsonTypeInfo<T> type)
+    {
+        string reason;
+        try
+        {
+            var value = Deserialize(stored, type);
+            if (value is not null || typeof(T).IsValueType) return (value, null);
+            reason = "it is null.";
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            reason = e.Message; // also from a constructor or a converter that rejects the value
+        }
+        return (default, $"The value ({stored.ContentType}) is not JSON of the type {typeof(T).Name}: {reason}");
+    }
+
+    private static T? Deserialize<T>(Value stored, JsonTypeInfo<T> type) => typeof(T) == typeof(Value)
+        ? (T)(object)WrappedValues.Unwrap(stored)
+        : JsonSerializer.Deserialize(stored.Bytes.Span, type);
 
     private static JsonException Named(string what, JsonException e) =>
         new($"{what}: {e.Message}", e.Path, e.LineNumber, e.BytePositionInLine, e);

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
 namespace OrleansKv.Client;
@@ -25,7 +24,7 @@ public static class TypedStreams
         ArgumentNullException.ThrowIfNull(type);
         return client.ListAsync(prefix, values: true, cancellationToken).Select(entry =>
         {
-            var (value, error) = Decode(entry.Value!, type);
+            var (value, error) = TypedCalls.TryDecode(entry.Value!, type);
             return new KeyEntry<T>(entry.Key, entry.Revision, value, entry.ExpiresAt, error);
         });
     }
@@ -55,25 +54,11 @@ public static class TypedStreams
             .Select(e => e is StoreEvent.Put put ? Typed(put, type) with { Time = put.Time } : e);
     }
 
-    private static StoreEvent Typed<T>(StoreEvent.Put put, JsonTypeInfo<T> type) => Decode(put.Value!, type) switch
+    private static StoreEvent Typed<T>(StoreEvent.Put put, JsonTypeInfo<T> type)
     {
-        (var value, null) => new StoreEvent.Put<T>(put.Key, value!, put.Revision, put.ExpiresAt, put.Token),
-        (_, var error) => new StoreEvent.Unreadable(put.Key, put.Value!, put.Revision, error, put.Token),
-    };
-
-    private static (T? Value, string? Error) Decode<T>(Value stored, JsonTypeInfo<T> type)
-    {
-        string reason;
-        try
-        {
-            var value = JsonSerializer.Deserialize(stored.Bytes.Span, type);
-            if (value is not null || typeof(T).IsValueType) return (value, null);
-            reason = "it is null.";
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            reason = e.Message; // also from a constructor or a converter that rejects the value
-        }
-        return (default, $"The value ({stored.ContentType}) is not JSON of the type {typeof(T).Name}: {reason}");
+        var (value, error) = TypedCalls.TryDecode(put.Value!, type);
+        return error is null
+            ? new StoreEvent.Put<T>(put.Key, value!, put.Revision, put.ExpiresAt, put.Token)
+            : new StoreEvent.Unreadable(put.Key, put.Value!, put.Revision, error, put.Token);
     }
 }

@@ -15,7 +15,7 @@ public static class UpdateCalls
     /// <summary>Replaces the value of a key by one computed from it, without losing concurrent updates.</summary>
     /// <param name="update">
     /// Computes the new value from the current one (the type's default if there is no such key). May be called
-    /// several times, so it must not have side effects.
+    /// several times, so it must not have side effects. In a grain, it runs on the grain's scheduler.
     /// </param>
     /// <param name="options">Only the time to live and the deadline of each step are used.</param>
     /// <returns>The value that was stored, with its revision.</returns>
@@ -40,12 +40,12 @@ public static class UpdateCalls
         WriteResult.ConditionFailed? failed = null;
         for (var round = 0; round < Rounds; round++)
         {
-            var found = await TypedCalls.FindAsync(client, key, type, read, cancellationToken).ConfigureAwait(false);
+            var found = await TypedCalls.FindAsync(client, key, type, read, cancellationToken).OnCallerScheduler();
             var value = update(found is null ? default : found.Value);
             var condition = found is null ? WriteOptions.IfAbsent : WriteOptions.IfRevision(found.Revision);
             var change = (options ?? new()) with { Condition = condition.Condition, IdempotencyKey = null };
             var json = TypedCalls.Encode(key, value, type);
-            var result = await client.TrySetAsync(key, json, change, cancellationToken).ConfigureAwait(false);
+            var result = await client.TrySetAsync(key, json, change, cancellationToken).OnCallerScheduler();
             failed = result as WriteResult.ConditionFailed;
             if (failed is null) return new(value, result.OrThrow(key).Revision, null);
         }

@@ -18,7 +18,7 @@ public sealed record WriteOptions
     /// </summary>
     public TimeSpan? TimeToLive { get; init; }
 
-    /// <summary>Instead of a time to live, in a batch: the exact time, whenever the request arrives.</summary>
+    /// <summary>Instead of a time to live: the exact time, whenever the request arrives.</summary>
     internal DateTimeOffset? ExpiresAt { get; init; }
 
     /// <summary>

@@ -87,6 +87,20 @@ public sealed class Reverts
         Assert.Equal(0, cluster.Changes);
     }
 
+    [Theory]
+    [InlineData(60, 1)] // the same write again
+    [InlineData(5, 2)] // only the time to live is wrong
+    [InlineData(null, 2)]
+    public void A_repeated_write_is_undone_with_the_first_unless_its_time_to_live_differs(int? minutes, long target)
+    {
+        var history = new KeyHistory([Put(3, "new", minutes), Put(2, "new", 60), Put(1, "old", 60)], HistoryCut.None);
+        Assert.Equal(new RevertTarget.Kept(history.Find(target)!), RevertTarget.BeforeLast(history, isCovered: true));
+
+        static KeyRevision Put(int revision, string text, int? minutes) => new(
+            revision, RevisionKind.Put, Noon.AddMinutes(revision), Value.FromText(text),
+            minutes is { } ttl ? Noon.AddMinutes(revision + ttl) : null);
+    }
+
     [Fact]
     public async Task A_node_of_an_older_release_is_named_as_the_cause()
     {

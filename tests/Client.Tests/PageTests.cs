@@ -7,6 +7,7 @@ using Microsoft.Extensions.Options;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Trace;
+using Orleans.Serialization;
 using OrleansKv.Client.Tests.Support;
 
 namespace OrleansKv.Client.Tests;
@@ -41,6 +42,7 @@ public sealed class PageTests
             services.AddOrleansKvHttp(o => o.Nodes.Add("127.0.0.1:3000"));
             services.AddOrleansKvHttp(o => o.Json.Converters.Add(new JsonStringEnumConverter()));
             services.AddOrleansKvDistributedCache(o => o.KeyPrefix = "cache/");
+            services.Configure<ExceptionSerializationOptions>(o => o.SupportedNamespacePrefixes.Add("OrleansKv"));
         });
     }
 

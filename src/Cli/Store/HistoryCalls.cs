@@ -15,12 +15,6 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
     private static readonly TimeSpan PolicyTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>The request for the stored bytes of one revision, or for its envelope.</summary>
-    public static KvRequest Get(Key key, long revision, bool raw)
-    {
-        var request = KeyRequests.Get(key, raw);
-        return request with { PathAndQuery = KeyAddress.With(request.PathAndQuery, $"rev={revision}") };
-    }
-
     public async Task<KeyHistory> ReadAsync(Key key, CancellationToken cancellation) =>
         HistoryRequests.Read((await SendAsync(client, HistoryRequests.Get(key), cancellation)).Body);
 

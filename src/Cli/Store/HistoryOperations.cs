@@ -21,14 +21,8 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
         new(ExitCode.NotFound, $"No such key, and no history of one: {key}");
 
     /// <exception cref="CliException">The history does not have the revision.</exception>
-    public static KeyRevision Find(string key, KeyHistory history, long revision)
-    {
-        var (newest, oldest) = (history.Revisions[0].Revision, history.Revisions[^1].Revision);
-        var isGone = revision < oldest && history.Cut != HistoryCut.None;
-        return history.Find(revision) ?? throw new CliException(ExitCode.NotFound, isGone
-            ? $"Revision {revision} of '{key}' is not kept; the oldest is {oldest}. {history.Cut.Detail()}"
-            : $"'{key}' has had no revision {revision}; its newest is {newest}.");
-    }
+    public static KeyRevision Find(string key, KeyHistory history, long revision) => history.Find(revision)
+        ?? throw new CliException(ExitCode.NotFound, Reverts.WhyMissing(key, history, revision));
 
     public async Task ShowAsync(string key, CancellationToken cancellation)
     {

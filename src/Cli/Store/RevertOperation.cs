@@ -1,4 +1,5 @@
 using OrleansKv.Cli.Http;
+using Fate = OrleansKv.Client.RevertFate;
 
 namespace OrleansKv.Cli.Store;
 
@@ -16,25 +17,6 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
     private readonly HistoryCalls _calls = new(context.Client, servers);
     private readonly Dictionary<Fate, long> _counts = Enum.GetValues<Fate>().ToDictionary(fate => fate, _ => 0L);
     private IReadOnlyList<HistoryPolicy> _policies = [];
-
-    /// <summary>Those from <see cref="Unknown"/> on leave a key that is not as it should be.</summary>
-    private enum Fate
-    {
-        Created,
-        Replaced,
-        Deleted,
-        Same,
-
-        /// <summary>The history does not reach back.</summary>
-        Unknown,
-
-        /// <summary>The earlier value would have expired by now.</summary>
-        Expired,
-
-        /// <summary>A client wrote the key after its history was read.</summary>
-        Conflict,
-        Refused,
-    }
 
     private DateTimeOffset Now => context.Terminal.Time.GetUtcNow();
 
@@ -180,50 +162,25 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
     /// <param name="old">Null: the key did not exist.</param>
     private Outcome Compare(Key key, KeyRevision current, KeyRevision? old)
     {
-        var same = new Outcome(key, Fate.Same) { To = old?.Revision };
-        if (old?.Value is not { } value) return current.Value is null ? same : same with { Fate = Fate.Deleted };
-        if (value.Equals(current.Value) && old.ExpiresAt == current.ExpiresAt) return same;
-        // A lock or a session must not come back after its time.
-        if (old.ExpiresAt is { } expiry && expiry <= Now)
-            return command.IsPrefix && current.Value is null ? same : same with
-            {
-                Fate = Fate.Expired,
-                Why = $"Revision {old.Revision} expired at {TimeArguments.Text(expiry)}. To store its value again, "
-                    + $"read it with 'kv get --revision {old.Revision}'.",
-            };
-        if (WhyUnwritable(key, value) is { } why) return same with { Fate = Fate.Refused, Why = why };
-        return same with { Fate = current.Value is null ? Fate.Created : Fate.Replaced };
-    }
-
-    private static string? WhyUnwritable(Key key, Value value)
-    {
-        if (key.IsLegacy) return KeyError.Reserved.Message();
-        if (value.ContentType == StateHead.MediaType && StateHead.Of(value) is not { Chunks: 0 })
-            return "It was a large grain state, whose chunks are other keys: use 'kv restore --key' with a backup.";
-        return value.ContentType.Length == 0 || value.ContentType.AsSpan().ContainsAnyExceptInRange(' ', '~')
-            ? "Its media type cannot be sent over HTTP."
-            : null;
+        var (fate, why) = Reverts.Compare(key, current, old, Now);
+        if (fate == Fate.Expired)
+        {
+            if (command.IsPrefix && current.Value is null) return new(key, Fate.Same);
+            why += $" To store its value again, read it with 'kv get --revision {old!.Revision}'.";
+        }
+        return new(key, fate) { To = old?.Revision, Why = why };
     }
 
     private async Task<Outcome> WriteAsync(
         Outcome planned, KeyRevision current, KeyRevision? old, CancellationToken cancellation)
     {
-        var (key, value) = (planned.Key, old?.Value);
-        // A history cannot tell a JSON string from bytes that only claim to be JSON.
-        if (value is { ContentType: Value.Json, Bytes.Span: [(byte)'"', ..] })
+        if (Reverts.IsAmbiguous(old?.Value))
         {
-            var stored = await SendAsync(HistoryCalls.Get(key, old!.Revision, raw: true), cancellation);
+            var stored = await SendAsync(HistoryRequests.Get(planned.Key, old!.Revision, raw: true), cancellation);
             if (!stored.Succeeded) return Failed(stored);
-            value = new(stored.Body, Value.Json);
+            old = old with { Value = new(stored.Body, Value.Json) };
         }
-        var unchanged = current.Value is null ? Condition.Absent : Condition.At(current.Revision);
-        var operation = value is null ? OperationTable.Delete : OperationTable.Put;
-        var request = KeyRequests.Change(new(key, operation.NewChange(unchanged, value, 0, 0)));
-        if (value is not null && old!.ExpiresAt is { } expiry)
-            request = request with
-            {
-                PathAndQuery = KeyAddress.With(request.PathAndQuery, $"expiresAt={TimeArguments.Text(expiry)}"),
-            };
+        var request = KeyRequests.Change(Reverts.Change(planned.Key, current, old).Prepare());
         var reply = await SendAsync(request, cancellation);
         return reply.Succeeded ? planned with { Revision = reply.Revision } : Failed(reply);
 

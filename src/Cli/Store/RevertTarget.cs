@@ -12,14 +12,14 @@ internal abstract record RevertTarget
     /// <summary>The history does not reach back far enough.</summary>
     public sealed record Unknown(string Why) : RevertTarget;
 
-    /// <summary>Finds the state before the last change.</summary>
+    /// <summary>Finds the last state that differs from the current one.</summary>
     /// <param name="isCovered">Whether a policy covers the key, so that a delete could be undone in turn.</param>
     public static RevertTarget BeforeLast(KeyHistory history, bool isCovered) => history switch
     {
-        { Revisions: [_, var previous, ..] } => new Kept(previous),
-        { Cut: HistoryCut.None, Revisions: [{ Kind: RevisionKind.Put }] } => isCovered
+        _ when Reverts.LastDifferent(history) is { } previous => new Kept(previous),
+        { Cut: HistoryCut.None, Revisions: [{ Kind: RevisionKind.Put }, ..] } => isCovered
             ? new NotCreated()
-            : new Unknown("Its only change created it, and no history policy would keep its value: use 'kv del'."),
+            : new Unknown("It has had no other value, and no history policy would keep this one: use 'kv del'."),
         _ => new Unknown(history.Cut.Detail()),
     };
 

@@ -69,7 +69,7 @@ internal sealed class SingleKeyOperations(CommandContext context)
         var bytes = !context.Json || get.Raw || get.File is not null;
         var key = KeyArgument.Existing(get.Key);
         var reply = await (get.Revision is { } revision
-            ? context.Client.SendAndCheckAsync(servers, HistoryCalls.Get(key, revision, raw: bytes), cancellation)
+            ? context.Client.SendAndCheckAsync(servers, HistoryRequests.Get(key, revision, raw: bytes), cancellation)
             : context.SendAsync(servers, KeyRequests.Get(key, raw: bytes), get.Key, cancellation));
         if (get.File is { } file) await SaveAsync(get.Key, reply, file, cancellation);
         else if (get.Raw) WriteRaw(reply.Body);

@@ -157,6 +157,15 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
     Task<WriteResult> IChangeClient.ChangeAsync(BatchOperation operation, CancellationToken cancellationToken) =>
         ChangeAsync(operation, cancellationToken);
 
+    async Task<KeyRevision> IChangeClient.WithExactValueAsync(
+        Key key, KeyRevision kept, CancellationToken cancellationToken)
+    {
+        if (!Reverts.IsAmbiguous(kept.Value)) return kept;
+        var request = HistoryRequests.Get(key, kept.Revision, raw: true);
+        var stored = ReplyMap.Body(await SendAsync("get", request, null, cancellationToken).ConfigureAwait(false));
+        return kept with { Value = new(stored, Value.Json) };
+    }
+
     FolderWalk IFolderClient.NewWalk() => new HttpFolders((request, stop) => SendAsync("folder", request, null, stop));
 
     private static void CheckMediaType(Value? value)

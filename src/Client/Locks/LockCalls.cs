@@ -66,12 +66,12 @@ public static class LockCalls
         options = LockOptions.Checked(options);
         while (true)
         {
-            var lease = await CampaignAsync(client, name, options, cancellationToken).ConfigureAwait(false);
-            await using var resigning = lease.ConfigureAwait(false);
+            var lease = await CampaignAsync(client, name, options, cancellationToken).OnCallerScheduler();
+            await using var resigning = lease.ConfigureAwait(CallerScheduler.IsPresent);
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost, cancellationToken);
             try
             {
-                await work(lease, stop.Token).ConfigureAwait(false);
+                await work(lease, stop.Token).OnCallerScheduler();
                 if (!lease.Lost.IsCancellationRequested) return;
             }
             catch (Exception e) when (cancellationToken.IsCancellationRequested || lease.WasLost

@@ -127,7 +127,7 @@ public sealed class LockLease : IAsyncDisposable
     public async Task<long> SetAsync<T>(
         string key, T value, JsonTypeInfo<T> type, CancellationToken cancellationToken = default)
     {
-        var set = new BatchOperation.Set(key, value as Value ?? TypedCalls.Encode(key, value, type));
+        var set = new BatchOperation.Set(key, TypedCalls.Encode(key, value, type));
         var result = await TransactAsync(new Transaction().Then(set), cancellationToken).ConfigureAwait(false);
         return ((BatchResult.Written)result.Results[0]).Result.OrThrow(key).Revision;
     }

@@ -8,6 +8,12 @@ internal static class HistoryRequests
 {
     public static KvRequest Get(Key key) => new(HttpMethod.Get, $"/_/history?name={Uri.EscapeDataString(key.Text)}");
 
+    public static KvRequest Get(Key key, long revision, bool raw)
+    {
+        var request = KeyRequests.Get(key, raw);
+        return request with { PathAndQuery = KeyAddress.With(request.PathAndQuery, $"rev={revision}") };
+    }
+
     /// <summary>Whether the node lacks the path. Only an admin learns that; others get a 403.</summary>
     public static bool IsUnknown(KvReply reply) => reply.Status == 404 && ProblemText.TypeOf(reply.Body) == "reserved";
 

@@ -21,6 +21,11 @@ internal static class KeyRequests
     {
         var (key, change, operation) = (prepared.Key, prepared.Change!, prepared.Change!.Operation);
         var path = operation.Method == "POST" ? KeyAddress.ForPost(key, QueryOf(change)) : KeyAddress.Path(key);
+        if (change.ExpiresAt != 0)
+        {
+            var expiry = DateTimeOffset.FromUnixTimeMilliseconds(change.ExpiresAt).UtcDateTime;
+            path = KeyAddress.With(path, $"expiresAt={expiry:O}");
+        }
         return new(HttpMethod.Parse(operation.Method), path)
         {
             Body = change.Value is { } value ? BodyOf(value) : (ReadOnlyMemory<byte>?)null,

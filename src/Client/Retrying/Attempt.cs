@@ -24,7 +24,7 @@ internal abstract record Attempt<TReply>
     /// <summary>The node answered that it did nothing, and that a retry may succeed.</summary>
     public sealed record Busy(string Reason, TimeSpan? RetryAfter) : Attempt<TReply>
     {
-        /// <summary>The answer, if it came over HTTP.</summary>
+        /// <summary>The answer, where the caller needs more than its reason.</summary>
         public TReply? Reply { get; init; }
     }
 

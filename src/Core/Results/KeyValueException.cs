@@ -1,17 +1,33 @@
 namespace OrleansKv;
 
 /// <summary>An operation did not succeed; the subclass says what is known about its outcome.</summary>
-public abstract class KeyValueException(string message) : Exception(message);
+/// <remarks>
+/// The subclasses keep their members in <see cref="Exception.Data"/>, which Orleans carries from a grain to its caller.
+/// </remarks>
+public abstract class KeyValueException(string message) : Exception(message)
+{
+    /// <summary>Orleans sends an exception only if it was given a prefix of its namespace.</summary>
+    internal const string Namespace = nameof(OrleansKv);
+}
 
 /// <summary>The condition failed; nothing was changed.</summary>
-public sealed class ConditionFailedException(string key, long? revision) : KeyValueException(
-    revision is { } r ? $"The key {key} is at revision {r}." : $"The condition on {key} failed: the key has no value.")
+public sealed class ConditionFailedException : KeyValueException
 {
+    /// <param name="revision">Null if the key has no value.</param>
+    public ConditionFailedException(string key, long? revision)
+        : base(revision is null
+            ? $"The condition on {key} failed: the key has no value."
+            : $"The key {key} is at revision {revision}.")
+    {
+        Data[nameof(Key)] = key;
+        Data[nameof(Revision)] = revision;
+    }
+
     /// <summary>The key of the change.</summary>
-    public string Key { get; } = key;
+    public string Key => Data[nameof(Key)] as string ?? "";
 
     /// <summary>The current revision of the key; null when it has no value.</summary>
-    public long? Revision { get; } = revision;
+    public long? Revision => Data[nameof(Revision)] as long?;
 }
 
 /// <summary>
@@ -35,7 +51,11 @@ public sealed class OutcomeUnknownException(string reason)
     : KeyValueException($"The change may have taken effect, or may still: {reason}")
 {
     /// <summary>A retry would not be recognized and could apply the change twice: read the key instead.</summary>
-    public bool IsForgotten { get; init; }
+    public bool IsForgotten
+    {
+        get => Data[nameof(IsForgotten)] is true;
+        init => Data[nameof(IsForgotten)] = value;
+    }
 }
 
 /// <summary>No node could answer within the deadline; nothing was changed.</summary>
@@ -54,14 +74,22 @@ public sealed class IncrementRefusedException(string reason) : KeyValueException
 /// <summary>
 /// A node refused the request: it is malformed, exceeds one of the node's limits, or does not apply to the value.
 /// </summary>
-public sealed class RequestRefusedException(int status, string? type, string detail)
-    : KeyValueException($"{detail} ({status}{(type is null ? "" : " " + type)})")
+public sealed class RequestRefusedException : KeyValueException
 {
+    /// <param name="detail">The reason, for people.</param>
+    public RequestRefusedException(int status, string? type, string detail)
+        : base($"{detail} ({status}{(type is null ? "" : " " + type)})")
+    {
+        Data[nameof(Status)] = status;
+        Data[nameof(Type)] = type;
+        Data[nameof(Detail)] = detail;
+    }
+
     /// <summary>The HTTP status; Orleans clients get the same number.</summary>
-    public int Status { get; } = status;
+    public int Status => Data[nameof(Status)] as int? ?? 0;
 
     /// <summary>The stable problem type, such as "value-too-long"; docs/http.md lists them.</summary>
-    public string? Type { get; } = type;
+    public string? Type => Data[nameof(Type)] as string;
 
-    internal string Detail { get; } = detail;
+    internal string Detail => Data[nameof(Detail)] as string ?? Message;
 }

@@ -69,23 +69,33 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
     }
 
     /// <summary>
-    /// The value serialized as JSON, as the typed calls of a client store it. A string becomes a JSON string.
+    /// The value serialized as JSON, as the typed calls of a client store it. A string becomes a JSON string, and a
+    /// <see cref="Value"/> is returned unchanged.
     /// </summary>
     /// <param name="options">The Json options of the client; null: the web defaults, which a client has too.</param>
-    /// <exception cref="ArgumentException">The JSON is too long, or the value is not valid Unicode.</exception>
+    /// <exception cref="ArgumentException">
+    /// The JSON is too long, the value is not valid Unicode, or its content would not come back from the JSON.
+    /// </exception>
     /// <exception cref="JsonException">The value cannot be written as JSON.</exception>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
     [OverloadResolutionPriority(1)] // new() means options
-    public static Value FromJson<T>(T value, JsonSerializerOptions? options = null) =>
-        OfJson(value, JsonSerializer.SerializeToUtf8Bytes(value, options ?? JsonSerializerOptions.Web));
+    public static Value FromJson<T>(T value, JsonSerializerOptions? options = null)
+    {
+        options ??= JsonSerializerOptions.Web;
+        options.MakeReadOnly(populateMissingResolver: true);
+        return value as Value ?? FromJson(value, (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T)));
+    }
 
     /// <inheritdoc cref="FromJson{T}(T, JsonSerializerOptions?)"/>
     /// <param name="type">How the value is written.</param>
     public static Value FromJson<T>(T value, JsonTypeInfo<T> type)
     {
         ArgumentNullException.ThrowIfNull(type);
-        return OfJson(value, JsonSerializer.SerializeToUtf8Bytes(value, type));
+        if (value is null && typeof(T) == typeof(Value))
+            throw new ArgumentNullException(
+                nameof(value), "The Value is null, as that of a deleted key is. To delete a key, use DeleteAsync.");
+        return value as Value ?? OfJson(value, CheckedJson.Serialize(value, type));
     }
 
     /// <summary>Whether both have equal bytes and the same media type.</summary>

@@ -6,6 +6,7 @@ using Orleans.GrainDirectory;
 using Orleans.Messaging;
 using Orleans.Providers;
 using Orleans.Runtime.Hosting;
+using Orleans.Serialization;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using Orleans.Transactions.Abstractions;
@@ -172,6 +173,8 @@ public static class OrleansKvProviders
         services.AddOptions<TOptions>(name).Configure(configure ?? (_ => { }));
         services.TryAddSingleton(s => Create<StopDeadline>(s, RealTime.Clock));
         services.TryAddSingleton<Deactivations>();
+        services.Configure<ExceptionSerializationOptions>(
+            o => o.SupportedNamespacePrefixes.Add(KeyValueException.Namespace));
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IActivationWorkingSetObserver, Deactivations>(
             s => s.GetRequiredService<Deactivations>()));
         services.AddParticipant<SiloStop>();

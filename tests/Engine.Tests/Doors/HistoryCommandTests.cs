@@ -23,6 +23,7 @@ public sealed class HistoryCommandTests(DoorNode node) : IAsyncLifetime
         await OkAsync("""set h/undo {"a":1} --type application/json --ttl 3600""");
         var first = await OkAsync("get h/undo --json");
         await OkAsync("set h/undo wrong");
+        await OkAsync("set h/undo wrong");
         Assert.StartsWith("would be replaced", await OkAsync("revert h/undo --dry-run"));
         Assert.StartsWith("replaced as at revision", await OkAsync("revert h/undo"));
         await OkAsync("del h/undo");

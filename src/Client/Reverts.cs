@@ -1,0 +1,89 @@
+using System.Globalization;
+
+namespace OrleansKv.Client;
+
+/// <summary>The rules of a revert, for the client and for 'kv revert'.</summary>
+internal static class Reverts
+{
+    /// <summary>The time of a revision and its expiry come from two readings of a clock.</summary>
+    private static readonly TimeSpan LifetimeSlack = TimeSpan.FromSeconds(1);
+
+    /// <summary>Finds the newest revision that differs from the current one. A repeated write does not.</summary>
+    /// <returns>Null if the history has none.</returns>
+    public static KeyRevision? LastDifferent(KeyHistory history) =>
+        history.Revisions.FirstOrDefault(old => !IsSameWrite(old, history.Revisions[0]));
+
+    /// <summary>Explains why a history that is not empty lacks a revision.</summary>
+    public static string WhyMissing(string key, KeyHistory history, long revision)
+    {
+        var (newest, oldest) = (history.Revisions[0].Revision, history.Revisions[^1].Revision);
+        return revision < oldest && history.Cut != HistoryCut.None
+            ? $"Revision {revision} of '{key}' is not kept; the oldest is {oldest}. {history.Cut.Detail()}"
+            : $"'{key}' has had no revision {revision}; its newest is {newest}.";
+    }
+
+    /// <summary>Decides what a revert does to a key.</summary>
+    /// <param name="old">Null: the key did not exist.</param>
+    /// <returns>With a reason if the revert is impossible.</returns>
+    public static (RevertFate Fate, string? Why) Compare(
+        Key key, KeyRevision current, KeyRevision? old, DateTimeOffset now)
+    {
+        if (old?.Value is not { } value) return (current.Value is null ? RevertFate.Same : RevertFate.Deleted, null);
+        if (value.Equals(current.Value) && old.ExpiresAt == current.ExpiresAt) return (RevertFate.Same, null);
+        // A lock or a session must not come back after its time.
+        if (old.ExpiresAt is { } expiry && expiry <= now)
+            return (RevertFate.Expired, string.Create(
+                CultureInfo.InvariantCulture,
+                $"Revision {old.Revision} expired at {expiry.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss.fff'Z'}."));
+        if (WhyUnwritable(key, value) is { } why) return (RevertFate.Refused, why);
+        return (current.Value is null ? RevertFate.Created : RevertFate.Replaced, null);
+    }
+
+    /// <summary>
+    /// Whether a value from a history over HTTP must be read again, raw. There, a JSON string looks like bytes that
+    /// only claim to be JSON.
+    /// </summary>
+    public static bool IsAmbiguous(Value? value) => value is { ContentType: Value.Json, Bytes.Span: [(byte)'"', ..] };
+
+    /// <summary>Writes the old state, on the condition that the key is still as it was read.</summary>
+    public static BatchOperation Change(Key key, KeyRevision current, KeyRevision? old)
+    {
+        var unchanged = current.Value is null ? WriteOptions.IfAbsent : WriteOptions.IfRevision(current.Revision);
+        return old?.Value is { } value
+            ? new BatchOperation.Set(key.Text, value, unchanged with { ExpiresAt = old.ExpiresAt })
+            : new BatchOperation.Delete(key.Text, unchanged);
+    }
+
+    private static bool IsSameWrite(KeyRevision one, KeyRevision other) => Equals(one.Value, other.Value)
+        && (one.Value is null || one.ExpiresAt == other.ExpiresAt
+            || (one.ExpiresAt - one.Time - (other.ExpiresAt - other.Time))?.Duration() < LifetimeSlack);
+
+    private static string? WhyUnwritable(Key key, Value value)
+    {
+        if (key.IsLegacy) return KeyError.Reserved.Message();
+        if (value.ContentType == StateHead.MediaType && StateHead.Of(value) is not { Chunks: 0 })
+            return "It was a large grain state, whose chunks are other keys: use 'kv restore --key' with a backup.";
+        return value.ContentType.Length == 0 || value.ContentType.AsSpan().ContainsAnyExceptInRange(' ', '~')
+            ? "Its media type cannot be sent over HTTP."
+            : null;
+    }
+}
+
+/// <summary>What a revert does to a key. From <see cref="Unknown"/> on, the key is not as it should be.</summary>
+internal enum RevertFate
+{
+    Created,
+    Replaced,
+    Deleted,
+    Same,
+
+    /// <summary>The history does not reach back.</summary>
+    Unknown,
+
+    /// <summary>The earlier value would have expired by now.</summary>
+    Expired,
+
+    /// <summary>A client wrote the key after its history was read.</summary>
+    Conflict,
+    Refused,
+}

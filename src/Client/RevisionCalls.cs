@@ -1,0 +1,92 @@
+using System.Text.Json.Serialization.Metadata;
+
+namespace OrleansKv.Client;
+
+/// <summary>Reads the history of a key as a .NET type, and goes back in it.</summary>
+public static class RevisionCalls
+{
+    /// <summary>
+    /// Reads the revisions that a key has kept, newest first. A value of another type is reported, not thrown.
+    /// </summary>
+    /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
+    public static Task<KeyHistory<T>> GetHistoryAsync<T>(
+        this IKeyValueClient client, string key, CancellationToken cancellationToken = default) =>
+        GetHistoryAsync(client, key, TypedCalls.InfoOf<T>(client), cancellationToken);
+
+    /// <inheritdoc cref="GetHistoryAsync{T}(IKeyValueClient, string, CancellationToken)"/>
+    /// <param name="type">How the values are read; in place of the client's own options.</param>
+    public static async Task<KeyHistory<T>> GetHistoryAsync<T>(
+        this IKeyValueClient client, string key, JsonTypeInfo<T> type, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentNullException.ThrowIfNull(type);
+        var history = await client.GetHistoryAsync(key, cancellationToken).ConfigureAwait(false);
+        return new([.. history.Revisions.Select(Typed)], history.Cut);
+
+        KeyRevision<T> Typed(KeyRevision kept)
+        {
+            var (value, error) = kept.Value is null ? default : TypedCalls.TryDecode(kept.Value, type);
+            return new(kept.Revision, kept.Kind, kept.Time, value, kept.ExpiresAt, error);
+        }
+    }
+
+    /// <summary>
+    /// Writes an earlier state of a key as a new revision: its value with its media type and expiry, or its deletion.
+    /// It never overwrites a change that it has not seen.
+    /// </summary>
+    /// <param name="toRevision">
+    /// Null: the last state that differs from the current one. A second such call undoes the first, whereas a call with
+    /// a revision is safe to repeat.
+    /// </param>
+    /// <returns>The revision whose state the key has again.</returns>
+    /// <exception cref="RequestRefusedException">That state is not kept, has expired, or cannot be written.</exception>
+    /// <exception cref="ConditionFailedException">The key was changed during the call.</exception>
+    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    public static async Task<KeyRevision> RevertAsync(
+        this IKeyValueClient client, string key, long? toRevision = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        var valid = Key.Existing(key);
+        var history = await client.GetHistoryAsync(key, cancellationToken).ConfigureAwait(false);
+        var old = Target(key, history, toRevision);
+#pragma warning disable RS0030 // an extension of a client has no clock
+        var (fate, why) = Reverts.Compare(valid, history.Revisions[0], old, TimeProvider.System.GetUtcNow());
+#pragma warning restore RS0030
+        if (fate == RevertFate.Same) return old;
+        if (why is not null) throw fate == RevertFate.Expired ? NotKept(why) : new(400, "bad-request", why);
+        if (client is IChangeClient own)
+            old = await own.WithExactValueAsync(valid, old, cancellationToken).ConfigureAwait(false);
+        var change = Reverts.Change(valid, history.Revisions[0], old);
+        (await client.TryChangeAsync(change, cancellationToken).ConfigureAwait(false)).OrThrow(key);
+        return old;
+    }
+
+    private static KeyRevision Target(string key, KeyHistory history, long? revision)
+    {
+        if (history.Revisions.Count == 0) throw NotKept($"'{key}' has no history.");
+        if (revision is { } given) return history.Find(given) ?? throw NotKept(Reverts.WhyMissing(key, history, given));
+        var why = history.Cut == HistoryCut.None ? "To undo its creation, use DeleteAsync." : history.Cut.Detail();
+        return Reverts.LastDifferent(history) ?? throw NotKept($"'{key}' has no earlier state. {why}");
+    }
+
+    private static RequestRefusedException NotKept(string why) => new(410, "not-kept", why);
+}
+
+/// <summary>The revisions that a key has kept, with values of a .NET type.</summary>
+/// <param name="Revisions">Newest first, beginning with the current one. Empty if nothing is known of the key.</param>
+/// <param name="Cut">Why nothing older is kept.</param>
+public sealed record KeyHistory<T>(IReadOnlyList<KeyRevision<T>> Revisions, HistoryCut Cut)
+{
+    /// <inheritdoc cref="KeyHistory.Find"/>
+    public KeyRevision<T>? Find(long revision) => Revisions.FirstOrDefault(kept => kept.Revision == revision);
+}
+
+/// <summary>A key as one change left it, with a value of a .NET type.</summary>
+/// <param name="Revision">The revision that the change gave the key.</param>
+/// <param name="Kind">What the change did.</param>
+/// <param name="Time">When the change was made; null: not recorded.</param>
+/// <param name="Value">The default of the type for a deletion, an expiry or an error.</param>
+/// <param name="ExpiresAt">When the value was due to expire; null: never.</param>
+/// <param name="Error">Why the stored value is not JSON of the type; null if it is, or if there is none.</param>
+public sealed record KeyRevision<T>(
+    long Revision, RevisionKind Kind, DateTimeOffset? Time, T? Value, DateTimeOffset? ExpiresAt, string? Error);
